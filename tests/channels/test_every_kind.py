@@ -11,7 +11,7 @@ from tests.support.service import Answer, answering
 from tocsin.channels.port import NotificationError
 from tocsin.channels.registry import all_kinds
 from tocsin.channels.settings import SettingType
-from tocsin.domain.alerts.incident import Link, Severity, SubjectKind, Trouble
+from tocsin.domain.alerts.incident import AlertType, Link, Severity, SubjectKind
 from tocsin.domain.alerts.notification import (
     NotificationType,
     ReportSummary,
@@ -232,7 +232,7 @@ async def test_a_skipped_update_does_not_count_as_a_delivery(recipient):
 
 
 async def test_an_overrun_that_crashes_notifies_as_a_failure(recipient):
-    slow = subject(trouble=Trouble.OVERRUN, error=None)
+    slow = subject(trouble=AlertType.OVERRUN, error=None)
     await recipient.receives(notice(NotificationType.OPENED, slow, severity=Severity.WARNING))
     texts = await recipient.receives(notice(NotificationType.REMINDER, worsened=True))
     assert_mentions(texts, "Failed: nightly-import", "disk full")

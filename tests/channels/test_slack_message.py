@@ -11,7 +11,7 @@ from tests.support.slack_blocks import links
 from tests.support.slack_outbox import DOWN, Outbox, failing, made, recovered
 from tocsin.channels.port import Channel, Transport
 from tocsin.channels.slack import Slack
-from tocsin.domain.alerts.incident import Closing, Link, Severity, Trouble
+from tocsin.domain.alerts.incident import AlertType, Closing, Link, Severity
 from tocsin.domain.alerts.notification import NotificationType
 from tocsin.domain.instant import SECOND
 
@@ -135,7 +135,7 @@ async def test_an_acknowledgement_is_shown_and_posted_once(
 async def test_many_subjects_are_one_message_with_the_whole_list_in_the_thread(
     slack: FakeSlack, outbox: Outbox
 ) -> None:
-    many = [subject(f"backup-{number}", trouble=Trouble.MISSED) for number in range(40)]
+    many = [subject(f"backup-{number}", trouble=AlertType.MISSED) for number in range(40)]
     await outbox.notify(NotificationType.OPENED, incident(*many))
     [post] = slack.ops.read
     names = ", ".join(f"backup-{number}" for number in range(10))

@@ -6,7 +6,7 @@ from tests.support.alerts import HOSTILE, NOW, notice, subject
 from tocsin.channels import texts
 from tocsin.channels.links import collect_links
 from tocsin.channels.webhook import build_payload
-from tocsin.domain.alerts.incident import Closing, Link, Trouble
+from tocsin.domain.alerts.incident import AlertType, Closing, Link
 from tocsin.domain.alerts.notification import NotificationType
 from tocsin.domain.instant import DAY, HOUR, MINUTE, SECOND
 
@@ -14,19 +14,19 @@ from tocsin.domain.instant import DAY, HOUR, MINUTE, SECOND
 @pytest.mark.parametrize(
     ("trouble", "count", "words"),
     [
-        (Trouble.FAILED, 1, "failed Thu 01:30"),
-        (Trouble.FAILED, 2, "failing since Thu 01:30, 2 in a row"),
-        (Trouble.MISSED, 1, "missed the run of Thu 01:30"),
-        (Trouble.MISSED, 3, "missing since Thu 01:30, 3 runs in a row"),
-        (Trouble.LATE, 1, "late since Thu 01:30"),
-        (Trouble.OVERRUN, 1, "running too long since Thu 01:30"),
-        (Trouble.STALE, 4, "no heartbeat since Thu 01:30"),
-        (Trouble.NEVER_REPORTED, 1, "never reported, expected since Thu 01:30"),
-        (Trouble.SILENT, 1, "silent since Thu 01:30, when Tocsin itself was down"),
+        (AlertType.FAILED, 1, "failed Thu 01:30"),
+        (AlertType.FAILED, 2, "failing since Thu 01:30, 2 in a row"),
+        (AlertType.MISSED, 1, "missed the run of Thu 01:30"),
+        (AlertType.MISSED, 3, "missing since Thu 01:30, 3 runs in a row"),
+        (AlertType.LATE, 1, "late since Thu 01:30"),
+        (AlertType.OVERRUN, 1, "running too long since Thu 01:30"),
+        (AlertType.STALE, 4, "no heartbeat since Thu 01:30"),
+        (AlertType.NEVER_REPORTED, 1, "never reported, expected since Thu 01:30"),
+        (AlertType.SILENT, 1, "silent since Thu 01:30, when Tocsin itself was down"),
     ],
 )
 def test_a_condition_says_what_is_wrong_since_when_and_how_often(
-    trouble: Trouble, count: int, words: str
+    trouble: AlertType, count: int, words: str
 ) -> None:
     assert texts.describe_subject_status(subject(trouble=trouble, count=count), notice()) == words
 
@@ -68,7 +68,7 @@ def test_durations_have_their_two_largest_units(duration: int, words: str) -> No
 
 
 def test_headlines_begin_with_the_state_and_name_the_first_subject() -> None:
-    one, other = subject(count=2), subject("backup", trouble=Trouble.MISSED)
+    one, other = subject(count=2), subject("backup", trouble=AlertType.MISSED)
     third = subject("report")
     closed = {"closed_at": NOW, "closing": Closing.RECOVERED}
     by_ana = {"acknowledged_at": NOW, "acknowledged_by": "ana"}
@@ -88,7 +88,7 @@ def test_headlines_begin_with_the_state_and_name_the_first_subject() -> None:
 
 def test_the_cause_leads_the_message_about_children_that_joined_later() -> None:
     cause = subject("orders", error="HTTP 500", since=NOW - HOUR)
-    child = subject("billing", trouble=Trouble.LATE, since=NOW, caused_by=(cause.id,))
+    child = subject("billing", trouble=AlertType.LATE, since=NOW, caused_by=(cause.id,))
     grew = notice(NotificationType.GREW, cause, child)
     assert texts.format_headline(grew) == "Down: orders and 1 more"
     assert texts.body_text(grew).splitlines()[0].endswith("HTTP 500")

@@ -8,7 +8,7 @@ from hypothesis import strategies as st
 from tests.support.build import DAY, HOUR, MINUTE, NOW, SECOND, at, cron, every
 from tests.support.monitors import Watching, outage
 from tests.support.scale import examples
-from tocsin.domain.alerts.incident import Trouble
+from tocsin.domain.alerts.incident import AlertType
 from tocsin.domain.monitors.model import Health
 from tocsin.domain.monitors.state import MonitorState, Outage, ReportStatus
 from tocsin.domain.schedule import Every
@@ -138,4 +138,4 @@ def test_who_does_what_it_should_is_never_said_to_be_down(schedule, nights, lost
                 known = [out for out in outages if out.end <= now]
                 one.look(now, *known).hear(said, now, run=run and f"{run}-{number}")
         due = following
-    assert {signal.trouble for signal in one.signals} <= {Trouble.SILENT, None}
+    assert {signal.trouble for signal in one.signals} <= {AlertType.SILENT, None}

@@ -7,7 +7,7 @@ from itertools import product
 import pytest
 
 from tests.support.scale import seeds
-from tocsin.domain.alerts.incident import Subject, SubjectKind, Trouble
+from tocsin.domain.alerts.incident import AlertType, Subject, SubjectKind
 from tocsin.domain.alerts.selectors import SelectorIndex, SubjectSelector
 
 # The expressions of `fnmatch` can look like nested sets.
@@ -21,7 +21,7 @@ def subject(name, tags=()):
         kind=SubjectKind.JOB,
         id=name,
         name=name,
-        trouble=Trouble.FAILED,
+        trouble=AlertType.FAILED,
         since=0,
         last_at=0,
         tags=tags,

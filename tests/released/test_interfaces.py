@@ -71,6 +71,11 @@ def test_routes_parameters_and_fields_remain(release, openapi):
     assert list(breaking_changes(read_json(release, "openapi"), openapi)) == []
 
 
+def test_schemas_keep_their_names(openapi):
+    released = read_json(LATEST, "openapi")["components"]["schemas"]
+    assert released.keys() - openapi["components"]["schemas"].keys() == set()
+
+
 def test_the_comparison_detects_a_downgrade():
     changes = set(breaking_changes(read_json("0007", "openapi"), read_json("0005", "openapi")))
     assert "GET /api/v1/monitors was removed" in changes

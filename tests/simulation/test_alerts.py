@@ -10,7 +10,7 @@ from tests.support.alert_desk import AlertDesk
 from tests.support.build import DAY, HOUR, MINUTE, NOW, cron
 from tests.support.scale import seeds
 from tests.support.stores import InMemory
-from tocsin.domain.alerts.incident import Trouble
+from tocsin.domain.alerts.incident import AlertType
 from tocsin.domain.alerts.notification import Notification, NotificationType
 from tocsin.domain.instant import Millis
 from tocsin.domain.monitors.state import ReportStatus
@@ -129,7 +129,7 @@ async def test_a_night_that_tocsin_sleeps_through_raises_no_false_alarm() -> Non
     await desk.wait(HOUR)
     assert [sorted(one.split()[2:]) for one in desk.news()] == [["died", "ran"]]
     assert {subject.trouble for view in await desk.incidents() for subject in view.subjects} == {
-        Trouble.SILENT
+        AlertType.SILENT
     }
     await desk.wait(NOW + DAY + 2 * HOUR - desk.clock.now())
     await desk.succeed("ran", "late")
@@ -196,4 +196,4 @@ async def test_what_is_told_is_true_and_what_is_true_is_told(seed: int) -> None:
         for view in await desk.incidents():
             for one in view.subjects:
                 if view.state.open and one.last_at >= due:
-                    assert (one.trouble is Trouble.SILENT) is hidden, (day, one.name)
+                    assert (one.trouble is AlertType.SILENT) is hidden, (day, one.name)

@@ -9,7 +9,7 @@ from tests.support.build import HOUR, job, new_job
 from tests.support.engine_lab import ManualClock
 from tests.support.monitors import monitor, report
 from tocsin.domain.alerts.codec import rule_to_json, silence_to_json
-from tocsin.domain.alerts.incident import SubjectKind, Trouble
+from tocsin.domain.alerts.incident import AlertType, SubjectKind
 from tocsin.domain.alerts.incident_state import IncidentState
 from tocsin.domain.alerts.notification import Notification, NotificationType
 from tocsin.domain.alerts.rules_and_silences import FOREVER, Rule, Silence
@@ -176,7 +176,7 @@ class AlertDesk:
             id=self.known[name].id,
             sign=SignalKind.DOWN if count else SignalKind.UP,
             at=self.clock.now(),
-            trouble=Trouble.FAILED if count else None,
+            trouble=AlertType.FAILED if count else None,
             count=max(1, count),
             cause=cause,
         )

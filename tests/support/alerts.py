@@ -3,7 +3,7 @@
 from dataclasses import replace
 from typing import Any
 
-from tocsin.domain.alerts.incident import Incident, Link, Severity, Subject, SubjectKind, Trouble
+from tocsin.domain.alerts.incident import AlertType, Incident, Link, Severity, Subject, SubjectKind
 from tocsin.domain.alerts.notification import Notification, NotificationType
 from tocsin.domain.instant import MINUTE, parse_instant
 
@@ -29,7 +29,7 @@ def subject(name: str = "nightly-import", **changes: Any) -> Subject:
         kind=SubjectKind.MONITOR,
         id=f"id-{name}"[:40],
         name=name,
-        trouble=Trouble.FAILED,
+        trouble=AlertType.FAILED,
         since=NOW - 10 * MINUTE,
         last_at=NOW,
         error="exit status 3: disk full",

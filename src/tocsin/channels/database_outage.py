@@ -14,7 +14,14 @@ from uuid import uuid4
 import structlog
 
 from tocsin.channels.port import Channel, NotificationError
-from tocsin.domain.alerts.incident import Closing, Incident, Severity, Subject, SubjectKind, Trouble
+from tocsin.domain.alerts.incident import (
+    AlertType,
+    Closing,
+    Incident,
+    Severity,
+    Subject,
+    SubjectKind,
+)
 from tocsin.domain.alerts.notification import Notification, NotificationType
 from tocsin.domain.errors import StoreCorrupt, StoreError, StoreFull, StoreLocked
 from tocsin.domain.instant import MINUTE, SECOND, Millis
@@ -165,7 +172,7 @@ class OutageReporter:
             id=f"tocsin:{self._node_name}",
             name="tocsin",
             title=f"Tocsin on {self._node_name}",
-            trouble=Trouble.FAILED,
+            trouble=AlertType.FAILED,
             since=since,
             last_at=now,
             error=error,

@@ -13,10 +13,10 @@ from functools import lru_cache
 from typing import Final
 
 from tocsin.domain.alerts.incident import (
+    AlertType,
     Closing,
     Subject,
     SubjectKind,
-    Trouble,
     causes_first,
     measure_downtime,
 )
@@ -44,33 +44,33 @@ _INVISIBLE = re.compile(
 )
 """Control characters, line breaks, bidirectional and zero-width marks, and lone surrogates."""
 
-_STATES: Mapping[Trouble, str] = {
-    Trouble.FAILED: "Failed",
-    Trouble.MISSED: "Missed",
-    Trouble.LATE: "Late",
-    Trouble.OVERRUN: "Running too long",
-    Trouble.STALE: "No heartbeat",
-    Trouble.NEVER_REPORTED: "Never reported",
-    Trouble.SILENT: "Silent",
-    Trouble.UNAVAILABLE: "Needs action",
-    Trouble.DEGRADED: "Needs attention",
+_STATES: Mapping[AlertType, str] = {
+    AlertType.FAILED: "Failed",
+    AlertType.MISSED: "Missed",
+    AlertType.LATE: "Late",
+    AlertType.OVERRUN: "Running too long",
+    AlertType.STALE: "No heartbeat",
+    AlertType.NEVER_REPORTED: "Never reported",
+    AlertType.SILENT: "Silent",
+    AlertType.UNAVAILABLE: "Needs action",
+    AlertType.DEGRADED: "Needs attention",
 }
 
-_FIRST_FAILURE: Mapping[Trouble, str] = {
-    Trouble.FAILED: "failed {}",
-    Trouble.MISSED: "missed the run of {}",
-    Trouble.LATE: "late since {}",
-    Trouble.OVERRUN: "running too long since {}",
-    Trouble.STALE: "no heartbeat since {}",
-    Trouble.NEVER_REPORTED: "never reported, expected since {}",
-    Trouble.SILENT: "silent since {}, when Tocsin itself was down",
-    Trouble.UNAVAILABLE: "needs action since {}",
-    Trouble.DEGRADED: "needs attention since {}",
+_FIRST_FAILURE: Mapping[AlertType, str] = {
+    AlertType.FAILED: "failed {}",
+    AlertType.MISSED: "missed the run of {}",
+    AlertType.LATE: "late since {}",
+    AlertType.OVERRUN: "running too long since {}",
+    AlertType.STALE: "no heartbeat since {}",
+    AlertType.NEVER_REPORTED: "never reported, expected since {}",
+    AlertType.SILENT: "silent since {}, when Tocsin itself was down",
+    AlertType.UNAVAILABLE: "needs action since {}",
+    AlertType.DEGRADED: "needs attention since {}",
 }
 
-_REPEATED_FAILURE: Mapping[Trouble, str] = {
-    Trouble.FAILED: "failing since {}, {} in a row",
-    Trouble.MISSED: "missing since {}, {} runs in a row",
+_REPEATED_FAILURE: Mapping[AlertType, str] = {
+    AlertType.FAILED: "failing since {}, {} in a row",
+    AlertType.MISSED: "missing since {}, {} runs in a row",
 }
 
 _RUN_ENDS = {"succeeded": "succeeded", "failed": "failed", "cancelled": "was cancelled"}
@@ -368,8 +368,8 @@ def get_status_label(notice: Notification) -> str:
         return "Still down"
     if notice.notification_type is NotificationType.REOPENED:
         return "Down again"
-    troubles = {subject.trouble for subject in incident.down or incident.subjects}
-    return _STATES[troubles.pop()] if len(troubles) == 1 else "Down"
+    alert_types = {subject.trouble for subject in incident.down or incident.subjects}
+    return _STATES[alert_types.pop()] if len(alert_types) == 1 else "Down"
 
 
 def _count_paused(notice: Notification) -> int:

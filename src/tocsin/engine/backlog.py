@@ -9,7 +9,7 @@ from collections import defaultdict
 from collections.abc import Callable, Hashable, Sequence
 from typing import NamedTuple
 
-from tocsin.domain.claims.overload import find_causes, find_rivals
+from tocsin.domain.claims.overload import find_causes, find_heavy_namespaces
 from tocsin.domain.executions.model import Execution
 from tocsin.domain.instant import MINUTE, SECOND, Millis
 from tocsin.domain.jobs.model import Job
@@ -199,7 +199,7 @@ class Backlog:
                 saturating |= causes
                 lag = max(lag, oldest)
         if saturating:
-            behind |= saturating | find_rivals(self.rates, saturating)
+            behind |= saturating | find_heavy_namespaces(self.rates, saturating)
         self._behind_at = _renew(self._behind_at, behind, at)
         self._saturating_at = _renew(self._saturating_at, saturating, at)
         known = self.lanes_of | lanes_of

@@ -81,7 +81,7 @@ class Claimer:
         self.on_unconfirmed: Callable[[], None] = lambda: None
         """Called when a request failed: its commit may have happened all the same."""
 
-    def note_neighbours(self, pending: PendingWork) -> None:
+    def note_store_users(self, pending: PendingWork) -> None:
         """Take in who else uses the store."""
         self.is_alone = not pending.has_several_nodes
         self.is_shared = self.dispatcher.backlog.is_shared = pending.has_several_namespaces

@@ -235,7 +235,7 @@ class Engine:
         self.monitor_retention = MonitorRetention(
             store=store, keep=options.monitor_retention, trusts=trusts
         )
-        self.poller.on_result = claimer.note_neighbours
+        self.poller.on_result = claimer.note_store_users
         self.recorder.forget = self.dispatcher.drop_claims
         self.recorder.prefers_small_batches = self.fire_exact.expects_claims
         self.recorder.store_step = lambda: self.dispatcher.pace.store_step

@@ -5,7 +5,7 @@ from collections.abc import Sequence
 from tests.support.access import build_audit
 from tests.support.alert_desk import AlertDesk
 from tests.support.build import HOUR, MINUTE, NOW, every
-from tocsin.domain.alerts.incident import Severity, Trouble
+from tocsin.domain.alerts.incident import AlertType, Severity
 from tocsin.store.port import Store
 from tocsin.store.port.alerts import IncidentQuery
 from tocsin.store.sql.common.ids import min_id_at_time
@@ -61,7 +61,7 @@ async def test_the_newest_pauses_come_in_their_order(store: Store) -> None:
 
 async def test_a_monitor_with_a_lone_surrogate_in_its_error_is_swept_and_found_by_name(store):
     desk = await AlertDesk(store).open()
-    await desk.rule(troubles=(Trouble.MISSED,))
+    await desk.rule(alert_types=(AlertType.MISSED,))
     await desk.fail("feed", error="cut \ud83d")
     assert await desk.incidents() == []
     await desk.rule()

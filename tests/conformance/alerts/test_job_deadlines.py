@@ -5,7 +5,7 @@ import pytest
 from tests.conformance.rows import sql
 from tests.support import build, drive
 from tests.support.build import DAY, HOUR, MINUTE, NOW, SECOND, every
-from tocsin.domain.alerts.incident import Trouble
+from tocsin.domain.alerts.incident import AlertType
 from tocsin.domain.executions.model import Reason
 from tocsin.domain.executions.retry_policy import RetryPolicy
 from tocsin.domain.jobs.model import Misfire, Overlap
@@ -158,7 +158,7 @@ async def test_catching_up_over_several_claims_raises_no_alert(desk):
 
 
 async def test_a_changed_rule_applies_to_a_job_that_is_already_down(desk):
-    await desk.rule(troubles=(Trouble.LATE,))
+    await desk.rule(alert_types=(AlertType.LATE,))
     await desk.job("failed", schedule=every(DAY), retry=RetryPolicy(max_attempts=1))
     await run(desk, 1, build.fail)
     await desk.job("unclaimed", schedule=every(DAY))

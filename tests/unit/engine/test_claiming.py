@@ -303,7 +303,7 @@ def test_claims_are_small_beside_other_namespaces(is_shared, limit):
     async def story():
         bench = FireBench(max_held=100_000, max_in_flight=10_000)
         await bench.join()
-        bench.claimer.note_neighbours(PendingWork(has_several_namespaces=is_shared))
+        bench.claimer.note_store_users(PendingWork(has_several_namespaces=is_shared))
         await bench.step()
         exact, ahead = bench.store.requests
         assert (exact.exact_limit, ahead.ahead_limit, exact.is_shared) == (limit, limit, is_shared)
@@ -316,7 +316,7 @@ def test_only_a_node_with_peers_polls_at_varying_intervals(has_peers):
     async def story():
         bench, delays = FireBench(), set()
         await bench.join(*(jobs_at(NOW + 900 + 500 * step, 1)[0] for step in range(4)))
-        bench.claimer.note_neighbours(PendingWork(has_several_nodes=has_peers))
+        bench.claimer.note_store_users(PendingWork(has_several_nodes=has_peers))
         for _ in range(3):
             delays.add(await bench.ahead.step(bench.clock.now()) - bench.clock.now())
             bench.clock.pass_by(500)

@@ -8,7 +8,7 @@ from typing_extensions import TypedDict
 from tocsin.api.http.schemas import DurationText, Instant, page_schema
 from tocsin.api.jobs.schemas import ScheduleOut
 from tocsin.api.resources.documents import DocumentOut
-from tocsin.domain.alerts.incident import Closing, Severity, SubjectKind, Trouble
+from tocsin.domain.alerts.incident import AlertType, Closing, Severity, SubjectKind
 from tocsin.domain.alerts.notification import NotificationType
 from tocsin.domain.alerts.timeline import IncidentEventKind
 from tocsin.services.alerts.schemas import AlertTypeName
@@ -21,7 +21,7 @@ class SubjectOut(TypedDict):
     id: str
     name: str
     title: str
-    trouble: Trouble
+    trouble: AlertType
     since: Instant
     last_at: Instant
     count: Annotated[int, Field(description="Consecutive failures or misses.")]

@@ -7,7 +7,7 @@ from typing_extensions import TypedDict
 
 from tocsin.api.http.schemas import Instant, LinkOut, page_schema
 from tocsin.api.jobs.schemas import ScheduleOut
-from tocsin.domain.alerts.incident import Trouble
+from tocsin.domain.alerts.incident import AlertType
 from tocsin.domain.monitors.model import Health
 
 
@@ -79,7 +79,7 @@ class MonitorOut(TypedDict):
     status: Literal["active", "paused"]
     health: Health
     since: Annotated[Instant, Field(description="When it entered this health.")]
-    reason: Annotated[Trouble | None, Field(description="Why it is down, or unknown.")]
+    reason: Annotated[AlertType | None, Field(description="Why it is down, or unknown.")]
     error: Annotated[str | None, Field(description="Of the last failure.")]
     no_result: Annotated[str | None, Field(description="Why the last run has left it `unknown`.")]
     failures_in_a_row: int
@@ -134,7 +134,7 @@ class TransitionOut(TypedDict):
     at: Instant
     before: Health
     health: Health
-    reason: Trouble | None
+    reason: AlertType | None
     detail: str | None
 
 

@@ -3,7 +3,7 @@
 from collections.abc import Sequence
 from dataclasses import replace
 
-from tocsin.domain.alerts.incident import SubjectKind, Trouble
+from tocsin.domain.alerts.incident import AlertType, SubjectKind
 from tocsin.domain.alerts.signal import Signal, SignalKind
 from tocsin.domain.dependencies.model import ParentWait
 from tocsin.domain.dependencies.waits import describe_unmet, name_parents
@@ -25,13 +25,13 @@ def given_up_signal(run: Execution, at: Millis) -> Signal:
     causes = (wait.causes or [need.id for need in wait.unmet]) if wait else ()
     names = describe_unmet(wait)[:MAX_NAMES]
     error = f"still waiting for {names}" if run.live else f"skipped after waiting for {names}"
-    return _signal(run, Trouble.MISSED, at, error, causes)
+    return _signal(run, AlertType.MISSED, at, error, causes)
 
 
 def held_up_signal(run: Execution, parent_id: str, at: Millis) -> Signal:
     """Build the signal with which a waiting run joins its parent's incident. It opens none."""
     error = f"waiting for {describe_unmet(run.parent_wait)[:MAX_NAMES]}"
-    return replace(_signal(run, Trouble.LATE, at, error, [parent_id]), joins_only=True)
+    return replace(_signal(run, AlertType.LATE, at, error, [parent_id]), joins_only=True)
 
 
 def blocked_signal(run: Execution) -> Signal:
@@ -39,11 +39,11 @@ def blocked_signal(run: Execution) -> Signal:
     wait = run.parent_wait or ParentWait(since=run.due)
     error = f"waiting for {name_parents(wait.blockers)[:MAX_NAMES]}"
     causes = [need.id for need in wait.blockers]
-    return _signal(run, Trouble.LATE, wait.blocked_at or wait.since, error, causes)
+    return _signal(run, AlertType.LATE, wait.blocked_at or wait.since, error, causes)
 
 
 def _signal(
-    run: Execution, trouble: Trouble, at: Millis, error: str, causes: Sequence[str]
+    run: Execution, trouble: AlertType, at: Millis, error: str, causes: Sequence[str]
 ) -> Signal:
     return Signal(
         kind=SubjectKind.JOB,

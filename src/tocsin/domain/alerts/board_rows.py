@@ -1,16 +1,16 @@
 """Conversion of monitors to the rows of a status board."""
 
 from tocsin.domain.alerts.board import BoardRow, RowStatus
-from tocsin.domain.alerts.incident import Trouble
+from tocsin.domain.alerts.incident import AlertType
 from tocsin.domain.instant import Millis
 from tocsin.domain.monitors.model import Health, Monitor
 from tocsin.domain.monitors.state import MonitorState
 
-_TROUBLES = {
-    Trouble.FAILED: RowStatus.FAILED,
-    Trouble.MISSED: RowStatus.MISSED,
-    Trouble.STALE: RowStatus.STALE,
-    Trouble.OVERRUN: RowStatus.OVERRUN,
+_STATUS_OF_ALERT_TYPE = {
+    AlertType.FAILED: RowStatus.FAILED,
+    AlertType.MISSED: RowStatus.MISSED,
+    AlertType.STALE: RowStatus.STALE,
+    AlertType.OVERRUN: RowStatus.OVERRUN,
 }
 
 
@@ -45,7 +45,7 @@ def build_board_row(
 def _row_status(state: MonitorState, opened_at: Millis, now: Millis) -> RowStatus:
     match state.health_at(now):
         case Health.DOWN:
-            return _TROUBLES.get(state.trouble or Trouble.FAILED, RowStatus.FAILED)
+            return _STATUS_OF_ALERT_TYPE.get(state.trouble or AlertType.FAILED, RowStatus.FAILED)
         case Health.LATE:
             return RowStatus.LATE
         case Health.UNKNOWN:

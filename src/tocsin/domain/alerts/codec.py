@@ -3,7 +3,7 @@
 from collections.abc import Mapping
 from typing import Any
 
-from tocsin.domain.alerts.incident import Severity, SubjectKind, Trouble
+from tocsin.domain.alerts.incident import AlertType, Severity, SubjectKind
 from tocsin.domain.alerts.rules_and_silences import Rule, Silence
 from tocsin.domain.alerts.selectors import SubjectSelector
 from tocsin.domain.duration import format_duration, parse_duration
@@ -17,7 +17,7 @@ def rule_to_json(rule: Rule) -> dict[str, Any]:
     skipped = {} if rule.skipped_percent is None else {"skipped_percent": rule.skipped_percent}
     return {
         "when": scope_to_json(rule.scope),
-        "on": [str(trouble) for trouble in rule.troubles],
+        "on": [str(trouble) for trouble in rule.alert_types],
         "failures": rule.failures,
         "late": _encode_duration(rule.late),
         "longest_run": _encode_duration(rule.longest),
@@ -40,7 +40,7 @@ def rule_from_json(name: str, data: Mapping[str, Any]) -> Rule:
     return Rule(
         name=name,
         scope=_scope_from_json(data["when"]),
-        troubles=tuple(map(Trouble, data["on"])),
+        alert_types=tuple(map(AlertType, data["on"])),
         failures=data["failures"],
         late=_decode_duration(data["late"]),
         longest=_decode_duration(data["longest_run"]),

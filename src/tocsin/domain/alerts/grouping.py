@@ -9,7 +9,7 @@ from dataclasses import dataclass, field, replace
 
 from tocsin.domain.access.audit import SYSTEM, Actor
 from tocsin.domain.alerts.blocked_runs import upstream_key
-from tocsin.domain.alerts.incident import PAUSED_BY_RULE, Closing, Subject, SubjectKind, Trouble
+from tocsin.domain.alerts.incident import PAUSED_BY_RULE, AlertType, Closing, Subject, SubjectKind
 from tocsin.domain.alerts.incident_lifecycle import (
     ONE_OFF_EXPIRY,
     apply_rules,
@@ -213,7 +213,7 @@ class _IncidentGrouper:
         return state if recent and fits else None
 
     def _request_pause(self, signal: Signal, info: SubjectInfo, rule: Rule) -> None:
-        failed_job = info.kind is SubjectKind.JOB and signal.trouble is Trouble.FAILED
+        failed_job = info.kind is SubjectKind.JOB and signal.trouble is AlertType.FAILED
         if not failed_job or info.stopped_at is not None or rule.pause_after is None:
             return
         if signal.count - signal.unfinished >= rule.pause_after:
@@ -240,7 +240,7 @@ class _IncidentGrouper:
         before, subject = info.refresh_subject(stored), replace(alert.subject, joined=stored.joined)
         if before.paused_by_rule:
             subject, succeeded = replace(subject, changed=before.changed), False
-        if subject.trouble is before.trouble or subject.trouble is Trouble.FAILED:
+        if subject.trouble is before.trouble or subject.trouble is AlertType.FAILED:
             subject = replace(subject, since=min(before.since, subject.since))
         elif not succeeded and _outranks(before, subject):
             subject = before
@@ -322,7 +322,7 @@ class _IncidentGrouper:
     def _can_share_incident(self, state: IncidentState, info: SubjectInfo, alert: Alert) -> bool:
         """Whether an incident is recent and already has the alert's channels and rule settings."""
         # Monitors that stay silent after an outage of Tocsin share one incident, whenever due.
-        after_outage = alert.subject.trouble is Trouble.SILENT
+        after_outage = alert.subject.trouble is AlertType.SILENT
         return (
             (after_outage or self._now - state.joined_at <= JOIN_WINDOW)
             and (state.expires_at is not None) is info.one_off
@@ -382,7 +382,9 @@ def _outranks(before: Subject, new: Subject) -> bool:
         SEVERITY_RANK[DEFAULT_SEVERITY[version.trouble]] for version in (before, new)
     )
     # Keep showing a failure and its error, which says more than the missed run that follows it.
-    return before.trouble is Trouble.FAILED or (new.kind is SubjectKind.JOB and old_rank > new_rank)
+    return before.trouble is AlertType.FAILED or (
+        new.kind is SubjectKind.JOB and old_rank > new_rank
+    )
 
 
 def _can_join_incident(state: IncidentState, alert: Alert) -> bool:

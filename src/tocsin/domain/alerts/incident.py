@@ -18,7 +18,8 @@ class SubjectKind(StrEnum):
     COMPONENT = "component"
 
 
-class Trouble(StrEnum):
+# Fields of this type are named `trouble`, because stored data and the API use that name.
+class AlertType(StrEnum):
     """The type of problem that caused an alert."""
 
     FAILED = "failed"
@@ -86,7 +87,7 @@ class Subject:
     name: str
     title: str = ""
     """An optional display name."""
-    trouble: Trouble
+    trouble: AlertType
     since: Millis
     """When the problem began."""
     last_at: Millis

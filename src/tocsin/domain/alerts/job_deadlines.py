@@ -47,7 +47,7 @@ class LostPeriods:
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
-class Allowance:
+class TimeBudget:
     """The time that each period of a job has to succeed."""
 
     spec: JobSpec | None

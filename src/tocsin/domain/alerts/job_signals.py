@@ -4,7 +4,7 @@ from collections.abc import Mapping
 from dataclasses import replace
 
 from tocsin.domain.alerts.blocked_runs import given_up_signal
-from tocsin.domain.alerts.incident import SubjectKind, Trouble
+from tocsin.domain.alerts.incident import AlertType, SubjectKind
 from tocsin.domain.alerts.rules_and_silences import AlertPolicy, RunLimits
 from tocsin.domain.alerts.signal import Signal, SignalKind
 from tocsin.domain.alerts.subjects import as_subject
@@ -40,7 +40,7 @@ def failure_signal(execution: Execution, *, count: int, since: Millis) -> Signal
         id=execution.job_id,
         sign=SignalKind.DOWN,
         at=_end_time(execution),
-        trouble=Trouble.FAILED,
+        trouble=AlertType.FAILED,
         since=since,
         count=count,
         error=None if last is None else one_line_cause(last.error),
@@ -106,7 +106,7 @@ def miss_signal(execution: Execution) -> Signal:
         id=execution.job_id,
         sign=SignalKind.DOWN,
         at=_end_time(execution),
-        trouble=Trouble.MISSED,
+        trouble=AlertType.MISSED,
         since=execution.fire_time,
         count=execution.skipped_count or 1,
         error=EXPLANATIONS.get(execution.reason),
@@ -135,9 +135,9 @@ def check_run_limits(measured: Signal, limits: RunLimits) -> Signal | None:
     """Return an alert if a successful run was too slow or too late; otherwise ``None``."""
     late, lasted = measured.late or 0, measured.lasted or 0
     if limits.longest is not None and lasted > limits.longest:
-        trouble, error = Trouble.OVERRUN, f"it took {format_duration(lasted)}"
+        trouble, error = AlertType.OVERRUN, f"it took {format_duration(lasted)}"
     elif limits.late is not None and late > limits.late:
-        trouble, error = Trouble.LATE, _describe_delay(late)
+        trouble, error = AlertType.LATE, _describe_delay(late)
     else:
         return None
     return replace(measured, trouble=trouble, error=error, cause=trouble.value)
@@ -150,11 +150,11 @@ def late_start_signal(execution: Execution, delay: Millis) -> Signal:
         id=execution.job_id,
         sign=SignalKind.DOWN,
         at=execution.due + delay,
-        trouble=Trouble.LATE,
+        trouble=AlertType.LATE,
         since=execution.due,
         error=_describe_delay(delay),
         execution_id=execution.id,
-        cause=Trouble.LATE.value,
+        cause=AlertType.LATE.value,
     )
 
 
@@ -186,11 +186,11 @@ def overrun_signal(
         id=job.id,
         sign=SignalKind.DOWN,
         at=now,
-        trouble=Trouble.OVERRUN,
+        trouble=AlertType.OVERRUN,
         since=limit,
         error=f"it has been running for more than {format_duration(round(limit - began, -3))}",
         execution_id=execution_id,
-        cause=Trouble.OVERRUN.value,
+        cause=AlertType.OVERRUN.value,
     )
 
 

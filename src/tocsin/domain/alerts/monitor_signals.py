@@ -2,7 +2,7 @@
 
 from msgspec.structs import replace
 
-from tocsin.domain.alerts.incident import Trouble
+from tocsin.domain.alerts.incident import AlertType
 from tocsin.domain.alerts.incident_lifecycle import ONE_OFF_EXPIRY
 from tocsin.domain.alerts.signal import Signal, SignalKind
 from tocsin.domain.instant import Millis
@@ -27,7 +27,7 @@ def rebuild_down_signal(
     spec, new = monitor.spec, state.health is Health.NEW
     had_incident = left_at >= state.since
     if new:
-        state = replace(state, trouble=Trouble.NEVER_REPORTED, since=state.due_at or state.since)
+        state = replace(state, trouble=AlertType.NEVER_REPORTED, since=state.due_at or state.since)
     one_off = spec.schedule is not None and spec.schedule.is_once
     if not state.alerting or (one_off and state.since < now - ONE_OFF_EXPIRY):
         return None
@@ -43,7 +43,7 @@ def rebuild_down_signal(
         for _ in range(spec.misses - _count_missed_runs(spec, state, first) - 1):
             due = next_due_time(spec, due) or due
         misses = max(spec.misses, state.misses + 1)
-        state = replace(state, trouble=Trouble.MISSED, since=state.due_at or first, misses=misses)
+        state = replace(state, trouble=AlertType.MISSED, since=state.due_at or first, misses=misses)
     return build_signal(monitor, SignalKind.DOWN, report_deadline(spec, due), state)
 
 

@@ -7,11 +7,11 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 
 from tocsin.domain.alerts.blocked_runs import blocked_signal, given_up_signal
-from tocsin.domain.alerts.incident import Subject, SubjectKind, Trouble
+from tocsin.domain.alerts.incident import AlertType, Subject, SubjectKind
 from tocsin.domain.alerts.job_deadlines import (
     START_WITHIN,
-    Allowance,
     LostPeriods,
+    TimeBudget,
     list_losses,
     next_fire_time,
 )
@@ -42,7 +42,7 @@ SKIP_WINDOW = 20
 
 _NO_NODE = "no node has started the run"
 
-_WORST_FIRST = (Trouble.FAILED, Trouble.STALE, Trouble.MISSED, Trouble.LATE)
+_WORST_FIRST = (AlertType.FAILED, AlertType.STALE, AlertType.MISSED, AlertType.LATE)
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -53,7 +53,7 @@ class JobActivity:
     job: Job | None
     """``None`` if its definition is unreadable."""
     rule: Rule
-    allowance: Allowance
+    time_budget: TimeBudget
     subject: Subject | None
     """The job's entry in the incident in which it is down."""
     dismissed_at: Millis
@@ -83,7 +83,7 @@ class JobActivity:
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
-class Verdict:
+class JobCheck:
     """The result of checking a job."""
 
     signal: Signal | None
@@ -94,7 +94,7 @@ class Verdict:
     """When to check again; ``None`` if nothing can become overdue unnoticed."""
 
 
-def check_job(activity: JobActivity, now: Millis) -> Verdict:
+def check_job(activity: JobActivity, now: Millis) -> JobCheck:
     """Decide what to report about a job, and when to check it again."""
     activity = replace(activity, lost=_remaining_losses(activity))
     problems = _list_problems(activity, now)
@@ -102,7 +102,7 @@ def check_job(activity: JobActivity, now: Millis) -> Verdict:
     success = _unreported_success(activity)
     signal = None
     if overdue:
-        worst = next((run for run in overdue if activity.rule.covers(run)), overdue[0])
+        worst = next((problem for problem in overdue if activity.rule.covers(problem)), overdue[0])
         signal = replace(worst, after_success=success is not None)
     elif success is not None and not _is_reported_run_unfinished(activity):
         limits = RunLimits.from_rules([activity.rule])
@@ -115,7 +115,7 @@ def check_job(activity: JobActivity, now: Millis) -> Verdict:
         times.append(now + START_WITHIN)
     elif activity.lost is None:
         times = []
-    return Verdict(signal=signal, lost=activity.lost, check_at=min(times, default=None))
+    return JobCheck(signal=signal, lost=activity.lost, check_at=min(times, default=None))
 
 
 def prevents_recovery(activity: JobActivity, now: Millis) -> bool:
@@ -180,7 +180,7 @@ def _list_problems(activity: JobActivity, now: Millis) -> list[Signal]:
         *_skipped_share_problems(activity),
     ]
     new = (problem for problem in found if problem.at > activity.dismissed_at)
-    return sorted(new, key=lambda problem: _WORST_FIRST.index(problem.trouble or Trouble.FAILED))
+    return sorted(new, key=lambda problem: _WORST_FIRST.index(problem.trouble or AlertType.FAILED))
 
 
 def _loss_problems(activity: JobActivity, lost: LostPeriods) -> Iterator[Signal]:
@@ -190,13 +190,13 @@ def _loss_problems(activity: JobActivity, lost: LostPeriods) -> Iterator[Signal]
         yield miss_signal(losses[0])
         return
     running = any(execution.state is State.CLAIMED for execution in activity.unfinished)
-    at = activity.allowance.loss_deadline(lost, running=running)
+    at = activity.time_budget.loss_deadline(lost, running=running)
     reasons = [EXPLANATIONS[loss.reason] for loss in losses if loss.reason in EXPLANATIONS][:1]
     never_started = bool(activity.replaced) and not any(loss.owner for loss in losses)
     if _pool(activity) and (activity.pool_waits or never_started):
         reasons.append(_describe_pool_wait(activity))
     count = max(1, activity.failures + activity.replaced)
-    problem = _problem(activity, Trouble.MISSED, at, since=lost.due, error="; ".join(reasons))
+    problem = _problem(activity, AlertType.MISSED, at, since=lost.due, error="; ".join(reasons))
     problem = replace(problem, execution_id=losses[0].id if losses else None)
     failures = (
         _last_failed_attempt(execution, lost.due) for execution in (*losses, *activity.unfinished)
@@ -205,17 +205,17 @@ def _loss_problems(activity: JobActivity, lost: LostPeriods) -> Iterator[Signal]
         error = "; ".join(filter(None, (failure.error, *reasons)))
         yield replace(failure, at=at, count=count, error=error[:MAX_ERROR])
     elif activity.replaced:
-        yield replace(problem, trouble=Trouble.FAILED, count=count, cause=Trouble.FAILED.value)
+        yield replace(problem, trouble=AlertType.FAILED, count=count, cause=AlertType.FAILED.value)
     if not activity.replaced:
         yield problem
 
 
 def _deadline_problems(activity: JobActivity, now: Millis) -> Iterator[Signal]:
-    deadlines = [(run, activity.allowance.run_deadline(run)) for run in activity.unfinished]
+    deadlines = [(run, activity.time_budget.run_deadline(run)) for run in activity.unfinished]
     overdue = max(1, sum(at <= now for _, at in deadlines))
     for run, at in deadlines:
         if (failure := _last_failed_attempt(run, run.due)) is None:
-            yield _run_problem(activity, run, Trouble.MISSED, at)
+            yield _run_problem(activity, run, AlertType.MISSED, at)
             continue
         error = "; ".join(filter(None, (failure.error, _describe_wait(activity, run))))
         count = activity.failures + activity.replaced + overdue
@@ -230,8 +230,8 @@ def _early_problems(activity: JobActivity, run: Execution, now: Millis) -> Itera
         timeout = attempt.deferral.heartbeat_timeout or 0
         yield replace(signal, at=min(now, (signal.since or now) + timeout))
     if (since := activity.pool_waits.get(run.id)) is not None:
-        at = since + activity.allowance.max_wait
-        yield replace(_run_problem(activity, run, Trouble.LATE, at), since=since)
+        at = since + activity.time_budget.max_wait
+        yield replace(_run_problem(activity, run, AlertType.LATE, at), since=since)
     if late is None:
         return
     delay = lateness(run)
@@ -243,12 +243,12 @@ def _early_problems(activity: JobActivity, run: Execution, now: Millis) -> Itera
     elif run.owner is None:
         # A claimed run may have started without a record yet, so its own node reports if it is
         # late.
-        yield _run_problem(activity, run, Trouble.LATE, run.due + late)
+        yield _run_problem(activity, run, AlertType.LATE, run.due + late)
 
 
 def _unclaimed_problems(activity: JobActivity) -> Iterator[Signal]:
-    first, spec = activity.unclaimed_due, activity.allowance.spec
-    limits = {Trouble.MISSED: activity.allowance.wait, Trouble.LATE: activity.rule.late}
+    first, spec = activity.unclaimed_due, activity.time_budget.spec
+    limits = {AlertType.MISSED: activity.time_budget.wait, AlertType.LATE: activity.rule.late}
     for trouble, limit in limits.items():
         if first is None or limit is None:
             continue
@@ -263,7 +263,7 @@ def _parent_wait_problems(activity: JobActivity) -> Iterator[Signal]:
     """Yield a problem for each run that is blocked, or whose wait no node has ended in time."""
     for run in activity.awaiting_parents:
         until = run.due if run.parent_wait is None else run.parent_wait.until
-        if run.parent_wait and not until and (spec := activity.allowance.spec):
+        if run.parent_wait and not until and (spec := activity.time_budget.spec):
             until = find_wait_end(run, spec, run.parent_wait.since)
         yield given_up_signal(run, until + START_WITHIN)
         if run.parent_wait is not None and run.parent_wait.blocked_at is not None:
@@ -285,7 +285,7 @@ def _skipped_share_problems(activity: JobActivity) -> Iterator[Signal]:
         error = f"{count} of the last {SKIP_WINDOW} runs were skipped or replaced; "
         error += f"the rule {activity.rule.name} allows {limit}%"
         at = max(execution.finished_at or execution.due for execution in skipped)
-        problem = _problem(activity, Trouble.MISSED, at, since=skipped[-1].due, error=error)
+        problem = _problem(activity, AlertType.MISSED, at, since=skipped[-1].due, error=error)
         yield replace(problem, execution_id=skipped[0].id, cause="skipped")
 
 
@@ -298,14 +298,14 @@ def _last_failed_attempt(run: Execution, since: Millis) -> Signal | None:
     return failure_signal(replace(run, attempts=attempts), count=1, since=since)
 
 
-def _run_problem(activity: JobActivity, run: Execution, trouble: Trouble, at: Millis) -> Signal:
+def _run_problem(activity: JobActivity, run: Execution, trouble: AlertType, at: Millis) -> Signal:
     problem = _problem(activity, trouble, at, since=run.due, error=_describe_wait(activity, run))
     cause = f"pool:{_pool(activity)}" if run.waits_for_pool else problem.cause
     return replace(problem, execution_id=run.id, cause=cause)
 
 
 def _problem(
-    activity: JobActivity, trouble: Trouble, at: Millis, *, since: Millis, error: str
+    activity: JobActivity, trouble: AlertType, at: Millis, *, since: Millis, error: str
 ) -> Signal:
     return Signal(
         kind=SubjectKind.JOB,
@@ -341,5 +341,5 @@ def _describe_pool_wait(activity: JobActivity) -> str:
 
 
 def _pool(activity: JobActivity) -> str | None:
-    spec = activity.allowance.spec
+    spec = activity.time_budget.spec
     return None if spec is None else spec.pool

@@ -5,22 +5,22 @@ from dataclasses import dataclass, field, replace
 from functools import cached_property
 
 from tocsin.domain.alerts.board import DailyWindow
-from tocsin.domain.alerts.incident import Severity, Subject, SubjectKind, Trouble
+from tocsin.domain.alerts.incident import AlertType, Severity, Subject, SubjectKind
 from tocsin.domain.alerts.selectors import SelectorIndex, SubjectSelector
 from tocsin.domain.alerts.signal import Signal
 from tocsin.domain.instant import Millis
 from tocsin.domain.schedule import Schedule
 
-DEFAULT_SEVERITY: Mapping[Trouble, Severity] = {
-    Trouble.FAILED: Severity.CRITICAL,
-    Trouble.MISSED: Severity.CRITICAL,
-    Trouble.STALE: Severity.CRITICAL,
-    Trouble.OVERRUN: Severity.WARNING,
-    Trouble.LATE: Severity.WARNING,
-    Trouble.NEVER_REPORTED: Severity.WARNING,
-    Trouble.SILENT: Severity.WARNING,
-    Trouble.UNAVAILABLE: Severity.CRITICAL,
-    Trouble.DEGRADED: Severity.WARNING,
+DEFAULT_SEVERITY: Mapping[AlertType, Severity] = {
+    AlertType.FAILED: Severity.CRITICAL,
+    AlertType.MISSED: Severity.CRITICAL,
+    AlertType.STALE: Severity.CRITICAL,
+    AlertType.OVERRUN: Severity.WARNING,
+    AlertType.LATE: Severity.WARNING,
+    AlertType.NEVER_REPORTED: Severity.WARNING,
+    AlertType.SILENT: Severity.WARNING,
+    AlertType.UNAVAILABLE: Severity.CRITICAL,
+    AlertType.DEGRADED: Severity.WARNING,
 }
 """The default severity of each alert type."""
 
@@ -34,7 +34,7 @@ class Rule:
 
     name: str = ""
     scope: SubjectSelector = field(default_factory=SubjectSelector)
-    troubles: tuple[Trouble, ...] = ()
+    alert_types: tuple[AlertType, ...] = ()
     """Notify only for these alert types; empty means all."""
     failures: int = 1
     """The number of consecutive failures that opens an incident."""
@@ -65,9 +65,9 @@ class Rule:
             # A rule's `on` lists the problems of runs. It must not mute a component, whose problems
             # are of other types.
             return True
-        if self.troubles and problem.trouble not in self.troubles:
+        if self.alert_types and problem.trouble not in self.alert_types:
             return False
-        return problem.trouble is not Trouble.FAILED or problem.count >= self.failures
+        return problem.trouble is not AlertType.FAILED or problem.count >= self.failures
 
     def for_one_off(self) -> "Rule":
         """Return the rule without its threshold, which a single run could not reach."""
@@ -147,11 +147,9 @@ class RunLimits:
         """Return the strictest start delay and duration limits among the rules."""
         known = list(rules)
         return cls(
-            late=min((limits.late for limits in known if limits.late is not None), default=None),
-            longest=min(
-                (limits.longest for limits in known if limits.longest is not None), default=None
-            ),
-            has_skip_limit=any(limits.skipped_percent is not None for limits in known),
+            late=min((rule.late for rule in known if rule.late is not None), default=None),
+            longest=min((rule.longest for rule in known if rule.longest is not None), default=None),
+            has_skip_limit=any(rule.skipped_percent is not None for rule in known),
         )
 
 

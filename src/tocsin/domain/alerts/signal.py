@@ -3,7 +3,7 @@
 from dataclasses import dataclass
 from enum import StrEnum
 
-from tocsin.domain.alerts.incident import Closing, Subject, SubjectKind, Trouble
+from tocsin.domain.alerts.incident import AlertType, Closing, Subject, SubjectKind
 from tocsin.domain.instant import Millis
 
 
@@ -28,7 +28,7 @@ class Signal:
     """The job or monitor id."""
     sign: SignalKind
     at: Millis
-    trouble: Trouble | None = None
+    trouble: AlertType | None = None
     since: Millis | None = None
     """When the problem began, if before ``at``."""
     count: int = 1
@@ -55,7 +55,7 @@ class Signal:
     """The jobs and monitors that hold up the run, nearest first. It joins their incident."""
     joins_only: bool = False
     """Whether it opens no incident of its own, because those parents may yet succeed."""
-    ends: tuple[Trouble, ...] = ()
+    ends: tuple[AlertType, ...] = ()
     """If set, it ends only these problems, and with ``execution_id`` only those of that run."""
     unless_overdue: bool = False
     """Whether it is void if the job is still overdue, which could not be checked at the time."""

@@ -2,7 +2,7 @@
 
 from dataclasses import dataclass, replace
 
-from tocsin.domain.alerts.incident import Link, Subject, SubjectKind, Trouble
+from tocsin.domain.alerts.incident import AlertType, Link, Subject, SubjectKind
 from tocsin.domain.alerts.incident_state import REOPEN_QUIET, REOPEN_WITHIN
 from tocsin.domain.alerts.signal import Signal
 from tocsin.domain.executions.model import fire_time_from_id
@@ -60,13 +60,13 @@ class SubjectInfo:
 
     def grouping_key(self, signal: Signal) -> str | None:
         """Return the key that groups jobs or monitors that fail for the same reason."""
-        any_host = signal.trouble in {Trouble.MISSED, Trouble.LATE}
+        any_host = signal.trouble in {AlertType.MISSED, AlertType.LATE}
         host = (signal.host or self.host) if self.kind is SubjectKind.JOB else None
         if signal.cause is None or host is None or any_host:
             return signal.cause
         return f"{signal.cause}@{host}"
 
-    def build_subject(self, signal: Signal, trouble: Trouble) -> Subject:
+    def build_subject(self, signal: Signal, trouble: AlertType) -> Subject:
         """Build this job's or monitor's entry in an incident from a failure event."""
         subject = Subject(
             kind=self.kind,
@@ -162,7 +162,7 @@ def as_subject(owner: Job | Monitor) -> Subject:
         kind=SubjectKind.JOB if isinstance(owner, Job) else SubjectKind.MONITOR,
         id=owner.id,
         name=owner.name,
-        trouble=Trouble.FAILED,
+        trouble=AlertType.FAILED,
         since=0,
         last_at=0,
         tags=owner.spec.tags,

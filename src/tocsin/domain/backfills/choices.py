@@ -4,7 +4,7 @@ from collections.abc import Sequence
 from typing import NamedTuple
 
 from tocsin.domain.jobs.model import Job
-from tocsin.domain.periods.parents import Standing, check_period, is_stuck
+from tocsin.domain.periods.parents import NeedStatus, check_needs_of_period, is_stuck
 from tocsin.domain.periods.reader import PeriodReader
 from tocsin.domain.periods.state import Period, Status
 from tocsin.domain.periods.tracking import Entry, find_latest_period
@@ -46,6 +46,6 @@ def list_choices(reader: PeriodReader, chain: Sequence[Job], left: Sequence[Entr
 def lacks_parent(reader: PeriodReader, job: Job, period: Period) -> bool:
     """Whether a period cannot run until somebody repairs or marks one of an ancestor."""
     return (period.is_undone or period.awaits_parents) and any(
-        check.standing is not Standing.NOT_NEEDED and is_stuck(reader, check)
-        for check in check_period(reader, job, period)
+        check.status is not NeedStatus.NOT_NEEDED and is_stuck(reader, check)
+        for check in check_needs_of_period(reader, job, period)
     )

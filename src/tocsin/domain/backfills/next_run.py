@@ -22,10 +22,15 @@ from tocsin.domain.instant import MAX_INSTANT, Millis
 from tocsin.domain.jobs.model import Job
 from tocsin.domain.jobs.parameters import with_defaults
 from tocsin.domain.periods.identity import PeriodKey
-from tocsin.domain.periods.parents import CheckedNeed, Standing, check_period, is_stuck
+from tocsin.domain.periods.parents import CheckedNeed, NeedStatus, check_needs_of_period, is_stuck
 from tocsin.domain.periods.reader import PeriodReader
 from tocsin.domain.periods.repeats import repeat_context
-from tocsin.domain.periods.reruns import Objection, build_rerun, find_objection, with_period_key
+from tocsin.domain.periods.reruns import (
+    ExclusionReason,
+    build_rerun,
+    find_exclusion_reason,
+    with_period_key,
+)
 from tocsin.domain.periods.starts import find_schedule_at, was_scheduled
 from tocsin.domain.periods.state import Cause, Period, PeriodState
 
@@ -49,17 +54,17 @@ def take_turn(
     checked = _check_needs(reader, backfill, job, period)
     if _is_ahead(key.time, checked, parents):
         return _wait(backfill, Wait.PARENT, now)
-    unmet = [check for check in checked if check.standing is not Standing.MET]
-    is_unneeded = any(check.standing is Standing.NOT_NEEDED for check in unmet)
+    unmet = [check for check in checked if check.status is not NeedStatus.MET]
+    is_unneeded = any(check.status is NeedStatus.NOT_NEEDED for check in unmet)
     stuck = [] if is_unneeded else [check for check in unmet if is_stuck(reader, check)]
-    objection = find_objection(period, backfill.consent)
-    if objection is Objection.IN_PROGRESS:
+    exclusion = find_exclusion_reason(period, backfill.consent)
+    if exclusion is ExclusionReason.IN_PROGRESS:
         if stuck and period.awaits_parents:  # Its own run goes on waiting, and alerts.
             return Turn(block_next(backfill, now))
         return _wait(backfill, Wait.OTHER_RUN, now)
-    if objection is Objection.UNCERTAIN:
+    if exclusion is ExclusionReason.UNCERTAIN:
         return Turn(leave_out_next(replace(backfill, uncertain=backfill.uncertain + 1), now))
-    if _needs_no_run(backfill, period, objection, checked):
+    if _needs_no_run(backfill, period, exclusion, checked):
         return Turn(leave_out_next(backfill, now))
     if unmet and not (stuck or is_unneeded):
         return _wait(backfill, Wait.PARENT, now)
@@ -77,13 +82,13 @@ def _check_needs(
 ) -> list[CheckedNeed]:
     """A job's own backfill ignores parents, but a standby does not repeat its monitor's work."""
     if backfill.awaits_parents:
-        return check_period(reader, job, period)
+        return check_needs_of_period(reader, job, period)
     is_standby = any(parent.standby for parent in job.spec.after)
     if not is_standby or backfill.all or backfill.variant or period.key.time < job.created_at:
         return []
-    checked = check_period(reader, job, period)
+    checked = check_needs_of_period(reader, job, period)
     return [
-        check for check in checked if check.need.standby and check.standing is Standing.NOT_NEEDED
+        check for check in checked if check.need.standby and check.status is NeedStatus.NOT_NEEDED
     ]
 
 
@@ -102,17 +107,20 @@ def _last_useful_time(check: CheckedNeed) -> Millis:
     """Return the last of a parent's periods whose run can meet a need; a later window can."""
     parent = check.parent.subject
     has_windows = isinstance(parent, Job) and parent.spec.target.uses_since
-    if check.standing is Standing.AWAITED or (check.standing is Standing.BLOCKED and has_windows):
+    if check.status is NeedStatus.AWAITED or (check.status is NeedStatus.BLOCKED and has_windows):
         return MAX_INSTANT
     return check.need.period or 0
 
 
 def _needs_no_run(
-    backfill: Backfill, period: Period, objection: Objection | None, checked: Sequence[CheckedNeed]
+    backfill: Backfill,
+    period: Period,
+    exclusion: ExclusionReason | None,
+    checked: Sequence[CheckedNeed],
 ) -> bool:
     if period.state is not PeriodState.DONE or (success := period.decided_by) is None:
         # An edit of the schedule does not change the periods of a backfill that is under way.
-        return objection is not None and period.reason is not Cause.SCHEDULE_CHANGED
+        return exclusion is not None and period.reason is not Cause.SCHEDULE_CHANGED
     if backfill.variant and backfill.for_children and not success.counts_for_children:
         return False
     if not backfill.all:

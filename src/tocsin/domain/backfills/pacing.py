@@ -6,7 +6,7 @@ from typing import NamedTuple
 
 from msgspec.structs import replace
 
-from tocsin.domain.alerts.job_deadlines import Allowance
+from tocsin.domain.alerts.job_deadlines import TimeBudget
 from tocsin.domain.backfills.model import Backfill, BackfillState, Wait, cancel
 from tocsin.domain.backfills.next_run import Turn, take_turn
 from tocsin.domain.executions.model import Execution, TriggerKind
@@ -191,5 +191,5 @@ def _pool_has_room(around: Surroundings, now: Millis) -> bool:
 
 def _longest_duration(spec: JobSpec, estimate: Millis) -> Millis:
     """Return how long a run takes if every attempt times out, up to an hour or the estimate."""
-    limit = Allowance(spec=spec).run_time(running=False) if spec.target.expected_duration else HOUR
+    limit = TimeBudget(spec=spec).run_time(running=False) if spec.target.expected_duration else HOUR
     return max(min(limit + _START_MARGIN, HOUR), estimate)

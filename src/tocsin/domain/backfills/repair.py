@@ -22,9 +22,9 @@ from tocsin.domain.periods.chains import find_descendants
 from tocsin.domain.periods.identity import PeriodKey
 from tocsin.domain.periods.listing import find_unsettled
 from tocsin.domain.periods.monitors import list_standbys
-from tocsin.domain.periods.parents import CheckedNeed, Standing, check_parents, needs_parents
+from tocsin.domain.periods.parents import CheckedNeed, NeedStatus, check_parents, needs_parents
 from tocsin.domain.periods.reader import PeriodReader
-from tocsin.domain.periods.reruns import Consent, Objection, find_objection
+from tocsin.domain.periods.reruns import Consent, ExclusionReason, find_exclusion_reason
 from tocsin.domain.periods.state import Cause, Period, PeriodState, Status
 from tocsin.domain.periods.tracking import Entry, is_extra
 from tocsin.domain.schedule.zones import format_local_time
@@ -216,16 +216,16 @@ class _Planner:
         """Return why a period runs only if a person asks for it."""
         chosen, how = (job.id, period.key) in self._selected, _how_to_run(job, period)
         consent = Consent(MAX_INSTANT, uncertain=chosen, unknown=chosen, in_doubt=chosen)
-        objection = find_objection(period, consent)
-        if objection is Objection.UNCERTAIN:
+        exclusion = find_exclusion_reason(period, consent)
+        if exclusion is ExclusionReason.UNCERTAIN:
             how = self._how_to_repeat(job, period)
             return f"Check whether the target did this work. If so, mark it as done. If not, {how}."
-        if objection is Objection.UNKNOWN:
+        if exclusion is ExclusionReason.UNKNOWN:
             return f"Tocsin cannot tell whether this was done. If not, {how}."
         is_passed_over = self._selected and not chosen and period.status is Status.CHECK
-        if objection is Objection.IN_DOUBT or is_passed_over:
+        if exclusion is ExclusionReason.IN_DOUBT or is_passed_over:
             return f"Check whether this work is still needed. If not, mark it. If so, {how}."
-        if objection is Objection.SETTLED or (period.was_never_due and not chosen):
+        if exclusion is ExclusionReason.SETTLED or (period.was_never_due and not chosen):
             return f"A child needs this period. To do it after all, {how}."
         return None
 
@@ -258,29 +258,29 @@ class _Planner:
     def _add_parents(self, node: _Node) -> None:
         job, period = node.job, node.period
         checked = check_parents(self._reader, job, period.key, node.origin, period.needs)
-        if any(check.standing is Standing.NOT_NEEDED for check in checked):
+        if any(check.status is NeedStatus.NOT_NEEDED for check in checked):
             return
-        if period.reason is Cause.NOT_STARTED and checked[0].standing is Standing.MET:
+        if period.reason is Cause.NOT_STARTED and checked[0].status is NeedStatus.MET:
             node.advice = node.advice or (
                 "The job was not started for this period, and Tocsin cannot start it now."
             )
         for check in checked:
-            if check.standing is Standing.MET:
+            if check.status is NeedStatus.MET:
                 continue
             found = [self.add(*needed, node.origin) for needed in self._find_needed(check)]
             node.parents += [(check.need, node_id) for node_id in found]
             if found:
                 continue
-            if check.standing is not Standing.BLOCKED and period.state is not PeriodState.OPEN:
+            if check.status is not NeedStatus.BLOCKED and period.state is not PeriodState.OPEN:
                 node.waits = True  # A repair that awaited it would keep others from starting.
-            elif check.standing is not Standing.PENDING:
+            elif check.status is not NeedStatus.PENDING:
                 node.advice = node.advice or _describe_block(node, check.need)
 
     def _find_needed(self, check: CheckedNeed) -> Iterator[tuple[Job, Period]]:
         """Yield the periods whose success would meet a need."""
         reader, subject, period = self._reader, check.parent.subject, check.period
         if isinstance(subject, Monitor):
-            if period is not None and check.standing is Standing.BLOCKED:
+            if period is not None and check.status is NeedStatus.BLOCKED:
                 yield from self._find_standby_periods(subject, period.key.time)
         elif subject is not None and period is not None:
             run = period.decided_by

@@ -10,7 +10,7 @@ from tocsin.domain.jobs.model import Job
 from tocsin.domain.periods.chains import Span, find_descendants, is_within, list_spans
 from tocsin.domain.periods.identity import PeriodKey
 from tocsin.domain.periods.reader import PeriodReader
-from tocsin.domain.periods.reruns import Consent, Objection, find_objection
+from tocsin.domain.periods.reruns import Consent, ExclusionReason, find_exclusion_reason
 from tocsin.domain.periods.state import Cause, Period
 from tocsin.domain.schedule import Schedule
 from tocsin.domain.schedule.zones import format_local_time
@@ -61,16 +61,16 @@ def select_periods(
     reader.require_history(scheduled[0])
     keys = [PeriodKey(time, variant=variant) for time in scheduled]
     periods = list(reader.load_periods(job, keys).values())
-    objections = [find_objection(period, consent) for period in periods]
-    judged = list(zip(periods, objections, strict=True))
-    if unknown := [period for period, objection in judged if objection is Objection.UNKNOWN]:
+    exclusions = [find_exclusion_reason(period, consent) for period in periods]
+    judged = list(zip(periods, exclusions, strict=True))
+    if unknown := [period for period, exclusion in judged if exclusion is ExclusionReason.UNKNOWN]:
         raise _unknown_history_error(unknown[-1], job.spec.schedule.timezone)
     return Selection(
         job=job,
         scheduled=scheduled,
-        wanted=[period for period, objection in judged if objection is None],
-        unfinished=objections.count(Objection.IN_PROGRESS),
-        uncertain=objections.count(Objection.UNCERTAIN),
+        wanted=[period for period, exclusion in judged if exclusion is None],
+        unfinished=exclusions.count(ExclusionReason.IN_PROGRESS),
+        uncertain=exclusions.count(ExclusionReason.UNCERTAIN),
     )
 
 
@@ -102,9 +102,11 @@ def select_downstream(
         wanted, uncertain = [], 0
         for period in reader.load_periods(job, list(map(PeriodKey, times))).values():
             again = repeat and any(is_within(spans, period.key.time) for spans in rerun)
-            objection = find_objection(period, consent._replace(settled=again, unknown=again))
-            wanted += [period] if objection in (None, Objection.IN_PROGRESS) else []
-            uncertain += objection is Objection.UNCERTAIN
+            exclusion = find_exclusion_reason(
+                period, consent._replace(settled=again, unknown=again)
+            )
+            wanted += [period] if exclusion in (None, ExclusionReason.IN_PROGRESS) else []
+            uncertain += exclusion is ExclusionReason.UNCERTAIN
         selected[job.id] = Selection(
             job=job,
             scheduled=times,

@@ -17,7 +17,7 @@ def find_causes(overdue: Mapping[str, float]) -> set[str]:
     return {namespace for namespace, count in overdue.items() if 2 * count >= most}
 
 
-def find_rivals(rates: Mapping[str, float], behind: Collection[str]) -> set[str]:
+def find_heavy_namespaces(rates: Mapping[str, float], behind: Collection[str]) -> set[str]:
     """Return the namespaces that get more runs a second than any of those that are behind.
 
     Namespaces without a backlog have priority. One that uses more of the node than the others may

@@ -6,7 +6,7 @@ from dataclasses import dataclass, field
 from msgspec.structs import replace
 
 from tocsin.domain.access.permissions import DEFAULT_NAMESPACE
-from tocsin.domain.alerts.incident import SubjectKind, Trouble
+from tocsin.domain.alerts.incident import AlertType, SubjectKind
 from tocsin.domain.alerts.rules_and_silences import FOREVER, AlertPolicy
 from tocsin.domain.alerts.signal import Signal, SignalKind
 from tocsin.domain.alerts.subjects import SubjectInfo
@@ -83,7 +83,7 @@ class OpenProblem(Value, frozen=True, kw_only=True, omit_defaults=True):
             id=self.problem.id,
             sign=SignalKind.DOWN,
             at=now,
-            trouble=Trouble.UNAVAILABLE if problem.critical else Trouble.DEGRADED,
+            trouble=AlertType.UNAVAILABLE if problem.critical else AlertType.DEGRADED,
             since=self.since,
             error=problem.cause,
             hint=problem.remedy,

@@ -10,7 +10,7 @@ from typing import Any
 from msgspec import field
 from msgspec.structs import replace
 
-from tocsin.domain.alerts.incident import SubjectKind, Trouble
+from tocsin.domain.alerts.incident import AlertType, SubjectKind
 from tocsin.domain.alerts.signal import Signal, SignalKind
 from tocsin.domain.deferred.settings import Deferral, OnSilence
 from tocsin.domain.executions.after_attempt import cancellation_reason, settle_attempt
@@ -257,7 +257,7 @@ def mark_worker_missing(run: DeferredRun, message: str, now: Millis) -> Deferred
 
 def missing_worker_signal(attempt: DeferredAttempt, now: Millis) -> Signal:
     """Build the alert for an attempt whose worker is missing or has stopped sending heartbeats."""
-    trouble = Trouble.MISSED if attempt.phase is Phase.WAITING else Trouble.STALE
+    trouble = AlertType.MISSED if attempt.phase is Phase.WAITING else AlertType.STALE
     return Signal(
         kind=SubjectKind.JOB,
         id=attempt.job_id,

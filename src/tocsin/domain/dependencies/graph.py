@@ -66,17 +66,17 @@ def list_standby_monitors(job: Job) -> list[str]:
     return [parent.name for parent in job.spec.after if parent.standby]
 
 
-class PassedOn(NamedTuple):
+class InheritedFields(NamedTuple):
     """What children copy from a parent."""
 
     name: str
     schedule: Schedule | None
 
 
-def follow_edit(follower: Follower, parent: PassedOn) -> JobSpec:
+def follow_edit(follower: Follower, parent: InheritedFields) -> JobSpec:
     """Return a follower's definition after an edit of that parent."""
     spec = follower.job.spec
-    parents: list[PassedOn | None] = [None] * len(spec.after)
+    parents: list[InheritedFields | None] = [None] * len(spec.after)
     parents[follower.position] = parent
     return _follow(spec, parents)
 
@@ -97,11 +97,13 @@ def follow_parents(spec: JobSpec, parents: Sequence[Job | Monitor | None]) -> Jo
 
     An unreadable parent is ``None``, and changes nothing.
     """
-    passed = [PassedOn(parent.name, parent.spec.schedule) if parent else None for parent in parents]
+    passed = [
+        InheritedFields(parent.name, parent.spec.schedule) if parent else None for parent in parents
+    ]
     return _follow(spec, passed)
 
 
-def _follow(spec: JobSpec, parents: Sequence[PassedOn | None]) -> JobSpec:
+def _follow(spec: JobSpec, parents: Sequence[InheritedFields | None]) -> JobSpec:
     after = tuple(
         entry if parent is None else replace(entry, name=parent.name)
         for entry, parent in zip(spec.after, parents, strict=True)

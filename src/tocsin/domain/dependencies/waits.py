@@ -12,7 +12,7 @@ from tocsin.domain.executions.run_context import NO_CONTEXT, update_context
 from tocsin.domain.instant import DAY, MINUTE, SECOND, Millis
 from tocsin.domain.jobs.model import Job, JobSpec
 from tocsin.domain.periods.identity import PeriodKey, find_trigger_id
-from tocsin.domain.periods.parents import Standing, check_parents
+from tocsin.domain.periods.parents import NeedStatus, check_parents
 from tocsin.domain.periods.reader import PeriodReader
 from tocsin.domain.value import Value
 
@@ -97,7 +97,7 @@ def decide(reader: PeriodReader, run: Execution, job: Job) -> Decision:
     now, wait = reader.now, run.parent_wait or ParentWait(since=run.due)
     key = PeriodKey(run.logical_time, find_trigger_id(run))
     checked = check_parents(reader, job, key, (run.context or NO_CONTEXT).origin, wait.needs)
-    standings = {check.standing for check in checked}
+    statuses = {check.status for check in checked}
     misses_at = [check.check_at for check in checked if check.need.standby and check.check_at]
     only_standby = len(misses_at) == len(checked)
     until = max([*misses_at, 0 if only_standby else find_wait_end(run, job.spec, wait.since)])
@@ -105,15 +105,15 @@ def decide(reader: PeriodReader, run: Execution, job: Job) -> Decision:
         wait,
         until=until,
         needs=tuple(check.need for check in checked),
-        blocked_at=(wait.blocked_at or now) if Standing.BLOCKED in standings else None,
+        blocked_at=(wait.blocked_at or now) if NeedStatus.BLOCKED in statuses else None,
     )
     # A retry whose parents are being retried too does not give up at its deadline. The user asked
     # for the whole chain, however long it takes.
-    follows_retries = run.trigger is TriggerKind.RETRY and standings <= {
-        Standing.MET,
-        Standing.PENDING,
+    follows_retries = run.trigger is TriggerKind.RETRY and statuses <= {
+        NeedStatus.MET,
+        NeedStatus.PENDING,
     }
-    if Standing.NOT_NEEDED in standings:
+    if NeedStatus.NOT_NEEDED in statuses:
         outcome = Outcome.NOT_NEEDED
     elif not wait.unmet and _is_held(reader, job, key, wait):
         check_at = now + HOLD_RECHECK

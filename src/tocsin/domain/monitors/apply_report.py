@@ -2,7 +2,7 @@
 
 from msgspec.structs import replace
 
-from tocsin.domain.alerts.incident import Trouble
+from tocsin.domain.alerts.incident import AlertType
 from tocsin.domain.alerts.signal import SignalKind
 from tocsin.domain.instant import MINUTE, Millis
 from tocsin.domain.monitors.diagnosis import describe_failure, detect_timezone_offsets
@@ -156,7 +156,7 @@ def _apply_heartbeat(monitor: Monitor, state: MonitorState, report: Report) -> M
     seen = replace(run, seen_at=report.at, has_heartbeat=True, expired=overrun, awaits_retry=False)
     after = replace_run(after, run, seen)
     stale = any(run.expired and (stale_at(spec, run) or 0) >= state.since for run in after.runs)
-    if run.expired and not stale and state.trouble in {Trouble.STALE, Trouble.SILENT}:
+    if run.expired and not stale and state.trouble in {AlertType.STALE, AlertType.SILENT}:
         return _mark_recovered(monitor, state, after, at)
     return _mark_alive(monitor, state, after, at)
 
@@ -231,8 +231,8 @@ def _apply_end_without_result(
         run, after = end_run(monitor.spec, _record_last_seen(state, report), report)
         after = _record_run(monitor, after, report, at if run is None else run.last_start, at)
         after, text = replace(after, misses=0, wait_until=None), "ran, result unknown"
-    is_overlong = state.trouble is Trouble.OVERRUN and any(run.expired for run in after.runs)
-    if state.trouble is Trouble.FAILED or (is_skipped and (is_overlong or not state.alerting)):
+    is_overlong = state.trouble is AlertType.OVERRUN and any(run.expired for run in after.runs)
+    if state.trouble is AlertType.FAILED or (is_skipped and (is_overlong or not state.alerting)):
         return update_state_only(monitor, state, after)
     text = ": ".join(filter(None, ["skipped" if is_skipped else text, report.error]))
     signals = (build_signal(monitor, SignalKind.UP, at),) if state.alerting else ()
@@ -272,7 +272,7 @@ def _apply_failure(
     if after.failures < spec.failures and not (state.alerting or last_run):
         return set_health(monitor, state, replace(after, wait_until=None), Health.UP, at)
     since = state.since if state.health is Health.DOWN else at
-    return mark_down(monitor, state, after, Trouble.FAILED, at=at, since=since, detail=error)
+    return mark_down(monitor, state, after, AlertType.FAILED, at=at, since=since, detail=error)
 
 
 def _record_run(

@@ -4,7 +4,7 @@ from collections.abc import Collection, Sequence
 
 from msgspec.structs import replace
 
-from tocsin.domain.alerts.incident import Trouble
+from tocsin.domain.alerts.incident import AlertType
 from tocsin.domain.alerts.signal import SignalKind
 from tocsin.domain.duration import format_duration
 from tocsin.domain.instant import MINUTE, Millis
@@ -103,7 +103,7 @@ def _record_miss(
         return _mark_unknown(monitor, state, outage, now)
     if state.health is Health.NEW:
         after = replace(state, alerting=True)
-        never = replace(after, trouble=Trouble.NEVER_REPORTED, since=due)
+        never = replace(after, trouble=AlertType.NEVER_REPORTED, since=due)
         return update_state_only(
             monitor, state, after, build_signal(monitor, SignalKind.DOWN, deadline, never)
         )
@@ -111,7 +111,7 @@ def _record_miss(
     if after.misses < spec.misses and following is not None:
         return update_state_only(monitor, state, replace(after, due_at=following))
     after, detail = replace(after, missed_at=due), "no report arrived within the grace period"
-    return mark_down(monitor, state, after, Trouble.MISSED, at=deadline, since=due, detail=detail)
+    return mark_down(monitor, state, after, AlertType.MISSED, at=deadline, since=due, detail=detail)
 
 
 def _count_misses(
@@ -131,7 +131,7 @@ def _count_misses(
     after = replace(after, misses=state.misses + count)
     if after.misses < spec.misses or _follows_from_overrun(monitor, state):
         return update_state_only(monitor, state, after)
-    missed = replace(after, trouble=Trouble.MISSED, since=state.due_at or due)
+    missed = replace(after, trouble=AlertType.MISSED, since=state.due_at or due)
     return update_state_only(
         monitor, state, after, build_signal(monitor, SignalKind.DOWN, now, missed)
     )
@@ -140,7 +140,7 @@ def _count_misses(
 def _follows_from_overrun(monitor: Monitor, state: MonitorState) -> bool:
     """Whether these are the first runs that a source's scheduler skips for an overlong one."""
     is_first = (state.missed_at or 0) < (state.began_at or 0)
-    is_overrun = state.trouble is Trouble.OVERRUN and not state.obstacle
+    is_overrun = state.trouble is AlertType.OVERRUN and not state.obstacle
     return monitor.has_adapter and is_overrun and is_first
 
 
@@ -162,12 +162,12 @@ def _expire_run(
     if outage := _find_outage(outages, run.seen_at, deadline):
         return _handle_run_in_outage(monitor, after, run, outage, now)
     if deadline == restart_deadline(monitor.spec, run):
-        trouble, error = Trouble.FAILED, run.obstacle
+        trouble, error = AlertType.FAILED, run.obstacle
     elif deadline < limit:
-        trouble = Trouble.STALE
+        trouble = AlertType.STALE
         error = f"no heartbeat for {format_duration(deadline - run.seen_at)}"
     else:
-        trouble = Trouble.OVERRUN
+        trouble = AlertType.OVERRUN
         allowed = limit - run.started_at
         error = f"a run did not end within {format_duration(round(allowed, -3) or allowed)}"
         error += f"; {state.obstacle}" if state.obstacle else ""
@@ -207,7 +207,7 @@ def _mark_unknown(
     after = replace(after, wait_until=state.wait_until or max(now, outage.end + wait))
     detail = "it was due during an outage of Tocsin"
     return set_health(
-        monitor, state, after, Health.UNKNOWN, now, trouble=Trouble.SILENT, detail=detail
+        monitor, state, after, Health.UNKNOWN, now, trouble=AlertType.SILENT, detail=detail
     )
 
 

@@ -2,7 +2,7 @@
 
 from dataclasses import replace
 
-from tocsin.domain.alerts.incident import Closing, Trouble
+from tocsin.domain.alerts.incident import AlertType, Closing
 from tocsin.domain.alerts.signal import SignalKind
 from tocsin.domain.instant import Millis
 from tocsin.domain.monitors.due_times import (
@@ -91,9 +91,9 @@ def apply_edit(
     # The edit may lower `failures` or `misses` to a count that the monitor has already reached.
     # Alert now, because the next run may be far away.
     if spec.failures <= state.failures < before.failures:
-        trouble, detail = Trouble.FAILED, state.error
+        trouble, detail = AlertType.FAILED, state.error
     elif spec.misses <= state.misses < before.misses:
-        trouble, detail = Trouble.MISSED, "the threshold of misses was lowered"
+        trouble, detail = AlertType.MISSED, "the threshold of misses was lowered"
     else:
         return update
     return update.followed_by(
@@ -164,7 +164,7 @@ def _has_missed_enough(spec: MonitorSpec, state: MonitorState) -> bool:
 def _alerts_for_miss(state: MonitorState) -> bool:
     if state.health is Health.NEW:
         return state.alerting
-    return state.health is Health.DOWN and state.trouble is Trouble.MISSED
+    return state.health is Health.DOWN and state.trouble is AlertType.MISSED
 
 
 def apply_moved_due_time(
@@ -213,7 +213,7 @@ def apply_clock_reset(monitor: Monitor, state: MonitorState, now: Millis) -> Mon
         misses=0 if missed else state.misses,
     )
     detail = "the clock was set back"
-    silent = state.trouble is not None and state.trouble is not Trouble.FAILED
+    silent = state.trouble is not None and state.trouble is not AlertType.FAILED
     if too_soon or (silent and state.since > now):
         return _dismiss_alert(
             monitor, after, replace(after, misses=0), now, detail, dismissal=Closing.CLOCK_RESET

@@ -6,7 +6,7 @@ from typing import Any
 
 from msgspec import field
 
-from tocsin.domain.alerts.incident import Trouble
+from tocsin.domain.alerts.incident import AlertType
 from tocsin.domain.alerts.signal import Signal
 from tocsin.domain.instant import Millis
 from tocsin.domain.monitors.model import OUTAGE_AFTER, Health, MonitorSpec
@@ -166,7 +166,7 @@ class MonitorState(Value, frozen=True, kw_only=True, omit_defaults=True, rename=
     health: Health = Health.NEW
     since: Millis
     """When the monitor entered its current health."""
-    trouble: Trouble | None = None
+    trouble: AlertType | None = None
     """Why the monitor is down or unknown."""
     due_at: Millis | None = None
     """When the next run is due; ``None``: never."""
@@ -249,7 +249,7 @@ class Transition:
     at: Millis
     before: Health
     health: Health
-    trouble: Trouble | None = None
+    trouble: AlertType | None = None
     detail: str | None = None
     """An explanation that is shown in the monitor's history."""
 

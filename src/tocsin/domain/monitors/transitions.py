@@ -2,7 +2,7 @@
 
 from msgspec.structs import replace
 
-from tocsin.domain.alerts.incident import SubjectKind, Trouble
+from tocsin.domain.alerts.incident import AlertType, SubjectKind
 from tocsin.domain.alerts.signal import Signal, SignalKind
 from tocsin.domain.instant import HOUR, MINUTE, Millis
 from tocsin.domain.monitors.diagnosis import timezone_hint
@@ -16,7 +16,9 @@ MIN_LOGGED_LATENESS: Millis = MINUTE
 MISS_COUNT_INTERVAL: Millis = HOUR
 """Minimum time between counts of the misses of a monitor that is down."""
 
-_GROUPED = frozenset({Trouble.MISSED, Trouble.STALE, Trouble.SILENT, Trouble.NEVER_REPORTED})
+_GROUPED = frozenset(
+    {AlertType.MISSED, AlertType.STALE, AlertType.SILENT, AlertType.NEVER_REPORTED}
+)
 """The alert types for which several monitors are grouped into one incident."""
 
 
@@ -27,7 +29,7 @@ def set_health(
     health: Health,
     at: Millis,
     *,
-    trouble: Trouble | None = None,
+    trouble: AlertType | None = None,
     detail: str | None = None,
     signals: tuple[Signal, ...] = (),
 ) -> MonitorUpdate:
@@ -68,7 +70,7 @@ def mark_down(
     monitor: Monitor,
     before: MonitorState,
     after: MonitorState,
-    trouble: Trouble,
+    trouble: AlertType,
     *,
     at: Millis,
     since: Millis,
@@ -88,8 +90,8 @@ def build_signal(
     """Build the alert signal for a monitor's health change, with failure details from ``state``."""
     if state is None:
         return Signal(kind=SubjectKind.MONITOR, id=monitor.id, sign=sign, at=at)
-    missed = state.trouble is Trouble.MISSED
-    not_started = missed or state.trouble is Trouble.NEVER_REPORTED
+    missed = state.trouble is AlertType.MISSED
+    not_started = missed or state.trouble is AlertType.NEVER_REPORTED
     return Signal(
         kind=SubjectKind.MONITOR,
         id=monitor.id,

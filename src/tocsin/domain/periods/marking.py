@@ -11,7 +11,7 @@ from tocsin.domain.periods.chains import find_descendants
 from tocsin.domain.periods.identity import PeriodKey
 from tocsin.domain.periods.listing import find_unsettled
 from tocsin.domain.periods.marks import Mark, MarkKind
-from tocsin.domain.periods.parents import Standing, check_period
+from tocsin.domain.periods.parents import NeedStatus, check_needs_of_period
 from tocsin.domain.periods.reader import PeriodReader
 from tocsin.domain.periods.starts import was_scheduled
 from tocsin.domain.periods.state import Cause, Period, PeriodState, Status
@@ -106,8 +106,8 @@ def find_dependent_periods(
             for period in (*unsettled, *others.values()):
                 if period.status in {Status.DONE, Status.SKIPPED} or period.reason is Cause.RUNNING:
                     continue
-                checks = check_period(reader, job, period)
-                unmet = (check for check in checks if check.standing is not Standing.MET)
+                checks = check_needs_of_period(reader, job, period)
+                unmet = (check for check in checks if check.status is not NeedStatus.MET)
                 if any(
                     check.period and (check.need.id, check.period.key) in needed for check in unmet
                 ):

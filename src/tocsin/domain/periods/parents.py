@@ -33,7 +33,7 @@ MAX_DEPTH = 50
 """How far up a chain the cause of a wait is followed."""
 
 
-class Standing(Enum):
+class NeedStatus(Enum):
     """Whether a parent has the result that a child's run needs."""
 
     MET = auto()
@@ -52,7 +52,7 @@ class CheckedNeed(NamedTuple):
 
     need: Need
     parent: LinkedParent
-    standing: Standing
+    status: NeedStatus
     period: Period | None = None
     check_at: Millis | None = None
     """When the status may change without any new result, such as at a monitor's deadline."""
@@ -87,14 +87,14 @@ def check_parents(
         same = before is not None and before.met and before.same_period(need)
         found = _check(reader, need, parent, was_met=same)
         flags = {
-            "met": found.standing is Standing.MET,
-            "blocked": found.standing is Standing.BLOCKED,
+            "met": found.status is NeedStatus.MET,
+            "blocked": found.status is NeedStatus.BLOCKED,
         }
         checked.append(found._replace(need=replace(need, **flags)))
     return checked
 
 
-def check_period(reader: PeriodReader, job: Job, period: Period) -> list[CheckedNeed]:
+def check_needs_of_period(reader: PeriodReader, job: Job, period: Period) -> list[CheckedNeed]:
     """Check the needs of a stored period; there are none unless it ``needs_parents``."""
     if not needs_parents(job, period):
         return []
@@ -103,14 +103,14 @@ def check_period(reader: PeriodReader, job: Job, period: Period) -> list[Checked
 
 def is_stuck(reader: PeriodReader, checked: CheckedNeed, depth: int = MAX_DEPTH) -> bool:
     """Whether a need stays unmet unless somebody acts, here or further up the chain."""
-    if checked.standing is not Standing.PENDING:
-        return checked.standing is not Standing.MET
+    if checked.status is not NeedStatus.PENDING:
+        return checked.status is not NeedStatus.MET
     job, period = checked.parent.subject, checked.period
     if not (depth and isinstance(job, Job) and period and period.awaits_parents):
         return False
     return any(
-        need.standing is not Standing.NOT_NEEDED and is_stuck(reader, need, depth - 1)
-        for need in check_period(reader, job, period)
+        need.status is not NeedStatus.NOT_NEEDED and is_stuck(reader, need, depth - 1)
+        for need in check_needs_of_period(reader, job, period)
     )
 
 
@@ -178,22 +178,22 @@ def _descends_from(reader: PeriodReader, parent: LinkedParent | None, origin: st
 
 def _check(reader: PeriodReader, need: Need, parent: LinkedParent, *, was_met: bool) -> CheckedNeed:
     if parent.subject is None or (need.period is None and need.since is None):
-        return CheckedNeed(need, parent, Standing.AWAITED)
+        return CheckedNeed(need, parent, NeedStatus.AWAITED)
     if need.standby:
         return _check_standby(reader, need, parent)
     period = None if need.period is None else _load_period(reader, parent, need)
     if period is not None and period.state is PeriodState.DONE:
-        return CheckedNeed(need, parent, Standing.MET, period)
+        return CheckedNeed(need, parent, NeedStatus.MET, period)
     if period is None or need.since is not None:
         is_met = was_met or reader.has_result(parent, need) or _has_stood_in(reader, parent, need)
-        return CheckedNeed(need, parent, Standing.MET if is_met else Standing.AWAITED)
+        return CheckedNeed(need, parent, NeedStatus.MET if is_met else NeedStatus.AWAITED)
     if period.state is PeriodState.UNKNOWN and (was_met or reader.has_result(parent, need)):
-        return CheckedNeed(need, parent, Standing.MET, period)
+        return CheckedNeed(need, parent, NeedStatus.MET, period)
     if period.reason is Reason.NOT_NEEDED:
-        return CheckedNeed(need, parent, Standing.NOT_NEEDED, period)
+        return CheckedNeed(need, parent, NeedStatus.NOT_NEEDED, period)
     if period.state is PeriodState.IN_PROGRESS or _will_start(reader, parent, period):
-        return CheckedNeed(need, parent, Standing.PENDING, period, period.check_at)
-    return CheckedNeed(need, parent, Standing.BLOCKED, period)
+        return CheckedNeed(need, parent, NeedStatus.PENDING, period, period.check_at)
+    return CheckedNeed(need, parent, NeedStatus.BLOCKED, period)
 
 
 def _load_period(reader: PeriodReader, parent: LinkedParent, need: Need) -> Period | None:
@@ -236,12 +236,12 @@ def _check_standby(reader: PeriodReader, need: Need, parent: LinkedParent) -> Ch
         or is_marked
         or (is_missed and _is_excused(parent, need, missed_at or 0, reader.now))
     ):
-        standing = Standing.NOT_NEEDED
+        status = NeedStatus.NOT_NEEDED
     elif missed_at is None:
-        standing = Standing.AWAITED
+        status = NeedStatus.AWAITED
     else:
-        standing = Standing.MET if is_missed else Standing.PENDING
-    return CheckedNeed(need, parent, standing, check_at=missed_at)
+        status = NeedStatus.MET if is_missed else NeedStatus.PENDING
+    return CheckedNeed(need, parent, status, check_at=missed_at)
 
 
 def _find_miss_deadline(reader: PeriodReader, parent: LinkedParent, need: Need) -> Millis | None:

@@ -16,7 +16,7 @@ from tocsin.domain.executions.since_windows import find_time_before, find_window
 from tocsin.domain.jobs.model import Job, Track
 from tocsin.domain.periods.identity import PeriodKey
 from tocsin.domain.periods.reader import PeriodReader
-from tocsin.domain.periods.reruns import Consent, find_objection
+from tocsin.domain.periods.reruns import Consent, find_exclusion_reason
 from tocsin.domain.periods.starts import find_schedule_at
 from tocsin.domain.periods.state import Cause, Period, has_failed
 from tocsin.domain.periods.tracking import find_track, is_extra
@@ -103,7 +103,7 @@ def select_undone(repeats: Sequence[Repeat], consent: Consent) -> list[Repeat]:
             # such a period itself. It therefore covers only those of its own kind.
             and (wider.period.uncertain_call is None) == (period.uncertain_call is None)
         )
-        if is_inside or find_objection(period, consent):
+        if is_inside or find_exclusion_reason(period, consent):
             continue
         selected.append(repeat)
         if find_window(run) is not None:
@@ -115,7 +115,7 @@ def find_covering_run(period: Period, consent: Consent) -> Execution | None:
     """Return the run that stands in place of a retry, if its period must not run."""
     return (
         (period.decided_by or next(iter(period.runs), None))
-        if find_objection(period, consent)
+        if find_exclusion_reason(period, consent)
         else None
     )
 

@@ -28,7 +28,7 @@ class Consent(NamedTuple):
     """See ``Period.is_in_doubt``. Only a repair leaves these out."""
 
 
-class Objection(Enum):
+class ExclusionReason(Enum):
     """Why a retry, backfill or repair leaves a period out."""
 
     IN_PROGRESS = auto()
@@ -38,21 +38,21 @@ class Objection(Enum):
     IN_DOUBT = auto()
 
 
-def find_objection(period: Period, consent: Consent) -> Objection | None:
+def find_exclusion_reason(period: Period, consent: Consent) -> ExclusionReason | None:
     """Return why a period must not run, or ``None`` if it may."""
     run, mark = period.decided_by, period.mark
     is_newer = (mark.at if mark else (run and run.finished_at) or 0) > consent.at
     match period.state:
         case PeriodState.IN_PROGRESS:
-            return Objection.IN_PROGRESS
+            return ExclusionReason.IN_PROGRESS
         case PeriodState.DONE | PeriodState.WAIVED if not consent.settled or (mark and is_newer):
-            return Objection.SETTLED
+            return ExclusionReason.SETTLED
         case PeriodState.UNCERTAIN if is_newer or not consent.uncertain:
-            return Objection.UNCERTAIN
+            return ExclusionReason.UNCERTAIN
         case PeriodState.UNKNOWN if not consent.unknown:
-            return Objection.UNKNOWN
+            return ExclusionReason.UNKNOWN
         case PeriodState.OPEN if period.is_in_doubt and (is_newer or not consent.in_doubt):
-            return Objection.IN_DOUBT
+            return ExclusionReason.IN_DOUBT
     return None
 
 

@@ -11,7 +11,7 @@ from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.model import Job
 from tocsin.domain.periods.identity import PeriodKey
 from tocsin.domain.periods.listing import list_newest_times
-from tocsin.domain.periods.parents import Standing, check_period
+from tocsin.domain.periods.parents import NeedStatus, check_needs_of_period
 from tocsin.domain.periods.reader import KeyPage, PeriodReader
 from tocsin.domain.periods.series import pack_times
 from tocsin.domain.periods.starts import find_period_start
@@ -37,8 +37,8 @@ def bind_covered_periods(reader: PeriodReader, run: Execution, job: Job) -> Exec
         return run
     times, blocked = set(), set()
     for period in load_periods_between(reader, job, context.since, run.logical_time):
-        checked = check_period(reader, job, period)
-        if any(check.standing is not Standing.MET for check in checked):
+        checked = check_needs_of_period(reader, job, period)
+        if any(check.status is not NeedStatus.MET for check in checked):
             blocked.add(period.key.time)
         times.add(period.key.time)
     return replace(run, context=update_context(context, covers=pack_times(sorted(times - blocked))))

@@ -3,7 +3,7 @@
 from dataclasses import replace
 from typing import Literal
 
-from tocsin.domain.alerts.incident import Trouble
+from tocsin.domain.alerts.incident import AlertType
 from tocsin.domain.instant import Millis, format_instant
 from tocsin.domain.monitors.due_times import next_due_time, report_deadline, run_time_limit
 from tocsin.domain.monitors.model import Health, Monitor
@@ -35,12 +35,12 @@ def apply_last_run(
         after = replace(state, failed_at=last.at, failures=1, error=last.error, output=last.output)
         if spec.failures > 1:
             return MonitorUpdate(state=after)
-        return _mark_broken(monitor, after, Trouble.FAILED, last.at, now)
+        return _mark_broken(monitor, after, AlertType.FAILED, last.at, now)
     if last.status == "started":
         limit = run_time_limit(spec, Run(id="", started_at=last.at, seen_at=last.at))
         error = f"a run has not ended since {format_instant(last.at)}"
         after = replace(state, failed_at=last.at, failures=1, error=error)
-        return _mark_broken(monitor, after, Trouble.OVERRUN, limit, now) if limit < now else None
+        return _mark_broken(monitor, after, AlertType.OVERRUN, limit, now) if limit < now else None
     if state.began_at is not None or spec.schedule is None:
         return None
     first = due = last.at if last.status == "waiting" else next_due_time(spec, last.at)
@@ -52,11 +52,11 @@ def apply_last_run(
         return update_state_only(monitor, state, replace(state, due_at=due, obstacle=last.error))
     cause = last.error or f"no run has started since {format_instant(last.at)}"
     after = replace(state, due_at=first, misses=spec.misses, missed_at=now, obstacle=cause)
-    return _mark_broken(monitor, after, Trouble.MISSED, first, now)
+    return _mark_broken(monitor, after, AlertType.MISSED, first, now)
 
 
 def _mark_broken(
-    monitor: Monitor, state: MonitorState, trouble: Trouble, since: Millis, now: Millis
+    monitor: Monitor, state: MonitorState, trouble: AlertType, since: Millis, now: Millis
 ) -> MonitorUpdate:
     """Mark a monitor down, in one incident with the others of its source."""
     detail, cause = state.error or state.obstacle, source_tag(source_of(monitor.name))

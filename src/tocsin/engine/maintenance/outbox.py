@@ -10,7 +10,7 @@ from typing import Protocol
 import structlog
 
 from tocsin.domain.alerts.due_notifications import MessagePriority, has_severity_risen, retry_delay
-from tocsin.domain.alerts.incident import Incident, SubjectKind, Trouble
+from tocsin.domain.alerts.incident import AlertType, Incident, SubjectKind
 from tocsin.domain.alerts.incident_digest import sort_rarest_first, summarize_incidents
 from tocsin.domain.alerts.incident_state import build_incident
 from tocsin.domain.alerts.notification import Notification, NotificationType, make_test_notification
@@ -191,7 +191,7 @@ class Outbox:
 
     async def _add_last_successes(self, incident: Incident) -> Incident:
         """Find when missed subjects last succeeded. The message is sent even if that fails."""
-        missed = [subject for subject in incident.down if subject.trouble is Trouble.MISSED]
+        missed = [subject for subject in incident.down if subject.trouble is AlertType.MISSED]
         found: dict[str, Millis | None] = {}
         try:
             for subject in missed[:MAX_LAST_SUCCESSES]:

@@ -5,7 +5,7 @@ from typing import Annotated, Protocol
 from pydantic import Field, with_config
 from typing_extensions import TypedDict
 
-from tocsin.domain.alerts.incident import Subject, SubjectKind, Trouble
+from tocsin.domain.alerts.incident import AlertType, Subject, SubjectKind
 from tocsin.domain.alerts.rules_and_silences import FOREVER
 from tocsin.domain.executions.model import Execution, State
 from tocsin.domain.jobs.model import Job
@@ -96,5 +96,5 @@ def _belongs_to_incident(execution: Execution, job: Job, subject: Subject) -> bo
     """Whether an execution failed, or is a run that the incident reports as not done."""
     if execution.state is State.FAILED or has_given_up(job, execution):
         return True
-    reported = subject.trouble is Trouble.MISSED or execution.id == subject.execution_id
+    reported = subject.trouble is AlertType.MISSED or execution.id == subject.execution_id
     return reported and is_missed_run(execution)

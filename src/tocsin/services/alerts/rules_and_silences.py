@@ -13,7 +13,7 @@ from tocsin.domain.alerts.codec import (
     silence_from_json,
     silence_to_json,
 )
-from tocsin.domain.alerts.incident import Severity, SubjectKind, Trouble
+from tocsin.domain.alerts.incident import AlertType, Severity, SubjectKind
 from tocsin.domain.alerts.rules_and_silences import Rule, Silence
 from tocsin.domain.alerts.selectors import SubjectSelector
 from tocsin.domain.errors import FieldProblem, InvalidInput
@@ -50,7 +50,7 @@ class RuleService(DocumentService):
         rule = Rule(
             name=name,
             scope=read_selector(fields.get("when")),
-            troubles=tuple(Trouble(word) for word in dict.fromkeys(fields.get("on") or ())),
+            alert_types=tuple(AlertType(word) for word in dict.fromkeys(fields.get("on") or ())),
             failures=fields.get("failures") or 1,
             late=read_optional_duration(fields, "late", SECOND, WEEK, problems),
             longest=read_optional_duration(fields, "longest_run", SECOND, WEEK, problems),

@@ -11,7 +11,7 @@ from tocsin.domain.executions.model import Execution, State, TriggerKind
 from tocsin.domain.instant import MINUTE, SECOND, Millis
 from tocsin.domain.jobs.model import DeliveryMode, Job, Overlap
 from tocsin.domain.periods.repeats import Repeat, is_range_lost, select_undone
-from tocsin.domain.periods.reruns import Consent, Objection, find_objection
+from tocsin.domain.periods.reruns import Consent, ExclusionReason, find_exclusion_reason
 from tocsin.domain.periods.state import has_unknown_outcome
 from tocsin.services.common.idempotency import IdempotencyKey
 from tocsin.services.common.scope import ScopedService
@@ -99,7 +99,8 @@ class RetryScheduler(ScopedService):
                 [],
             )
         uncertain = sum(
-            find_objection(repeat.period, consent) is Objection.UNCERTAIN for repeat in periods
+            find_exclusion_reason(repeat.period, consent) is ExclusionReason.UNCERTAIN
+            for repeat in periods
         )
         periods = select_undone(periods, consent)
         return RetrySelection(

@@ -11,7 +11,7 @@ from tocsin.domain.access.audit import AuditEntry, AuditSubject
 from tocsin.domain.access.permissions import Action
 from tocsin.domain.calendars.edits import edit_schedule
 from tocsin.domain.dependencies.graph import (
-    PassedOn,
+    InheritedFields,
     affects_children,
     affects_standbys,
     follow_edit,
@@ -153,7 +153,7 @@ class IndirectChanges(AuditedService[IndirectChangeStore]):
         if not affects_children(before, after):
             return audit
         starts_standbys = affects_standbys(before, after)
-        walk = FollowerWalk(self._store, after, PassedOn(after.name, after.spec.schedule))
+        walk = FollowerWalk(self._store, after, InheritedFields(after.name, after.spec.schedule))
         async for follower, parent in walk:
             old, new = follower.job, follow_edit(follower, parent)
             if new == old.spec:
@@ -169,7 +169,7 @@ class IndirectChanges(AuditedService[IndirectChangeStore]):
                     raise self._limit_error(problem.field, old, problem.message)
             diff = masked_diff(spec_to_json(old.spec), spec_to_json(new))
             audit.append(self._entry("job.update", _subject(old), _name(after), *diff))
-            walk.descend(follower, PassedOn(old.name, schedule))
+            walk.descend(follower, InheritedFields(old.name, schedule))
         return audit
 
     async def review_days(

@@ -72,7 +72,7 @@ class ReportClient:
         connection.close()
         if not 200 <= status < 300:
             raise _response_error(self.address, status, response)
-        return _read_objections(response)
+        return _read_exclusion_reasons(response)
 
     def _build_auth_headers(self) -> dict[str, str]:
         headers = {"Tocsin-Namespace": self.namespace} if self.namespace else {}
@@ -96,7 +96,7 @@ def format_rfc3339(at: int) -> str:
     return f"{time.strftime('%Y-%m-%dT%H:%M:%S', time.gmtime(at // 1_000))}.{at % 1_000:03}Z"
 
 
-def _read_objections(response: bytes) -> tuple[list[str], str]:
+def _read_exclusion_reasons(response: bytes) -> tuple[list[str], str]:
     try:
         monitor = json.loads(response)
         ignored = [str(name) for name in monitor.get("ignored_fields", ())]

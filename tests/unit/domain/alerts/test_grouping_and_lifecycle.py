@@ -10,7 +10,7 @@ from tests.support.build import DAY, HOUR, MINUTE, NOW, SECOND, at, cron, every
 from tests.support.stores import InMemory
 from tocsin.channels.port import NotificationError
 from tocsin.channels.texts import body_text
-from tocsin.domain.alerts.incident import Closing, Severity, SubjectKind, Trouble
+from tocsin.domain.alerts.incident import AlertType, Closing, Severity, SubjectKind
 from tocsin.domain.alerts.incident_lifecycle import close_manually
 from tocsin.domain.alerts.selectors import SubjectSelector
 from tocsin.domain.executions.model import ResponseExcerpt
@@ -193,7 +193,9 @@ async def test_the_failure_threshold_of_a_rule_applies_each_time(desk: AlertDesk
 
 
 async def test_a_rule_selects_alert_types_and_their_severity(desk: AlertDesk) -> None:
-    await desk.rule("deaf", scope=SubjectSelector(names=("test-*",)), troubles=(Trouble.MISSED,))
+    await desk.rule(
+        "deaf", scope=SubjectSelector(names=("test-*",)), alert_types=(AlertType.MISSED,)
+    )
     await desk.rule(
         "mild", scope=SubjectSelector(kinds=(SubjectKind.MONITOR,)), severity=Severity.INFO
     )
@@ -211,7 +213,7 @@ async def test_misses_alert_after_a_failure_below_the_threshold(
     await desk.wait(3 * HOUR)
     assert desk.news() == ["ops opened import"]
     (subject,) = (await desk.incidents())[0].subjects
-    assert (subject.trouble, subject.count) == (Trouble.MISSED, 3)
+    assert (subject.trouble, subject.count) == (AlertType.MISSED, 3)
 
 
 async def test_a_miss_after_a_manual_close_is_notified_again(desk: AlertDesk) -> None:

@@ -18,8 +18,8 @@ from tests.support.build import (
 )
 from tests.support.monitors import outage
 from tocsin.domain.alerts.job_deadlines import (
-    Allowance,
     LostPeriods,
+    TimeBudget,
     grace_after_outage,
     needs_deadline,
 )
@@ -54,7 +54,7 @@ def test_a_due_period_needs_a_deadline_unless_it_was_dropped_on_purpose(state, r
     ("grace", "wait"), [(None, 5 * MINUTE), (MINUTE, 5 * MINUTE), (HOUR, HOUR)]
 )
 def test_a_run_may_wait_for_its_misfire_grace_and_then_for_its_pool(grace, wait):
-    assert Allowance(spec=spec(misfire=Misfire(grace=grace)), max_wait=DAY).wait == wait + DAY
+    assert TimeBudget(spec=spec(misfire=Misfire(grace=grace)), max_wait=DAY).wait == wait + DAY
 
 
 @pytest.mark.parametrize(
@@ -67,7 +67,7 @@ def test_a_run_may_wait_for_its_misfire_grace_and_then_for_its_pool(grace, wait)
     ],
 )
 def test_a_run_that_has_begun_gets_time_for_all_its_attempts(fields, allowed):
-    deadline = Allowance(spec=JOB.spec, longest_run=HOUR).run_deadline(execution(JOB, **fields))
+    deadline = TimeBudget(spec=JOB.spec, longest_run=HOUR).run_deadline(execution(JOB, **fields))
     assert deadline == NOW + 5 * MINUTE + allowed
 
 
@@ -75,9 +75,9 @@ def test_a_run_that_has_begun_gets_time_for_all_its_attempts(fields, allowed):
     ("overlap", "allowed"), [(Overlap.SKIP, HOUR + ALL_ATTEMPTS), (Overlap.REPLACE, MINUTE)]
 )
 def test_a_lost_period_waits_as_long_as_another_run_can_take(overlap, allowed):
-    allowance = Allowance(spec=replace(JOB.spec, overlap=overlap), max_wait=HOUR)
+    time_budget = TimeBudget(spec=replace(JOB.spec, overlap=overlap), max_wait=HOUR)
     assert (
-        allowance.loss_deadline(LostPeriods(due=NOW - DAY, ended_at=NOW), running=False)
+        time_budget.loss_deadline(LostPeriods(due=NOW - DAY, ended_at=NOW), running=False)
         == NOW + allowed + MINUTE
     )
 

@@ -7,7 +7,7 @@ import pytest
 from tests.support import build
 from tests.support.build import HOUR, MINUTE, NOW, SECOND
 from tocsin.domain.alerts.grouping import GroupingInput, apply_signals
-from tocsin.domain.alerts.incident import Trouble
+from tocsin.domain.alerts.incident import AlertType
 from tocsin.domain.alerts.job_signals import (
     failure_signal,
     is_miss,
@@ -92,7 +92,7 @@ def test_a_run_that_could_not_start_in_time_is_a_miss(trigger, further):
     ("trouble", "shared"), [("missed", True), ("late", True), ("failed", False), ("overrun", False)]
 )
 def test_only_missed_and_late_runs_are_grouped_across_hosts(trouble, shared):
-    signal = replace(miss_signal(build.execution(JOB)), trouble=Trouble(trouble))
+    signal = replace(miss_signal(build.execution(JOB)), trouble=AlertType(trouble))
     first, second = (job_info(JOB).grouping_key(replace(signal, host=host)) for host in "ab")
     assert (first == second) is shared
 
@@ -116,7 +116,7 @@ def test_a_stopped_job_alerts_only_for_runs_that_were_requested_later(status):
 def test_only_finished_failures_make_a_rule_pause_a_job(trouble, count, unfinished, paused):
     signal = replace(
         failure_signal(build.execution(JOB), count=count, since=NOW),
-        trouble=Trouble(trouble),
+        trouble=AlertType(trouble),
         unfinished=unfinished,
     )
     stored = GroupingInput(

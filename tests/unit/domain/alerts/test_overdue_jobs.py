@@ -7,8 +7,8 @@ import pytest
 from tests.support import build
 from tests.support.alerts import subject
 from tests.support.build import DAY, HOUR, MINUTE, NOW, SECOND
-from tocsin.domain.alerts.incident import SubjectKind, Trouble
-from tocsin.domain.alerts.job_deadlines import Allowance, LostPeriods
+from tocsin.domain.alerts.incident import AlertType, SubjectKind
+from tocsin.domain.alerts.job_deadlines import LostPeriods, TimeBudget
 from tocsin.domain.alerts.overdue_jobs import JobActivity, check_job
 from tocsin.domain.alerts.rules_and_silences import Rule
 from tocsin.domain.deferred.attempts import DeferredAttempt, Phase
@@ -27,7 +27,7 @@ def check(now=LATER, **facts):
         job_id=JOB.id,
         job=JOB,
         rule=Rule(),
-        allowance=Allowance(spec=JOB.spec),
+        time_budget=TimeBudget(spec=JOB.spec),
         subject=None,
         dismissed_at=0,
         failures=0,
@@ -129,7 +129,7 @@ def test_one_running_run_gives_a_lost_period_the_longest_run_of_the_rule():
     runs = [build.execution(JOB, now, state=State.CLAIMED), build.triggered(JOB, now)]
     facts = {
         "lost": LostPeriods(due=NOW, ended_at=NOW),
-        "allowance": Allowance(spec=JOB.spec, longest_run=DAY),
+        "time_budget": TimeBudget(spec=JOB.spec, longest_run=DAY),
     }
     assert check(now, unfinished=runs, **facts).signal is None
     assert check(now, unfinished=runs[1:], **facts).signal.trouble == "missed"
@@ -188,7 +188,7 @@ def test_a_deferred_run_starts_when_its_worker_does(phase, error):
 def test_a_job_with_an_unreadable_definition_still_misses_its_lost_period():
     signal = check(
         job=None,
-        allowance=Allowance(spec=None),
+        time_budget=TimeBudget(spec=None),
         lost=LostPeriods(due=NOW, ended_at=NOW),
         recent=[cancelled(0)],
     ).signal
@@ -207,15 +207,16 @@ def test_a_wait_for_parents_is_a_miss_five_minutes_after_its_end(wait, until):
     ("troubles", "reported"),
     [
         ((), "failed"),
-        ((Trouble.LATE, Trouble.MISSED), "missed"),
-        ((Trouble.LATE,), "late"),
-        ((Trouble.STALE,), "failed"),
+        ((AlertType.LATE, AlertType.MISSED), "missed"),
+        ((AlertType.LATE,), "late"),
+        ((AlertType.STALE,), "failed"),
     ],
 )
 def test_the_worst_problem_that_the_rule_covers_is_reported(troubles, reported):
     runs = [build.triggered(JOB), build.execution(JOB, attempts=(build.failed_attempt(),))]
     assert (
-        check(rule=Rule(late=MINUTE, troubles=troubles), unfinished=runs).signal.trouble == reported
+        check(rule=Rule(late=MINUTE, alert_types=troubles), unfinished=runs).signal.trouble
+        == reported
     )
 
 

@@ -6,7 +6,7 @@ from tests.support.alerts import subject
 from tests.support.build import DAY, HOUR, NOW, cron, every
 from tocsin.domain.alerts.board import DailyWindow
 from tocsin.domain.alerts.channel_selection import find_unselected_channels
-from tocsin.domain.alerts.incident import Severity, SubjectKind, Trouble
+from tocsin.domain.alerts.incident import AlertType, Severity, SubjectKind
 from tocsin.domain.alerts.rules_and_silences import (
     AlertPolicy,
     BoardRoute,
@@ -95,7 +95,7 @@ def test_a_selector_needs_one_match_in_each_of_its_fields(fields, matches):
 )
 def test_each_trouble_has_a_default_severity(severity, troubles):
     alerts = [
-        AlertPolicy().evaluate(subject(trouble=Trouble(name)), None, NOW) for name in troubles
+        AlertPolicy().evaluate(subject(trouble=AlertType(name)), None, NOW) for name in troubles
     ]
     assert {alert.severity for alert in alerts} == {severity}
 
@@ -105,14 +105,14 @@ def test_each_trouble_has_a_default_severity(severity, troubles):
     [
         ({"count": 2}, False),
         ({"count": 3}, True),
-        ({"trouble": Trouble.MISSED}, True),
-        ({"trouble": Trouble.LATE, "count": 3}, False),
-        ({"trouble": Trouble.DEGRADED, "kind": SubjectKind.COMPONENT}, True),
+        ({"trouble": AlertType.MISSED}, True),
+        ({"trouble": AlertType.LATE, "count": 3}, False),
+        ({"trouble": AlertType.DEGRADED, "kind": SubjectKind.COMPONENT}, True),
     ],
 )
 def test_a_rule_covers_its_troubles_and_counts_only_failures(fields, covered):
     assert (
-        Rule(troubles=(Trouble.FAILED, Trouble.MISSED), failures=3).covers(subject(**fields))
+        Rule(alert_types=(AlertType.FAILED, AlertType.MISSED), failures=3).covers(subject(**fields))
         is covered
     )
 

@@ -9,10 +9,10 @@ from tests.support.alerts import subject
 from tests.support.build import DAY, HOUR, MINUTE, NOW
 from tocsin.domain.alerts.grouping import MAX_SUBJECTS, GroupingInput, apply_signals
 from tocsin.domain.alerts.incident import (
+    AlertType,
     Closing,
     Severity,
     SubjectKind,
-    Trouble,
     causes_first,
     measure_downtime,
 )
@@ -46,7 +46,7 @@ def only(name):
     return SubjectSelector(names=(name,))
 
 
-def down(name, trouble=Trouble.FAILED, **fields):
+def down(name, trouble=AlertType.FAILED, **fields):
     return Signal(
         kind=SubjectKind.JOB, id=name, sign=SignalKind.DOWN, at=NOW, trouble=trouble, **fields
     )
@@ -89,7 +89,7 @@ def test_a_child_joins_its_parents_incident_only_if_it_loses_no_message(parent, 
 
 
 def test_a_run_that_only_waits_for_a_healthy_parent_opens_no_incident():
-    assert group(down("b", Trouble.LATE, blocked_by=("a",), joins_only=True)).incidents == {}
+    assert group(down("b", AlertType.LATE, blocked_by=("a",), joins_only=True)).incidents == {}
 
 
 def test_the_child_of_a_healthy_parent_is_grouped_by_its_own_cause():
@@ -102,7 +102,9 @@ def test_a_one_off_child_does_not_make_its_parents_incident_expire():
 
 
 def test_a_success_that_is_slow_only_by_another_rule_is_a_recovery():
-    result = group(down("a"), down("a", Trouble.OVERRUN, lasted=HOUR), rules=(Rule(longest=HOUR),))
+    result = group(
+        down("a"), down("a", AlertType.OVERRUN, lasted=HOUR), rules=(Rule(longest=HOUR),)
+    )
     assert result.incidents["1"].closing is Closing.RECOVERED
 
 
@@ -111,13 +113,13 @@ def test_a_success_that_is_slow_only_by_another_rule_is_a_recovery():
     [({}, "failed"), ({"lasted": DAY}, "overrun"), ({"after_success": True}, "overrun")],
 )
 def test_a_lesser_problem_replaces_a_failure_only_after_a_success(fields, shown):
-    result = group(down("a"), down("a", Trouble.OVERRUN, **fields), rules=(Rule(longest=HOUR),))
+    result = group(down("a"), down("a", AlertType.OVERRUN, **fields), rules=(Rule(longest=HOUR),))
     assert result.memberships["1", "a"].subject.trouble == shown
 
 
 @pytest.mark.parametrize(("count", "severity"), [(2, "warning"), (3, "critical")])
 def test_failures_raise_the_severity_only_at_the_threshold(count, severity):
-    result = group(down("a", Trouble.LATE), down("a", count=count), rules=(Rule(failures=3),))
+    result = group(down("a", AlertType.LATE), down("a", count=count), rules=(Rule(failures=3),))
     assert result.incidents["1"].severity == severity
 
 
@@ -131,14 +133,14 @@ def test_no_result_ends_the_incident_of_a_job_that_a_rule_has_paused(sign, closi
 
 
 def test_a_stopped_job_misses_nothing():
-    assert group(down("b", Trouble.MISSED), stopped_at=NOW).incidents == {}
+    assert group(down("b", AlertType.MISSED), stopped_at=NOW).incidents == {}
 
 
 @pytest.mark.parametrize(("run", "is_open"), [("late", False), ("other", True), (None, False)])
 def test_the_end_of_a_wait_ends_only_the_alert_about_that_run(run, is_open):
     result = group(
-        down("a", Trouble.LATE, execution_id="late"),
-        end("a", ends=(Trouble.LATE,), execution_id=run),
+        down("a", AlertType.LATE, execution_id="late"),
+        end("a", ends=(AlertType.LATE,), execution_id=run),
     )
     assert result.incidents["1"].open is is_open
 

@@ -2,7 +2,7 @@
 
 import pytest
 
-from tocsin.domain.claims.overload import choose_turn, find_causes, find_rivals
+from tocsin.domain.claims.overload import choose_turn, find_causes, find_heavy_namespaces
 
 
 def test_half_of_the_largest_backlog_is_a_cause_too():
@@ -12,7 +12,7 @@ def test_half_of_the_largest_backlog_is_a_cause_too():
 @pytest.mark.parametrize(("rate", "rivals"), [(10, {"busy", "busiest"}), (201, {"busiest"})])
 def test_a_rival_is_busy_and_gets_more_than_all_who_are_behind(rate, rivals):
     rates = {"late": rate, "quiet": 200, "busy": 201, "busiest": 500}
-    assert find_rivals(rates, ["late", "starved"]) == rivals
+    assert find_heavy_namespaces(rates, ["late", "starved"]) == rivals
 
 
 @pytest.mark.parametrize(("ready", "chosen"), [("abc", "c"), ("ab", None), ("", None)])

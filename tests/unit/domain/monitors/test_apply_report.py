@@ -4,7 +4,7 @@ import pytest
 
 from tests.support.build import DAY, HOUR, MINUTE, NOW, cron, every
 from tests.support.monitors import Watching
-from tocsin.domain.alerts.incident import Trouble
+from tocsin.domain.alerts.incident import AlertType
 from tocsin.domain.alerts.signal import SignalKind
 from tocsin.domain.monitors.model import Health
 from tocsin.domain.monitors.state import ReportStatus
@@ -23,7 +23,7 @@ def test_a_failure_and_the_following_success_are_both_signalled() -> None:
     one = Watching(NIGHTLY).fail(DUE, exit_status=3)
     assert (one.health, one.state.trouble, one.state.error) == (
         Health.DOWN,
-        Trouble.FAILED,
+        AlertType.FAILED,
         "exit status 3",
     )
     assert one.fail(DUE + DAY).signals[-1].count == 2
@@ -41,7 +41,7 @@ def test_a_monitor_is_down_at_its_threshold_of_consecutive_failures() -> None:
 
 def test_tonights_start_does_not_hide_yesterdays_failure() -> None:
     one = Watching(NIGHTLY).fail(DUE).start(DUE + DAY)
-    assert (one.health, one.state.trouble) == (Health.DOWN, Trouble.FAILED)
+    assert (one.health, one.state.trouble) == (Health.DOWN, AlertType.FAILED)
     assert len(one.state.runs) == 1
     assert one.succeed(DUE + DAY + HOUR).health is Health.UP
 

@@ -6,7 +6,7 @@ import pytest
 
 from tests.support.build import DAY, HOUR, MINUTE, NOW, SECOND, at, cron, every
 from tests.support.monitors import Watching, outage
-from tocsin.domain.alerts.incident import Trouble
+from tocsin.domain.alerts.incident import AlertType
 from tocsin.domain.alerts.signal import SignalKind
 from tocsin.domain.instant import parse_instant
 from tocsin.domain.monitors.deadlines import check_unless_queued, miss_deadline
@@ -56,7 +56,7 @@ def test_a_monitor_silent_past_its_grace_is_down() -> None:
     one.look(DUE + HOUR + 700)
     assert (one.health, one.state.trouble, one.state.since) == (
         Health.DOWN,
-        Trouble.MISSED,
+        AlertType.MISSED,
         DUE + HOUR,
     )
     assert one.changes == [Health.UP, Health.LATE, Health.DOWN]
@@ -80,14 +80,14 @@ def test_a_down_monitor_misses_nothing_in_an_outage_of_tocsin() -> None:
     one = Watching(NIGHTLY).fail(NOW).look(DUE + 2 * HOUR, outage(DUE - HOUR, DUE + 2 * HOUR))
     assert (one.health, one.state.trouble, one.signs) == (
         Health.DOWN,
-        Trouble.FAILED,
+        AlertType.FAILED,
         [SignalKind.DOWN],
     )
 
 
 def test_a_run_that_died_while_the_monitor_was_down_does_not_spoil_the_recovery() -> None:
     one = Watching(NIGHTLY, longest_run=HOUR).fail(NOW).start(DUE, "killed").look(DUE + HOUR)
-    assert one.state.trouble is Trouble.FAILED
+    assert one.state.trouble is AlertType.FAILED
     one.start(DUE + DAY, "good").succeed(DUE + DAY + MINUTE, "good")
     assert one.look(DUE + DAY + HOUR).health is Health.UP
 
@@ -107,7 +107,7 @@ def test_a_monitor_is_down_at_its_threshold_of_consecutive_misses() -> None:
 
 def test_a_monitor_that_never_reported_alerts_once() -> None:
     one = Watching(NIGHTLY).look(DUE + HOUR)
-    assert (one.health, one.signals[0].trouble) == (Health.NEW, Trouble.NEVER_REPORTED)
+    assert (one.health, one.signals[0].trouble) == (Health.NEW, AlertType.NEVER_REPORTED)
     assert one.look(DUE + 30 * DAY).signs == [SignalKind.DOWN]
     assert one.start(DUE + 30 * DAY).signs == [SignalKind.DOWN]
     assert one.succeed(DUE + 30 * DAY).signs == [SignalKind.DOWN, SignalKind.UP]
@@ -135,7 +135,7 @@ def test_a_run_that_never_ends_is_an_overrun(
     one = Watching(schedule, longest_run=longest).start(NOW)
     assert one.look(NOW + limit - 1).health is Health.UP
     one.look(NOW + limit)
-    assert (one.health, one.state.trouble) == (Health.DOWN, Trouble.OVERRUN)
+    assert (one.health, one.state.trouble) == (Health.DOWN, AlertType.OVERRUN)
 
 
 def test_the_success_of_an_overrun_recovers_the_monitor() -> None:
@@ -164,21 +164,21 @@ def test_a_run_within_longest_run_may_outlast_the_next_due_time() -> None:
 def test_an_older_run_that_hangs_hides_no_miss() -> None:
     one = Watching(cron("0 * * * *"), longest_run=20 * HOUR).start(NOW, "hangs")
     one.start(NOW + HOUR, "b").succeed(NOW + HOUR + MINUTE, "b")
-    assert one.look(NOW + 2 * HOUR + 6 * MINUTE).state.trouble is Trouble.MISSED
+    assert one.look(NOW + 2 * HOUR + 6 * MINUTE).state.trouble is AlertType.MISSED
 
 
 def test_a_run_whose_heartbeats_stop_is_stale_until_the_next_one() -> None:
     one = Watching().start(NOW, "a").beat(NOW + MINUTE, "a")
     assert one.look(NOW + 11 * MINUTE - 1).health is Health.UP
     one.look(NOW + 11 * MINUTE)
-    assert (one.health, one.state.trouble) == (Health.DOWN, Trouble.STALE)
+    assert (one.health, one.state.trouble) == (Health.DOWN, AlertType.STALE)
     assert one.beat(NOW + 12 * MINUTE, "a").health is Health.UP
 
 
 def test_heartbeats_of_one_run_say_nothing_about_another() -> None:
     one = Watching().start(NOW, "a").start(NOW, "b").beat(NOW + 1, "a").beat(NOW + 2, "b")
     one.beat(NOW + 9 * MINUTE, "b").look(NOW + 11 * MINUTE).beat(NOW + 12 * MINUTE, "b")
-    assert (one.health, one.state.trouble) == (Health.DOWN, Trouble.STALE)
+    assert (one.health, one.state.trouble) == (Health.DOWN, AlertType.STALE)
 
 
 def test_a_heartbeat_does_not_end_a_failure() -> None:
@@ -195,8 +195,8 @@ def test_monitors_due_in_an_outage_get_extra_time_and_then_alert_together() -> N
     assert (one.health, one.signs) == (Health.UNKNOWN, [])
     assert one.look(DUE + 4 * HOUR - 1, out).signs == []
     one.look(DUE + 4 * HOUR, out)
-    assert (one.signals[0].trouble, one.signals[0].cause) == (Trouble.SILENT, "monitor:silent")
-    assert one.look(DUE + DAY + HOUR, out).state.trouble is Trouble.MISSED
+    assert (one.signals[0].trouble, one.signals[0].cause) == (AlertType.SILENT, "monitor:silent")
+    assert one.look(DUE + DAY + HOUR, out).state.trouble is AlertType.MISSED
     assert one.succeed(DUE + DAY + 2 * HOUR).signs == [
         SignalKind.DOWN,
         SignalKind.DOWN,
@@ -265,7 +265,7 @@ def test_a_cancelled_run_raises_no_alarm_and_the_next_is_still_expected() -> Non
     one = Watching(NIGHTLY, longest_run=HOUR).start(DUE, "a").cancel(DUE + MINUTE)
     one.beat(DUE + 2 * MINUTE, "a").fail(DUE + 3 * MINUTE, "a").look(DUE + DAY)
     assert (one.state.runs, one.signs) == ((), [])
-    assert one.look(DUE + DAY + HOUR).state.trouble is Trouble.MISSED
+    assert one.look(DUE + DAY + HOUR).state.trouble is AlertType.MISSED
 
 
 def test_a_cancelled_run_is_forgiven_the_fire_time_that_it_outlasted() -> None:

@@ -6,7 +6,7 @@ import pytest
 
 from tests.support.build import DAY, HOUR, MINUTE, NOW, SECOND, at, cron, every
 from tests.support.monitors import Watching, outage
-from tocsin.domain.alerts.incident import Trouble
+from tocsin.domain.alerts.incident import AlertType
 from tocsin.domain.alerts.signal import SignalKind
 from tocsin.domain.monitors.model import Health
 
@@ -32,7 +32,7 @@ def test_starts_do_not_postpone_the_deadline_and_one_recovery_is_final(rid, limi
 def test_the_next_success_does_not_hide_a_run_that_died(rid):
     one = Watching(HOURLY).start(NOW, rid.format(1))
     one.start(NOW + HOUR, rid.format(2)).succeed(NOW + HOUR + SECOND, rid.format(2))
-    assert one.look(NOW + 66 * MINUTE).state.trouble is Trouble.OVERRUN
+    assert one.look(NOW + 66 * MINUTE).state.trouble is AlertType.OVERRUN
     one.start(NOW + 2 * HOUR, rid.format(3)).succeed(NOW + 2 * HOUR + SECOND, rid.format(3))
     assert one.look(NOW + 3 * HOUR).signs == [SignalKind.DOWN, SignalKind.UP]
 
@@ -208,7 +208,7 @@ def test_overlapping_runs_are_tracked_separately() -> None:
     one = Watching(longest_run=HOUR).start(NOW, "a").start(NOW + MINUTE, "b")
     one.succeed(NOW + 2 * MINUTE, "b")
     assert [run.id for run in one.state.runs] == ["a"]
-    assert one.look(NOW + HOUR).state.trouble is Trouble.OVERRUN
+    assert one.look(NOW + HOUR).state.trouble is AlertType.OVERRUN
 
 
 def test_an_older_run_that_ends_last_makes_nothing_due_earlier() -> None:
@@ -226,4 +226,4 @@ def test_a_heartbeat_replaces_a_lost_start() -> None:
 def test_a_heartbeat_of_a_program_that_does_not_run_its_job_is_no_run() -> None:
     one = Watching(NIGHTLY).beat(DUE - MINUTE)
     assert (one.state.runs, one.state.due_at) == ((), DUE)
-    assert one.look(DUE + HOUR).state.trouble is Trouble.MISSED
+    assert one.look(DUE + HOUR).state.trouble is AlertType.MISSED

@@ -18,22 +18,22 @@ from tocsin.domain.periods.repeats import (
     is_range_lost,
     select_undone,
 )
-from tocsin.domain.periods.reruns import Consent, Objection, find_objection
+from tocsin.domain.periods.reruns import Consent, ExclusionReason, find_exclusion_reason
 from tocsin.domain.periods.windows import is_overtaken
 
 
 @pytest.mark.parametrize(
-    ("found", "changed_at", "objection"),
+    ("found", "changed_at", "exclusion"),
     [
-        (period(mark=mark("done")), mark("done").at, Objection.SETTLED),
-        (period(run("timed_out")), NOW + SECOND, Objection.UNCERTAIN),
-        (period(run("cancelled")), NOW + SECOND, Objection.IN_DOUBT),
+        (period(mark=mark("done")), mark("done").at, ExclusionReason.SETTLED),
+        (period(run("timed_out")), NOW + SECOND, ExclusionReason.UNCERTAIN),
+        (period(run("cancelled")), NOW + SECOND, ExclusionReason.IN_DOUBT),
     ],
 )
-def test_consent_does_not_extend_to_what_happens_after_the_request(found, changed_at, objection):
+def test_consent_does_not_extend_to_what_happens_after_the_request(found, changed_at, exclusion):
     consent = Consent(changed_at, settled=True, uncertain=True)
-    assert find_objection(found, consent) is None
-    assert find_objection(found, consent._replace(at=changed_at - 1)) is objection
+    assert find_exclusion_reason(found, consent) is None
+    assert find_exclusion_reason(found, consent._replace(at=changed_at - 1)) is exclusion
 
 
 def test_a_retry_duplicates_only_a_later_success_that_it_was_not_meant_to_repeat():

@@ -6,7 +6,7 @@ import pytest
 
 from tests.support.build import DAY, HOUR, MINUTE, NOW, SECOND, every
 from tests.support.monitors import Watching, monitor
-from tocsin.domain.alerts.incident import Trouble
+from tocsin.domain.alerts.incident import AlertType
 from tocsin.domain.monitors.deadlines import check_deadlines
 from tocsin.domain.monitors.model import Health, SourceEntry
 from tocsin.domain.monitors.state import MonitorState
@@ -121,7 +121,7 @@ def test_only_a_users_pause_or_schedule_settles_an_untranslatable_entry(
 
 @pytest.mark.parametrize(
     ("changes", "health"),
-    [({}, "up"), ({"since": NOW + HOUR}, "unknown"), ({"trouble": Trouble.SILENT}, "unknown")],
+    [({}, "up"), ({"since": NOW + HOUR}, "unknown"), ({"trouble": AlertType.SILENT}, "unknown")],
 )
 def test_a_returning_source_restores_only_the_health_that_its_silence_took(changes, health):
     watching = hourly().succeed(NOW)

@@ -8,7 +8,7 @@ from sqlalchemy import Connection, bindparam, func, or_, select, text
 
 from tocsin.domain.alerts.blocked_runs import upstream_key
 from tocsin.domain.alerts.grouping import GroupingInput
-from tocsin.domain.alerts.incident import Subject, SubjectKind, Trouble
+from tocsin.domain.alerts.incident import AlertType, Subject, SubjectKind
 from tocsin.domain.alerts.incident_state import REOPEN_WITHIN, IncidentMembership, IncidentState
 from tocsin.domain.alerts.signal import Signal
 from tocsin.domain.alerts.subjects import SubjectInfo, job_info, monitor_info
@@ -69,7 +69,7 @@ def load_grouping_input(
     if any(signal.late is not None for signal in signals):
         # The signal was built with the strictest limits of all rules. Under the job's own rule, a
         # run that seemed too long may only be late, so load those incidents too.
-        causes.add(Trouble.LATE.value)
+        causes.add(AlertType.LATE.value)
     joinable: dict[str, IncidentState] = {}
     for part in sorted_chunks(filter(None, causes)):
         query = select(incidents.c.data).where(text(OPEN), incidents.c.cause.in_(part))

@@ -6,7 +6,7 @@ from typing import Any
 
 from sqlalchemy import Connection, Row, bindparam, func, select, text
 
-from tocsin.domain.alerts.job_deadlines import Allowance, next_fire_time
+from tocsin.domain.alerts.job_deadlines import TimeBudget, next_fire_time
 from tocsin.domain.alerts.overdue_jobs import SKIP_WINDOW, JobActivity, prevents_recovery
 from tocsin.domain.alerts.rules_and_silences import DEFAULT_RULE, AlertPolicy, Rule
 from tocsin.domain.alerts.subjects import as_subject
@@ -134,7 +134,7 @@ def load_activities(
             job_id=job_id,
             job=job,
             rule=rule,
-            allowance=Allowance(
+            time_budget=TimeBudget(
                 spec=None if job is None else job.spec,
                 max_wait=0 if key is None else pools.max_wait(key),
                 longest_run=rule.longest,
@@ -186,7 +186,7 @@ def _timer_due(timer: Row[Any] | None, job: Job | None) -> Millis | None:
 
 
 def _find_queue_progress(conn: Connection, job: Job | None) -> Millis:
-    """Return ``Allowance.queue_moved_at``."""
+    """Return ``TimeBudget.queue_moved_at``."""
     if job is None or job.spec.applied_overlap is Overlap.ALLOW:
         return 0
     if (oldest := conn.scalar(_OLDEST_UNFINISHED, {"of": job.id})) is None:
@@ -198,14 +198,14 @@ def _find_queue_progress(conn: Connection, job: Job | None) -> Millis:
 
 def _with_unfinished_runs(conn: Connection, activity: JobActivity, now: Millis) -> JobActivity:
     """Add the unfinished runs with the earliest deadlines that a user has not dismissed."""
-    allowance, of_job = activity.allowance, {"of": activity.job_id, "now": now}
-    first = activity.dismissed_at - allowance.wait
-    if allowance.queue_moved_at > activity.dismissed_at:
+    time_budget, of_job = activity.time_budget, {"of": activity.job_id, "now": now}
+    first = activity.dismissed_at - time_budget.wait
+    if time_budget.queue_moved_at > activity.dismissed_at:
         # The queue has moved since a user closed the incident. That gives its old runs new
         # deadlines, so they count again.
         first = 0
     limit = max(RECENT, activity.rule.failures)
-    oldest = {**of_job, "first": first - allowance.run_time(running=True), "limit": limit}
+    oldest = {**of_job, "first": first - time_budget.run_time(running=True), "limit": limit}
     rows = {row.id: row for row in conn.execute(_UNFINISHED, oldest)}
     if len(rows) == limit:
         unstarted = conn.execute(_UNSTARTED, {**of_job, "first": first + 1, "limit": 1})

@@ -7,7 +7,7 @@ from typing import Any
 
 from sqlalchemy import Connection, bindparam, func, or_, select, text, union
 
-from tocsin.domain.alerts.incident import Trouble
+from tocsin.domain.alerts.incident import AlertType
 from tocsin.domain.alerts.job_deadlines import START_WITHIN, LostPeriods, list_losses
 from tocsin.domain.alerts.job_signals import recovery_signal
 from tocsin.domain.alerts.signal import SignalKind
@@ -241,14 +241,14 @@ def end_alerts_of_waits(tx: Transaction, runs: Sequence[Execution]) -> None:
     # The job's problem may still be a signal of this transaction, so it cannot be looked up. Each
     # recovery therefore lists the types of problem that it ends.
     signals = [
-        replace(recovery_signal(run), ends=(Trouble.MISSED, Trouble.LATE))
+        replace(recovery_signal(run), ends=(AlertType.MISSED, AlertType.LATE))
         for run in standbys.values()
     ]
     signals += [
         replace(
             recovery_signal(run),
             sign=SignalKind.SET_ASIDE,
-            ends=(Trouble.LATE,),
+            ends=(AlertType.LATE,),
             execution_id=run.id,
         )
         for run in scheduled

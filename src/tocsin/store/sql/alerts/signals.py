@@ -67,8 +67,12 @@ _TAKE = (
 )
 
 
-class AnyTrouble(NamedTuple):
-    """Whether any subject is down, and any job has a deadline row, is failing, or has parents."""
+class NeededLookups(NamedTuple):
+    """Which tables a batch of results must consult; none while everything is healthy.
+
+    Each field says whether anything is in that state at all: a subject that is down, or a job that
+    has a deadline, is failing or has parents.
+    """
 
     down: bool = False
     deadlines: bool = False
@@ -135,9 +139,9 @@ def _last_signal_positions(conn: Connection, ids: Collection[str]) -> dict[str, 
     return found
 
 
-def find_any_trouble(conn: Connection) -> AnyTrouble:
-    """Tell in one statement which lookups a batch of results needs: none while all is healthy."""
-    return AnyTrouble(*conn.execute(_ANY).one())
+def find_needed_lookups(conn: Connection) -> NeededLookups:
+    """Find out with one statement which lookups a batch of results needs."""
+    return NeededLookups(*conn.execute(_ANY).one())
 
 
 def find_alerting_subjects(conn: Connection, ids: Collection[str]) -> set[str]:

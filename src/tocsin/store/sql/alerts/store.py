@@ -113,8 +113,8 @@ class SqlAlerts(StoreBase, AlertStore):
         if len(ids) > 1 and not done:
             # Retry individually from a varying offset, so that failures block no other subject.
             start, faults = now % len(ids), 0
-            for signal_id in ids[start:] + ids[:start]:
-                faults += not process_signals(tx, [signal_id], now)
+            for subject_id in ids[start:] + ids[:start]:
+                faults += not process_signals(tx, [subject_id], now)
                 if faults == MAX_FAILED_SUBJECTS:
                     break
         more = review_due_incidents(tx, now) or done
@@ -167,7 +167,7 @@ class SqlAlerts(StoreBase, AlertStore):
         live = select(executions.c.id).where(text(LIVE), text(NO_BACKFILL))
         for ids in sorted_chunks(found):
             locked = live.where(executions.c.id.in_(ids)).with_for_update(skip_locked=True)
-            add_signals(tx, [found[incident_id] for incident_id in tx.conn.scalars(locked).all()])
+            add_signals(tx, [found[run_id] for run_id in tx.conn.scalars(locked).all()])
 
     @override
     async def set_job_aside(self, job_id: str, *, now: Millis) -> None:

@@ -11,7 +11,7 @@ from typing import Any
 import structlog
 from sqlalchemy import Connection, bindparam, exists, func, or_, select, text, union_all
 
-from tocsin.domain.alerts.incident import Subject, SubjectKind, Trouble
+from tocsin.domain.alerts.incident import AlertType, Subject, SubjectKind
 from tocsin.domain.alerts.incident_lifecycle import ONE_OFF_EXPIRY
 from tocsin.domain.alerts.job_deadlines import START_WITHIN
 from tocsin.domain.alerts.job_signals import failure_signal
@@ -198,7 +198,7 @@ def _late_jobs(conn: Connection, now: Millis, cache: PolicyCache) -> list[str]:
                 id=row.id,
                 name=row.name,
                 tags=tuple(parse_stored_tags(row.spec) or ()),
-                trouble=Trouble.LATE,
+                trouble=AlertType.LATE,
                 since=oldest[row.id],
                 last_at=now,
             )
@@ -244,15 +244,15 @@ def check_deadlines(tx: Transaction, ids: Sequence[str], now: Millis) -> None:
     active = [row.job_id for row in rows if row.active and row.job_id not in deferred]
     done = [row.job_id for row in rows if not row.active]
     for activity in load_activities(conn, tx.cache, active, now) if active else ():
-        verdict = check_job(activity, now)
-        if verdict.signal is not None:
-            add_signals(tx, [verdict.signal], now=now)
-        if verdict.lost is None and verdict.check_at is None:
+        check = check_job(activity, now)
+        if check.signal is not None:
+            add_signals(tx, [check.signal], now=now)
+        if check.lost is None and check.check_at is None:
             done.append(activity.job_id)
-        elif verdict.lost is None:
-            update_deadline(conn, activity.job_id, check_at=verdict.check_at, ended_at=None)
+        elif check.lost is None:
+            update_deadline(conn, activity.job_id, check_at=check.check_at, ended_at=None)
         else:
-            update_deadline(conn, activity.job_id, check_at=verdict.check_at)
+            update_deadline(conn, activity.job_id, check_at=check.check_at)
     clear_deadlines(conn, done)
 
 
@@ -288,7 +288,7 @@ def _last_failure(conn: Connection, job_id: str, since: Millis, count: int) -> S
         if execution.state is State.FAILED:
             return failure_signal(execution, count=count, since=since)
     signal = Signal(kind=SubjectKind.JOB, id=job_id, sign=SignalKind.DOWN, at=since)
-    return replace(signal, trouble=Trouble.FAILED, count=count)
+    return replace(signal, trouble=AlertType.FAILED, count=count)
 
 
 def find_overdue_jobs(conn: Connection, _now: Millis) -> Sequence[str]:

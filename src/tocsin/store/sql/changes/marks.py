@@ -22,7 +22,7 @@ from tocsin.domain.periods.state import Cause, Period
 from tocsin.store.port.periods import MarkResult
 from tocsin.store.sql.access.audit import write_audit
 from tocsin.store.sql.alerts.recoveries import settle_lost_periods
-from tocsin.store.sql.alerts.signals import find_any_trouble
+from tocsin.store.sql.alerts.signals import find_needed_lookups
 from tocsin.store.sql.backfills.rows import record_backfill_results
 from tocsin.store.sql.changes.jobs import NO_STORAGE_LIMITS, change_job
 from tocsin.store.sql.common.transaction import Transaction
@@ -119,7 +119,7 @@ def _act_as_results(tx: Transaction, stand_ins: Sequence[Execution], mark: Mark)
     if mark.kind is MarkKind.DONE:
         note_changed_runs(tx, stand_ins, mark.at)
         results = Outcomes(past, frozenset(), lambda _: True)
-        update_job_health(tx, results, find_any_trouble(tx.conn), NO_LIMITS, mark.at)
+        update_job_health(tx, results, find_needed_lookups(tx.conn), NO_LIMITS, mark.at)
     else:
         _note_for_children(tx, [(run.job_id, run.logical_time) for run in stand_ins], mark)
         settle_lost_periods(tx.conn, {run.job_id: run for run in past}, check_again=False)

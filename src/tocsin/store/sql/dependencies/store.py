@@ -73,7 +73,7 @@ class SqlDependencies(SqlLargeWrites, DependencyStore):
     def list_children(self, conn: Connection, parent_id: str, *, limit: int) -> Sequence[Job]:
         ids = list_child_ids(conn, parent_id, limit)
         found = load_jobs(conn, self._cache, ids)
-        return [found[parent_id] for parent_id in ids if parent_id in found]
+        return [found[child_id] for child_id in ids if child_id in found]
 
     @override
     @read_transaction

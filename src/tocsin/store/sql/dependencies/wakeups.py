@@ -61,7 +61,7 @@ class Wakeup(NamedTuple):
     parent_ids: Sequence[str]
 
 
-class Woken(NamedTuple):
+class AffectedWaits(NamedTuple):
     """The executions that a search has found, and whether those are all."""
 
     runs: dict[str, str]
@@ -69,7 +69,7 @@ class Woken(NamedTuple):
     is_complete: bool
 
 
-def find_affected_waits(conn: Connection, wakeup: Wakeup) -> Woken:
+def find_affected_waits(conn: Connection, wakeup: Wakeup) -> AffectedWaits:
     """Find some of the executions, and leave the others to an operation in each namespace."""
     woken = _search(conn, wakeup, WOKEN_PER_TRANSACTION)
     if not woken.is_complete:
@@ -83,7 +83,7 @@ def continue_wakeup(conn: Connection, operation: Operation, now: Millis) -> None
     """Make further executions due. Checking one that is not affected does no harm."""
     lock_dependencies(conn)
     room = WOKEN_PER_STEP
-    for query, values in _list_queries(Wakeup(*load_json(operation.state))):
+    for query, values in _build_wait_queries(Wakeup(*load_json(operation.state))):
         ids = conn.scalars(query, {**values, "after": now, "limit": room}).all()
         make_due(conn, ids, now)
         if (room := room - len(ids)) == 0:
@@ -108,9 +108,9 @@ def _divide(conn: Connection, wakeup: Wakeup) -> Iterator[tuple[str, Wakeup]]:
         yield namespace, Wakeup(periods, sorted(own & {*job_ids}), sorted(own & {*parent_ids}))
 
 
-def _search(conn: Connection, wakeup: Wakeup, limit: int) -> Woken:
+def _search(conn: Connection, wakeup: Wakeup, limit: int) -> AffectedWaits:
     found: dict[str, str] = {}
-    for query, values in _list_queries(wakeup):
+    for query, values in _build_wait_queries(wakeup):
         rows = conn.execute(query, {**values, "after": -1, "limit": limit + 1}).all()
         for run_id, job_id, parent_id, period in rows[:limit]:
             span = wakeup.changed[parent_id] if query is _OF_PERIODS else None
@@ -118,10 +118,10 @@ def _search(conn: Connection, wakeup: Wakeup, limit: int) -> Woken:
                 found[run_id] = job_id
         if (limit := limit - len(rows)) < 0:
             break
-    return Woken(found, is_complete=limit >= 0)
+    return AffectedWaits(found, is_complete=limit >= 0)
 
 
-def _list_queries(wakeup: Wakeup) -> Iterator[tuple[Any, Mapping[str, object]]]:
+def _build_wait_queries(wakeup: Wakeup) -> Iterator[tuple[Any, Mapping[str, object]]]:
     for part in sorted_chunks(wakeup.changed):
         firsts, lasts = zip(*(wakeup.changed[parent_id] for parent_id in part), strict=True)
         yield _OF_PERIODS, {"ids": part, "first": min(firsts), "last": max(lasts)}

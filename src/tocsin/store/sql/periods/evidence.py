@@ -73,7 +73,7 @@ def load_periods(
     if job.spec.target.uses_since or conn.scalar(_HAD_WINDOWS, {"of": job.id}):
         _add_windows(conn, job, evidence, [key for key in undecided if periods[key].is_usual])
     if orphans := [key for key in undecided if not _has_first_run(evidence[key])]:
-        _add_surroundings(conn, job, evidence, orphans, now)
+        _add_causes_of_missing_runs(conn, job, evidence, orphans, now)
         for key in set(list_unstarted(job)).intersection(orphans):
             evidence[key] = replace(evidence[key], unplanned=True)
     for key in undecided:
@@ -129,7 +129,7 @@ def _cuts(run: Execution, job: Job, key: PeriodKey) -> bool:
     return since < job.created_at and period_start(job.spec.schedule, key.time) < since
 
 
-def _add_surroundings(
+def _add_causes_of_missing_runs(
     conn: Connection,
     job: Job,
     evidence: dict[PeriodKey, Evidence],
@@ -153,7 +153,7 @@ def _add_surroundings(
                 ranges = load_skipped_ranges(conn, job.id, planned[0], planned[-1])
                 pauses = load_pauses(conn, job.id, planned[0], planned[-1])
                 past = load_past_schedules(conn, job.id)
-                invented = _find_invented(conn, job, past, planned)
+                invented = _find_never_scheduled(conn, job, past, planned)
                 rescheduled = invented | _infer_rescheduled(conn, job, past, planned)
     starts = [run.fire_time for run in ranges]
     for key in keys:
@@ -176,7 +176,7 @@ def _add_surroundings(
         )
 
 
-def _find_invented(
+def _find_never_scheduled(
     conn: Connection, job: Job, past: Sequence[PastSchedule], times: Sequence[Millis]
 ) -> set[Millis]:
     """Return the times that only a later schedule has, from the day of the job's earliest run."""

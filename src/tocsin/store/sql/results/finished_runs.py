@@ -17,8 +17,8 @@ from tocsin.store.port.dependencies import DependencyChanges
 from tocsin.store.sql.alerts.output_messages import queue_output_messages
 from tocsin.store.sql.alerts.recoveries import counts_for_job
 from tocsin.store.sql.alerts.signals import (
-    AnyTrouble,
-    find_any_trouble,
+    NeededLookups,
+    find_needed_lookups,
 )
 from tocsin.store.sql.alerts.transactions import schedule_reviews, update_incidents
 from tocsin.store.sql.backfills.rows import record_backfill_results
@@ -28,7 +28,7 @@ from tocsin.store.sql.dependencies.work import note_changed_runs
 from tocsin.store.sql.executions.success_gaps import shorten_gaps
 from tocsin.store.sql.periods.since_windows import advance_windows
 from tocsin.store.sql.reliability.journal import append_results
-from tocsin.store.sql.results.extra_runs import question_latest_periods
+from tocsin.store.sql.results.extra_runs import flag_latest_periods_for_check
 from tocsin.store.sql.results.job_health import update_job_health
 from tocsin.store.sql.results.undone_work import update_list, warn_of_incomplete_parents
 from tocsin.store.sql.stats.counters import EXCUSED, namespaced_name
@@ -57,7 +57,7 @@ def record_outcomes(
     if extra := [
         run for run in runs if run.context and run.context.extra and run.state is State.SUCCEEDED
     ]:
-        runs = [*runs, *question_latest_periods(tx, extra)]
+        runs = [*runs, *flag_latest_periods_for_check(tx, extra)]
     ended = Outcomes(runs, running, partial(counts_for_job, tx))
     if ended.reruns:
         record_backfill_results(tx, ended.reruns)
@@ -65,10 +65,10 @@ def record_outcomes(
     advance_windows(tx, runs)
     shorten_gaps(conn, runs, now)
     append_results(conn, tx.statements, runs, cached)
-    trouble = find_any_trouble(conn) if ended.results else AnyTrouble()
-    if trouble.parents or len(ended.results) < len(runs):
+    lookups = find_needed_lookups(conn) if ended.results else NeededLookups()
+    if lookups.parents or len(ended.results) < len(runs):
         note_changed_runs(tx, [run for run in runs if run.finished_at is not None], now)
-    update_job_health(tx, ended, trouble, limits, now)
+    update_job_health(tx, ended, lookups, limits, now)
     tx.alerts.ended += runs
 
 

@@ -27,7 +27,7 @@ from tocsin.store.sql.alerts.recoveries import (
     success_makes_up_for,
 )
 from tocsin.store.sql.alerts.signals import (
-    AnyTrouble,
+    NeededLookups,
     add_signals,
     find_alerting_subjects,
 )
@@ -43,11 +43,11 @@ _STREAKS = select(health.c.job_id, health.c.since, health.c.failures).where(in_i
 
 
 def update_job_health(
-    tx: Transaction, ended: Outcomes, trouble: AnyTrouble, limits: RunLimits, now: Millis
+    tx: Transaction, ended: Outcomes, lookups: NeededLookups, limits: RunLimits, now: Millis
 ) -> None:
     """Store the jobs' health and deadlines, and signal failures, misses and recoveries."""
     if results := omit_custom_successes(tx, ended.results):
-        add_signals(tx, _record_results(tx, results, trouble, limits, now), now=now)
+        add_signals(tx, _record_results(tx, results, lookups, limits, now), now=now)
     # Purging a pool's queue also gives up the fire times that were skipped because the purged runs
     # were still waiting.
     if ended.purged:
@@ -66,13 +66,13 @@ def update_job_health(
 def _record_results(
     tx: Transaction,
     results: Sequence[Execution],
-    trouble: AnyTrouble,
+    lookups: NeededLookups,
     limits: RunLimits,
     now: Millis,
 ) -> list[Signal]:
     """Update job health, and return alert events for failures, delays and recoveries."""
     conn = tx.conn
-    failing = load_earlier_failures(tx, results) if trouble.failing else {}
+    failing = load_earlier_failures(tx, results) if lookups.failing else {}
     streaks = Streaks(results, failing, partial(success_makes_up_for, tx))
     last, failures = streaks.last, streaks.failures
     earlier = []
@@ -82,7 +82,7 @@ def _record_results(
         if ended:
             tx.statements.set_health(conn, _health_rows(ended, counts, streaks.failing_since))
     behind: set[str] = set()
-    if trouble.deadlines:
+    if lookups.deadlines:
         settle_lost_periods(conn, streaks.reset_by, check_again=False)
         behind = settle_lost_periods(conn, last, check_again=limits.has_skip_limit)
     signals = [*earlier]
@@ -91,7 +91,7 @@ def _record_results(
         for job_id, (since, count) in _load_failure_streaks(conn, sorted(failures)).items()
     ]
     delayed = {} if limits is NO_LIMITS else _late_or_slow_signals(last, failures, limits)
-    if trouble.down or trouble.deadlines or failing or earlier:
+    if lookups.down or lookups.deadlines or failing or earlier:
         # Look for open incidents only after writing the jobs' health. Those writes may have waited
         # for the periodic sweep, whose new incident this transaction must then see and close.
         succeeded = last.keys() - failures.keys()

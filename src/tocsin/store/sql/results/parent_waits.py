@@ -145,7 +145,7 @@ def take_first_waits(conn: Connection, runs: Mapping[str, str], limit: int) -> d
 
 def _find(conn: Connection, query: Any, ids: Iterable[str]) -> set[str]:
     parts = sorted_chunks(ids)
-    return {job_id for part in parts for job_id in conn.scalars(query, {"ids": part})}
+    return {found_id for part in parts for found_id in conn.scalars(query, {"ids": part})}
 
 
 class WaitResolver:

@@ -17,7 +17,7 @@ from tocsin.domain.executions.model import Execution, Reason, State, close_execu
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.model import Job, JobStatus
 from tocsin.domain.periods.identity import PeriodKey
-from tocsin.domain.periods.reruns import Consent, find_objection
+from tocsin.domain.periods.reruns import Consent, find_exclusion_reason
 from tocsin.store.port.operations import Operation
 from tocsin.store.port.write_cost import BYTES_PER_READ, divide_by_cost
 from tocsin.store.sql.access.audit import write_audit
@@ -159,7 +159,7 @@ class _Starter:
         return [
             job
             for job, own in periods
-            if not ((own.mark or own.decided_by) and find_objection(own, consent))
+            if not ((own.mark or own.decided_by) and find_exclusion_reason(own, consent))
         ]
 
 

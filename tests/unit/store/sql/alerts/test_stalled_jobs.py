@@ -6,7 +6,7 @@ from tests.support.alert_desk import AlertDesk
 from tests.support.build import DAY, MINUTE, NOW, SECOND, at, every, fail, triggered
 from tests.support.drive import add, claim_all, trigger
 from tests.unit.store.sql.scenarios import finish, hourly, start
-from tocsin.domain.alerts.incident import Trouble
+from tocsin.domain.alerts.incident import AlertType
 from tocsin.domain.alerts.rules_and_silences import SubjectSelector
 from tocsin.domain.jobs.model import JobStatus, Overlap
 
@@ -65,7 +65,7 @@ async def test_an_unreported_failure_of_a_job_without_further_runs_lapses_after_
     store, millis, expected
 ):
     desk = AlertDesk(store)
-    await desk.rule(troubles=(Trouble.LATE,))
+    await desk.rule(alert_types=(AlertType.LATE,))
     await start(store, hourly("once", schedule=at(NOW)), hourly("weekly", schedule=every(7 * DAY)))
     await finish(store, once=fail, weekly=fail)
 

@@ -4,7 +4,7 @@ from types import SimpleNamespace
 
 import pytest
 
-from tocsin.domain.alerts.incident import Trouble
+from tocsin.domain.alerts.incident import AlertType
 from tocsin.domain.errors import StoreCorrupt
 from tocsin.domain.monitors.model import Health
 from tocsin.domain.monitors.state import MonitorState, Report, ReportStatus, Run
@@ -15,7 +15,7 @@ def test_a_monitor_state_keeps_its_stored_format() -> None:
     watch = MonitorState(
         health=Health.DOWN,
         since=1,
-        trouble=Trouble.FAILED,
+        trouble=AlertType.FAILED,
         error="größer\n",
         runs=(Run(id="a", started_at=2, seen_at=3, has_heartbeat=True),),
         ended=("b",),
