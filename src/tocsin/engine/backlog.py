@@ -108,7 +108,7 @@ class Backlog:
         return Saturation(self._lag, frozenset(self._saturating_at))
 
     def note_claim(self, source: Hashable, result: ClaimResult, now: Millis) -> None:
-        """Take in the result of a request; it replaces the last sample from the same ``source``."""
+        """Sample the overdue work that a claim has found, in place of that source's last sample."""
         if overdue := result.overdue:
             weight = math.ceil(len(overdue) / SAMPLE_SIZE)
             items = [_describe(job, now - due) for due, job in overdue[::weight]]
@@ -122,7 +122,7 @@ class Backlog:
                 rates[claim.job.namespace] += 1
 
     def note_results(self, waiting: Sequence[Execution]) -> None:
-        """Take in results that pile up, as they do if urgent claims leave the store no time."""
+        """Sample the unstored results, which pile up if claims keep the store busy."""
         weight = math.ceil(len(waiting) / SAMPLE_SIZE)
         items = [_Run(result.namespace) for result in waiting[::weight]]
         self._in_store["results"] = _Sample(self._clock.monotonic(), weight, items)

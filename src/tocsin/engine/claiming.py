@@ -82,7 +82,7 @@ class Claimer:
         """Called when a request failed: its commit may have happened all the same."""
 
     def note_store_users(self, pending: PendingWork) -> None:
-        """Take in who else uses the store."""
+        """Remember whether several nodes, and several namespaces, use the store."""
         self.is_alone = not pending.has_several_nodes
         self.is_shared = self.dispatcher.backlog.is_shared = pending.has_several_namespaces
 

@@ -17,7 +17,10 @@ class RecorderHealth:
         self._waiting_since: float | None = None
         """Since when results have waited without any being stored."""
         self._several_since: float | None = None
-        """The same for results of several jobs. One job's bad results would reach every node."""
+        """Since when results of several jobs have waited without any being stored.
+
+        One job's unstorable results would occur on every node, so they do not make a node unready.
+        """
 
     @property
     def stalled(self) -> bool:

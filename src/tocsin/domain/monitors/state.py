@@ -139,7 +139,7 @@ class RunEnd(Value, frozen=True, kw_only=True, omit_defaults=True):
     at: Millis
     client_time: Millis | None = None
     counted_until: Millis = 0
-    """After a failure: an attempt that begins before this belongs to the same due time."""
+    """If the run failed, a retry that begins before this time is not counted as another failure."""
 
 
 class ReplacedSchedule(Value, frozen=True, kw_only=True):

@@ -76,7 +76,7 @@ def load_monitor_periods(
 def require_markable(
     reader: PeriodReader, parent: LinkedParent, keys: Sequence[PeriodKey], mark: Mark
 ) -> None:
-    """Like ``select_for_mark``, for a monitor."""
+    """Raise ``InvalidInput`` or ``Conflict`` unless a monitor's periods can get a mark."""
     if parent.subject is None or (schedule := period_schedule(parent.subject)) is None:
         raise InvalidInput.of("periods", "exist only for a monitor with fixed times, such as cron")
     periods = load_monitor_periods(reader, parent, [key.time for key in keys])

@@ -138,7 +138,11 @@ def _pair_as_it_was(
 
 
 def _pair_across_edit(reader: PeriodReader, need: Need, parent: LinkedParent) -> Need:
-    """Pair with a job's last period before an edit, unless that moved a later run into the past."""
+    """Choose which period of a rescheduled parent a child needs.
+
+    That is the parent's last period before the edit, unless the new schedule has a later one that
+    has a run, is in progress, or was moved by a calendar.
+    """
     job = parent.subject
     if not isinstance(job, Job) or period_schedule(job) is None:
         return need

@@ -25,7 +25,7 @@ class Consent(NamedTuple):
     uncertain: bool = False
     unknown: bool = False
     in_doubt: bool = True
-    """See ``Period.is_in_doubt``. Only a repair leaves these out."""
+    """Open periods that a person may have done or given up. Only a repair leaves these out."""
 
 
 class ExclusionReason(Enum):
@@ -88,7 +88,11 @@ def build_rerun(
 
 
 def with_period_key(run: Execution, period: Period) -> Execution:
-    """Give a new run of a period the key of the runs before it, unless it repeats done work."""
+    """Give a new run the ``Tocsin-Period-Key`` of its period's earlier runs.
+
+    A receiver can then drop it if it has done that work. A run that repeats a done period on
+    purpose gets a key of its own.
+    """
     key, own = period.key, (before for before in period.runs if not before.skipped_count)
     first = execution_id(run.job_id, key.time, key.trigger_id + key.variant)
     kept = (

@@ -29,7 +29,7 @@ PUBLISHED_AS = "problems"
 """The entry of ``Node.load`` that holds a node's own problems."""
 
 MAX_PUBLISHED = 20
-"""Per kind. Each heartbeat writes these, so further ones wait until others have ended."""
+"""The most problems of one kind that a node publishes, since each heartbeat writes them all."""
 
 StoredCheck: TypeAlias = Callable[[Sequence[Problem], Millis], Awaitable[Iterable[Problem]]]
 """Finds problems in stored data, so with the same result on any node; is given the open ones."""

@@ -17,7 +17,10 @@ from tocsin.store.port import SourceStore
 log = structlog.stdlib.get_logger("tocsin.engine")
 
 MAX_GAP: Millis = MINUTE // 2
-"""After a longer time between two steps, this node may not have received requests either."""
+"""A longer gap between two steps means that this node may have been down.
+
+Sources then get time to report again before they count as silent.
+"""
 
 
 class SilentSources:

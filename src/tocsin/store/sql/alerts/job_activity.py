@@ -186,7 +186,7 @@ def _timer_due(timer: Row[Any] | None, job: Job | None) -> Millis | None:
 
 
 def _find_queue_progress(conn: Connection, job: Job | None) -> Millis:
-    """Return ``TimeBudget.queue_moved_at``."""
+    """Return when the last triggered run ahead of a job's unfinished runs ended, or 0."""
     if job is None or job.spec.applied_overlap is Overlap.ALLOW:
         return 0
     if (oldest := conn.scalar(_OLDEST_UNFINISHED, {"of": job.id})) is None:

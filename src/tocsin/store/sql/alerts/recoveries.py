@@ -90,7 +90,10 @@ def counts_for_job(tx: Transaction, success: Execution) -> bool:
 
 
 def omit_custom_successes(tx: Transaction, results: Sequence[Execution]) -> Sequence[Execution]:
-    """Leave out the custom successes of scheduled jobs whose usual work has gone wrong."""
+    """Leave out the successes with a custom body or parameters, if a scheduled job is failing.
+
+    Such a run does other work than the schedule's, so it must not end the job's alert.
+    """
     unusual = [run for run in results if run.input is not None or run.context is not None]
     custom = {run.job_id for run in unusual if run.is_custom and run.state is State.SUCCEEDED}
     if not custom:

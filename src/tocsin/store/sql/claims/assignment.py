@@ -96,7 +96,7 @@ class _Assigner:
         )
         self._live = dict(work.live)
         self._first_queued: dict[str, Execution | None] = {}
-        """By each planned job with a queue, the first run that this claim has added to it."""
+        """For each job with overlap ``queue``, the first run that this claim has queued for it."""
         self._capacity_released = False
         self._examined = 0
         # These writes are buffered until `_flush_writes` stores them in bulk.

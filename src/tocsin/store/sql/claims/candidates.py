@@ -172,7 +172,7 @@ def is_queued(row: object) -> bool:
 def find_overdue(
     candidates: Sequence[Candidate], jobs: Mapping[str, Job], now: Millis, *, more: bool
 ) -> list[tuple[Millis, Job]]:
-    """Return ``ClaimResult.overdue``."""
+    """Return the overdue candidates with their jobs, oldest first, to measure the backlog."""
     until = now - OVERDUE_AFTER * (1 if more else 2)
     overdue = [
         (due, job)

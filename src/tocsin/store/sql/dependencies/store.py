@@ -203,7 +203,7 @@ class SqlDependencies(SqlLargeWrites, DependencyStore):
     def _follow_edits(
         self, tx: Transaction, links: ParentLinks, work: DependencyWork, changes: DependencyChanges
     ) -> dict[str, bool]:
-        """Pass new names and schedules on to children, and to theirs; return ``_follow`` by id."""
+        """Update the descendants of edited parents; return by id whether each succeeded."""
         tried: dict[str, bool] = {}
         seen: set[str] = set()
         children = list(dict.fromkeys(reversed(work.stale)))
@@ -258,7 +258,7 @@ class SqlDependencies(SqlLargeWrites, DependencyStore):
 
 
 def _take_new_runs(conn: Connection, runs: Sequence[Execution]) -> dict[str, str]:
-    """Apply ``take_first_waits`` with the namespaces in turn, each with its oldest run first."""
+    """Choose the new runs to check now: from each namespace in turn, oldest first."""
     turns: dict[str, Iterator[int]] = defaultdict(count)
     ordered = sorted(
         sorted(runs, key=lambda run: run.id), key=lambda run: next(turns[run.namespace])

@@ -56,7 +56,7 @@ class Wakeup(NamedTuple):
     """Selects the executions that wait for changed periods, belong to jobs, or wait for parents."""
 
     changed: Mapping[str, Sequence[Millis]]
-    """By parent, the first and the last period."""
+    """The first and the last period that has changed, by the parent's id."""
     job_ids: Sequence[str]
     parent_ids: Sequence[str]
 

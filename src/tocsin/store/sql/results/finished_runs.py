@@ -75,7 +75,10 @@ def record_outcomes(
 def finish_transaction(
     tx: Transaction, update_children: Callable[[Transaction, DependencyWork], DependencyChanges]
 ) -> DependencyChanges | None:
-    """Act on what is noted in ``tx``. Children come first, because their runs may end too."""
+    """Update the children, undone work and incidents that a transaction's changes affect.
+
+    Children come first, because their waiting runs may end too, and so add to the later steps.
+    """
     changes = None if tx.dependencies is None else update_children(tx, tx.dependencies)
     tx.write_counters()
     update_list(tx)

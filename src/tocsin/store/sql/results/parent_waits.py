@@ -224,7 +224,10 @@ class WaitResolver:
         self._changes.more |= bool(ids)
 
     def postpone_new(self, runs: Iterable[Execution]) -> None:
-        """Like ``postpone`` for new runs. They are due at once, so no later run overtakes them."""
+        """Leave new runs to the next ``check_dependencies``.
+
+        Their check is due at once, so that a later run of the same job cannot start before them.
+        """
         if rows := [row for run in runs for row in _wait_rows(run, (), self._now, ())]:
             insert_rows(self._conn, parent_waits, rows)
             self._changes.more = True

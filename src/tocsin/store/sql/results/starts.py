@@ -47,7 +47,7 @@ _NEWEST_CHILD = (
 
 
 def start_followers(tx: Transaction, work: DependencyWork) -> bool:
-    """Act on the successes that a transaction has noted; return whether it leaves an operation."""
+    """Create the runs that follow this transaction's successes; return whether some must wait."""
     return bool(work.inherited) and _Starter(tx, work).finish(work.inherited)
 
 
@@ -120,7 +120,11 @@ class _Starter:
     def reach(
         self, success: Inheritance, rows: Sequence[Any], followers: dict[str, Job]
     ) -> list[Inheritance]:
-        """Pass a success on to some children; return what has to be audited below them."""
+        """Create the runs of some children for a parent's success.
+
+        If a monitor's report began the chain, each job that it starts gets an audit entry. Returns
+        the children whose own children still need theirs.
+        """
         self._room -= sum(map(_measure, rows))
         jobs = [followers[row.id] for row in rows if row.id in followers]
         if not success.audit_only:
