@@ -86,8 +86,8 @@ export function DayFields({ path, value, onDates, errors, onChange }: Props) {
         onChange={(event) => setCalendar(event.currentTarget.value)}
       />
       <datalist id={list}>
-        {data?.items.map((one) => (
-          <option key={one.name} value={one.name} label={describeSource(one)} />
+        {data?.items.map((calendar) => (
+          <option key={calendar.name} value={calendar.name} label={describeSource(calendar)} />
         ))}
       </datalist>
       <NativeSelect

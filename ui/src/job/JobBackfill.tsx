@@ -92,12 +92,12 @@ export function JobBackfill({ job }: { job: Named }) {
           <BackfillBar parts={[backfill, ...children]} />
           {failures.length > 0 && (
             <ul className="backfill-failures" aria-label="Failed runs">
-              {failures.slice(0, MAX_FAILURES_SHOWN).map((one) => (
-                <li key={one.fire_time} className="wrap">
-                  <Link className="link num" to={`/executions/${one.execution_id}`}>
-                    {period(one.fire_time)}
+              {failures.slice(0, MAX_FAILURES_SHOWN).map((failure) => (
+                <li key={failure.fire_time} className="wrap">
+                  <Link className="link num" to={`/executions/${failure.execution_id}`}>
+                    {period(failure.fire_time)}
                   </Link>{" "}
-                  <span style={{ display: "inline-block" }}>{one.error}</span>
+                  <span style={{ display: "inline-block" }}>{failure.error}</span>
                 </li>
               ))}
               {failures.length > MAX_FAILURES_SHOWN && (

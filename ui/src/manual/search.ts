@@ -52,9 +52,9 @@ export function createSearch(sections: Section[]): (query: string) => Match[] {
   }
   const scorePages = createScorer(pageTexts);
   const scoreSections = createScorer(
-    new Map(sections.map((one) => [one, emphasize(one.page) + weightedText(one)])),
+    new Map(sections.map((section) => [section, emphasize(section.page) + weightedText(section)])),
   );
-  const subjects = new Map(sections.map((one) => [one, subjectTerms(one)]));
+  const subjects = new Map(sections.map((section) => [section, subjectTerms(section)]));
 
   return (query) => {
     const phrase = query.trim().toLowerCase();

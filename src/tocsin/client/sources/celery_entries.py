@@ -102,7 +102,9 @@ def _build(
     task = app._tasks.get(fields.get("task"))  # `app.tasks` would finalize the application.
     expires = options.get("expires") or getattr(task, "expires", None)
     # Both count from the sending. A date is no limit for each run.
-    limits = [each for each in (expires, options.get("countdown")) if isinstance(each, int | float)]
+    limits = [
+        delay for delay in (expires, options.get("countdown")) if isinstance(delay, int | float)
+    ]
     if 0 < (wait := max(limits, default=0)) < math.inf:
         entry["max_wait"] = f"{math.ceil(wait)}s"
     return entry

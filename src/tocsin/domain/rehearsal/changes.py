@@ -63,8 +63,10 @@ def fire_change_findings(
 def _build_finding(
     kind: Kind, jobs: Sequence[str], fires_per_job: int, verbs: tuple[str, str], rest: str
 ) -> Finding:
-    one, many = (verb + rest for verb in verbs)
-    return Finding(kind=kind, jobs=jobs, fires=fires_per_job * len(jobs), one=one, many=many)
+    singular, plural = (verb + rest for verb in verbs)
+    return Finding(
+        kind=kind, jobs=jobs, fires=fires_per_job * len(jobs), singular=singular, plural=plural
+    )
 
 
 def _describe_schedule(schedule: Schedule) -> str:

@@ -37,10 +37,10 @@ class Finding:
     jobs: Sequence[str]
     """The job names."""
     fires: int
-    one: str
+    singular: str
     """The sentence that follows a single job's name; for a load spike, the whole sentence."""
-    many: str
-    """The plural form of ``one``."""
+    plural: str
+    """The plural form of ``singular``."""
     by_change: bool = True
     """Whether the change causes this finding."""
     at: Millis | None = None
@@ -50,7 +50,7 @@ class Finding:
 
     def text(self, mark: Callable[[str], str] = str, plain: Callable[[str], str] = str) -> str:
         """Return the finding as a sentence; ``mark`` formats job names, ``plain`` other text."""
-        message = (self.one if len(self.jobs) == 1 else self.many).replace(
+        message = (self.singular if len(self.jobs) == 1 else self.plural).replace(
             FIRES, format_fire_count(self.fires)
         )
         return (
@@ -95,7 +95,9 @@ _SUMMARIES = {
 
 def merge_findings(findings: Iterable[Finding]) -> Sequence[Finding]:
     """Merge duplicate findings and sort them; if a kind has too many, summarize the excess."""
-    alike = _merge_by_key(findings, lambda finding: (finding.kind, finding.by_change, finding.one))
+    alike = _merge_by_key(
+        findings, lambda finding: (finding.kind, finding.by_change, finding.singular)
+    )
     alike.sort(key=lambda finding: (-len(finding.jobs), -finding.fires, finding.jobs[:1]))
     found: list[Finding] = []
     for by_change in (True, False):
@@ -106,9 +108,9 @@ def merge_findings(findings: Iterable[Finding]) -> Sequence[Finding]:
                 if finding.kind is kind and finding.by_change is by_change
             ]
             found += sorted(of_kind[:MAX_FINDINGS_PER_KIND], key=_finding_sort_key)
-            one, many = _SUMMARIES[kind]
+            singular, plural = _SUMMARIES[kind]
             rest = [
-                replace(left, one=one, many=many, at=None, host=None)
+                replace(left, singular=singular, plural=plural, at=None, host=None)
                 for left in of_kind[MAX_FINDINGS_PER_KIND:]
             ]
             found += _merge_by_key(rest, lambda _: None)

@@ -55,8 +55,8 @@ def pairing_findings(
             kind=kind,
             jobs=[child.name],
             fires=1,
-            one=f"waits {rest}",
-            many=f"wait {rest}",
+            singular=f"waits {rest}",
+            plural=f"wait {rest}",
             by_change=by_change,
             at=run,
         )

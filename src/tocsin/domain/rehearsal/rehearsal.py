@@ -156,8 +156,8 @@ def _overdue_findings(changes: Sequence[ProposedChange], now: Millis) -> Iterato
                 kind=Kind.MOVED,
                 jobs=[job.name],
                 fires=1,
-                one=f"has {rest}",
-                many=f"have {rest}",
+                singular=f"has {rest}",
+                plural=f"have {rest}",
                 at=at,
             )
 
@@ -245,8 +245,8 @@ def _burst_findings(
             kind=Kind.CROWD,
             jobs=[job.name for job in there],
             fires=top.calls,
-            one=message,
-            many=message,
+            singular=message,
+            plural=message,
             by_change=was is None or top.calls > was.calls,
             at=top.at,
             host=host,

@@ -33,8 +33,8 @@ def schedule_end_findings(
         kind=Kind.NEVER,
         jobs=jobs,
         fires=0,
-        one=f"never runs after {when}",
-        many=f"never run after {when}",
+        singular=f"never runs after {when}",
+        plural=f"never run after {when}",
         by_change=before is None or went_on,
         at=last,
     )
@@ -107,8 +107,8 @@ def clock_change_findings(
             kind=Kind.CLOCKS,
             jobs=jobs,
             fires=len(walls) * len(jobs),
-            one=f"{verbs[0]} {rest}",
-            many=f"{verbs[1]} {rest}",
+            singular=f"{verbs[0]} {rest}",
+            plural=f"{verbs[1]} {rest}",
             by_change=by_change,
             at=at,
         )
@@ -143,7 +143,7 @@ def overlap_findings(
         kind=Kind.OVERLAP,
         jobs=[job],
         fires=0,
-        one=message,
-        many=message,
+        singular=message,
+        plural=message,
         by_change=old_gap is None or took <= old_gap,
     )
