@@ -1,5 +1,6 @@
 """Every resource's form keeps hidden fields, merges concurrent edits and survives a sign-in."""
 
+import json
 import re
 from dataclasses import dataclass, replace
 from typing import Any
@@ -36,39 +37,12 @@ SCHEDULES = (
     },
     {"cron": "0 9 * * *", "repeat": {"days": 3, "from": "2027-01-01"}},
 )
-MONITOR = {
-    "title": "Title",
+MONITOR = json.loads((ROOT / "ui/src/monitors/full-monitor.test.json").read_text()) | {
     "metadata": COMMON["metadata"],
     "description": " padded ",
-    "tags": ["b", "a"],
-    "grace": "7m",
-    "longest_run": "3h",
-    "shortest_run": "3s",
-    "stale_after": "11m",
-    "early": "2m",
-    "clock_change_grace": "2h",
-    "outage_after": "45s",
-    "outage_wait": "6m",
-    "reopen_within": "12m",
-    "reopen_quiet": "31m",
-    "retention": "9d",
-    "max_reports": 77,
-    "failures": 2,
-    "misses": 3,
-    "owner": "ops",
-    "mention": "U024BE7LH",
     "channels": [],  # The form has no way to say "nobody".
-    "parent": "parent",
-    "links": [{"title": "Runbook", "url": "https://example.com/runbook"}],
-    "success_codes": [1, 24],
-    "failure_keywords": ["no, never"],
-    "success_keywords": ["done"],
-    "start_keywords": ["go"],
-    "unmatched": "ignore",
-    "ignore_keywords": True,
-    "post_only": True,
-    "resume_on_report": True,
 }
+del MONITOR["name"]
 
 
 @pytest.fixture(scope="module")
@@ -105,7 +79,7 @@ CASES = {
     "monitors": Case(
         "/monitors/{}/edit",
         [
-            MONITOR | {"schedule": SCHEDULES[0], "slug": "own", "ping_id": "0c5a8e4e" * 4},
+            MONITOR | {"schedule": SCHEDULES[0]},
             *(
                 {"title": "Title", "schedule": schedule}
                 for schedule in (*SCHEDULES[1:], {"at": BOUNDS["ends_at"]})

@@ -1,21 +1,21 @@
 import { Switch, TextInput } from "@mantine/core";
 import { Advanced } from "../forms";
-import { ADVANCED_SETTINGS } from "./advancedSettings";
+import { ADVANCED_FIELDS, ADVANCED_SETTINGS } from "./advancedSettings";
 import type { MonitorEditor } from "./form";
 
 /** The settings that few monitors need; collapsed unless one is set. */
 export function AdvancedFields({ editor }: { editor: MonitorEditor }) {
   const { form } = editor;
   const used =
-    form.post_only || form.resume_on_report || ADVANCED_SETTINGS.some(([field]) => form[field]);
+    form.post_only || form.resume_on_report || ADVANCED_FIELDS.some((field) => form[field]);
   return (
     <Advanced title="Advanced" open={used || form.slug !== ""}>
-      {ADVANCED_SETTINGS.map(([field, label, description, defaultValue]) => (
+      {ADVANCED_FIELDS.map((field) => (
         <TextInput
           key={field}
-          label={label}
-          description={description}
-          placeholder={defaultValue}
+          label={ADVANCED_SETTINGS[field].label}
+          description={ADVANCED_SETTINGS[field].description}
+          placeholder={ADVANCED_SETTINGS[field].placeholder}
           {...editor.input(field)}
         />
       ))}

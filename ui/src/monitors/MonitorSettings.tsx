@@ -1,11 +1,11 @@
-import { Fragment } from "react";
+import { Fragment, type ReactNode } from "react";
 import { Link } from "react-router";
 import type { MonitorOut } from "../api/schema";
 import { Panel } from "../components/Panel";
 import { ClockTime } from "../components/Time";
 import { count } from "../lib/text";
 import { formatDuration } from "../lib/time";
-import { ADVANCED_SETTINGS } from "./advancedSettings";
+import { ADVANCED_FIELDS, ADVANCED_SETTINGS } from "./advancedSettings";
 import { KEYWORDS, UNMATCHED } from "./successCriteria";
 
 /** A summary of a monitor's settings. */
@@ -47,16 +47,10 @@ export function MonitorSettings({ monitor }: { monitor: MonitorOut }) {
             <dd>At least every {monitor.stale_after}</dd>
           </>
         )}
-        {filtersOf(monitor).map(([label, value]) => (
+        {optionalSettings(monitor).map(([label, value]) => (
           <Fragment key={label}>
             <dt>{label}</dt>
             <dd>{value}</dd>
-          </Fragment>
-        ))}
-        {ADVANCED_SETTINGS.filter(([field]) => monitor[field]).map(([field, label]) => (
-          <Fragment key={field}>
-            <dt>{label}</dt>
-            <dd>{monitor[field]}</dd>
           </Fragment>
         ))}
         <dt>Notifies</dt>
@@ -84,17 +78,25 @@ export function MonitorSettings({ monitor }: { monitor: MonitorOut }) {
   );
 }
 
-/** The success criteria that are in effect, as label and value. */
-function filtersOf(monitor: MonitorOut) {
-  const keywords = [
-    ...KEYWORDS.map(([field, label]) => [label, monitor[field].join(", ")]),
+type Row = [label: string, value: ReactNode];
+
+/** The other settings that are in effect, as label and value. */
+function optionalSettings(monitor: MonitorOut) {
+  const keywords: Row[] = [
+    ...KEYWORDS.map(([field, label]): Row => [label, monitor[field].join(", ")]),
     ["No keyword", monitor.unmatched && UNMATCHED[monitor.unmatched]],
   ];
-  return [
+  const rows: Row[] = [
     ["Minimum duration", monitor.shortest_run],
     ["Success codes", monitor.success_codes.join(", ")],
     ...(monitor.ignore_keywords ? [] : keywords),
-  ].filter(([, value]) => value);
+    ...ADVANCED_FIELDS.map((field): Row => [ADVANCED_SETTINGS[field].label, monitor[field]]),
+    ["Slug", monitor.slug !== monitor.name && monitor.slug],
+    ["Accepted pings", monitor.post_only && "POST only"],
+    ["A pause ends", monitor.resume_on_report && "With the next ping"],
+    ["Slack user", monitor.mention],
+  ];
+  return rows.filter(([, value]) => value);
 }
 
 /** The default grace period of the next expected report. */

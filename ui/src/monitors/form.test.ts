@@ -3,31 +3,15 @@ import { linkRow } from "../alerts/contact";
 import type { MonitorOut } from "../api/schema";
 import { applyEdits } from "../forms/resource";
 import { definitionOf, monitorToForm, NEW_MONITOR, MONITOR as RESOURCE } from "./form";
+import FULL from "./full-monitor.test.json";
 
-const MONITOR = {
-  name: "nightly-import",
-  slug: "nightly-import",
-  title: "",
-  description: "",
-  success_codes: [1, 24],
-  schedule: { cron: "0 2 * * *", timezone: "Europe/Berlin", jitter: "0s", description: "…" },
-  grace: "10m",
-  longest_run: null,
-  early: null,
-  clock_change_grace: null,
-  outage_wait: null,
-  reopen_within: null,
-  reopen_quiet: null,
-  stale_after: null,
-  failures: 1,
-  misses: 2,
-  owner: null,
-  mention: null,
-  channels: null,
-  parent: null,
-  tags: ["import"],
-  links: [{ title: "Runbook", url: "https://example.com/runbook" }],
-} as unknown as MonitorOut;
+const MONITOR = { ...FULL, schedule: { ...FULL.schedule, jitter: "0s" } } as unknown as MonitorOut;
+
+it("passes every field through the form", () => {
+  // These two have no input. The editor keeps the stored fields that the form does not have.
+  const { metadata: _metadata, ping_id: _pingId, ...editable } = FULL;
+  expect(definitionOf(monitorToForm(MONITOR))).toMatchObject(editable);
+});
 
 it("changes only the edited fields, and removes those that were emptied", () => {
   const form = monitorToForm(MONITOR);

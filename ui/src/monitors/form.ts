@@ -1,13 +1,14 @@
 import { type ContactForm, contactForm, linksOf } from "../alerts/contact";
 import type { MonitorIn, MonitorOut } from "../api/schema";
 import type { Editor, Resource } from "../forms";
+import { FLAG, LIST, NUMBER, plainFields, TEXT } from "../forms/plainFields";
 import { fromCron } from "../lib/cron";
-import { jsonEqual } from "../lib/definition";
+import { type Definition, jsonEqual } from "../lib/definition";
+import { optionalNumber, optionalText } from "../lib/fields";
 import { type JobForm, NEW_JOB, scheduleForm, scheduleFrom } from "../lib/form";
-import { type AdvancedSetting, mapAdvancedSettings } from "./advancedSettings";
+import { ADVANCED_SETTINGS } from "./advancedSettings";
 import { monitorPath } from "./paths";
 import { MONITORS } from "./queries";
-import type { UNMATCHED } from "./successCriteria";
 
 const MONITOR_READ_ONLY: Record<Exclude<keyof MonitorOut, keyof MonitorIn>, true> = {
   id: true,
@@ -34,66 +35,55 @@ const MONITOR_READ_ONLY: Record<Exclude<keyof MonitorOut, keyof MonitorIn>, true
   warning: true,
 };
 
+/** Emptied text is sent as it is, because an omitted title would become that of the source's entry. */
+const TEXT_OR_EMPTY = { ...TEXT, write: (input: string) => input.trim() };
+
+/** The fields that map to one input each. The functions below convert only the others. */
+const PLAIN_FIELDS = plainFields({
+  title: TEXT_OR_EMPTY,
+  description: TEXT_OR_EMPTY,
+  tags: LIST,
+  grace: TEXT,
+  longest_run: TEXT,
+  shortest_run: TEXT,
+  stale_after: TEXT,
+  failures: { ...NUMBER, blank: "1" },
+  misses: { ...NUMBER, blank: "1" },
+  mention: TEXT,
+  parent: TEXT,
+  failure_keywords: LIST,
+  success_keywords: LIST,
+  start_keywords: LIST,
+  unmatched: TEXT,
+  ignore_keywords: FLAG,
+  post_only: FLAG,
+  resume_on_report: FLAG,
+  ...ADVANCED_SETTINGS,
+});
+
+type PlainForm = typeof PLAIN_FIELDS.blank;
+
 /** The monitor editor's state. Values stay raw text, so that incomplete input is not lost. */
-export interface MonitorForm extends Record<AdvancedSetting, string> {
+export interface MonitorForm extends PlainForm, ContactForm {
   name: string;
   /** If empty, the name is used. */
   slug: string;
-  title: string;
-  description: string;
-  tags: string[];
   /** Whether the monitor has a schedule. */
   scheduled: boolean;
   schedule: JobForm["schedule"];
-  grace: string;
-  longest_run: string;
-  stale_after: string;
-  failures: string;
-  misses: string;
-  owner: string;
-  mention: string;
   channels: string[];
-  parent: string;
-  links: ContactForm["links"];
   success_codes: string;
-  shortest_run: string;
-  failure_keywords: string[];
-  success_keywords: string[];
-  start_keywords: string[];
-  unmatched: keyof typeof UNMATCHED | "";
-  ignore_keywords: boolean;
-  post_only: boolean;
-  resume_on_report: boolean;
 }
 
 export const NEW_MONITOR: MonitorForm = {
+  ...PLAIN_FIELDS.blank,
+  ...contactForm({}),
   name: "",
   slug: "",
-  title: "",
-  description: "",
-  tags: [],
   scheduled: true,
   schedule: { ...NEW_JOB.schedule, kind: "cron", cron: "0 2 * * *" },
-  grace: "",
-  longest_run: "",
-  stale_after: "",
-  failures: "1",
-  misses: "1",
-  owner: "",
-  mention: "",
   channels: [],
-  parent: "",
-  links: [],
-  ...mapAdvancedSettings(() => ""),
   success_codes: "",
-  shortest_run: "",
-  failure_keywords: [],
-  success_keywords: [],
-  start_keywords: [],
-  unmatched: "",
-  ignore_keywords: false,
-  post_only: false,
-  resume_on_report: false,
 };
 
 const ALWAYS_SHOWN = new Set(["name", "scheduled", "schedule", "grace"]);
@@ -109,78 +99,31 @@ export function usesMoreOptions(form: MonitorForm): boolean {
 export function monitorToForm(monitor: MonitorOut): MonitorForm {
   const { schedule } = monitor;
   return {
+    ...PLAIN_FIELDS.read(monitor),
+    ...contactForm(monitor),
     name: monitor.name,
     slug: monitor.slug === monitor.name ? "" : monitor.slug,
-    title: monitor.title,
-    description: monitor.description,
-    tags: [...monitor.tags],
     scheduled: schedule !== null,
     schedule: schedule
       ? scheduleForm(schedule, (cron) => fromCron(cron) !== null)
       : NEW_MONITOR.schedule,
-    grace: monitor.grace ?? "",
-    longest_run: monitor.longest_run ?? "",
-    stale_after: monitor.stale_after ?? "",
-    failures: String(monitor.failures),
-    misses: String(monitor.misses),
-    ...contactForm(monitor),
-    mention: monitor.mention ?? "",
-    channels: [...(monitor.channels ?? [])],
-    parent: monitor.parent ?? "",
-    ...mapAdvancedSettings((field) => String(monitor[field] ?? "")),
+    channels: monitor.channels ?? [],
     success_codes: monitor.success_codes.join(", "),
-    shortest_run: monitor.shortest_run ?? "",
-    failure_keywords: monitor.failure_keywords,
-    success_keywords: monitor.success_keywords,
-    start_keywords: monitor.start_keywords,
-    unmatched: monitor.unmatched ?? "",
-    ignore_keywords: monitor.ignore_keywords,
-    post_only: monitor.post_only,
-    resume_on_report: monitor.resume_on_report,
   };
 }
 
-/** Converts a form to a monitor definition. `null` selects the server's default. */
-export function definitionOf(form: MonitorForm): MonitorIn {
+/** Converts a form to a monitor definition. A field without a value gets the server's default. */
+export function definitionOf(form: MonitorForm): Definition {
   return {
+    ...PLAIN_FIELDS.write(form),
     name: form.name.trim(),
-    slug: text(form.slug) ?? form.name.trim(),
-    title: form.title.trim(),
-    description: form.description.trim(),
-    tags: form.tags,
+    slug: optionalText(form.slug) ?? form.name.trim(),
     schedule: form.scheduled ? scheduleFrom(form) : null,
-    grace: text(form.grace),
-    longest_run: text(form.longest_run),
-    stale_after: text(form.stale_after),
-    failures: number(form.failures),
-    misses: number(form.misses),
-    owner: text(form.owner),
-    mention: text(form.mention),
-    channels: form.channels.length ? form.channels : null,
-    parent: text(form.parent),
+    owner: optionalText(form.owner),
     links: linksOf(form),
-    ...mapAdvancedSettings((field) => text(form[field])),
-    max_reports: number(form.max_reports),
-    success_codes: form.success_codes.split(/[\s,]+/).flatMap((code) => number(code) ?? []),
-    shortest_run: text(form.shortest_run),
-    failure_keywords: form.failure_keywords,
-    success_keywords: form.success_keywords,
-    start_keywords: form.start_keywords,
-    unmatched: form.unmatched || null,
-    ignore_keywords: form.ignore_keywords,
-    post_only: form.post_only,
-    resume_on_report: form.resume_on_report,
+    channels: form.channels.length ? form.channels : null,
+    success_codes: form.success_codes.split(/[\s,]+/).flatMap((code) => optionalNumber(code) ?? []),
   };
-}
-
-function text(value: string): string | null {
-  return value.trim() || null;
-}
-
-/** Parses a number input. Invalid text is returned as it is, for the server to reject. */
-function number(value: string): number | null {
-  const found = Number(value);
-  return value.trim() ? (Number.isNaN(found) ? (value as unknown as number) : found) : null;
 }
 
 export const MONITOR: Resource<MonitorForm, MonitorOut> = {

@@ -2,6 +2,7 @@
 
 import inspect
 from collections.abc import Mapping
+from dataclasses import fields
 from functools import partial
 from typing import TYPE_CHECKING, Annotated, Any
 
@@ -49,24 +50,7 @@ TUNING_PANEL = "Fine tuning"
 DEFAULT = "default"
 """The option value that resets a field to its default."""
 
-_PLAIN_FIELDS = (
-    *DURATIONS,
-    *("failures", "misses", "max_reports", "parent", "resume_on_report", "post_only"),
-    *("unmatched", "ignore_keywords"),
-    *("owner", "mention", "title", "description", "ping_id", "slug"),
-)
-"""Monitor fields that are set directly by an option of the same name."""
-
 _KEYWORDS = ("start", "success", "failure")
-
-OPTIONS = {name: f"--{name.replace('_', '-')}" for name in _PLAIN_FIELDS} | {
-    "links": "--link",
-    "success_codes": "--success-codes",
-    **{f"{kind}_keywords": f"--{kind}-keyword" for kind in _KEYWORDS},
-    "channels": "--channel",
-}
-"""The command-line option that sets each monitor field."""
-
 
 _expectation = partial(typer.Option, rich_help_panel=EXPECTED_PANEL)
 _filter = partial(typer.Option, rich_help_panel=FILTERS_PANEL)
@@ -228,6 +212,29 @@ def create(
         _warn_unknown_references(client, definition)
         monitor = client.call("POST", "/monitors", body=definition)
     print_confirmation("created", monitor, as_json=as_json)
+
+
+_CONVERTED_OPTIONS = {
+    *(field.name for field in fields(ScheduleOptions)),
+    *(f"{kind}_keyword" for kind in _KEYWORDS),
+    *("success_codes", "link", "channel", "tag", "metadata"),
+}
+"""The options whose values ``build_monitor_definition`` converts or renames."""
+
+_PLAIN_FIELDS = [
+    name
+    for name in inspect.signature(create).parameters
+    if name not in {*_CONVERTED_OPTIONS, "name", "server", "as_json"}
+]
+"""Every other option sets the monitor's field of the same name."""
+
+OPTIONS = {name: f"--{name.replace('_', '-')}" for name in _PLAIN_FIELDS} | {
+    "links": "--link",
+    "success_codes": "--success-codes",
+    **{f"{kind}_keywords": f"--{kind}-keyword" for kind in _KEYWORDS},
+    "channels": "--channel",
+}
+"""The command-line option that sets each monitor field."""
 
 
 def _update(*, monitor: str, server: str, as_json: bool, **options: Any) -> None:

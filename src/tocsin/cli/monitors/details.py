@@ -25,6 +25,15 @@ HEALTH_STYLES = {
     "paused": "yellow",
 }
 
+_LABELS = {
+    "post_only": "POST only",
+    "resume_on_report": "Resume on report",
+    "owner": "Owner",
+    "mention": "Mention",
+    "parent": "Parent",
+}
+"""The fields that get a row of their own while they are set."""
+
 
 def format_health(monitor: Item) -> Text:
     """Format a monitor's health followed by the reason for it, such as ``down missed``."""
@@ -104,7 +113,9 @@ def print_monitor(monitor: Item) -> None:
         duration_ms = monitor.get("last_duration_ms")
         spent = f", a run took {format_elapsed(duration_ms)}" if duration_ms is not None else ""
         table.add("Last report", f"{format_timestamp(at, now)}{spent}")
-    _add_contact_and_tag_rows(table, monitor)
+    _add_other_rows(table, monitor)
+    if (slug := monitor.get("slug")) and slug != monitor.get("name"):
+        table.add("Slug", single_line(slug))
     if address := monitor.get("ping_url"):
         table.add("Ping URL", str(address))
     table.add_identity(monitor, now)
@@ -142,12 +153,12 @@ def _add_success_rule_rows(table: DetailView, monitor: Item) -> None:
         )
 
 
-def _add_contact_and_tag_rows(table: DetailView, monitor: Item) -> None:
+def _add_other_rows(table: DetailView, monitor: Item) -> None:
     if entry := monitor.get("entry"):
         table.add("Source", f"{monitor['source']}: {single_line(entry['key'])} ({entry['status']})")
-    for name, label in (("owner", "Owner"), ("mention", "Mention"), ("parent", "Parent")):
+    for name, label in _LABELS.items():
         if value := monitor.get(name):
-            table.add(label, str(value))
+            table.add(label, "yes" if value is True else str(value))
     if (channels := monitor.get("channels")) is not None:
         table.add("Channels", ", ".join(channels) or "none")
     table.add_links(monitor)

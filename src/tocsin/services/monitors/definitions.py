@@ -5,13 +5,14 @@ from dataclasses import dataclass
 from typing import Any
 from uuid import UUID
 
+from msgspec.structs import fields as struct_fields
 from msgspec.structs import replace
 
-from tocsin.domain.duration import MAX_DURATION
+from tocsin.domain.duration import MAX_DURATION, Duration
 from tocsin.domain.errors import FieldProblem, InvalidInput
 from tocsin.domain.instant import DAY, HOUR, SECOND, Millis
-from tocsin.domain.monitors.codec import monitor_spec_to_json
-from tocsin.domain.monitors.model import SHORTEST_OUTAGE, Monitor, MonitorSpec, UnmatchedPolicy
+from tocsin.domain.monitors.codec import monitor_spec_from_json, monitor_spec_to_json
+from tocsin.domain.monitors.model import SHORTEST_OUTAGE, Monitor, MonitorSpec
 from tocsin.domain.schedule import Schedule, parse_schedule
 from tocsin.domain.schedule.when_closed_and_repeat import DAY_FIELDS
 from tocsin.services.common.durations import read_optional_duration
@@ -25,6 +26,22 @@ from tocsin.services.monitors.schemas import READ_ONLY, MonitorIn
 
 MAX_PERIOD: Millis = 366 * DAY
 """The upper bound of most durations."""
+
+_DURATION_BOUNDS: Mapping[str, tuple[Millis, Millis]] = {
+    field.name: (0, MAX_PERIOD)
+    for field in struct_fields(MonitorSpec)
+    if field.type == Duration | None
+} | {
+    "longest_run": (SECOND, MAX_DURATION),  # A service runs until its machine stops.
+    "shortest_run": (1, MAX_PERIOD),
+    "stale_after": (10 * SECOND, MAX_PERIOD),
+    "clock_change_grace": (0, DAY),
+    "outage_after": (SHORTEST_OUTAGE, MAX_PERIOD),
+    "reopen_within": (0, DAY),
+    "reopen_quiet": (0, DAY),
+    "retention": (HOUR, 10 * MAX_PERIOD),
+}
+"""The lowest and highest value of each duration. Only those with other bounds need a row."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -57,21 +74,9 @@ def read_monitor(
             schedule = parse_schedule(raw, now=now, previous=previous)
         except InvalidInput as error:
             problems.extend(error.with_prefix("schedule").problems)
-    durations: dict[str, Any] = {
+    durations = {
         field: read_optional_duration(monitor, field, low, high, problems)
-        for field, low, high in (
-            ("grace", 0, MAX_PERIOD),
-            ("longest_run", SECOND, MAX_DURATION),  # a service runs until the machine stops
-            ("shortest_run", 1, MAX_PERIOD),
-            ("stale_after", 10 * SECOND, MAX_PERIOD),
-            ("early", 0, MAX_PERIOD),
-            ("clock_change_grace", 0, DAY),
-            ("outage_after", SHORTEST_OUTAGE, MAX_PERIOD),
-            ("outage_wait", 0, MAX_PERIOD),
-            ("reopen_within", 0, DAY),
-            ("reopen_quiet", 0, DAY),
-            ("retention", HOUR, 10 * MAX_PERIOD),
-        )
+        for field, (low, high) in _DURATION_BOUNDS.items()
     }
     shortest, longest = durations["shortest_run"], durations["longest_run"]
     if shortest and longest and shortest >= longest:
@@ -83,35 +88,26 @@ def read_monitor(
     if problems:
         raise InvalidInput(problems)
     channels, ping_id = monitor.get("channels"), monitor.get("ping_id")
-    unmatched = monitor.get("unmatched")
+    parsed: dict[str, Any] = {
+        **durations,
+        "schedule": schedule,
+        "links": links,
+        "channels": None if channels is None else tuple(dict.fromkeys(channels)),
+        "tags": tags,
+        "metadata": metadata,
+    }
+    # The schema has fully validated the other fields, and a request writes them as they are
+    # stored. The codec therefore reads them, so that a new field needs no line here.
+    plain = {
+        field: value
+        for field, value in monitor.items()
+        if field not in parsed and value is not None
+    }
     return MonitorDefinition(
         name=name,
         ping_id=None if ping_id is None else str(UUID(ping_id)),
         slug=monitor.get("slug"),
-        spec=MonitorSpec(
-            schedule=schedule,
-            **durations,
-            max_reports=monitor.get("max_reports"),
-            failures=monitor.get("failures") or 1,
-            misses=monitor.get("misses") or 1,
-            resume_on_report=monitor.get("resume_on_report") or False,
-            post_only=monitor.get("post_only") or False,
-            success_codes=tuple(monitor.get("success_codes") or ()),
-            start_keywords=tuple(monitor.get("start_keywords") or ()),
-            success_keywords=tuple(monitor.get("success_keywords") or ()),
-            failure_keywords=tuple(monitor.get("failure_keywords") or ()),
-            unmatched=None if unmatched is None else UnmatchedPolicy(unmatched),
-            ignore_keywords=monitor.get("ignore_keywords") or False,
-            title=monitor.get("title") or "",
-            description=monitor.get("description") or "",
-            owner=monitor.get("owner"),
-            mention=monitor.get("mention"),
-            links=links,
-            channels=None if channels is None else tuple(dict.fromkeys(channels)),
-            parent=monitor.get("parent"),
-            tags=tags,
-            metadata=metadata,
-        ),
+        spec=replace(monitor_spec_from_json(plain), **parsed),
     )
 
 
