@@ -55,6 +55,15 @@ def test_a_new_job_calls_a_slow_target_once_unless_a_repeat_is_safe(visit, node,
     assert {"timeout", "5xx"} <= set(save(page, node, "slow")["retry"]["on"])
 
 
+def test_the_servers_warning_about_starting_pasted_jobs_is_shown(visit, receiver):
+    page = paste(visit(), f"0 0 29 2 * curl -fsS {receiver.url('/warned.php')}")
+    # An unknown field gets a warning, and the page sends none.
+    page.route("**/resume", lambda route: route.continue_(post_data={"priority": 1}))
+    click(page, "Apply 1 change")
+    click(page, "It has stopped: start 1 job")
+    expect(page.get_by_role("alert").filter(has_text="Warning")).to_contain_text('"priority"')
+
+
 @pytest.mark.needs("curl")
 def test_pasted_jobs_wait_for_cron_to_stop_and_replace_nothing_unasked(
     visit, node, receiver, tmp_path

@@ -26,6 +26,7 @@
   // Prefetch the overview's data while the bundle loads. `api/early.ts` uses each response once.
   const responses = {};
   const prefetch = (path, headers = namespace ? { "Tocsin-Namespace": namespace } : {}) => {
+    // biome-ignore lint/style/noRestrictedGlobals: The client handles these responses once it loads.
     responses[path] = fetch(base + path, { headers });
     responses[path].catch(() => {});
     return responses[path];

@@ -1,7 +1,7 @@
 import { PasswordInput, Switch, TextInput } from "@mantine/core";
-import { send } from "../api/exact";
+import { api, FOR_DEFINITIONS, RETRY_429, unwrap } from "../api/client";
 import { ApiError } from "../api/problem";
-import type { SecretOut, SecretPage } from "../api/schema";
+import type { SecretIn, SecretOut } from "../api/schema";
 import { EditResource, InlineForm, type Resource } from "../forms";
 import { optionalText } from "../lib/fields";
 
@@ -9,7 +9,7 @@ const NEW_SECRET = { name: "", external: false, value: "", source: "", overlap: 
 
 /** The API has no route for a single secret, so this searches the list. */
 async function find(name: string, signal?: AbortSignal): Promise<SecretOut | undefined> {
-  const { items } = JSON.parse(await send("get", "/secrets", { signal })) as SecretPage;
+  const { items } = await unwrap(api.GET("/api/v1/secrets", { ...RETRY_429, signal }));
   return items.find((secret) => secret.name === name);
 }
 
@@ -45,10 +45,13 @@ const SECRET: Resource<typeof NEW_SECRET, SecretOut> = {
     }
     // The user chose to keep the value that someone else has stored.
     if (typeof value === "number") return fetchSecret(name);
-    return send("put", `/secrets/${encodeURIComponent(name)}`, {
-      body: value === undefined ? { source } : { value, overlap },
+    const request = api.PUT("/api/v1/secrets/{name}", {
+      ...FOR_DEFINITIONS,
+      params: { path: { name } },
+      body: (value === undefined ? { source } : { value, overlap }) as SecretIn,
       headers: base ? { "If-Match": `"${base.version}"` } : {},
     });
+    return unwrap(request);
   },
 };
 

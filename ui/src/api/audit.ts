@@ -1,6 +1,6 @@
 import { infiniteQueryOptions, keepPreviousData } from "@tanstack/react-query";
 import { parse } from "lossless-json";
-import { fetchBlob, fetchJson } from "./client";
+import { api, inNamespace, unwrap } from "./client";
 import { canRefetch, readPage } from "./pages";
 import type { ListOf } from "./queries";
 import type { AuditEntryOut } from "./schema";
@@ -21,20 +21,14 @@ export function auditQuery({ namespace, params }: AuditFilter) {
   return infiniteQueryOptions({
     queryKey: ["audit", namespace, params],
     queryFn: ({ pageParam }) =>
-      readPage(200, pageParam, ({ limit, cursor }) => {
-        const query = new URLSearchParams({
-          ...params,
-          limit: String(limit),
-          ...(cursor && { cursor }),
+      readPage(200, pageParam, async ({ limit, cursor }) => {
+        const request = api.GET("/api/v1/audit", {
+          params: { query: { ...params, limit, cursor: cursor ?? undefined } },
+          headers: inNamespace(namespace),
+          parseAs: "text",
         });
         // Lossless parsing preserves large numbers in job definitions.
-        return fetchJson<ListOf<AuditEntryOut>>(
-          "GET",
-          `/api/v1/audit?${query}`,
-          undefined,
-          parse,
-          namespace,
-        );
+        return parse(await unwrap(request)) as ListOf<AuditEntryOut>;
       }),
     initialPageParam: null as string | null,
     getNextPageParam: (page) => page.next_cursor,
@@ -48,9 +42,6 @@ export function exportAudit(
   { namespace, params }: AuditFilter,
   format: keyof typeof AUDIT_FORMATS,
 ) {
-  return fetchBlob(
-    `/api/v1/audit?${new URLSearchParams(params)}`,
-    AUDIT_FORMATS[format].mediaType,
-    namespace,
-  );
+  const headers = { ...inNamespace(namespace), Accept: AUDIT_FORMATS[format].mediaType };
+  return unwrap(api.GET("/api/v1/audit", { params: { query: params }, headers, parseAs: "blob" }));
 }

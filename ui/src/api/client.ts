@@ -1,3 +1,10 @@
+/**
+ * The client through which the UI sends every request. Its middleware adds the session's headers
+ * and shows the server's warnings, so the linter forbids `fetch` and a second client elsewhere.
+ */
+
+import { stringify } from "lossless-json";
+// biome-ignore lint/style/noRestrictedImports: This is the only client.
 import createClient, { type Middleware } from "openapi-fetch";
 import { SERVER_URL } from "../lib/base";
 import { serverTime } from "../lib/clock";
@@ -17,11 +24,18 @@ export const requestContext: {
 
 const SAFE_METHODS = new Set(["GET", "HEAD", "OPTIONS"]);
 
+const NAMESPACE = "Tocsin-Namespace";
+
 const sessionMiddleware: Middleware = {
-  onRequest({ request }) {
-    for (const [name, value] of Object.entries(sessionHeaders(request.method))) {
-      if (!request.headers.has(name)) request.headers.set(name, value);
-    }
+  onRequest({ request, schemaPath }) {
+    const { headers, method } = request;
+    // Session routes get no namespace, because the key that signs in may have no access to this one.
+    const current = schemaPath.startsWith("/api/v1/session") ? null : requestContext.namespace;
+    const namespace = headers.get(NAMESPACE) ?? current;
+    if (namespace) headers.set(NAMESPACE, namespace);
+    else headers.delete(NAMESPACE);
+    if (requestContext.csrf && !SAFE_METHODS.has(method))
+      headers.set("Tocsin-CSRF", requestContext.csrf);
     return request;
   },
   onResponse({ request, response }) {
@@ -34,20 +48,40 @@ const sessionMiddleware: Middleware = {
   },
 };
 
-function sessionHeaders(
-  method: string,
-  namespace = requestContext.namespace,
-): Record<string, string> {
-  const headers: Record<string, string> = {};
-  if (namespace) headers["Tocsin-Namespace"] = namespace;
-  if (requestContext.csrf && !SAFE_METHODS.has(method))
-    headers["Tocsin-CSRF"] = requestContext.csrf;
-  return headers;
+/** The API client, with types generated from the OpenAPI document. */
+export const api = createClient<paths>({
+  baseUrl: SERVER_URL,
+  fetch: earlyFetch,
+  // `JSON.stringify` cannot write the exact numbers that definitions hold.
+  bodySerializer: (body) => stringify(body),
+});
+api.use(sessionMiddleware);
+
+/** The headers of a request for another namespace than the page's, or with `null`, for none. */
+export function inNamespace(namespace: string | null | undefined) {
+  return { [NAMESPACE]: namespace === null ? "" : namespace };
 }
 
-/** The API client, with types generated from the OpenAPI document. */
-export const api = createClient<paths>({ baseUrl: SERVER_URL, fetch: earlyFetch });
-api.use(sessionMiddleware);
+/** The option of a request that waits for the rate limit instead of failing with status 429. */
+export const RETRY_429 = { fetch: fetchWithinRateLimit };
+
+/**
+ * The options of a request that reads or saves definitions. The response stays text, because
+ * `JSON.parse` would round large integers. A bulk action sends hundreds of these requests, and
+ * must not fail halfway because of the rate limit.
+ */
+export const FOR_DEFINITIONS = { ...RETRY_429, parseAs: "text" } as const;
+
+const MAX_RETRY_AFTER_SECONDS = 60;
+
+async function fetchWithinRateLimit(request: Request): Promise<Response> {
+  for (;;) {
+    const response = await earlyFetch(request.clone());
+    const seconds = Number(response.headers.get("retry-after")) || 1;
+    if (response.status !== 429 || seconds > MAX_RETRY_AFTER_SECONDS) return response;
+    await new Promise((resolve) => setTimeout(resolve, seconds * 1_000));
+  }
+}
 
 interface FetchResult<T> {
   data?: T;
@@ -73,59 +107,6 @@ export async function unwrapResponse<T>(request: Promise<FetchResult<T>>): Promi
     throw new ApiError(result.response.status, asProblem(result.error));
   }
   return result;
-}
-
-/** Sends a JSON request without the generated types; the caller declares the response type. */
-export async function fetchJson<T>(
-  method: string,
-  path: string,
-  body?: unknown,
-  parse: (text: string) => unknown = JSON.parse,
-  // Session routes get no namespace: the key that signs in may have no access to this one.
-  namespace = path.startsWith("/api/v1/session") ? null : requestContext.namespace,
-): Promise<T> {
-  let response: Response;
-  try {
-    const request = new Request(SERVER_URL + path, {
-      method,
-      headers: {
-        ...sessionHeaders(method, namespace),
-        ...(body === undefined ? {} : { "Content-Type": "application/json" }),
-      },
-      ...(body === undefined ? {} : { body: JSON.stringify(body) }),
-    });
-    response = await earlyFetch(request);
-  } catch {
-    throw new ApiError(0, undefined);
-  }
-  const text = await response.text();
-  let parsed: unknown;
-  try {
-    parsed = text ? parse(text) : undefined;
-  } catch {
-    parsed = undefined;
-  }
-  if (!response.ok) {
-    if (response.status === 401) requestContext.onSignedOut();
-    throw new ApiError(response.status, asProblem(parsed));
-  }
-  return parsed as T;
-}
-
-/** Downloads a file. With a `namespace` of `null`, the request names none. */
-export function fetchBlob(
-  path: string,
-  mediaType: string,
-  namespace: string | null,
-): Promise<Blob> {
-  const request = async (): Promise<FetchResult<Blob>> => {
-    const headers = { ...sessionHeaders("GET", namespace), Accept: mediaType };
-    const response = await fetch(SERVER_URL + path, { headers });
-    if (response.ok) return { response, data: await response.blob() };
-    if (response.status === 401) requestContext.onSignedOut();
-    return { response, error: await response.json().catch(() => undefined) };
-  };
-  return unwrap(request());
 }
 
 function asProblem(error: unknown): Partial<Problem> | undefined {

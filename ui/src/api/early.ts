@@ -32,6 +32,7 @@ export async function earlyFetch(request: Request): Promise<Response> {
       // The prefetch failed; fall through to a normal request.
     }
   }
+  // biome-ignore lint/style/noRestrictedGlobals: The client sends its requests through this line.
   return fetch(request);
 }
 

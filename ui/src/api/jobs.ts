@@ -1,15 +1,8 @@
 import { queryOptions } from "@tanstack/react-query";
-import { stringify } from "lossless-json";
 import { type Definition, type Job, readJob } from "../lib/definition";
-import { api, unwrap } from "./client";
+import { api, FOR_DEFINITIONS, unwrap } from "./client";
 import { queryKeys } from "./queries";
 import type { JobIn } from "./schema";
-
-/** Request options that bypass JavaScript numbers, which would round large integers. */
-const LOSSLESS = {
-  parseAs: "text",
-  bodySerializer: (body: unknown) => stringify(body) ?? "",
-} as const;
 
 export function jobQuery(ref: string) {
   return queryOptions({
@@ -20,14 +13,15 @@ export function jobQuery(ref: string) {
 
 async function fetchJob(ref: string, signal?: AbortSignal): Promise<Job> {
   const params = { path: { ref } };
-  return readJob(await unwrap(api.GET("/api/v1/jobs/{ref}", { ...LOSSLESS, params, signal })));
+  return readJob(
+    await unwrap(api.GET("/api/v1/jobs/{ref}", { ...FOR_DEFINITIONS, params, signal })),
+  );
 }
 
 /** Makes a test call with a job definition, without saving it. */
 export function tryJob(definition: Definition) {
-  const { bodySerializer } = LOSSLESS;
   const body = definition as unknown as JobIn;
-  return unwrap(api.POST("/api/v1/jobs:try", { bodySerializer, body }));
+  return unwrap(api.POST("/api/v1/jobs:try", { body }));
 }
 
 /** Converts a curl command to the fields of a job. */

@@ -1,8 +1,7 @@
 import { keepPreviousData, queryOptions } from "@tanstack/react-query";
-import { BASE } from "../lib/base";
 import { randomUuid } from "../lib/uuid";
 import type { ChunkSource } from "./chunks";
-import { api, fetchJson, unwrap, unwrapResponse } from "./client";
+import { api, unwrap, unwrapResponse } from "./client";
 import { readPage, SEARCH_REQUESTS } from "./pages";
 import { ApiError } from "./problem";
 import type {
@@ -11,8 +10,8 @@ import type {
   JobIn,
   JobOut,
   JobPauseIn,
-  KeyOut,
   operations,
+  ReadyOut,
   ScheduleIn,
   TriggerIn,
 } from "./schema";
@@ -59,17 +58,15 @@ export function readyQuery() {
     queryKey: [queryKeys.health, "readyz"],
     // A 503 response has a useful body: it lists the checks that failed.
     queryFn: async ({ signal }) => {
+      const request = api.GET("/readyz", { signal });
       try {
-        return await unwrap(api.GET("/readyz", { signal }));
+        return await unwrap(request);
       } catch (error) {
-        if (error instanceof ApiError && error.status === 503) {
-          const response = await fetch(`${BASE}/readyz`, { signal });
-          return (await response.json()) as {
-            ready: boolean;
-            checks: { name: string; ok: boolean; detail: string }[];
-          };
-        }
-        throw error;
+        if (!(error instanceof ApiError && error.status === 503)) throw error;
+        // The 503 of a proxy has no checks.
+        const body = (await request).error as ReadyOut | undefined;
+        if (!body?.checks) throw error;
+        return body;
       }
     },
     refetchInterval: 10_000,
@@ -331,11 +328,11 @@ export interface ListOf<T> {
 export const keysQuery = () =>
   queryOptions({
     queryKey: ["keys"],
-    queryFn: () => fetchJson<ListOf<KeyOut>>("GET", "/api/v1/keys"),
+    queryFn: () => unwrap(api.GET("/api/v1/keys")),
   });
 
 export const secretsQuery = () =>
   queryOptions({
     queryKey: ["secrets"],
-    queryFn: () => fetchJson<ListOf<SecretOut>>("GET", "/api/v1/secrets"),
+    queryFn: () => unwrap(api.GET("/api/v1/secrets")),
   });

@@ -9,7 +9,7 @@ import {
   type Role,
   refusalOf,
 } from "../lib/permissions";
-import { fetchJson, requestContext } from "./client";
+import { api, requestContext, unwrap } from "./client";
 import { ApiError } from "./problem";
 
 export interface SessionOut {
@@ -61,7 +61,7 @@ const NO_AUTH_SESSION: SessionOut = {
 
 async function fetchSession(): Promise<SessionOut | null> {
   try {
-    return await fetchJson<SessionOut>("GET", "/api/v1/session");
+    return await unwrap(api.GET("/api/v1/session"));
   } catch (error) {
     if (error instanceof ApiError && error.status === 401) return null;
     throw error;
@@ -164,7 +164,7 @@ export function mayOpen(session: SessionOut, namespace: string): boolean {
 /** Ends the session in all tabs, and loads `next`. */
 export async function signOut(session: SessionOut, next = SIGN_IN_PATH): Promise<void> {
   requestContext.csrf = session.csrf_token ?? null;
-  await fetchJson("DELETE", "/api/v1/session");
+  await unwrap(api.DELETE("/api/v1/session"));
   localStorage.setItem(SIGNED_OUT_KEY, new Date().toISOString());
   window.location.assign(next);
 }

@@ -1,7 +1,7 @@
 import { Button, NativeSelect, TextInput } from "@mantine/core";
 import { useMutation, useQuery, useQueryClient } from "@tanstack/react-query";
 import { useEffect, useState } from "react";
-import { fetchJson } from "../api/client";
+import { api, unwrap } from "../api/client";
 import { inputMessageOf } from "../api/problem";
 import { useSession } from "../api/session";
 import { Guarded } from "../components/Guarded";
@@ -51,10 +51,11 @@ export function FirstCalendar({ onCreated }: { onCreated?: (name: string) => voi
   const [country, setCountry] = useState("");
   const creation = useMutation({
     mutationFn: () =>
-      fetchJson("POST", "/api/v1/calendars", {
-        name: FIRST_CALENDAR,
-        country: optionalText(country),
-      }),
+      unwrap(
+        api.POST("/api/v1/calendars", {
+          body: { name: FIRST_CALENDAR, country: optionalText(country) },
+        }),
+      ),
     onSuccess: () => {
       onCreated?.(FIRST_CALENDAR);
       return client.invalidateQueries({ queryKey: calendarsQuery.queryKey });

@@ -1,11 +1,6 @@
 import { keepPreviousData, queryOptions } from "@tanstack/react-query";
-import { fetchJson } from "../api/client";
-import type {
-  BusinessCalendarOut,
-  CalendarChangeOut,
-  CalendarContentOut,
-  CalendarList,
-} from "../api/schema";
+import { api, unwrap } from "../api/client";
+import type { BusinessCalendarOut, CalendarContentOut } from "../api/schema";
 import type { Resource } from "../forms";
 import { optionalText } from "../lib/fields";
 
@@ -15,16 +10,18 @@ export const calendarPage = (name: string) => `/calendars/${encodeURIComponent(n
 
 export const calendarsQuery = queryOptions({
   queryKey: ["calendars"],
-  queryFn: () => fetchJson<CalendarList>("GET", "/api/v1/calendars"),
+  queryFn: () => unwrap(api.GET("/api/v1/calendars")),
 });
 
 export function rehearseCalendar(name: string, body: object) {
-  return fetchJson<CalendarChangeOut>("POST", `/api/v1${calendarPage(name)}/rehearse`, body);
+  return unwrap(
+    api.POST("/api/v1/calendars/{name}/rehearse", { params: { path: { name } }, body }),
+  );
 }
 
 export function refreshCalendar(name: string, dryRun: boolean) {
-  const path = `/api/v1${calendarPage(name)}/refresh?dry_run=${dryRun}`;
-  return fetchJson<CalendarChangeOut>("POST", path);
+  const params = { path: { name }, query: { dry_run: dryRun } };
+  return unwrap(api.POST("/api/v1/calendars/{name}/refresh", { params }));
 }
 
 /** What saving a definition, given as JSON text, would change. */

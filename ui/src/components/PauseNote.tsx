@@ -1,26 +1,35 @@
 import { Button } from "@mantine/core";
 import { IconPlayerPause } from "@tabler/icons-react";
 import { useQuery } from "@tanstack/react-query";
-import { fetchJson } from "../api/client";
-import type { CurrentPauseOut } from "../api/schema";
+import { api, unwrap } from "../api/client";
 import { useSession } from "../api/session";
 import { askForNote } from "./askForNote";
 import { RelTime } from "./Time";
 
+type PausedKind = "job" | "monitor" | "pool";
+
+function fetchPause(kind: PausedKind, id: string) {
+  return kind === "pool"
+    ? unwrap(api.GET("/api/v1/pools/{name}/pause", { params: { path: { name: id } } }))
+    : unwrap(api.GET(`/api/v1/${kind}s/{ref}/pause`, { params: { path: { ref: id } } }));
+}
+
 /** Shows who paused a job, monitor or pool, when and why. Render it only during a pause. */
 export function PauseNote({
-  path,
+  kind,
+  id,
   onNote,
 }: {
-  /** The API path of the paused resource. */
-  path: string;
+  kind: PausedKind;
+  /** The ID of a job or monitor, or the name of a pool. */
+  id: string;
   /** Saves a note by pausing again. It must call `done` afterwards, which reloads the note. */
   onNote: (note: string, done: () => void) => void;
 }) {
   const { refusal } = useSession();
   const { data, refetch } = useQuery({
-    queryKey: ["pause", path],
-    queryFn: () => fetchJson<CurrentPauseOut>("GET", `${path}/pause`),
+    queryKey: ["pause", kind, id],
+    queryFn: () => fetchPause(kind, id),
     refetchInterval: 5_000, // A new note causes no event.
     gcTime: 0,
   });

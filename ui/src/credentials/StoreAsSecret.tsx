@@ -1,6 +1,6 @@
 import { Button } from "@mantine/core";
 import { useMutation, useQueryClient } from "@tanstack/react-query";
-import { send } from "../api/exact";
+import { api, RETRY_429, unwrap } from "../api/client";
 import { secretsQuery } from "../api/queries";
 import { ErrorNote } from "../components/ErrorNote";
 
@@ -27,7 +27,13 @@ export function StoreAsSecret({
       let name = base;
       for (let number = 2; items.some((secret) => secret.name === name); number += 1)
         name = `${base}_${number}`;
-      await send("put", `/secrets/${name}`, { body: { value: value.trim() } });
+      await unwrap(
+        api.PUT("/api/v1/secrets/{name}", {
+          ...RETRY_429,
+          params: { path: { name } },
+          body: { value: value.trim() },
+        }),
+      );
       onStored(`{{ secret.${name} }}`);
     },
     onSettled: () => client.invalidateQueries({ queryKey: secretsQuery().queryKey }),

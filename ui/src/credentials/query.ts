@@ -1,10 +1,7 @@
 import { queryOptions } from "@tanstack/react-query";
-import { fetchJson } from "../api/client";
-import type { CredentialList } from "../api/schema";
-
-export const CREDENTIALS = "/api/v1/credentials";
+import { api, unwrap } from "../api/client";
 
 export const credentialsQuery = queryOptions({
   queryKey: ["credentials"],
-  queryFn: () => fetchJson<CredentialList>("GET", CREDENTIALS),
+  queryFn: () => unwrap(api.GET("/api/v1/credentials")),
 });

@@ -2,7 +2,7 @@ import { Button, Textarea, TextInput } from "@mantine/core";
 import { IconTerminal2 } from "@tabler/icons-react";
 import { useMutation, useQuery, useQueryClient } from "@tanstack/react-query";
 import { type ClipboardEvent, type ReactNode, useState } from "react";
-import { send } from "../api/exact";
+import { api, RETRY_429, unwrap } from "../api/client";
 import { convertCurl } from "../api/jobs";
 import { ApiError, inputMessageOf } from "../api/problem";
 import { secretsQuery } from "../api/queries";
@@ -128,7 +128,14 @@ function SecretInput({ secret: { name, content } }: { secret: RequiredSecretOut 
   const [value, setValue] = useState("");
   const stored = useQuery({ ...secretsQuery(), retry: false });
   const store = useMutation({
-    mutationFn: () => send("put", `/secrets/${name}`, { body: { value } }),
+    mutationFn: () =>
+      unwrap(
+        api.PUT("/api/v1/secrets/{name}", {
+          ...RETRY_429,
+          params: { path: { name } },
+          body: { value },
+        }),
+      ),
     onSuccess: () => client.invalidateQueries({ queryKey: secretsQuery().queryKey }),
   });
   if (stored.isPending) return null;

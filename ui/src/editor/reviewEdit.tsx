@@ -1,9 +1,9 @@
 import { Checkbox } from "@mantine/core";
 import { modals } from "@mantine/modals";
 import { notifications } from "@mantine/notifications";
-import { send } from "../api/exact";
+import { api, RETRY_429, unwrap } from "../api/client";
 import { ApiError, messageOf } from "../api/problem";
-import type { JobOut, paths } from "../api/schema";
+import type { JobIn, JobOut } from "../api/schema";
 import { closeWarnings } from "../components/Toasts";
 import type { Review } from "../forms/resource";
 import type { Definition } from "../lib/definition";
@@ -11,12 +11,15 @@ import { capitalize, formatWarning } from "../lib/text";
 import { formatPeriod } from "../periods/states";
 import { saveMark } from "../work/requests";
 
-type Effects =
-  paths["/api/v1/jobs/{ref}/edits:preview"]["post"]["responses"][200]["content"]["application/json"];
-
-async function previewEdit(job: JobOut, body: Definition): Promise<Effects | null> {
+async function previewEdit(job: JobOut, body: Definition) {
   try {
-    return JSON.parse(await send("post", `/jobs/${job.id}/edits:preview`, { body }));
+    return await unwrap(
+      api.POST("/api/v1/jobs/{ref}/edits:preview", {
+        ...RETRY_429,
+        params: { path: { ref: job.id } },
+        body: body as JobIn,
+      }),
+    );
   } catch (error) {
     // Saving reports invalid input, after it has merged the edits of others.
     if (error instanceof ApiError && error.status >= 400 && error.status < 500) return null;

@@ -1,8 +1,8 @@
-import { send } from "../api/exact";
+import { api, FOR_DEFINITIONS, RETRY_429, unwrap } from "../api/client";
 import { ApiError } from "../api/problem";
-import type { PlanOut } from "../api/schema";
+import type { JobIn } from "../api/schema";
 import type { Definition } from "../lib/definition";
-import { load, parseResponse, type Resource, type Stored } from "./resource";
+import { collectionRoute, load, parseResponse, type Resource, type Stored } from "./resource";
 
 const MAX_NAME_NUMBER = 20;
 
@@ -43,7 +43,8 @@ async function createAsGiven<F, Out>(
   if (resource.write) return parseResponse(resource, await resource.write(body, null));
   if (paused) return createPaused(resource, body);
   const headers = { "Idempotency-Key": key };
-  return parseResponse(resource, await send("post", resource.path, { body, headers }));
+  const options = { ...FOR_DEFINITIONS, body: body as JobIn, headers };
+  return parseResponse(resource, await unwrap(api.POST(collectionRoute(resource), options)));
 }
 
 /** Uses `apply`, because a job could run between a request to create it and one to pause it. */
@@ -55,7 +56,7 @@ async function createPaused<F, Out>(resource: Resource<F, Out>, body: Definition
     resources: { [`${noun}s`]: [{ ...body, status: "paused" }] },
     if_versions: { [`${noun}/${name}`]: 0 },
   };
-  const [step] = (JSON.parse(await send("post", "/apply", { body: request })) as PlanOut).steps;
+  const [step] = (await unwrap(api.POST("/api/v1/apply", { ...RETRY_429, body: request }))).steps;
   if (step?.version) {
     throw nameError(`a ${noun} named '${name}' already exists; choose another name`, "name_taken");
   }

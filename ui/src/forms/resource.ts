@@ -1,5 +1,6 @@
 import { parse } from "lossless-json";
-import { send } from "../api/exact";
+import { api, FOR_DEFINITIONS, RETRY_429, unwrap } from "../api/client";
+import type { JobIn } from "../api/schema";
 import type { Session } from "../api/session";
 import { applyDifference, type Definition, mergePatch } from "../lib/definition";
 import type { FieldError } from "../lib/fields";
@@ -97,12 +98,21 @@ export function refOf({ id, name }: Identified): string {
   return id ?? name;
 }
 
-function itemPath({ path }: { path: string }, ref: string): string {
-  return `${path}/${encodeURIComponent(ref)}`;
+/**
+ * The route of a resource's collection. The routes of all resources have the same form, and the
+ * editor treats their bodies alike, so it borrows the types of the routes of jobs.
+ */
+export function collectionRoute({ path }: { path: string }) {
+  return `/api/v1${path}` as "/api/v1/jobs";
+}
+
+function itemRoute(resource: { path: string }) {
+  return `${collectionRoute(resource)}/{ref}` as const;
 }
 
 export async function load<F, Out>(resource: Resource<F, Out>, ref: string, signal?: AbortSignal) {
-  const text = resource.fetch?.(ref, signal) ?? send("get", itemPath(resource, ref), { signal });
+  const options = { ...FOR_DEFINITIONS, params: { path: { ref } }, signal };
+  const text = resource.fetch?.(ref, signal) ?? unwrap(api.GET(itemRoute(resource), options));
   return parseResponse(resource, await text);
 }
 
@@ -114,13 +124,17 @@ export async function update<F, Out extends Identified>(
 ) {
   if (resource.write) return parseResponse(resource, await resource.write(wanted, base));
   const patch = resource.patch ? mergePatch(base.definition, wanted) : null;
-  const text = await send(patch ? "patch" : "put", itemPath(resource, refOf(base)), {
-    body: patch ?? wanted,
+  const request = api.request(patch ? "patch" : "put", itemRoute(resource), {
+    ...FOR_DEFINITIONS,
+    params: { path: { ref: refOf(base) } },
+    body: (patch ?? wanted) as JobIn,
     headers: { "If-Match": `"${base.version}"` },
   });
-  return parseResponse(resource, text);
+  return parseResponse(resource, await unwrap(request));
 }
 
 export async function remove(resource: { path: string }, stored: Identified): Promise<void> {
-  await send("delete", itemPath(resource, refOf(stored)));
+  await unwrap(
+    api.DELETE(itemRoute(resource), { ...RETRY_429, params: { path: { ref: refOf(stored) } } }),
+  );
 }

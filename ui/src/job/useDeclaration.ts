@@ -1,6 +1,6 @@
 import { skipToken, useQuery } from "@tanstack/react-query";
-import { fetchJson } from "../api/client";
-import type { JobOut, OwnerOut } from "../api/schema";
+import { api, unwrap } from "../api/client";
+import type { JobOut } from "../api/schema";
 
 /** Why a job cannot be edited here, if a program declares it with `@scheduled`. */
 export function useDeclaration(job: JobOut | null): string | null {
@@ -9,7 +9,12 @@ export function useDeclaration(job: JobOut | null): string | null {
     queryKey: ["program", program],
     queryFn:
       job && job.name === name
-        ? () => fetchJson<OwnerOut>("GET", `/api/v1/owners/program.${program}`)
+        ? () =>
+            unwrap(
+              api.GET("/api/v1/owners/{name}", {
+                params: { path: { name: `program.${program}` } },
+              }),
+            )
         : skipToken,
     retry: false,
   });

@@ -16,6 +16,7 @@ let search: Promise<(query: string) => Match[]> | undefined;
 
 /** Fetches and indexes the manual when it is first searched, and again after a failure. */
 function loadSearch() {
+  // biome-ignore lint/style/noRestrictedGlobals: The manual has no session, and this is not the API.
   search ??= fetch(form.action)
     .then((response) => response.json())
     .then(createSearch);

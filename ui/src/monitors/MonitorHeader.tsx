@@ -147,7 +147,8 @@ export function MonitorHeader({ monitor }: { monitor: MonitorOut }) {
       </div>
       {paused && (
         <PauseNote
-          path={`/api/v1/monitors/${monitor.id}`}
+          kind="monitor"
+          id={monitor.id}
           onNote={(note, onSuccess) => explainPause.mutate(note, { onSuccess })}
         />
       )}

@@ -1,6 +1,6 @@
 import { infiniteQueryOptions, keepPreviousData, queryOptions } from "@tanstack/react-query";
 import type { ChunkSource } from "../api/chunks";
-import { api, fetchJson, unwrap, unwrapResponse } from "../api/client";
+import { api, unwrap, unwrapResponse } from "../api/client";
 import { PAGE_SIZE } from "../api/queries";
 import type { MonitorOut, operations } from "../api/schema";
 
@@ -98,11 +98,11 @@ export function outputQuery(monitor: string, report: string) {
   return queryOptions({
     queryKey: ["output", monitor, report],
     queryFn: () =>
-      fetchJson<string | undefined>(
-        "GET",
-        `/api/v1/monitors/${monitor}/reports/${report}/body`,
-        undefined,
-        (text) => text,
+      unwrap(
+        api.GET("/api/v1/monitors/{ref}/reports/{report}/body", {
+          params: { path: { ref: monitor, report } },
+          parseAs: "text",
+        }),
       ),
     staleTime: Number.POSITIVE_INFINITY,
   });

@@ -3,7 +3,7 @@ import { modals } from "@mantine/modals";
 import { notifications } from "@mantine/notifications";
 import { IconPlus } from "@tabler/icons-react";
 import { useMutation, useQuery } from "@tanstack/react-query";
-import { fetchJson } from "../api/client";
+import { api, unwrap } from "../api/client";
 import { messageOf } from "../api/problem";
 import { useSession } from "../api/session";
 import { ErrorNote } from "../components/ErrorNote";
@@ -13,7 +13,7 @@ import { ScrollX } from "../components/ScrollX";
 import { RelTime } from "../components/Time";
 import { CredentialForm } from "../credentials/CredentialForm";
 import { TYPES } from "../credentials/fields";
-import { CREDENTIALS, credentialsQuery } from "../credentials/query";
+import { credentialsQuery } from "../credentials/query";
 import { ALL_TAGS } from "../lib/permissions";
 import { useTitle } from "../lib/useTitle";
 import { useUrlState } from "../lib/useUrlState";
@@ -29,7 +29,8 @@ export default function Credentials() {
   const editing = params.get("edit") ?? undefined;
   const close = () => change({ edit: null, new: null });
   const remove = useMutation({
-    mutationFn: (name: string) => fetchJson("DELETE", `${CREDENTIALS}/${name}`),
+    mutationFn: (name: string) =>
+      unwrap(api.DELETE("/api/v1/credentials/{name}", { params: { path: { name } } })),
     onError: (failure) =>
       notifications.show({ color: "red", title: "Could not delete", message: messageOf(failure) }),
     onSettled: () => refetch(),

@@ -55,7 +55,8 @@ function JobView({ job }: { job: JobRead }) {
       <JobHeader job={job} />
       {job.status === "paused" && (
         <PauseNote
-          path={`/api/v1/jobs/${job.id}`}
+          kind="job"
+          id={job.id}
           onNote={(note) => void run("pause", [job], { quiet: true, pause: { note } })}
         />
       )}

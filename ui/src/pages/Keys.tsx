@@ -7,7 +7,7 @@ import { useState } from "react";
 import { type CreatedKey, KeyForm } from "../access/KeyForm";
 import { NewNamespace } from "../access/NewNamespace";
 import { OneTimeSecretDialog } from "../access/OneTimeSecretDialog";
-import { fetchJson } from "../api/client";
+import { api, unwrap } from "../api/client";
 import { messageOf } from "../api/problem";
 import { keysQuery } from "../api/queries";
 import type { KeyOut } from "../api/schema";
@@ -32,13 +32,17 @@ export default function Keys() {
     notifications.show({ color: "red", title: "Action failed", message: messageOf(error) });
 
   const rotate = useMutation({
-    mutationFn: (key: KeyOut) => fetchJson<CreatedKey>("POST", `/api/v1/keys/${key.id}/rotate`, {}),
+    mutationFn: (key: KeyOut) =>
+      unwrap(
+        api.POST("/api/v1/keys/{ref}/rotate", { params: { path: { ref: key.id } }, body: {} }),
+      ),
     onSuccess: setCreatedKey,
     onError: showError,
     onSettled: refresh,
   });
   const revoke = useMutation({
-    mutationFn: (key: KeyOut) => fetchJson("DELETE", `/api/v1/keys/${key.id}`),
+    mutationFn: (key: KeyOut) =>
+      unwrap(api.DELETE("/api/v1/keys/{ref}", { params: { path: { ref: key.id } } })),
     onError: showError,
     onSettled: refresh,
   });

@@ -2,8 +2,8 @@ import { Button, Modal } from "@mantine/core";
 import { IconPlus } from "@tabler/icons-react";
 import { useQuery } from "@tanstack/react-query";
 import { LimitForm } from "../access/LimitForm";
-import { fetchJson } from "../api/client";
-import type { LimitList, LimitOut } from "../api/schema";
+import { api, unwrap } from "../api/client";
+import type { LimitOut } from "../api/schema";
 import { useSession } from "../api/session";
 import { ErrorNote } from "../components/ErrorNote";
 import { Guarded } from "../components/Guarded";
@@ -16,7 +16,7 @@ export default function Limits() {
   useTitle("Limits");
   const limits = useQuery({
     queryKey: ["limits"],
-    queryFn: () => fetchJson<LimitList>("GET", "/api/v1/limits"),
+    queryFn: () => unwrap(api.GET("/api/v1/limits")),
   });
   const refused = useSession().refusal("admin", { allTags: true, allNamespaces: true });
   const [params, change] = useUrlState();

@@ -5,7 +5,7 @@ import { IconPlus } from "@tabler/icons-react";
 import { useMutation, useQuery } from "@tanstack/react-query";
 import { useState } from "react";
 import { Link } from "react-router";
-import { fetchJson } from "../api/client";
+import { api, unwrap } from "../api/client";
 import { messageOf } from "../api/problem";
 import type { RunnerKeyOut, RunnerOut } from "../api/schema";
 import { useSession } from "../api/session";
@@ -19,7 +19,7 @@ import { ALL_TAGS } from "../lib/permissions";
 import { useTitle } from "../lib/useTitle";
 import { useUrlState } from "../lib/useUrlState";
 import { HostSetup, SetupSteps } from "../runners/HostSetup";
-import { RUNNERS, runnersQuery } from "../runners/query";
+import { runnersQuery } from "../runners/query";
 import { RunnerForm } from "../runners/RunnerForm";
 
 const ROW_BUTTON = { variant: "subtle", color: "gray", size: "compact-xs" };
@@ -48,17 +48,23 @@ export default function Runners() {
     onSettled: () => refetch(),
   };
   const rotate = useMutation({
-    mutationFn: (name: string) => fetchJson<RunnerKeyOut>("POST", `${RUNNERS}/${name}/rotate`),
+    mutationFn: (name: string) =>
+      unwrap(api.POST("/api/v1/runners/{name}/rotate", { params: { path: { name } } })),
     onSuccess: setNewKey,
     ...mutationHandlers,
   });
   const remove = useMutation({
-    mutationFn: (name: string) => fetchJson("DELETE", `${RUNNERS}/${name}`),
+    mutationFn: (name: string) =>
+      unwrap(api.DELETE("/api/v1/runners/{name}", { params: { path: { name } } })),
     ...mutationHandlers,
   });
   const drain = useMutation({
     mutationFn: ({ name, drained }: RunnerOut) =>
-      fetchJson("POST", `${RUNNERS}/${name}/${drained ? "resume" : "drain"}`),
+      unwrap(
+        api.POST(`/api/v1/runners/{name}/${drained ? "resume" : "drain"}`, {
+          params: { path: { name } },
+        }),
+      ),
     ...mutationHandlers,
   });
   const actions = (runner: RunnerOut) => ({

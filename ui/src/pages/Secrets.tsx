@@ -5,7 +5,7 @@ import { IconPlus, IconTrash } from "@tabler/icons-react";
 import { useMutation, useQuery, useQueryClient } from "@tanstack/react-query";
 import { SecretForm } from "../access/SecretForm";
 import { SigningKey } from "../access/SigningKey";
-import { fetchJson } from "../api/client";
+import { api, unwrap } from "../api/client";
 import { messageOf } from "../api/problem";
 import { type SecretOut, secretsQuery } from "../api/queries";
 import { useSession } from "../api/session";
@@ -30,7 +30,7 @@ export default function Secrets() {
   const refresh = () => client.invalidateQueries({ queryKey: ["secrets"] });
   const remove = useMutation({
     mutationFn: (secret: SecretOut) =>
-      fetchJson("DELETE", `/api/v1/secrets/${encodeURIComponent(secret.name)}`),
+      unwrap(api.DELETE("/api/v1/secrets/{name}", { params: { path: { name: secret.name } } })),
     onError: (error) =>
       notifications.show({ color: "red", title: "Could not delete", message: messageOf(error) }),
     onSettled: refresh,

@@ -1,6 +1,5 @@
 import { parse, stringify } from "lossless-json";
-import { api, unwrap } from "../api/client";
-import { send } from "../api/exact";
+import { api, FOR_DEFINITIONS, inNamespace, unwrap } from "../api/client";
 import { isMissing } from "../api/problem";
 import { parseResponse, type Stored } from "../forms/resource";
 import { readJob } from "../lib/definition";
@@ -28,7 +27,11 @@ export async function readSections(): Promise<string[]> {
 
 /** All definitions of a namespace. */
 export async function readExport(namespace: string): Promise<Resources> {
-  return (parse(await send("get", "/export", { namespace })) as { resources: Resources }).resources;
+  const request = api.GET("/api/v1/export", {
+    ...FOR_DEFINITIONS,
+    headers: inNamespace(namespace),
+  });
+  return (parse(await unwrap(request)) as { resources: Resources }).resources;
 }
 
 /** The jobs or monitors with these names that still exist. */
@@ -41,8 +44,9 @@ export async function readNamed(
     const wanted = new Set(names);
     return (await readAll(kind, namespace)).filter((item) => wanted.has(item.name));
   }
-  const read = (name: string) =>
-    send("get", `/${kind}s/${encodeURIComponent(name)}`, { namespace }).then(
+  const options = { ...FOR_DEFINITIONS, headers: inNamespace(namespace) };
+  const read = (ref: string) =>
+    unwrap(api.GET(`/api/v1/${kind}s/{ref}`, { ...options, params: { path: { ref } } })).then(
       (text) => [PARSERS[kind](text)],
       (error) => (isMissing(error) ? [] : Promise.reject(error)),
     );
@@ -55,13 +59,14 @@ export async function readNamed(
 
 async function readAll(kind: BulkKind, namespace: string): Promise<StoredResource[]> {
   const found: StoredResource[] = [];
-  const query = new URLSearchParams("limit=500");
+  const options = { ...FOR_DEFINITIONS, headers: inNamespace(namespace) };
+  const query: { limit: number; cursor?: string } = { limit: 500 };
   for (;;) {
-    const text = await send("get", `/${kind}s?${query}`, { namespace });
+    const text = await unwrap(api.GET(`/api/v1/${kind}s`, { ...options, params: { query } }));
     const page = parse(text) as { items: unknown[]; next_cursor?: string | null };
     found.push(...page.items.map((item) => PARSERS[kind](stringify(item) ?? "")));
     if (!page.next_cursor) return found;
-    query.set("cursor", page.next_cursor);
+    query.cursor = page.next_cursor;
   }
 }
 

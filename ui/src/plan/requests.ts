@@ -1,5 +1,5 @@
 import { parse } from "lossless-json";
-import { send } from "../api/exact";
+import { api, FOR_DEFINITIONS, inNamespace, unwrap } from "../api/client";
 import type { PlanOut, StepOut } from "../api/schema";
 import type { Resources } from "./file";
 
@@ -16,7 +16,13 @@ export const keyOf = (step: StepOut) => `${step.kind}/${step.name}`;
 
 /** Asks the server what saving the resources would do. */
 export async function requestPlan(resources: Resources, namespace: string): Promise<Proposal> {
-  const text = await send("post", "/plan", { body: { resources }, namespace });
+  const text = await unwrap(
+    api.POST("/api/v1/plan", {
+      ...FOR_DEFINITIONS,
+      body: { resources },
+      headers: inNamespace(namespace),
+    }),
+  );
   // Parsed without loss, so that the numbers in differences keep their digits.
   const { steps, warnings } = parse(text) as PlanOut;
   return { namespace, resources, steps, warnings };
@@ -35,7 +41,13 @@ export async function applyPlan(proposal: Proposal): Promise<StepOut[]> {
   const if_versions = Object.fromEntries(
     steps.filter(isChange).map((step) => [keyOf(step), step.version]),
   );
-  const text = await send("post", "/apply", { body: { resources, if_versions }, namespace });
+  const text = await unwrap(
+    api.POST("/api/v1/apply", {
+      ...FOR_DEFINITIONS,
+      body: { resources, if_versions },
+      headers: inNamespace(namespace),
+    }),
+  );
   const done = new Map((parse(text) as PlanOut).steps.map((step) => [keyOf(step), step]));
   return steps.map((step) => done.get(keyOf(step)) ?? step);
 }

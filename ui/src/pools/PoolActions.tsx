@@ -1,27 +1,33 @@
 import { Button } from "@mantine/core";
 import { notifications } from "@mantine/notifications";
 import { useMutation, useQueryClient } from "@tanstack/react-query";
-import { fetchJson } from "../api/client";
+import { api, unwrap } from "../api/client";
 import { messageOf } from "../api/problem";
-import type { PoolOut, PoolPurgeOut } from "../api/schema";
+import type { PoolOut } from "../api/schema";
 import { useSession } from "../api/session";
 import { askForNote } from "../components/askForNote";
 import { Guarded } from "../components/Guarded";
 import { PauseNote } from "../components/PauseNote";
 import { ALL_TAGS } from "../lib/permissions";
-import { poolPath } from "./query";
 
 const onError = (error: unknown) =>
   notifications.show({ color: "red", title: "Action failed", message: messageOf(error) });
 
 /** Who paused a pool and why. */
 export function PoolPauseNote({ pool }: { pool: PoolOut }) {
-  const path = poolPath(pool.name);
   if (!pool.paused) return null;
+  const saveNote = (note: string) =>
+    unwrap(
+      api.POST("/api/v1/pools/{name}/pause", {
+        params: { path: { name: pool.name } },
+        body: { note },
+      }),
+    );
   return (
     <PauseNote
-      path={path}
-      onNote={(note, done) => void fetchJson("POST", `${path}/pause`, { note }).then(done, onError)}
+      kind="pool"
+      id={pool.name}
+      onNote={(note, done) => void saveNote(note).then(done, onError)}
     />
   );
 }
@@ -31,18 +37,19 @@ export function PoolActions({ pool }: { pool: PoolOut }) {
   const client = useQueryClient();
   const { refusal } = useSession();
   const toggle = pool.paused ? "resume" : "pause";
+  const params = { path: { name: pool.name } };
   const handlers = {
     onError,
     onSettled: () => client.invalidateQueries({ queryKey: ["pools"] }),
   };
   const change = useMutation({
     mutationFn: (action: "pause" | "resume") =>
-      fetchJson("POST", `${poolPath(pool.name)}/${action}`),
+      unwrap(api.POST(`/api/v1/pools/{name}/${action}`, { params })),
     ...handlers,
   });
   const purge = useMutation({
     mutationFn: (note: string | null) =>
-      fetchJson<PoolPurgeOut>("POST", `${poolPath(pool.name)}/purge`, { note }),
+      unwrap(api.POST("/api/v1/pools/{name}/purge", { params, body: { note } })),
     onSuccess: ({ purged }) =>
       notifications.show({
         message: `Purged ${pool.name}: ${purged.toLocaleString("en")} cancelled`,

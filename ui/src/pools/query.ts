@@ -1,28 +1,24 @@
 import { queryOptions } from "@tanstack/react-query";
-import { fetchJson } from "../api/client";
-import type { PoolList, PoolOut, PoolQueueOut } from "../api/schema";
-
-const POOLS = "/api/v1/pools";
+import { api, unwrap } from "../api/client";
+import type { PoolOut } from "../api/schema";
 
 /** Pools are polled, because no live event is sent when an execution starts waiting. */
 export const POLL_INTERVAL_MS = 2_000;
 
 export const poolPage = (name: string) => `/pools/${encodeURIComponent(name)}`;
 
-export const poolPath = (name: string) => `${POOLS}/${encodeURIComponent(name)}`;
-
 export const poolsQuery = queryOptions({
   queryKey: ["pools"],
-  queryFn: () => fetchJson<PoolList>("GET", POOLS),
+  queryFn: () => unwrap(api.GET("/api/v1/pools")),
 });
 
 export const poolUsageQuery = (name: string) =>
   queryOptions({
     queryKey: ["pools", name, "use"],
     queryFn: async () => {
-      const path = poolPath(name);
-      const pool = await fetchJson<PoolOut>("GET", path);
-      return { pool, queue: await fetchJson<PoolQueueOut>("GET", `${path}/queue`) };
+      const params = { path: { name } };
+      const pool = await unwrap(api.GET("/api/v1/pools/{name}", { params }));
+      return { pool, queue: await unwrap(api.GET("/api/v1/pools/{name}/queue", { params })) };
     },
     refetchInterval: POLL_INTERVAL_MS,
   });

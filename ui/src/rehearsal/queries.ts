@@ -1,8 +1,7 @@
 import { keepPreviousData, queryOptions } from "@tanstack/react-query";
 import { stringify } from "lossless-json";
-import { api, unwrap } from "../api/client";
-import { send } from "../api/exact";
-import type { RehearsalOut } from "../api/schema";
+import { api, inNamespace, RETRY_429, unwrap } from "../api/client";
+import type { JobIn } from "../api/schema";
 import type { Definition } from "../lib/definition";
 
 /** The maximum number of jobs in one rehearsal request. */
@@ -12,10 +11,15 @@ export const MAX_REHEARSED_JOBS = 1_000;
 export function rehearsalQuery(jobs: readonly Definition[], namespace?: string) {
   return queryOptions({
     queryKey: ["rehearsal", namespace, stringify(jobs)],
-    queryFn: async ({ signal }) =>
-      JSON.parse(
-        await send("post", "/jobs:rehearse", { body: { jobs }, namespace, signal }),
-      ) as RehearsalOut,
+    queryFn: ({ signal }) =>
+      unwrap(
+        api.POST("/api/v1/jobs:rehearse", {
+          ...RETRY_429,
+          body: { jobs: jobs as JobIn[] },
+          headers: inNamespace(namespace),
+          signal,
+        }),
+      ),
     retry: false,
     gcTime: 0,
     placeholderData: keepPreviousData,

@@ -1,8 +1,7 @@
 import { Button, Select, Stack, Switch, TagsInput, Text } from "@mantine/core";
 import { useMutation } from "@tanstack/react-query";
 import { useState } from "react";
-import { fetchJson } from "../api/client";
-import type { EnrolmentSecretOut } from "../api/schema";
+import { api, unwrap } from "../api/client";
 import { Code } from "../components/Code";
 import { ErrorNote } from "../components/ErrorNote";
 import { RelTime } from "../components/Time";
@@ -33,11 +32,11 @@ export function HostSetup({
   const [lifetime, setLifetime] = useState("1h");
   const create = useMutation({
     mutationFn: () =>
-      fetchJson<EnrolmentSecretOut>("POST", "/api/v1/enrolment-tokens", {
-        labels,
-        allow_schedules: allowed,
-        expires_in: lifetime,
-      }),
+      unwrap(
+        api.POST("/api/v1/enrolment-tokens", {
+          body: { labels, allow_schedules: allowed, expires_in: lifetime },
+        }),
+      ),
   });
   if (create.data) {
     return (

@@ -1,12 +1,10 @@
 import { queryOptions } from "@tanstack/react-query";
-import { fetchJson } from "../api/client";
-import type { RunnerList, RunnerOut } from "../api/schema";
-
-export const RUNNERS = "/api/v1/runners";
+import { api, unwrap } from "../api/client";
+import type { RunnerOut } from "../api/schema";
 
 export const runnersQuery = queryOptions({
   queryKey: ["runners"],
-  queryFn: () => fetchJson<RunnerList>("GET", RUNNERS),
+  queryFn: () => unwrap(api.GET("/api/v1/runners")),
   refetchInterval: 5_000,
 });
 

@@ -1,9 +1,9 @@
 import { Button, PasswordInput } from "@mantine/core";
 import { useMutation } from "@tanstack/react-query";
 import { useEffect, useRef, useState } from "react";
-import { fetchJson } from "../api/client";
+import { api, unwrap } from "../api/client";
 import { ApiError, messageOf } from "../api/problem";
-import { features, type SessionOut } from "../api/session";
+import { features } from "../api/session";
 import { accountOffer } from "../people/offer";
 
 /** Signs in with an API key, which may come from the link that the first start prints. */
@@ -12,7 +12,7 @@ export function KeySignIn({ given, onSignedIn }: { given?: string; onSignedIn: (
   const tried = useRef(false);
   const { mutate, error, isPending } = useMutation({
     mutationFn: (text: string) =>
-      fetchJson<SessionOut>("POST", "/api/v1/session", { key: text.trim() }),
+      unwrap(api.POST("/api/v1/session", { body: { key: text.trim() } })),
     onSuccess: (session) => {
       accountOffer.open(session);
       return onSignedIn();

@@ -1,6 +1,6 @@
 import { Button, Divider, Text } from "@mantine/core";
 import { useEffect, useState } from "react";
-import { fetchJson } from "../api/client";
+import { api, unwrap } from "../api/client";
 import { messageOf } from "../api/problem";
 import { BASE, SIGN_IN_PATH } from "../lib/base";
 
@@ -8,16 +8,14 @@ const PATH = "/api/v1/session/oidc";
 const RETURN_TO = "tocsin.return-to";
 
 async function begin() {
-  const { url } = await fetchJson<{ url: string }>("POST", PATH);
+  const { url } = await unwrap(api.POST(PATH));
   if (location.pathname !== SIGN_IN_PATH) sessionStorage.setItem(RETURN_TO, location.href);
   location.assign(url);
 }
 
 async function complete(query: URLSearchParams) {
-  await fetchJson("POST", `${PATH}/callback`, {
-    code: query.get("code"),
-    state: query.get("state"),
-  });
+  const body = { code: query.get("code") ?? "", state: query.get("state") ?? "" };
+  await unwrap(api.POST(`${PATH}/callback`, { body }));
   const target = sessionStorage.getItem(RETURN_TO) ?? `${BASE}/`;
   sessionStorage.removeItem(RETURN_TO);
   location.replace(target);

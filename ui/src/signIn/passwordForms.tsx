@@ -1,9 +1,8 @@
 import { Button, PasswordInput, Stack, TextInput } from "@mantine/core";
 import { useMutation, useQuery } from "@tanstack/react-query";
 import type { ReactNode } from "react";
-import { fetchJson } from "../api/client";
+import { api, unwrap } from "../api/client";
 import { ApiError, messageOf } from "../api/problem";
-import type { PasswordLinkOut } from "../api/schema";
 import { features } from "../api/session";
 import { ErrorNote } from "../components/ErrorNote";
 import { SIGN_IN_PATH } from "../lib/base";
@@ -16,7 +15,8 @@ const MIN_LENGTH = 12;
 /** Phones zoom into smaller inputs. */
 const STYLES = { input: { fontSize: 16 } };
 
-type Values = Record<string, FormDataEntryValue>;
+/** The inputs by name. Each form has, and reads, only some of them. */
+type Values = Record<"email" | "password" | "current_password", string>;
 
 /** The inputs are read on submit, because password managers may fill them without an event. */
 function PasswordForm({
@@ -38,7 +38,7 @@ function PasswordForm({
       method="post"
       onSubmit={(event) => {
         event.preventDefault();
-        mutate(Object.fromEntries(new FormData(event.currentTarget)));
+        mutate(Object.fromEntries(new FormData(event.currentTarget)) as Values);
       }}
     >
       <Stack gap={12}>
@@ -73,7 +73,9 @@ export function PasswordSignIn({ onSignedIn }: { onSignedIn: () => unknown }) {
   return (
     <PasswordForm
       label="Sign in"
-      submit={(values) => fetchJson("POST", PATH, values).then(onSignedIn)}
+      submit={({ email, password }) =>
+        unwrap(api.POST(PATH, { body: { email, password } })).then(onSignedIn)
+      }
     >
       {(errorAt) => (
         <>
@@ -96,7 +98,7 @@ export function PasswordSignIn({ onSignedIn }: { onSignedIn: () => unknown }) {
 export function SetPassword({ token, onSignedIn }: { token: string; onSignedIn: () => unknown }) {
   const link = useQuery({
     queryKey: ["password-link", token],
-    queryFn: () => fetchJson<PasswordLinkOut>("POST", `${PATH}/link`, { token }),
+    queryFn: () => unwrap(api.POST(`${PATH}/link`, { body: { token } })),
     staleTime: Number.POSITIVE_INFINITY,
     retry: false,
   });
@@ -115,7 +117,7 @@ export function SetPassword({ token, onSignedIn }: { token: string; onSignedIn: 
     <PasswordForm
       label="Set password and sign in"
       submit={({ password }) =>
-        fetchJson("POST", `${PATH}/set`, { token, password }).then(onSignedIn)
+        unwrap(api.POST(`${PATH}/set`, { body: { token, password } })).then(onSignedIn)
       }
     >
       {(errorAt) => (
@@ -133,7 +135,7 @@ export function ChangePassword({ email, onChanged }: { email: string; onChanged:
     <PasswordForm
       label="Change password"
       submit={({ current_password, password }) =>
-        fetchJson("POST", `${PATH}/change`, { current_password, password }).then(onChanged)
+        unwrap(api.POST(`${PATH}/change`, { body: { current_password, password } })).then(onChanged)
       }
     >
       {(errorAt) => (

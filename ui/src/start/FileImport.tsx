@@ -2,10 +2,9 @@ import { Button, FileButton, Switch, Textarea, TextInput } from "@mantine/core";
 import { useIsMutating, useMutation } from "@tanstack/react-query";
 import { parse } from "lossless-json";
 import { useEffect, useRef, useState } from "react";
-import { fetchJson } from "../api/client";
-import { send } from "../api/exact";
+import { api, FOR_DEFINITIONS, unwrap } from "../api/client";
 import { ApiError } from "../api/problem";
-import type { ImportIn, ImportOut, JobOut, StepOut } from "../api/schema";
+import type { ImportIn, ImportOut, StepOut } from "../api/schema";
 import { useSession } from "../api/session";
 import { ErrorNote } from "../components/ErrorNote";
 import { Guarded } from "../components/Guarded";
@@ -69,7 +68,9 @@ export function FileImport() {
     mutationFn: async (given: Form) => {
       // Parsed without loss, so that the numbers in a request's body keep their digits.
       const converted = parse(
-        await send("post", "/import:preview", { body: requestOf(given) }),
+        await unwrap(
+          api.POST("/api/v1/import:preview", { ...FOR_DEFINITIONS, body: requestOf(given) }),
+        ),
       ) as ImportOut;
       const proposal = converted.imported.length
         ? {
@@ -192,7 +193,7 @@ export function FileImport() {
 }
 
 function mayBePaused(job: string): Promise<boolean> {
-  return fetchJson<JobOut>("GET", `/api/v1/jobs/${job}`).then(
+  return unwrap(api.GET("/api/v1/jobs/{ref}", { params: { path: { ref: job } } })).then(
     ({ status }) => status === "paused",
     () => true,
   );

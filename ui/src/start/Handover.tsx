@@ -1,8 +1,7 @@
 import { Button } from "@mantine/core";
 import { useMutation, useQuery, useQueryClient } from "@tanstack/react-query";
-import { fetchJson } from "../api/client";
+import { api, unwrap } from "../api/client";
 import { queryKeys } from "../api/queries";
-import type { MonitorOut } from "../api/schema";
 import { applyToEach } from "../components/applyToEach";
 import { Code } from "../components/Code";
 import { Loading } from "../components/Loading";
@@ -20,7 +19,8 @@ export function FinishedCrontab({ crontab }: { crontab: PastedCrontab }) {
     queryFn: async () => {
       const urls = new Map<string, string>();
       for (const name of monitors) {
-        const { ping_url } = await fetchJson<MonitorOut>("GET", `/api/v1/monitors/${name}`);
+        const params = { path: { ref: name } };
+        const { ping_url } = await unwrap(api.GET("/api/v1/monitors/{ref}", { params }));
         if (ping_url) urls.set(name, ping_url);
       }
       return urls;
@@ -54,7 +54,8 @@ export function StartJobs() {
       applyToEach(
         waiting.map((name) => ({ name })),
         { noun: "job", progress: "Starting", past: "started" },
-        ({ name }) => fetchJson("POST", `/api/v1/jobs/${name}/resume`),
+        ({ name }) =>
+          unwrap(api.POST("/api/v1/jobs/{ref}/resume", { params: { path: { ref: name } } })),
       ),
     onSettled: () => void client.invalidateQueries({ queryKey: [queryKeys.jobs] }),
   });

@@ -1,6 +1,6 @@
 import { Button } from "@mantine/core";
 import { useMutation, useQuery } from "@tanstack/react-query";
-import { fetchJson } from "../api/client";
+import { api, unwrap } from "../api/client";
 import { useConnection, useSession } from "../api/session";
 import { Code } from "../components/Code";
 import { ErrorNote } from "../components/ErrorNote";
@@ -53,12 +53,11 @@ export function SourceSetup({ kind }: { kind: keyof typeof ADAPTERS }) {
   const source = useQuery(sourcesQuery()).data?.items.find((source) => source.kind === kind);
   const key = useMutation({
     mutationFn: () =>
-      fetchJson<{ key: string }>("POST", "/api/v1/keys", {
-        name: kind,
-        role: "operator",
-        actions: ["ping"],
-        namespace,
-      }),
+      unwrap(
+        api.POST("/api/v1/keys", {
+          body: { name: kind, role: "operator", actions: ["ping"], namespace },
+        }),
+      ),
   });
   const variables = [
     `export TOCSIN_SERVER=${origin}`,
