@@ -89,9 +89,9 @@ lint: $(SYNCED)  ## Check format, lint, types, layers and generated files
 	$(BIN)/python tools/metrics_reference.py --check
 	$(BIN)/python tools/sync_client.py --check
 	$(BIN)/python tools/sync_version.py --check
+	$(BIN)/python tools/ui_client.py
 	$(BIN)/python tools/ui.py npm run --silent lint
 	$(BIN)/python tools/ui.py npm run --silent types
-	$(BIN)/python tools/ui_client.py --check
 
 check: lint  ## The same, and known vulnerabilities of dependencies
 	$(BIN)/python tools/audit.py --uv $(UV)
@@ -99,7 +99,7 @@ check: lint  ## The same, and known vulnerabilities of dependencies
 ui: $(SYNCED)  ## Build the web UI, unless it is up to date
 	@$(BIN)/python tools/ui.py build
 
-client: $(SYNCED)  ## Generate the client of the web UI from the API
+client: $(SYNCED)  ## Generate the web UI's API types for an editor; `lint` does it too
 	$(BIN)/python tools/ui_client.py
 
 screenshots: $(SYNCED)  ## Take the screenshots for the documentation
@@ -147,7 +147,7 @@ docs: $(SYNCED)  ## Generate the lists of settings and metrics; copy the version
 
 clean:  ## Remove build output and environments; keep data/
 	rm -rf bench/peers/.venv bench/peers/node_modules
-	rm -rf ui/node_modules src/tocsin/ui/static
+	rm -rf ui/node_modules ui/src/api/schema.ts src/tocsin/ui/static
 	rm -rf .venv .tools dist .mypy_cache .ruff_cache .hypothesis .import_linter_cache
 	find . -name __pycache__ -type d -prune -exec rm -rf {} +
 

@@ -35,6 +35,9 @@ PROGRESS_INTERVAL = 10.0
 
 _SOURCES = ("index.html", "package.json", "package-lock.json", "vite.config.ts", "tsconfig.json")
 
+SCHEMA = "src/api/schema.ts"
+"""The API's types, below ``UI``. The checks generate them, and only the type checker reads them."""
+
 
 class Unable(Exception):
     """Something is missing; the message says what to do."""
@@ -61,7 +64,8 @@ def fingerprint() -> str:
     digest = hashlib.sha256()
     paths = [UI / name for name in _SOURCES]
     for folder in ("src", "public"):
-        paths += sorted(path for path in (UI / folder).rglob("*") if path.is_file())
+        found = (UI / folder).rglob("*")
+        paths += sorted(path for path in found if path.is_file() and path != UI / SCHEMA)
     for path in paths:
         digest.update(f"{path.relative_to(UI)}\0".encode() + path.read_bytes())
     return digest.hexdigest()

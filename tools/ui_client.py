@@ -1,6 +1,6 @@
-"""Make the types of the web UI's client from the API: ``ui/src/api/schema.ts``.
+"""Generate the types of the web UI's client from the API: ``ui/src/api/schema.ts``.
 
-With ``--check`` nothing is written: it fails where the file is not what would be made.
+The file is not in Git. ``make lint`` generates it for the type checker, and no build needs it.
 """
 
 import json
@@ -13,8 +13,6 @@ import ui
 
 from tocsin.api.app import create_api
 
-SCHEMA = ui.UI / "src/api/schema.ts"
-
 
 def document() -> str:
     """The OpenAPI document, without starting anything."""
@@ -24,9 +22,12 @@ def document() -> str:
 
 
 def main() -> int:
-    """Write the file, or compare it."""
-    check = "--check" in sys.argv[1:]
-    with tempfile.TemporaryDirectory() as folder:
+    """Write the file."""
+    # A build or a type check may be reading the sources now. The file is therefore made outside
+    # them, but on the same file system, and then replaces the old one in a single step.
+    scratch = ui.ROOT / ".tools"
+    scratch.mkdir(exist_ok=True)
+    with tempfile.TemporaryDirectory(dir=scratch) as folder:
         described, made = Path(folder, "openapi.json"), Path(folder, "schema.ts")
         described.write_text(document())
         try:
@@ -34,11 +35,7 @@ def main() -> int:
         except ui.Unable as error:
             print(error, file=sys.stderr)
             return 1
-        if not check:
-            SCHEMA.write_text(made.read_text())
-        elif SCHEMA.read_text() != made.read_text():
-            print(f"{SCHEMA.name} is not up to date with the API: run `make client`")
-            return 1
+        made.replace(ui.UI / ui.SCHEMA)
     return 0
 
 
