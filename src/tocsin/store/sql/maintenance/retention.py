@@ -190,7 +190,10 @@ def delete_history(conn: Connection, *, before: Millis, limit: int) -> int:
     marks = [
         next_mark(job, position, deleted=newest_success.get(job.id))
         for job in found
-        # An exempt job gets its mark before the position passes its first execution.
+        # A row in `history_marks` says from when a job's successes are complete. A job without one
+        # is assumed to have lost all that lie before the position. So a job with its own retention
+        # needs its row now, before the position moves past the executions that it keeps. A job that
+        # has a row needs an update only if a success was deleted.
         if job.id in (exempt if job.successes_since is None else newest_success)
     ]
     upsert_rows(conn, history_marks, marks)
