@@ -88,7 +88,7 @@ def test_heartbeats_are_sent_while_it_runs(lab: Lab) -> None:
 
 
 def test_a_start_that_did_not_get_there_is_tried_again(lab: Lab) -> None:
-    away = problem(503, "No node can store it")
+    away = problem(503, "No node can store it", code="store_unavailable")
     lab.api.on("POST", REPORTS, away, away, Answer({"health": "up"}, 202))
     with lab.with_beats("cat", seconds=0.02) as running:
         wait_until(lambda: "heartbeat" in lab.said, "a heartbeat")
@@ -131,7 +131,7 @@ def test_success_codes_change_the_report_but_not_the_exit_status(lab, code, stat
 
 
 def test_reports_that_nobody_takes_are_sent_by_the_next_run_with_their_own_times(lab: Lab) -> None:
-    lab.api.on("POST", REPORTS, problem(503, "No node can store it"))
+    lab.api.on("POST", REPORTS, problem(503, "No node can store it", code="store_unavailable"))
     done = lab.run("sh", "-c", "echo lost; exit 7")
     assert (done.returncode, done.stdout) == (7, b"lost\n")
     assert done.stderr.decode() == (
@@ -151,7 +151,7 @@ def test_reports_that_nobody_takes_are_sent_by_the_next_run_with_their_own_times
 
 
 def test_kept_reports_can_be_sent_without_a_run(lab: Lab, nowhere: str) -> None:
-    lab.api.on("POST", REPORTS, problem(401, "The key has expired"))
+    lab.api.on("POST", REPORTS, problem(401, "The key has expired", code="unauthorized"))
     lab.run("true")
     send = [*lab.command()[:2], "--send-kept"]
 
@@ -167,7 +167,7 @@ def test_kept_reports_can_be_sent_without_a_run(lab: Lab, nowhere: str) -> None:
 
 
 def test_a_start_is_kept_before_an_end_of_the_same_millisecond(lab):
-    lab.api.on("POST", REPORTS, problem(401, "The key has expired"))
+    lab.api.on("POST", REPORTS, problem(401, "The key has expired", code="unauthorized"))
     lab.run("no-such-program")
     start, end = sorted(lab.kept.iterdir())
     assert start.name[:13] < end.name[:13]
@@ -217,7 +217,7 @@ def test_who_ends_the_command_need_not_wait_for_a_silent_server(lab: Lab, silent
 
 
 def test_what_the_server_refuses_for_good_is_told_and_not_kept(lab: Lab) -> None:
-    unknown = problem(404, "Not found", detail="there is no monitor 'nightly'")
+    unknown = problem(404, "Not found", code="not_found", detail="there is no monitor 'nightly'")
     lab.api.on("POST", REPORTS, unknown)
     done = lab.run("sh", "-c", "exit 7")
     assert done.returncode == 7
@@ -226,6 +226,52 @@ def test_what_the_server_refuses_for_good_is_told_and_not_kept(lab: Lab) -> None
         "--cron or --every makes one\n"
     )
     assert not lab.kept.exists()
+
+
+@pytest.mark.parametrize(
+    "refusal",
+    [problem(507, "Full", code="capacity_exceeded"), problem(500, "Broken", code="internal")],
+    ids=["limit of monitors", "internal error"],
+)
+def test_an_end_is_kept_until_its_start_has_created_the_monitor(lab, refusal, monkeypatch):
+    monkeypatch.setenv("XDG_STATE_HOME", lab.environment["XDG_STATE_HOME"])
+    spool = Spool(lab.api.url, "")
+    for at, status in enumerate(("started", "failed"), 2**42):
+        spool.save("nightly", at, {"status": status})
+    lab.api.on("POST", REPORTS, refusal, problem(404, "Not found", code="not_found"))
+    send = [*lab.command()[:2], "--send-kept"]
+    done = subprocess.run(send, env=lab.environment, capture_output=True, check=False)
+    assert (done.returncode, done.stdout) == (1, b"0 sent, 2 kept\n")
+
+
+def test_the_next_run_tells_once_which_kept_reports_were_lost(lab, monkeypatch):
+    monkeypatch.setenv("XDG_STATE_HOME", lab.environment["XDG_STATE_HOME"])
+    spool = Spool(lab.api.url, "")
+    spool.save("expired", 1, {"status": "failed"})
+    spool.save("deleted", 2**42, {"status": "failed"})
+    lab.api.on("POST", "/monitors/deleted/reports", problem(404, "Not found", code="not_found"))
+    done = lab.run("sh", "-c", "exit 7")
+    expired, deleted = done.stderr.decode().splitlines()
+    assert (
+        "failed was not reported to the monitor expired: it was undelivered for 7 days" in expired
+    )
+    assert deleted.endswith(
+        f"monitor deleted: {lab.api.url} refused it: Not found; --cron or --every makes one"
+    )
+    assert (done.returncode, lab.run("true").stderr) == (7, b"")
+
+
+def test_a_start_that_keeps_failing_does_not_hold_back_the_end(lab):
+    def respond(asked):
+        is_end = asked.body["status"] == "failed"
+        return Answer({"health": "down"}, 202) if is_end or ended() else Answer("Forbidden", 403)
+
+    def ended():
+        return any(asked.body["status"] == "failed" for asked in lab.api.asked)
+
+    lab.api.on("POST", REPORTS, respond)
+    assert lab.run("false").stderr == b""
+    assert [asked.body["status"] for asked in lab.api.asked][-2:] == ["failed", "started"]
 
 
 def test_a_folder_that_cannot_be_written_costs_the_report_alone(
@@ -279,7 +325,7 @@ def test_it_trusts_the_authority_that_is_named(lab: Lab, variable, name, tmp_pat
             plain, _ = server.accept()
             with context.wrap_socket(plain, server_side=True) as connection:
                 heads.append(connection.recv(65_536))
-                connection.sendall(b"HTTP/1.1 202 Accepted\r\nContent-Length: 0\r\n\r\n")
+                connection.sendall(b"HTTP/1.1 202 Accepted\r\nContent-Length: 2\r\n\r\n{}")
 
     with socket.create_server(("127.0.0.1", 0)) as server:
         thread = threading.Thread(target=serve)

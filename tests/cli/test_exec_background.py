@@ -18,7 +18,10 @@ from tocsin.standalone.exec.spool import Spool
 pytestmark = pytest.mark.needs("linux")
 
 api = api_fixture
-UP, AWAY = Answer({"health": "up"}, 202), problem(503, "No node can store it")
+UP, AWAY = (
+    Answer({"health": "up"}, 202),
+    problem(503, "No node can store it", code="store_unavailable"),
+)
 STOPPED = ("sh", "-c", "kill $PPID; exec sleep 1000")
 """A command that is terminated, after which the wrapper waits 2 s instead of 10."""
 
@@ -72,7 +75,7 @@ def test_it_has_its_own_session_and_can_be_terminated(lab, api, tmp_path):
 
 
 def test_none_is_started_for_a_rejected_key(lab, api):
-    api.on("POST", REPORTS, problem(401, "The key has expired"))
+    api.on("POST", REPORTS, problem(401, "The key has expired", code="unauthorized"))
     assert lab.run("true").stderr.endswith(b"; the report is kept for the next run\n")
 
 
@@ -106,9 +109,9 @@ def send(api, spool, monkeypatch):
     ("responses", "sent", "left"),
     [
         ([AWAY, Answer("Bad Gateway", 502), UP], "started started started succeeded", 0),
-        ([problem(500, "Broken"), UP], "started succeeded started", 0),
-        ([problem(404, "Not found")], "started succeeded", 0),
-        ([AWAY, problem(401, "The key has expired")], "started started succeeded", 2),
+        ([problem(500, "Broken", code="internal"), UP], "started succeeded started", 0),
+        ([problem(404, "Not found", code="not_found")], "started succeeded", 0),
+        ([AWAY, problem(401, "The key has expired", code="unauthorized")], "started started", 2),
     ],
 )
 def test_it_retries_while_that_can_help(api, spool, monkeypatch, responses, sent, left):

@@ -84,11 +84,11 @@ def test_a_server_that_is_slow_and_refuses_stops_nothing(caplog: pytest.LogCaptu
 
     def refuse(_: httpx.Request) -> httpx.Response:
         wait_until(ran.is_set, "the function has run")
-        return httpx.Response(401, json={"detail": "no such key"})
+        return httpx.Response(422, json={"code": "invalid_input", "detail": "no such field"})
 
     with httpx.Client(transport=httpx.MockTransport(refuse)) as http:
         monitored("import", client=Client(http=http))(ran.set)()
-    assert "succeeded was not reported to the monitor import: no such key" in caplog.text
+    assert "succeeded was not reported to the monitor import: no such field" in caplog.text
 
 
 def test_what_would_report_nothing_true_is_refused() -> None:
@@ -240,6 +240,17 @@ def test_a_full_backlog_keeps_a_run_of_each_monitor(node, outage, monkeypatch):
     assert [len(results(node, name)) for name in ("rare", "frequent")] == [1, 1]
 
 
+def test_a_full_backlog_drops_from_the_monitor_with_the_most_reports(node, outage, monkeypatch):
+    network, client = outage
+    monkeypatch.setattr(backlog, "MAX_REPORTS", 8)
+    for name, runs in (("crowding", 8), ("modest", 2)):
+        for _ in range(runs):
+            monitored(name, client=client)(abs)(1)
+    network.up = True
+    wait_until(lambda: not backlog.backlog._reports, "an empty backlog")
+    assert len(results(node, "modest")) == 2
+
+
 def test_an_old_report_is_dropped_with_a_warning(outage, monkeypatch, caplog):
     monkeypatch.setattr(backlog, "MAX_AGE", -1)
     monitored("old", client=outage[1])(abs)(1)
@@ -276,6 +287,31 @@ up = {recovers}
     done = subprocess.run(line, capture_output=True, text=True, check=True, timeout=WAIT_TIMEOUT)
     lost = done.stderr.count(f"failed was not reported to the monitor {name}: the program exits")
     assert (len(results(node, name)), lost) == ((1, 0) if recovers else (0, 1))
+
+
+@pytest.mark.slow
+def test_a_rejected_key_is_rarely_retried_and_does_not_delay_the_exit():
+    program = """
+import httpx, time, tocsin
+from tocsin.client import backlog
+backlog.EXIT_TIMEOUT, backlog.REJECTED_KEY_BACKOFF = 600, 600
+backlog.FIRST_BACKOFF = backlog.MAX_BACKOFF = 0.01
+rounds, send_round = [], backlog.backlog._send_round
+backlog.backlog._send_round = lambda *args: rounds.append(send_round(*args))
+
+def refuse(request):
+    print("request")
+    return httpx.Response(401, json={"code": "unauthorized", "detail": "the key is revoked"})
+
+client = tocsin.Client(http=httpx.Client(transport=httpx.MockTransport(refuse)))
+tocsin.monitored("revoked", client=client)(abs)(1)
+while len(rounds) < 10:
+    time.sleep(0.01)
+"""
+    line = [sys.executable, "-c", program]
+    done = subprocess.run(line, capture_output=True, text=True, check=True, timeout=WAIT_TIMEOUT)
+    assert done.stdout.count("request") <= 5, "two for each report, and one at the exit"
+    assert "succeeded was not reported to the monitor revoked: the key is revoked; " in done.stderr
 
 
 def test_the_function_runs_if_no_thread_can_start(monkeypatch, caplog):

@@ -103,7 +103,7 @@ def test_exec_sends_plain_requests_to_a_proxy(host):
 
     def proxy(near):
         heads.append(near.recv(65_536))
-        near.sendall(b"HTTP/1.1 202 Accepted\r\nContent-Length: 0\r\n\r\n")
+        near.sendall(b"HTTP/1.1 202 Accepted\r\nContent-Length: 2\r\n\r\n{}")
 
     with serving(proxy) as port:
         env = {"http_proxy": f"127.0.0.1:{port}", "no_proxy": "", "TOCSIN_KEY": "key"}

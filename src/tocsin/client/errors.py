@@ -41,6 +41,7 @@ class Refused(TocsinError):
     def __init__(self, status: int, problem: Mapping[str, Any]) -> None:
         super().__init__(status, problem)  # so that it can be pickled, as task queues do
         self.status = status
+        self.problem = problem
         self.code: str = str(problem.get("code") or "")
         """A stable, machine-readable code."""
         self.detail: str = str(problem.get("detail") or problem.get("title") or "")

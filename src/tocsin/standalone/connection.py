@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import os
 import socket
 import time
@@ -12,6 +13,7 @@ from tocsin.standalone.sockets import READ_SIZE, TIMEOUT, format_head, open_sock
 TYPE_CHECKING = False
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
+    from typing import Any
 
     from tocsin.standalone.proxy import NestedTls
 
@@ -168,6 +170,15 @@ def normalize_address(address: str) -> str:
     """Return a server's address with a scheme, and without a final slash or the API's prefix."""
     address = address.strip().rstrip("/").removesuffix("/api/v1")
     return address if "://" in address or not address else f"http://{address}"
+
+
+def parse_object(response: bytes) -> dict[str, Any] | None:
+    """Return a response's JSON object, if it is one."""
+    try:
+        document = json.loads(response)
+    except ValueError:
+        return None
+    return document if isinstance(document, dict) else None
 
 
 def is_timeout(error: Exception) -> bool:

@@ -74,7 +74,6 @@ def watch_kubernetes(
     server: Server = DEFAULT_SERVER,
 ) -> None:
     """Give every CronJob a monitor, and report its runs until stopped."""
-    from tocsin.cli.remote.client import Client
     from tocsin.domain.duration import parse_duration
     from tocsin.domain.extras import install_command, is_installed
     from tocsin.domain.instant import MINUTE, SECOND
@@ -95,11 +94,11 @@ def watch_kubernetes(
         raise usage_error("this command needs the extra kubernetes", hint=hint)
     from tocsin.cli.watch.kubernetes.connection import Connection
     from tocsin.cli.watch.kubernetes.watcher import watch
-    from tocsin.cli.watch.reporter import Reporter
+    from tocsin.cli.watch.reporter import Reporter, WatcherClient
 
     api = Connection(kubeconfig, context)
     # The first process of a container ignores a signal that it has no handler for.
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(0))
-    with Client(server) as client:
+    with WatcherClient(server) as client:
         reporter = Reporter(client, name, kind="kubernetes", interval=period, exclude=exclude or ())
         watch(api, reporter, namespace=kube_namespace, timezone=timezone, log_lines=log_lines)

@@ -6,6 +6,8 @@ from functools import partial
 from typing import Any
 
 from .._sync.client import Client
+from ..backlog import backlog
+from ..definitions import sanitize_text
 from .inventory import Entry, Inventory, InventorySender, is_excluded
 from .runs import Run, short_hash
 
@@ -37,9 +39,10 @@ class Source:
         )
 
     def build_inventory(self, entries: Sequence[Entry], trouble: str | None) -> Inventory:
-        """Return the monitored entries, each with the fields for all."""
+        """Return the monitored entries, each with the fields for all, and the problems."""
         included = [{**self.fields, **entry} for entry in entries if self.includes(entry["key"])]
-        return Inventory(included, trouble)
+        problems = "; ".join(filter(None, [trouble, *backlog.list_problems(self.name)]))
+        return Inventory(included, sanitize_text(problems)[:10_000] or None)
 
     def run(self, key: str, run_id: str, environment: str, part: str = "") -> Run:
         """Return a run of an entry, which the scheduler of ``environment`` has sent."""

@@ -17,7 +17,7 @@ import sys
 import time
 
 from tocsin.standalone.exec.reports import FIRST_BACKOFF, MAX_BACKOFF, flush_spool
-from tocsin.standalone.exec.send import KEY_REJECTED, ReportClient, ReportRejected, Unreachable
+from tocsin.standalone.exec.send import ReportClient
 from tocsin.standalone.exec.spool import Spool
 
 TYPE_CHECKING = False
@@ -83,19 +83,9 @@ def send_until_delivered(server: ReportClient, spool: Spool) -> None:
 
 def _flush_needs_new_key(server: ReportClient, spool: Spool) -> bool:
     """Flush the spool; return whether only another key could deliver what is left."""
-    statuses = set()
-
-    def on_rejected(_monitor: str, error: ReportRejected) -> None:
-        if error.status == 503:  # The other reports would only add to its load.
-            raise error
-        if not error.permanent:
-            statuses.add(error.status)
-
-    try:
-        flush_spool(server, spool, on_rejected)
-    except (Unreachable, ReportRejected):
-        return False
-    return bool(statuses) and statuses <= KEY_REJECTED
+    refusals = [error.refusal for _, error in flush_spool(server, spool)[1]]
+    kept = [refusal for refusal in refusals if refusal.verdict.keeps_report]
+    return bool(kept) and all(refusal.is_key_rejected for refusal in kept)
 
 
 def _main() -> None:

@@ -9,16 +9,10 @@ import signal
 import time
 from contextlib import suppress
 
+from tocsin.client.resending import Round, Verdict, describe_loss
 from tocsin.client.state import claim_warning
 from tocsin.standalone.exec.messages import print_warning
-from tocsin.standalone.exec.send import (
-    KEY_REJECTED,
-    DeliveryError,
-    ReportClient,
-    ReportRejected,
-    Unreachable,
-    format_rfc3339,
-)
+from tocsin.standalone.exec.send import DeliveryError, ReportClient, format_rfc3339
 from tocsin.standalone.exec.spool import Report, Spool
 from tocsin.standalone.timezone import lacks_timezone, system_timezone
 
@@ -41,7 +35,7 @@ MAX_BACKOFF_AFTER_END = 1.0
 class RunReporter:
     """Sends the start, heartbeat and end reports of one command run to a monitor.
 
-    Reports are sent in order, and retried until the process exits.
+    Reports are retried until the process exits, by the rule in ``tocsin.client.resending``.
     """
 
     def __init__(
@@ -71,8 +65,8 @@ class RunReporter:
         self._wake_sender()
 
     def send_heartbeat(self) -> None:
-        """Queue a heartbeat if the queue is empty."""
-        if not self._queue:
+        """Queue a heartbeat, unless one is waiting."""
+        if not any(report["status"] == "heartbeat" for _, report in self._queue.copy()):
             at = _now_ms()
             self._queue.append((at, self._build_report("heartbeat", at)))
         self._wake_sender()
@@ -118,6 +112,10 @@ class RunReporter:
             if claim_warning(server.address, server.namespace, warning):
                 print_warning(warning)
 
+    def warn_about_lost_reports(self) -> None:
+        """Print which reports of earlier runs were dropped."""
+        _warn_about_losses(self._spool)
+
     def _run_delivery_loop(self) -> None:
         with suppress(Exception):  # the start report hits the same error
             flush_spool(self._server, self._spool)
@@ -137,26 +135,29 @@ class RunReporter:
 
     def _send_queued_reports(self) -> bool:
         """Send all queued reports; return false if sending failed and should be retried soon."""
+        this_round = Round()
         try:
-            while self._queue:
-                self._deliver(self._queue[0][1])
-                del self._queue[0]
+            for item in self._queue.copy():
+                if this_round.may_send(self._monitor) and self._deliver(item[1], this_round):
+                    self._queue.remove(item)
         except Exception as error:  # noqa: BLE001  # any error is printed as one line
             self._last_error = error
-            return _is_key_rejected(error)
-        return True
+            return False
+        return not self._queue or _is_key_rejected(self._last_error)
 
-    def _deliver(self, report: Report) -> None:
+    def _deliver(self, report: Report, this_round: Round) -> bool:
+        """Send a report; return false if it must be sent again."""
         try:
             ignored, warning = self._server.send_report(self._monitor, report)
-        except ReportRejected as error:
-            if not error.permanent:
-                raise
-            if error.status == 409 and "monitor" in report:  # Another key created the monitor.
+        except DeliveryError as error:
+            verdict = this_round.record(self._monitor, error.refusal)
+            if verdict is Verdict.STORED:  # Another key created the monitor.
                 self._ignored = f"ignored {_format_options(self._options)}: {error}"
-            else:
+            elif verdict is Verdict.DROP:
                 self._rejection = self._rejection or error
-            return
+            elif not error.refusal.is_monitor_missing:  # That only follows from the start's error.
+                self._last_error = error
+            return not verdict.keeps_report
         if warning:
             self._ignored = self._ignored or warning
         elif options := {
@@ -168,6 +169,7 @@ class RunReporter:
                 f"ignored {_format_options(options)}: a user has set the monitor differently; "
                 "change the monitor or these options"
             )
+        return True
 
     def _build_report(self, status: str, at: int) -> Report:
         return {"status": status, "run": self._run_id, "at": format_rfc3339(at)}
@@ -180,39 +182,50 @@ def send_spooled(options: Mapping[str, str]) -> int:
     """Send the reports that earlier runs saved on disk, print counts and return an exit status."""
     server = ReportClient(options)
     spool = Spool(server.address, server.namespace)
-    try:
-        sent = flush_spool(server, spool, lambda name, error: print_warning(f"{name}: {error}"))
-    except Unreachable as error:
-        print_warning(str(error))
-        return 3
+    sent, errors = flush_spool(server, spool)
+    _warn_about_losses(spool)
+    for monitor, error in errors:
+        if not error.refusal.code:
+            print_warning(str(error))
+            return 3
+        print_warning(f"{monitor}: {error}")
     left = spool.count()
     print(f"{sent} sent, {left} kept" if left else f"{sent} sent", flush=True)
     return 1 if left else 0
 
 
-def flush_spool(
-    server: ReportClient,
-    spool: Spool,
-    on_rejected: Callable[[str, ReportRejected], None] = lambda _monitor, _error: None,
-) -> int:
-    """Try each spooled report once, and return how many left the spool.
+def flush_spool(server: ReportClient, spool: Spool) -> tuple[int, list[tuple[str, DeliveryError]]]:
+    """Try the spooled reports once; return how many left the spool, and errors with their monitor.
 
-    Raises ``Unreachable``, or whatever ``on_rejected`` raises to stop early.
+    The error of a dropped report is recorded in the spool instead, as nobody may be watching.
     """
+    this_round = Round()
+    errors: list[tuple[str, DeliveryError]] = []
 
     def deliver(monitor: str, report: Report) -> bool:
+        if not this_round.may_send(monitor):
+            return False
         try:
             server.send_report(monitor, report)
-        except ReportRejected as error:
-            on_rejected(monitor, error)
-            return error.permanent
+        except DeliveryError as error:
+            verdict = this_round.record(monitor, error.refusal)
+            if verdict is Verdict.DROP:
+                spool.record_loss(describe_loss(monitor, report.get("status"), error))
+            else:
+                errors.append((monitor, error))
+            return not verdict.keeps_report
         return True
 
-    return spool.send(deliver)
+    return spool.send(deliver), errors
+
+
+def _warn_about_losses(spool: Spool) -> None:
+    for line in spool.take_losses():
+        print_warning(line)
 
 
 def _is_key_rejected(error: Exception | None) -> bool:
-    return isinstance(error, ReportRejected) and error.status in KEY_REJECTED
+    return isinstance(error, DeliveryError) and error.refusal.is_key_rejected
 
 
 def _read_monitor_options(options: Mapping[str, str]) -> dict[str, str]:

@@ -11,35 +11,21 @@ import socket
 import time
 from urllib.parse import quote
 
-from tocsin.standalone.connection import Connection, describe_error, normalize_address
+from tocsin.client.resending import Refusal
+from tocsin.standalone.connection import Connection, describe_error, normalize_address, parse_object
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
     from collections.abc import Mapping
-
-KEY_REJECTED = frozenset({401, 403})
-RETRYABLE_STATUSES = KEY_REJECTED | {408, 425, 429}
-"""Statuses after which a retry may succeed, such as with a corrected key."""
+    from typing import Any
 
 
 class DeliveryError(Exception):
-    """A report was not delivered."""
+    """A report got an error, or no response."""
 
-    permanent = False
-    """Whether the error is permanent."""
-
-
-class Unreachable(DeliveryError):
-    """The server did not respond, or is not a Tocsin server."""
-
-
-class ReportRejected(DeliveryError):
-    """The server rejected a report."""
-
-    def __init__(self, reason: str, status: int) -> None:
-        super().__init__(reason)
-        self.status = status
-        self.permanent = status < 500 and status not in RETRYABLE_STATUSES
+    def __init__(self, refusal: Refusal, message: str = "") -> None:
+        super().__init__(message or str(refusal))
+        self.refusal = refusal
 
 
 class ReportClient:
@@ -55,8 +41,7 @@ class ReportClient:
     def send_report(self, monitor: str, report: Mapping[str, object]) -> tuple[list[str], str]:
         """Send a report to a monitor; return the fields that the server ignored, and its warning.
 
-        Raises ``Unreachable`` if no Tocsin server responds, and ``ReportRejected`` for an error
-        response.
+        Raises ``DeliveryError``.
         """
         headers = {"Content-Type": "application/json", "Accept": "application/json"}
         headers |= self._build_auth_headers()
@@ -68,11 +53,15 @@ class ReportClient:
             path = f"/api/v1/monitors/{quote(monitor, safe='')}/reports"
             status, response = connection.post(path, headers, json.dumps(report).encode())
         except (OSError, ValueError) as error:
-            raise Unreachable(f"cannot reach {self.address}: {describe_error(error)}") from error
+            cause = f"cannot reach {self.address}: {describe_error(error)}"
+            raise DeliveryError(Refusal(cause)) from error
         connection.close()
-        if not 200 <= status < 300:
-            raise _response_error(self.address, status, response)
-        return _read_exclusion_reasons(response)
+        document = parse_object(response)
+        # A sign-in page in front of the server may respond with 200 too.
+        if document is None or not 200 <= status < 300:
+            raise _response_error(self.address, status, document or {})
+        ignored = [str(name) for name in document.get("ignored_fields") or ()]
+        return ignored, str(document.get("warning") or "")
 
     def _build_auth_headers(self) -> dict[str, str]:
         headers = {"Tocsin-Namespace": self.namespace} if self.namespace else {}
@@ -87,7 +76,8 @@ class ReportClient:
             headers["Authorization"] = f"Bearer {key}"
         for value in headers.values():
             if not (value.isascii() and value.isprintable()):
-                raise Unreachable("the key or the namespace holds characters that none has")
+                cause = "the key or the namespace holds characters that none has"
+                raise DeliveryError(Refusal(cause))
         return headers
 
 
@@ -96,28 +86,16 @@ def format_rfc3339(at: int) -> str:
     return f"{time.strftime('%Y-%m-%dT%H:%M:%S', time.gmtime(at // 1_000))}.{at % 1_000:03}Z"
 
 
-def _read_exclusion_reasons(response: bytes) -> tuple[list[str], str]:
-    try:
-        monitor = json.loads(response)
-        ignored = [str(name) for name in monitor.get("ignored_fields", ())]
-        return ignored, str(monitor.get("warning", ""))
-    except (ValueError, AttributeError, TypeError):
-        return [], ""
-
-
-def _response_error(address: str, status: int, response: bytes) -> DeliveryError:
-    try:
-        problem = json.loads(response[response.index(b"{") : response.rindex(b"}") + 1])
-    except ValueError:
-        problem = {}
-    if "title" not in problem and "detail" not in problem:
-        return Unreachable(f"{address} does not look like a Tocsin server: it returned {status}")
+def _response_error(address: str, status: int, problem: Mapping[str, Any]) -> DeliveryError:
     errors = [
         f"{error.get('field')}: {error.get('message')}"
         for error in problem.get("errors") or ()
         if isinstance(error, dict)
     ]
-    reason = "; ".join(errors) or problem.get("detail") or problem["title"]
-    if status == 404:
-        reason += "; --cron or --every makes one"
-    return ReportRejected(f"{address} refused it: {reason}", status)
+    reason = "; ".join(errors) or problem.get("detail") or problem.get("title")
+    refusal = Refusal(f"{address} refused it: {reason}", status, problem)
+    if not refusal.code:
+        refusal.cause = f"{address} does not look like a Tocsin server: it returned {status}"
+    if refusal.is_monitor_missing:
+        return DeliveryError(refusal, f"{refusal.cause}; --cron or --every makes one")
+    return DeliveryError(refusal)

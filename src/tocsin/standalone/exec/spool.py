@@ -3,6 +3,9 @@
 The files are in ``$XDG_STATE_HOME/tocsin/kept`` (by default under ``~/.local/state``). Only the
 user can read them, because they may contain command output. File names sort by time and identify
 the server.
+
+The background sender has no output, so lost reports are recorded in a file beside that folder, and
+the next run prints them.
 """
 
 from __future__ import annotations
@@ -14,6 +17,7 @@ import time
 import zlib
 from contextlib import suppress
 
+from tocsin.client.resending import describe_loss, explain_limit
 from tocsin.client.state import state_directory
 
 TYPE_CHECKING = False
@@ -27,6 +31,9 @@ MAX_REPORTS = 500
 MAX_AGE = 7 * 86_400_000
 """Milliseconds after which a spooled report is discarded."""
 
+MAX_LOSS_BYTES = 100_000
+"""The size at which the record of lost reports stops growing, until a run has printed it."""
+
 Report = dict[str, object]
 
 
@@ -35,6 +42,7 @@ class Spool:
 
     def __init__(self, server: str, namespace: str) -> None:
         self.folder = os.path.join(state_directory(), "kept")  # noqa: PTH118  # pathlib is slow
+        self._losses = f"{self.folder}.lost"
         self._server_hash = f"{zlib.crc32(f'{server} {namespace}'.encode()):08x}"
 
     def save(self, monitor: str, at: int, report: Report) -> None:
@@ -47,7 +55,7 @@ class Spool:
             json.dump([monitor, report], file)
         os.rename(unfinished, self._path(name))  # noqa: PTH104
         for old in self._list_files()[:-MAX_REPORTS]:
-            self._remove_file(old)
+            self._drop_file(old, f"more than {MAX_REPORTS} reports are undelivered")
 
     def send(self, deliver: Callable[[str, Report], bool]) -> int:
         """Deliver spooled reports, oldest first, and return the number sent.
@@ -59,7 +67,7 @@ class Spool:
         for name in self._list_files():
             at, server_hash, _ = name.split("-")
             if int(at) < time.time_ns() // 1_000_000 - MAX_AGE:
-                self._remove_file(name)
+                self._drop_file(name, f"it was undelivered for {MAX_AGE // 86_400_000} days")
             elif server_hash == self._server_hash:
                 sent += self._send_file(name, deliver)
         return sent
@@ -75,6 +83,23 @@ class Spool:
             f"-{self._server_hash}-" in name and int(name[:13]) >= since
             for name in self._list_files()
         )
+
+    def record_loss(self, line: str) -> None:
+        """Save the description of a lost report, for ``take_losses``."""
+        with suppress(OSError):  # The disk may be full.
+            flags = os.O_WRONLY | os.O_CREAT | os.O_APPEND
+            with open(os.open(self._losses, flags, 0o600), "ab") as file:  # noqa: PTH123
+                if file.tell() < MAX_LOSS_BYTES:
+                    file.write(f"{' '.join(line.split())}\n".encode(errors="replace"))
+
+    def take_losses(self) -> list[str]:
+        """Return the distinct descriptions of lost reports, for any server, and forget them."""
+        try:
+            with open(self._losses, encoding="utf-8", errors="replace") as file:  # noqa: PTH123
+                os.unlink(self._losses)  # noqa: PTH108
+                return list(dict.fromkeys(file.read().splitlines()))
+        except OSError:
+            return []
 
     def lock_sender(self) -> BinaryIO | None:
         """Take the background sender's lock until the file is closed; ``None`` if unavailable."""
@@ -106,6 +131,7 @@ class Spool:
             try:
                 monitor, report = json.load(file)
             except ValueError:  # cut off by a full disk
+                self.record_loss("a kept report is damaged; check that the disk is not full")
                 self._remove_file(name)
                 return False
             delivered = deliver(monitor, report)
@@ -122,6 +148,12 @@ class Spool:
 
     def _path(self, name: str) -> str:
         return os.path.join(self.folder, name)  # noqa: PTH118
+
+    def _drop_file(self, name: str, limit: str) -> None:
+        with suppress(OSError, ValueError), open(self._path(name), "rb") as file:  # noqa: PTH123
+            monitor, report = json.load(file)
+            self.record_loss(describe_loss(monitor, report.get("status"), explain_limit(limit)))
+        self._remove_file(name)
 
     def _remove_file(self, name: str) -> None:
         with suppress(OSError):  # another process removed it

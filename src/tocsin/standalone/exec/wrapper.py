@@ -161,6 +161,7 @@ def run(options: ExecOptions) -> int:
     if warning := reporter.spool_undelivered(lambda: _start_sender(options)):
         print_warning(warning)
     reporter.warn_about_ignored_options()
+    reporter.warn_about_lost_reports()
     return child.detach()
 
 

@@ -7,7 +7,7 @@ import random
 from collections.abc import Callable
 from typing import Any
 
-from tocsin.standalone.connection import Connection, describe_error
+from tocsin.standalone.connection import Connection, describe_error, parse_object
 from tocsin.standalone.runner.journal import ConnectionSettings, Entry, Journal
 from tocsin.standalone.sockets import TIMEOUT
 
@@ -136,12 +136,3 @@ class RunnerClient:
             backoff *= KEY_BACKOFF_FACTOR
         self.backoff = 0.0 if tried else backoff * random.uniform(0.5, 1.0)  # noqa: S311
         return Unavailable(reason)
-
-
-def parse_object(response: bytes) -> dict[str, Any] | None:
-    """Return a response's JSON object, if it is one."""
-    try:
-        document = json.loads(response)
-    except ValueError:
-        return None
-    return document if isinstance(document, dict) else None

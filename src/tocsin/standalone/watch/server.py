@@ -10,17 +10,16 @@ from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
+from tocsin.client.resending import Refusal, Verdict
 from tocsin.domain.sources.names import monitor_name, source_tag
-from tocsin.standalone.connection import Connection, describe_error
-from tocsin.standalone.runner.server import Refused, Unavailable, parse_object
+from tocsin.standalone.connection import Connection, describe_error, parse_object
+from tocsin.standalone.runner.server import Refused, Unavailable
 from tocsin.standalone.watch.entries import Report
 from tocsin.standalone.watch.settings import Settings
 
-_FINAL_STATUSES = {400, 409, 413, 422}
-
 
 class SourceClient:
-    """One instance of the source. Its methods raise ``Unavailable`` or ``Refused``."""
+    """One instance of the source."""
 
     def __init__(self, settings: Settings) -> None:
         self._name = settings.name
@@ -36,8 +35,14 @@ class SourceClient:
         self._envelope = {"kind": "host", "instance": os.urandom(8).hex(), "environment": machine}
 
     def put(self, **fields: object) -> dict[str, Any]:
-        """Contact the source. Without fields, this only checks the key and the name."""
-        return self._call("PUT", f"sources/{self._name}", {**self._envelope, **fields})
+        """Contact the source. Without fields, this only checks the key and the name.
+
+        Raises ``Unavailable`` if a later attempt may succeed, and otherwise ``Refused``.
+        """
+        response = self._call("PUT", f"sources/{self._name}", {**self._envelope, **fields})
+        if isinstance(response, Refusal):
+            raise (Unavailable if response.verdict.keeps_report else Refused)(response.cause)
+        return response
 
     def send_inventory(self, entries: Sequence[Mapping[str, Any]], error: str) -> None:
         """Send the entries' digest, and the entries if the server lacks them."""
@@ -46,29 +51,37 @@ class SourceClient:
         if self.put(**body)["entries_needed"]:
             self.put(**body, entries=entries)
 
-    def send_report(self, report: Report) -> None:
+    def send_report(self, report: Report) -> Refusal | None:
         """Send a report, which creates its monitor if the inventory has not done so yet."""
         body = {name: value for name, value in report._asdict().items() if value and name != "key"}
         body |= {"at": format_time(report.at), "monitor": {"tags": [source_tag(self._name)]}}
-        self._call("POST", f"monitors/{monitor_name(self._name, report.key)}/reports", body)
+        path = f"monitors/{monitor_name(self._name, report.key)}/reports"
+        response = self._call("POST", path, body)
+        return response if isinstance(response, Refusal) else None
 
-    def _call(self, method: str, path: str, body: Mapping[str, Any]) -> dict[str, Any]:
-        content, reasons = json.dumps(body, ensure_ascii=False).encode(errors="replace"), []
+    def _call(self, method: str, path: str, body: Mapping[str, Any]) -> dict[str, Any] | Refusal:
+        """Try the nodes in turn, until one responds as every other would."""
+        content = json.dumps(body, ensure_ascii=False).encode(errors="replace")
+        refusals: list[Refusal] = []
         for node in list(self._connections):
             headers = {**self._headers, "Tocsin-Sent-At": format_time(time.time())}
             try:
                 status, response = node.post(f"/api/v1/{path}", headers, content, method=method)
             except (OSError, ValueError) as error:
-                reasons.append(f"cannot reach {node.address}: {describe_error(error)}")
+                refusal = Refusal(f"cannot reach {node.address}: {describe_error(error)}")
             else:
                 document = parse_object(response) or {}
                 if status < 300 and document:
                     return document
-                reasons.append(f"{node.address} returned {status}: {document.get('detail', '')}")
-                if status in _FINAL_STATUSES and "code" in document:
-                    raise Refused(reasons[-1])
+                cause = f"{node.address} returned {status}: {document.get('detail', '')}"
+                refusal = Refusal(cause.removesuffix(": "), status, document)
+                if refusal.verdict not in {Verdict.HOLD_ALL, Verdict.HOLD_REPORT}:
+                    return refusal
+            refusals.append(refusal)
             self._connections.append(self._connections.pop(0))
-        raise Unavailable("; ".join(reasons))
+        # A node that is down must not stop the reports that another node would accept.
+        working = (refusal for refusal in refusals if refusal.verdict is Verdict.HOLD_REPORT)
+        return next(working, Refusal("; ".join(refusal.cause for refusal in refusals)))
 
 
 def format_time(at: float) -> str:

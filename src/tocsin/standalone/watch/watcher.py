@@ -11,6 +11,7 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
+from tocsin.client.resending import LOSS_SHOWN_FOR
 from tocsin.files import write_private_file
 from tocsin.standalone.runner.failure import Failed, run_program
 from tocsin.standalone.runner.log import log
@@ -22,6 +23,7 @@ from tocsin.standalone.watch.cron_logging import RESULTS, STARTS, find_log_level
 from tocsin.standalone.watch.cron_runs import LOST, CronRuns
 from tocsin.standalone.watch.entries import Entry, Report
 from tocsin.standalone.watch.journal import Message, logged_at, read_messages
+from tocsin.standalone.watch.report_queue import ReportQueue
 from tocsin.standalone.watch.server import SourceClient, format_time
 from tocsin.standalone.watch.settings import STATE, Settings, load_state, matches
 from tocsin.standalone.watch.timers import read_timers
@@ -30,9 +32,6 @@ from tocsin.standalone.watch.unit_runs import UnitRuns
 INTERVAL = 15
 TIMERS_INTERVAL = 600
 """Seconds. Timers are also read after systemd has logged a change."""
-
-TROUBLE_LASTS = 900
-"""Seconds for which a single fault is sent with the inventory."""
 
 
 class Watcher:
@@ -44,6 +43,8 @@ class Watcher:
         self._crontabs = CronEntries(settings, state.setdefault("keys", {}))
         self._cron = CronRuns(state.setdefault("cron", {}), strict_guards=settings.strict_guards)
         self._units = UnitRuns(state.setdefault("units", {}))
+        held = ((Report(*fields), since) for fields, since in state.get("held", ()))
+        self._reports = ReportQueue(settings.name, self._client.send_report, self._note_loss, held)
         self._lines: list[Entry] = []
         self._timers: list[Entry] = []
         self._last_runs: dict[str, dict[str, Any]] = {}
@@ -68,6 +69,8 @@ class Watcher:
             time.sleep(max(1, began + INTERVAL - time.monotonic()))
 
     def _step(self) -> None:
+        self._reports.retry_held()
+        self._send(())
         problems = self._read_crontabs()
         self._read_timers()
         read_at, vanished = time.time(), self._find_vanished_runs()
@@ -83,6 +86,10 @@ class Watcher:
             self._send(Report(entry.key, "ended", "", read_at, LOST) for entry in scheduled)
             self._has_gap = False
         self._save()
+        if self._reports.is_catching_up:
+            self._log(self._reports.problem)
+            return
+        problems += filter(None, [self._reports.problem])
         problems += [self._trouble] * (time.monotonic() < self._trouble_until)
         inventory = [
             {"key": entry.key, **entry.fields, **self._last_runs.get(entry.key, {})}
@@ -160,18 +167,11 @@ class Watcher:
         self._cron.note_gap()
 
     def _send(self, reports: Iterable[Report]) -> None:
-        """Send reports, for as long as that takes. The journal keeps what happens meanwhile."""
-        for report in map(self._add_output, reports):
-            while True:
-                try:
-                    self._client.send_report(report)
-                except Unavailable as error:
-                    self._log(str(error))
-                    time.sleep(INTERVAL / 3)
-                    continue
-                except Refused as error:
-                    self._note_trouble(f"a report of {report.key} was refused: {error}")
-                break
+        """Send reports, and wait out an outage. The journal keeps what happens meanwhile."""
+        self._reports.add(map(self._add_output, reports))
+        while refusal := self._reports.flush(time.time()):
+            self._log(str(refusal))
+            time.sleep(INTERVAL / 3)
 
     def _add_output(self, report: Report) -> Report:
         if self._settings.output and report.status == "failed" and report.key.endswith(".timer"):
@@ -182,6 +182,8 @@ class Watcher:
         return report
 
     def _save(self) -> None:
+        # The cursor has passed these reports, so the journal would not bring them back.
+        self._state["held"] = self._reports.held
         if (text := json.dumps(self._state)) != self._saved:
             try:
                 write_private_file(STATE, text.encode())
@@ -189,8 +191,12 @@ class Watcher:
             except OSError as error:
                 self._note_trouble(f"{STATE} cannot be written: {error.strerror}")
 
+    def _note_loss(self, message: str) -> None:
+        log("watch.report_lost", reason=message)
+        self._note_trouble(message)
+
     def _note_trouble(self, message: str) -> None:
-        self._trouble, self._trouble_until = message, time.monotonic() + TROUBLE_LASTS
+        self._trouble, self._trouble_until = message, time.monotonic() + LOSS_SHOWN_FOR
 
     def _log(self, problem: str) -> None:
         if problem != self._logged:

@@ -56,7 +56,7 @@ def watch(
         for stream in streams:
             # Managed clusters and limited roles hide the lease, and nothing depends on it.
             if stream.is_forbidden and stream.problem and not stream.path.endswith("/leases"):
-                reporter.note_trouble(stream.problem, intervals=1)
+                reporter.note_trouble(stream.problem, seconds=reporter.interval / SECOND)
         with lock:
             now, changed = now_ms(), runs.take_entries()
             reporter.add_last_runs(runs.take_last_runs())
