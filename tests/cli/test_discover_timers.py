@@ -7,11 +7,9 @@ import pytest
 import yaml
 
 from tests.cli.import_samples import SERVICE, TIMER
-from tocsin.cli.discover.sources import local_crontabs
 from tocsin.cli.main import run
 from tocsin.domain.schedule import parse_schedule
-from tocsin.importers.discovery.calendar import parse_timespan
-from tocsin.importers.errors import Untranslatable
+from tocsin.standalone.timespans import parse_timespan
 
 Captured = pytest.CaptureFixture[str]
 
@@ -91,7 +89,7 @@ def test_lengths_of_time() -> None:
         1_500,
     ]
     for text in ("", "soon", "5 parsecs"):
-        with pytest.raises(Untranslatable, match="is not a time span"):
+        with pytest.raises(ValueError, match="is not a time span"):
             parse_timespan(text)
 
 
@@ -171,21 +169,6 @@ def test_a_timer_without_its_service_is_refused(timer: Path, capsys: Captured) -
     timer.with_name("backup.service").unlink()
     assert discover(timer) == 2
     assert "starts backup.service, which is not in the same directory" in capsys.readouterr().err
-
-
-def test_the_crontabs_of_the_machine(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("os.geteuid", lambda: 0)
-    for name in ("var/spool/cron/crontabs/ann", "etc/crontab", "etc/cron.d/php", "etc/cron.d/x~"):
-        path = tmp_path / name
-        path.parent.mkdir(parents=True, exist_ok=True)
-        path.write_text("@daily root x\n")
-    (tmp_path / "etc/cron.d/.placeholder").touch()
-    assert [
-        (table.title, table.edit, table.has_user_column) for table in local_crontabs(tmp_path)
-    ] == [
-        ("crontab of ann", "crontab -u ann -e", False),
-        *((str(tmp_path / name),) * 2 + (True,) for name in ("etc/crontab", "etc/cron.d/php")),
-    ]
 
 
 def test_a_column_with_users_is_recognised(tmp_path: Path, capsys: Captured) -> None:

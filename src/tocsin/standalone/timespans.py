@@ -19,15 +19,15 @@ _UNITS = (
 )
 
 
-def read_timespan(text: str) -> int | None:
-    """Convert a systemd time span to milliseconds; ``None`` if it is malformed."""
+def parse_timespan(text: str) -> int:
+    """Convert a systemd time span to milliseconds; raise ``ValueError`` if it is malformed."""
     total, at = 0.0, 0
     text = text.strip()
     while at < len(text) or not text:
         part = _SPAN.match(text, at)
         size = next((size for unit, size in _UNITS if part and unit.fullmatch(part[2])), None)
         if part is None or size is None:
-            return None
+            raise ValueError(f"{text!r} is not a time span")
         total += float(part[1]) * size
         at = part.end()
     return round(total)

@@ -8,7 +8,7 @@ import os
 def lacks_timezone(oncalendar: str) -> bool:
     """Return whether an OnCalendar expression is non-empty and names no time zone."""
     words = oncalendar.split()
-    return len(words) == 1 or (len(words) > 1 and not words[-1][0].isupper())
+    return len(words) == 1 or (len(words) > 1 and not words[-1][0].isalpha())
 
 
 def system_timezone() -> str | None:

@@ -15,22 +15,20 @@ from tocsin.importers.commands.unit_commands import (
     template_name,
     unit_specifiers,
 )
-from tocsin.importers.discovery.calendar import parse_timespan
-from tocsin.importers.discovery.timers import (
-    require_foreground_service,
-    service_name,
-    timer_schedule,
-)
+from tocsin.importers.discovery.timers import require_foreground_service, service_name
 from tocsin.importers.discovery.units import (
     Unit,
     get_last_value,
     is_setting_enabled,
     parse_success_statuses,
     parse_unit,
+    reading_timespans,
 )
 from tocsin.importers.errors import InvalidFile, Untranslatable
 from tocsin.importers.options import ImportOptions
 from tocsin.importers.results import ImportCollector
+from tocsin.standalone.timers import convert_schedule, read_random_delay
+from tocsin.standalone.timespans import parse_timespan
 
 DEFAULT_PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
 
@@ -100,10 +98,12 @@ def _add_job(
     service = parse_unit(text)
     if is_setting_enabled(service, "RemainAfterExit"):
         raise Untranslatable("its service stays active (RemainAfterExit), so it runs only once")
-    schedule = timer_schedule(timer, options.zone)
+    with reading_timespans():
+        schedule = convert_schedule(timer, options.zone, format_duration)
+        jitter = read_random_delay(timer)
     if schedule is None:
         raise Untranslatable("it does not repeat; leave it in systemd")
-    if jitter := parse_timespan(get_last_value(timer, "RandomizedDelaySec") or "0"):
+    if jitter:
         schedule["jitter"] = format_duration(jitter)
     command, timeout, comment = _build_command(unit, service, options, is_user_unit=is_user_unit)
     conditions = list_conditions(timer, unit_specifiers(f"{stem}.timer"))
@@ -226,5 +226,6 @@ def _service_timeout(service: Unit) -> str | None:
         limit = get_last_value(service, "TimeoutStartSec") or get_last_value(service, "TimeoutSec")
     else:
         limit = get_last_value(service, "RuntimeMaxSec")
-    milliseconds = 0 if limit in {"", "infinity"} else parse_timespan(limit)
+    with reading_timespans():
+        milliseconds = 0 if limit in {"", "infinity"} else parse_timespan(limit)
     return format_duration(milliseconds) if milliseconds else None

@@ -6,7 +6,8 @@ from dataclasses import dataclass
 from functools import partial
 
 from tocsin.domain.duration import format_duration
-from tocsin.importers.discovery.calendar import calendar_schedule, parse_timespan
+from tocsin.domain.monitors.due_times import default_grace
+from tocsin.domain.schedule.parsing import parse_schedule
 from tocsin.importers.discovery.results import (
     Machine,
     ScanResult,
@@ -20,15 +21,11 @@ from tocsin.importers.discovery.units import (
     is_setting_enabled,
     parse_success_statuses,
     parse_unit,
+    reading_timespans,
 )
 from tocsin.importers.errors import SkippedEntry, Untranslatable
 from tocsin.importers.names import NameAllocator
-
-ACCURACY = "1min"
-"""The default of systemd's ``AccuracySec``."""
-
-GRACE = "1h"
-"""The grace period for a timer whose interval starts when a run of unknown length ends."""
+from tocsin.standalone.timers import convert_schedule, find_delays
 
 _PREFIXES = "-:+!|"
 _FOREGROUND_TYPES = frozenset({"", "simple", "exec", "oneshot", "idle"})
@@ -68,14 +65,6 @@ def require_foreground_service(service: Unit) -> None:
         raise Untranslatable(f"Type={kind} does not exit when its work is done")
 
 
-def timer_schedule(timer: Unit, zone: str | None) -> dict[str, str] | None:
-    """Return a timer's schedule without its random delay, or ``None`` if it does not repeat."""
-    if calendar := timer.get("OnCalendar"):
-        return calendar_schedule(calendar, zone)
-    after = get_last_value(timer, "OnUnitActiveSec") or get_last_value(timer, "OnUnitInactiveSec")
-    return {"every": format_duration(parse_timespan(after))} if after else None
-
-
 def scan_timer(timer: Timer, names: NameAllocator, machine: Machine) -> ScanResult:
     """Return the command that a timer starts, or the reason why it cannot be monitored."""
     result = partial(ScanResult, title=timer.title, edit=timer.edit)
@@ -89,8 +78,6 @@ def scan_timer(timer: Timer, names: NameAllocator, machine: Machine) -> ScanResu
 def _convert_timer(timer: Timer, names: NameAllocator, machine: Machine) -> ScheduledCommand:
     service = parse_unit(timer.service)
     schedule, extra_fields, comment = _convert_timer_schedule(parse_unit(timer.timer), machine)
-    if schedule is not None:
-        validate_schedule(schedule, machine.now)
     commands = service.get("ExecStart", [])
     if len(commands) != 1:
         raise Untranslatable(
@@ -160,16 +147,21 @@ def _convert_timer_schedule(
     timer: Unit, machine: Machine
 ) -> tuple[dict[str, str] | None, dict[str, str], str]:
     """Convert a systemd timer to a schedule, extra monitor fields and a note for the user."""
-    extra_fields: dict[str, str] = {}
-    comment = ""
-    schedule = timer_schedule(timer, machine.zone)
-    if schedule is None:
-        return None, extra_fields, "it does not repeat, so only its failures count"
-    if "every" in schedule and "OnUnitActiveSec" not in timer:
-        extra_fields["grace"] = GRACE
+    with reading_timespans():
+        schedule = convert_schedule(timer, machine.zone, format_duration)
+        if schedule is None:
+            return None, {}, "it does not repeat, so only its failures count"
+        delays = find_delays(timer)
+    if delays.jitter:
+        schedule["jitter"] = format_duration(delays.jitter)
+    validate_schedule(schedule, machine.now)
+    if delays.previous_run:
+        grace = delays.restart + delays.previous_run
         comment = "it counts from the end of each run; keep the grace longer than a run"
-    late = parse_timespan(get_last_value(timer, "AccuracySec") or ACCURACY)
-    late += parse_timespan(get_last_value(timer, "RandomizedDelaySec") or "0")
-    if late:
-        schedule["jitter"] = format_duration(late)
-    return schedule, extra_fields, comment
+    elif delays.restart:
+        parsed = parse_schedule(schedule, now=machine.now)
+        grace = delays.restart + default_grace(parsed, machine.now)
+        comment = "the grace allows for its first run after a reboot"
+    else:
+        return schedule, {}, ""
+    return schedule, {"grace": format_duration(grace)}, comment

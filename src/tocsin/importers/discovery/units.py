@@ -2,6 +2,10 @@
 
 import os
 import re
+from collections.abc import Iterator
+from contextlib import contextmanager
+
+from tocsin.importers.errors import Untranslatable
 
 _COMMENT = re.compile(r"^[ \t]*[#;].*\n", re.MULTILINE)
 _OFF = frozenset({"", "0", "no", "false", "off"})
@@ -51,6 +55,15 @@ def get_last_value(unit: Unit, name: str) -> str:
 def is_setting_enabled(unit: Unit, name: str) -> bool:
     """Return whether a setting is present and not false."""
     return get_last_value(unit, name).lower() not in _OFF
+
+
+@contextmanager
+def reading_timespans() -> Iterator[None]:
+    """Raise ``Untranslatable`` for a malformed time span in the block."""
+    try:
+        yield
+    except ValueError as error:
+        raise Untranslatable(str(error)) from None
 
 
 def parse_success_statuses(service: Unit) -> tuple[list[int], list[str]]:

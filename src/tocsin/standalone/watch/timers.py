@@ -4,11 +4,12 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator, Mapping
+from contextlib import suppress
 from typing import Any
 
 from tocsin.standalone.cron.commands import find_monitor_names
-from tocsin.standalone.timespans import read_timespan
-from tocsin.standalone.timezone import lacks_timezone, system_timezone
+from tocsin.standalone.timers import TimerSettings, convert_schedule, find_delays
+from tocsin.standalone.timezone import system_timezone
 from tocsin.standalone.units import RUN_PROPERTIES, show_units
 from tocsin.standalone.watch.entries import MIN_RUN_LIMIT, Entry
 from tocsin.standalone.watch.settings import Settings, matches
@@ -19,7 +20,6 @@ _PROPERTIES = (
     "Unit,FragmentPath,ActiveState,UnitFileState,TimersCalendar,TimersMonotonic,AccuracyUSec,"
     "RandomizedDelayUSec,ConditionResult,ConditionTimestampMonotonic"
 )
-_HOUR = 3_600_000
 
 
 def read_timers(settings: Settings) -> Iterator[tuple[Entry, Unit]]:
@@ -35,29 +35,28 @@ def read_timers(settings: Settings) -> Iterator[tuple[Entry, Unit]]:
         fields: dict[str, Any] = {"description": f"See: journalctl -u {timer['Unit']}"}
         is_packaged = timer["FragmentPath"].startswith(("/usr/lib/", "/lib/"))
         if not is_packaged or matches(settings.include, name):
-            fields |= convert_schedule(timer, system_timezone())
+            fields |= build_schedule_fields(timer, system_timezone())
         yield Entry(name, "systemd", fields, excluded, command=timer["Unit"]), service
 
 
-def convert_schedule(timer: Unit, zone: str | None) -> dict[str, Any]:
+def build_schedule_fields(timer: Unit, zone: str | None) -> dict[str, Any]:
     """Return the fields that say when a timer's runs are expected."""
-    spans = {
-        name: read_timespan(span) or 0
-        for name, span in re.findall(r"(?m)^\{ On(\w+?)U?Sec=(.*?) ;", timer["TimersMonotonic"])
-    }
-    late = sum(read_timespan(timer[name]) or 0 for name in ("AccuracyUSec", "RandomizedDelayUSec"))
-    if calendar := re.findall(r"(?m)^\{ OnCalendar=(.*?) ;", timer["TimersCalendar"]):
-        schedule = {"oncalendar": "\n".join(calendar)}
-        if zone and any(map(lacks_timezone, calendar)):
-            schedule["timezone"] = zone
-    elif interval := spans.get("UnitActive") or spans.get("UnitInactive"):
-        schedule = {"every": f"{max(1, interval // 1_000)}s"}
-        # A reboot begins the count anew, and one that counts from a run's end adds its length.
-        late += max(spans.get(name, 0) for name in ("Boot", "Startup", "Active"))
-        late += 0 if "UnitActive" in spans else _HOUR
-    else:
-        return {}
-    return {"schedule": schedule, "max_wait": f"{late}ms", "max_duration": MIN_RUN_LIMIT}
+    settings = _to_unit_settings(timer)
+    with suppress(ValueError):  # With a delay of "infinity", no run is ever late.
+        if schedule := convert_schedule(settings, zone, lambda ms: f"{max(1, ms // 1_000)}s"):
+            max_wait = f"{sum(find_delays(settings))}ms"
+            return {"schedule": schedule, "max_wait": max_wait, "max_duration": MIN_RUN_LIMIT}
+    return {}
+
+
+def _to_unit_settings(timer: Unit) -> TimerSettings:
+    """Convert what ``systemctl show`` prints to the settings of a unit file."""
+    triggers = f"{timer['TimersCalendar']}\n{timer['TimersMonotonic']}"
+    delays = [(name, timer[name]) for name in ("AccuracyUSec", "RandomizedDelayUSec")]
+    settings: dict[str, list[str]] = {}
+    for name, value in (*re.findall(r"(?m)^\{ (On\w+)=(.*?) ;", triggers), *delays):
+        settings.setdefault(name.replace("USec", "Sec"), []).append(value or "0")
+    return settings
 
 
 def _is_meant_to_run(timer: Unit) -> bool:
