@@ -2,6 +2,7 @@
 
 import pytest
 
+from tocsin.standalone.cron import crontabs, refusals
 from tocsin.standalone.cron.crontabs import HostCrontab
 from tocsin.standalone.watch import cron_entries
 from tocsin.standalone.watch.settings import Settings
@@ -13,8 +14,9 @@ def crontab(tmp_path, monkeypatch):
     path = tmp_path / "crontab"
     path.touch()
     monkeypatch.setattr(cron_entries, "Path", lambda *parts: tmp_path / "/".join(parts)[1:])
-    monkeypatch.setattr(cron_entries, "find_crontabs", lambda _: [HostCrontab(str(path))])
-    monkeypatch.setattr(cron_entries, "is_cronie", lambda: False)
+    monkeypatch.setattr(cron_entries, "find_crontabs", lambda: [HostCrontab(str(path))])
+    for module in (cron_entries, crontabs, refusals):
+        monkeypatch.setattr(module, "is_cronie", lambda: False)
     monkeypatch.setattr(cron_entries, "is_packaged", lambda _: False)
     return path
 
@@ -33,10 +35,10 @@ def test_a_script_that_run_parts_ignores_is_a_problem(crontab):
     daily.mkdir(parents=True)
     for name in ("backup.sh", "helper.py", "prune", "prune.dpkg-old"):
         (daily / name).touch(0o755)
-    crontabs = cron_entries.CronEntries(Settings(exclude=["/etc/cron.daily/helper.py"]), {})
-    [entry] = crontabs.read()
+    lines = cron_entries.CronEntries(Settings(exclude=["/etc/cron.daily/helper.py"]), {})
+    [entry] = lines.read()
     assert entry.fields["description"].endswith("such as prune")
-    assert crontabs.problems == ["/etc/cron.daily/backup.sh: cron ignores a file with this name"]
+    assert lines.problems == ["/etc/cron.daily/backup.sh: cron ignores a file with this name"]
 
 
 @pytest.mark.parametrize(

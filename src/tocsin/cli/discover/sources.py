@@ -4,8 +4,7 @@ import os
 import pwd
 import re
 import subprocess
-from collections.abc import Iterator, Sequence
-from pathlib import Path
+from collections.abc import Iterator
 
 from tocsin.cli.common.failure import CommandFailed, usage_error
 from tocsin.cli.display.output import print_note
@@ -13,35 +12,22 @@ from tocsin.cli.files.text_input import read_input
 from tocsin.cli.files.unit_files import read_timer_files
 from tocsin.importers.discovery.crontab import Crontab, make_crontab
 from tocsin.importers.discovery.timers import Timer
-from tocsin.standalone.cron.crontabs import SPOOLS
-
-BACKUP_SUFFIXES = (".dpkg-", ".rpm", ".bak", ".swp", "~")
-"""Suffixes of files in ``cron.d`` that cron ignores."""
+from tocsin.standalone.cron.crontabs import HostCrontab, find_crontabs
+from tocsin.standalone.cron.refusals import find_warning
 
 _PACKAGED_UNIT = re.compile(r"# (/usr)?/lib/systemd/")
 
 
-def local_crontabs(root: Path = Path("/")) -> Iterator[Crontab]:
-    """Yield the crontabs that this user can read; for root, those of all users."""
-    spool = next((path for name in SPOOLS if (path := root / name).is_dir()), None)
-    if os.geteuid() == 0 and spool is not None:
-        for path in sorted(path for path in spool.iterdir() if path.is_file()):
-            title = f"crontab of {path.name}"
-            yield from _load_if_readable(
-                path, title, f"crontab -u {path.name} -e", has_user_column=False
-            )
-    elif text := command_output("crontab", "-l"):
+def local_crontabs() -> Iterator[Crontab]:
+    """Yield the crontabs that cron reads and this user may read; for root, those of all users."""
+    found = [crontab for crontab in find_crontabs() if os.geteuid() == 0 or not crontab.user]
+    # The program also knows where crontabs are on other systems, such as macOS.
+    if not any(crontab.user for crontab in found) and (text := command_output("crontab", "-l")):
         user = pwd.getpwuid(os.geteuid()).pw_name
         yield Crontab(
             title=f"crontab of {user}", edit="crontab -e", text=text, has_user_column=False
         )
-    folder = root / "etc" / "cron.d"
-    system = sorted(folder.iterdir()) if folder.is_dir() else []
-    for path in (root / "etc" / "crontab", *system):
-        if path.is_file() and not path.name.startswith("."):
-            if path.name.endswith("~") or any(end in path.name for end in BACKUP_SUFFIXES):
-                continue
-            yield from _load_if_readable(path, str(path), str(path), has_user_column=True)
+    yield from filter(None, map(_load_host_crontab, found))
 
 
 def load_crontab(path: str, *, user_column: bool | None) -> Crontab:
@@ -99,15 +85,16 @@ def command_output(*command: str) -> str:
     return done.stdout.decode(errors="replace") if done.returncode == 0 else ""
 
 
-def _load_if_readable(
-    path: Path, title: str, edit: str, *, has_user_column: bool
-) -> Sequence[Crontab]:
+def _load_host_crontab(crontab: HostCrontab) -> Crontab | None:
+    """Print what is wrong with a crontab, and return it unless it is unreadable or ignored."""
     try:
-        return [
-            Crontab(
-                title=title, edit=edit, text=read_input(str(path)), has_user_column=has_user_column
-            )
-        ]
+        text = read_input(str(crontab.path))
     except CommandFailed as failure:
         print_note(failure.message)
-        return []
+        return None
+    if warning := find_warning(crontab, text):
+        print_note(f"Warning: {crontab}: {warning}")
+    if crontab.is_ignored:
+        return None
+    edit = f"crontab -u {crontab.user} -e" if crontab.user else crontab.name
+    return Crontab(title=str(crontab), edit=edit, text=text, has_user_column=not crontab.user)

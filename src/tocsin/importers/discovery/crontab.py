@@ -19,6 +19,7 @@ from tocsin.importers.discovery.results import (
 from tocsin.importers.discovery.rewrite import find_monitor_name, wrap_command
 from tocsin.importers.errors import InvalidFile, SkippedEntry, Untranslatable
 from tocsin.standalone.cron.commands import is_common_program
+from tocsin.standalone.cron.crontabs import is_portable_name
 from tocsin.standalone.cron.lines import JOB_LINE, USER_COLUMN, read_setting
 
 DEFAULT_PATH = "/usr/bin:/bin"
@@ -218,9 +219,7 @@ def make_crontab(text: str, path: str, *, user_column: bool | None) -> Crontab:
     else:
         users, guessed = _detect_user_column(text)
     is_ignored = (
-        absolute.parent.name == "cron.d"
-        and path != "-"
-        and not re.fullmatch(r"[A-Za-z0-9_-]+", absolute.name)
+        absolute.parent.name == "cron.d" and path != "-" and not is_portable_name(absolute.name)
     )
     return Crontab(
         title=title,

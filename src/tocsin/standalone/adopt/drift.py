@@ -27,7 +27,7 @@ class Cron:
         self.texts = texts
         self._lines: dict[tuple[str, str], list[tuple[HostCrontab, CronLine]]] = {}
         for crontab, text in texts.items():
-            for line in read_lines(text, crontab.user):
+            for line in () if crontab.is_ignored else read_lines(text, crontab.user):
                 same_program = line.user, _summarize(line.command)[0]
                 self._lines.setdefault(same_program, []).append((crontab, line))
 
@@ -35,9 +35,11 @@ class Cron:
     def read(cls) -> Cron:
         """Read this host's crontabs."""
         texts = {}
-        for crontab in find_crontabs(()):
+        for crontab in find_crontabs():
             with suppress(FileNotFoundError):
-                texts[crontab] = "" if is_backup(crontab) else crontab.read()
+                # A backup still has the marks of moved lines that the real crontab has lost.
+                is_stale = crontab.is_ignored and is_backup(crontab.name)
+                texts[crontab] = "" if is_stale else crontab.read()
         return cls(texts)
 
     def find_twins(self, origin: Origin) -> list[tuple[HostCrontab, CronLine]]:

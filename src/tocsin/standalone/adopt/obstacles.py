@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 
 from tocsin.standalone.cron.crontabs import HostCrontab, is_cron_running, is_packaged
-from tocsin.standalone.cron.refusals import find_refusal, is_run_by_name
+from tocsin.standalone.cron.refusals import find_refusal
 
 
 def find_obstacle(crontab: HostCrontab, text: str, *, named: bool) -> str:
@@ -24,6 +24,6 @@ def find_obstacle(crontab: HostCrontab, text: str, *, named: bool) -> str:
 def _find_reason_to_name(crontab: HostCrontab) -> str:
     if crontab.user:
         return ""
-    if not is_run_by_name(crontab.path.name):
+    if crontab.is_ignored:
         return "cron may ignore a file with this name; to move it, pass its path"
     return "it belongs to a package; to move it, pass its path" if is_packaged(crontab.path) else ""

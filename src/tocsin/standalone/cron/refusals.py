@@ -6,13 +6,25 @@ import pwd
 import re
 import stat
 
-from tocsin.standalone.cron.crontabs import HostCrontab
+from tocsin.standalone.cron.crontabs import HostCrontab, is_cronie
+from tocsin.standalone.cron.lines import read_lines
+
+IGNORED_NAME = "cron ignores a file with this name"
 
 _BACKUP = re.compile(r"~$|\.(dpkg-|ucf-|rpm|bak|old|orig|save|disabled|off)[^.]*$")
 _ACCEPTED_LINE = re.compile(
     r"\s*(?:$|#|[^\s=]+\s*=\s*\S|(?:@\w+\s+|(?:(?:[\d*,/-]|[A-Za-z]{3})+\s+){5})(?P<user>\S+)\s+\S)"
 )
 """Debian's cron ignores a system crontab with any other line, such as ``MAILTO=``."""
+
+
+def find_warning(crontab: HostCrontab, text: str) -> str:
+    """Return why this host's cron does not run lines that seem to be meant to run."""
+    if not any(read_lines(text, crontab.user)):
+        return ""
+    if crontab.is_ignored:
+        return "" if is_backup(crontab.name) else IGNORED_NAME
+    return "" if is_cronie() else find_refusal(crontab, text)
 
 
 def find_refusal(crontab: HostCrontab, text: str) -> str:
@@ -31,14 +43,9 @@ def find_refusal(crontab: HostCrontab, text: str) -> str:
     return invalid and f"cron may ignore the whole file, because {invalid}; correct that"
 
 
-def is_run_by_name(name: str) -> bool:
-    """Whether Debian's cron and ``run-parts`` use a file of this name."""
-    return bool(re.fullmatch(r"[A-Za-z0-9_-]+", name))
-
-
-def is_backup(crontab: HostCrontab) -> bool:
+def is_backup(name: str) -> bool:
     """Whether a system file's name says that it is not meant to run."""
-    return not crontab.user and bool(_BACKUP.search(crontab.name))
+    return bool(_BACKUP.search(name))
 
 
 def find_uid(user: str) -> int | None:

@@ -16,15 +16,20 @@ from tocsin.standalone.cron.commands import (
     find_monitor_names,
     find_program,
 )
-from tocsin.standalone.cron.crontabs import HostCrontab, find_crontabs, is_cronie, is_packaged
+from tocsin.standalone.cron.crontabs import (
+    HostCrontab,
+    find_crontabs,
+    is_cronie,
+    is_ignored_name,
+    is_packaged,
+)
 from tocsin.standalone.cron.lines import CronLine, read_lines
-from tocsin.standalone.cron.refusals import find_refusal, find_uid, is_backup, is_run_by_name
+from tocsin.standalone.cron.refusals import IGNORED_NAME, find_uid, find_warning, is_backup
 from tocsin.standalone.timezone import system_timezone
 from tocsin.standalone.watch.entries import MIN_RUN_LIMIT, Entry
 from tocsin.standalone.watch.settings import Settings, matches
 
 _DIRECTORIES = ("cron.hourly", "cron.daily", "cron.weekly", "cron.monthly", "cron.yearly")
-_IGNORED_NAME = "cron ignores a file with this name"
 _RUN_PARTS = re.compile(rf"\brun-parts .{{0,100}}/etc/({'|'.join(_DIRECTORIES)})\b")
 
 
@@ -43,18 +48,15 @@ class CronEntries:
     def read(self) -> list[Entry]:
         """Return the present entries, which are the same list while nothing has changed."""
         texts, self.problems = {}, []
-        for crontab in find_crontabs(()):
-            if matches(self._settings.exclude, crontab.name) or is_backup(crontab):
+        for crontab in find_crontabs():
+            if matches(self._settings.exclude, crontab.name):
                 continue
             with suppress(FileNotFoundError):
                 text = crontab.read()
-                is_run = self._is_cronie or crontab.user or is_run_by_name(crontab.path.name)
-                reason = _IGNORED_NAME
-                if is_run:
+                if not crontab.is_ignored:
                     texts[crontab] = text
-                    reason = "" if self._is_cronie else find_refusal(crontab, text)
-                if reason and any(read_lines(text, crontab.user)):
-                    self.problems.append(f"{crontab}: {reason}")
+                if warning := find_warning(crontab, text):
+                    self.problems.append(f"{crontab}: {warning}")
         scripts = {name: list(self._find_local_scripts(name)) for name in _DIRECTORIES}
         has_anacron = os.access("/usr/sbin/anacron", os.X_OK)
         if (inputs := (texts, scripts, has_anacron, system_timezone())) != self._inputs:
@@ -77,10 +79,10 @@ class CronEntries:
                 continue
             name = f"/etc/{directory}/{path.name}"
             is_excluded = matches(self._settings.exclude, name, directory)
-            if self._is_cronie or is_run_by_name(path.name):
+            if not is_ignored_name(path.name):
                 yield path.name
-            elif not (is_excluded or is_backup(HostCrontab(name))):
-                self.problems.append(f"{name}: {_IGNORED_NAME}")
+            elif not (is_excluded or is_backup(name)):
+                self.problems.append(f"{name}: {IGNORED_NAME}")
 
     def _convert(self, lines: Sequence[tuple[HostCrontab, CronLine]]) -> Iterator[Entry]:
         keys, zone = assign_keys([line for _, line in lines], self._keys), system_timezone()
