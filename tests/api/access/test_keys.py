@@ -14,7 +14,7 @@ from tests.api.harness import JOB, JOBS, KEYS
 from tests.support.access import build_key
 from tests.support.build import DAY, HOUR, MINUTE, NOW, SECOND
 from tests.support.stores import InMemory
-from tocsin.api.auth.failure_limiter import FREE_FAILURES, REFILL_INTERVAL
+from tocsin.domain.access.failure_limits import WRONG_KEYS
 from tocsin.domain.access.keys import Rate, secret_hash
 from tocsin.domain.access.permissions import UNLIMITED, Action, Grant, Role
 from tocsin.domain.errors import Forbidden, InvalidInput
@@ -561,13 +561,13 @@ async def test_the_last_use_is_noted_once_a_minute(api: Guarded) -> None:
 
 
 async def test_guessing_is_throttled_with_a_retry_after(api: Guarded) -> None:
-    for _ in range(FREE_FAILURES):
+    for _ in range(WRONG_KEYS.allowed):
         assert (await api.client(UNKNOWN).get(JOBS)).status_code == 401
     answer = await api.client(UNKNOWN).get(JOBS)
     assert answer.status_code == 429
     assert answer.json()["code"] == "too_many_failures"
-    assert int(answer.headers["retry-after"]) == REFILL_INTERVAL
-    api.watch.now += REFILL_INTERVAL
+    assert int(answer.headers["retry-after"]) == 6
+    api.watch.now += 6
     assert (await api.client(UNKNOWN).get(JOBS)).status_code == 401
     assert (await api.client(UNKNOWN).get(JOBS)).status_code == 429
 
@@ -576,7 +576,7 @@ async def test_right_and_wrong_guesses_look_the_same_while_throttled(api: Guarde
     fresh = await api.make()
     used = await api.make()
     assert await works(api.client(used["key"]))
-    for _ in range(FREE_FAILURES):
+    for _ in range(WRONG_KEYS.allowed):
         await api.client(UNKNOWN).get(JOBS)
     assert (await api.client(fresh["key"]).get(JOBS)).status_code == 429
     # Who was there before from the same address is not locked out by it.
@@ -587,9 +587,9 @@ async def test_right_and_wrong_guesses_look_the_same_while_throttled(api: Guarde
 async def test_signing_in_is_slowed_down_too(api: Guarded) -> None:
     statuses = [
         (await api.anonymous.post("/api/v1/session", json={"key": f"{UNKNOWN}{n}"})).status_code
-        for n in range(FREE_FAILURES + 2)
+        for n in range(WRONG_KEYS.allowed + 2)
     ]
-    assert statuses == [401] * FREE_FAILURES + [429] * 2
+    assert statuses == [401] * WRONG_KEYS.allowed + [429] * 2
 
 
 async def test_the_creator_of_a_job_is_audited_after_a_key_rotation(

@@ -19,6 +19,7 @@ from tests.api.access.accounts import (
 )
 from tests.api.harness import JOB, JOBS
 from tests.support.stores import TABLES
+from tocsin.domain.access.failure_limits import FailureLimit
 from tocsin.domain.errors import RateLimitExceeded
 from tocsin.domain.instant import DAY, HOUR
 from tocsin.node.settings import Settings
@@ -166,6 +167,27 @@ async def test_guesses_are_limited_per_account_and_per_network(site, monkeypatch
     body = {"current_password": "guess", "password": OTHER_PHRASE}
     assert (await own.post(f"{PASSWORD}/change", json=body)).status_code == 429
     assert (await site.use(await site.reset())).status_code == 204
+
+
+async def test_one_rule_limits_wrong_keys_and_passwords_and_only_passwords_write(site, monkeypatch):
+    await site.join()
+    writes, take_attempt = [], site.api.store.take_attempt
+    monkeypatch.setattr(
+        site.api.store,
+        "take_attempt",
+        lambda *args, **options: writes.append(args) or take_attempt(*args, **options),
+    )
+    guesser = site.browser()
+    guesser.headers["Authorization"] = f"Bearer tcs_zzzzzzzz_{'z' * 43}"
+    assert {(await guesser.get("/api/v1/jobs")).status_code for _ in range(12)} == {401, 429}
+    assert not writes
+    assert (await site.sign_in()).status_code == 204, "wrong keys lock no person out"
+    assert writes
+
+    monkeypatch.setattr(FailureLimit, "blocked_until", lambda _limit, _failures, now: None)
+    assert (await guesser.get("/api/v1/jobs")).status_code == 401
+    monkeypatch.setattr(passwords, "PER_ACCOUNT_AND_NETWORK", 1)
+    assert [(await site.sign_in(password="guess")).status_code for _ in range(2)] == [401, 401]
 
 
 async def test_a_hash_is_salted_argon2id():

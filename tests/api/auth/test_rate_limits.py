@@ -15,9 +15,9 @@ from tests.api.harness import JOB, JOBS, make_api
 from tests.support.redis import RedisServer, redis_with_tls
 from tests.support.stores import InMemory
 from tocsin.api.app import create_api
-from tocsin.api.auth.failure_limiter import FREE_FAILURES
 from tocsin.api.auth.rate_limit_counters import RateCounters, parse_rate
 from tocsin.api.auth.rate_limit_middleware import KeyRateLimit, key_limit_lookup
+from tocsin.domain.access.failure_limits import WRONG_KEYS
 from tocsin.domain.errors import StoreUnavailable
 from tocsin.services.access.authentication import CACHE_TTL
 
@@ -284,7 +284,7 @@ async def test_guessing_is_throttled_on_all_nodes(
         for _ in range(5)
         for gate in (one, two)
     ]
-    assert found == [401] * FREE_FAILURES
+    assert found == [401] * WRONG_KEYS.allowed
     for gate in (one, two):
         answer = await gate.anonymous.get(JOBS, headers=UNKNOWN)
         assert (answer.status_code, answer.json()["code"]) == (429, "too_many_failures")
@@ -307,7 +307,7 @@ async def test_guesses_are_counted_locally_while_redis_is_down() -> None:
     gate = make_guarded(InMemory())
     gate.guesses._shared = rates
     await gate.begin()
-    for _ in range(FREE_FAILURES):
+    for _ in range(WRONG_KEYS.allowed):
         assert (await gate.anonymous.get(JOBS, headers=UNKNOWN)).status_code == 401
     assert (await gate.anonymous.get(JOBS, headers=UNKNOWN)).status_code == 429
     await rates.close()

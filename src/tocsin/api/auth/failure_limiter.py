@@ -7,18 +7,14 @@ from collections.abc import Callable
 
 from tocsin.api.auth.addresses import client_network
 from tocsin.api.auth.rate_limit_counters import RateCounters
-
-FREE_FAILURES = 10
-"""Consecutive failures allowed before throttling."""
-
-REFILL_INTERVAL = 6.0
-"""Seconds until one more failure is allowed."""
+from tocsin.domain.access.failure_limits import WRONG_KEYS, Failures
+from tocsin.domain.instant import SECOND, Millis
 
 MAX_ADDRESSES = 10_000
 
 
 class AuthFailureLimiter:
-    """A leaky-bucket limiter of authentication failures per IPv4 address or IPv6 /64.
+    """Counts wrong keys per IPv4 address or IPv6 /64, and applies ``WRONG_KEYS`` to them.
 
     Failures are counted per process, and also cluster-wide if given a ``shared`` counter.
     """
@@ -31,31 +27,32 @@ class AuthFailureLimiter:
     ) -> None:
         self._monotonic = monotonic
         self._shared = shared
-        self._full_until: OrderedDict[str, float] = OrderedDict()
+        self._failures: OrderedDict[str, Failures] = OrderedDict()
 
     def may_be_limited(self, address: str) -> bool:
         """Return whether an address might be throttled, without querying the shared counter."""
-        return self._shared is not None or normalize_address(address) in self._full_until
+        return self._shared is not None or normalize_address(address) in self._failures
 
     async def retry_after(self, address: str) -> int:
         """Return the whole seconds until an address may try another key, or 0 if it may now."""
-        network = normalize_address(address)
-        full = self._full_until.get(network)
-        if full is not None:
-            here = math.ceil(full - self._monotonic() - (FREE_FAILURES - 1) * REFILL_INTERVAL)
-            if here > 0:
-                return here
+        network, now = normalize_address(address), self._now()
+        if (until := WRONG_KEYS.blocked_until(self._failures.get(network), now)) is not None:
+            return math.ceil((until - now) / SECOND)
         return 0 if self._shared is None else await self._shared.retry_after(network)
 
     async def record_failure(self, address: str) -> None:
         """Count a failed authentication."""
-        network, now = normalize_address(address), self._monotonic()
-        self._full_until[network] = max(now, self._full_until.pop(network, now)) + REFILL_INTERVAL
+        network = normalize_address(address)
+        earlier = self._failures.pop(network, None)
+        self._failures[network] = WRONG_KEYS.add_failure(earlier, self._now())
         # Evict the oldest first, so forcing an eviction takes that many addresses.
-        while len(self._full_until) > MAX_ADDRESSES:
-            self._full_until.popitem(last=False)
+        while len(self._failures) > MAX_ADDRESSES:
+            self._failures.popitem(last=False)
         if self._shared is not None:
             await self._shared.record_failure(network)
+
+    def _now(self) -> Millis:
+        return round(self._monotonic() * SECOND)
 
 
 def normalize_address(address: str) -> str:

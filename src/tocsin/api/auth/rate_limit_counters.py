@@ -12,6 +12,9 @@ from limits import RateLimitItem, RateLimitItemPerMinute, parse
 from limits.aio.storage import MemoryStorage, RedisStorage
 from limits.aio.strategies import SlidingWindowCounterRateLimiter
 
+from tocsin.domain.access.failure_limits import WRONG_KEYS
+from tocsin.domain.instant import MINUTE
+
 if TYPE_CHECKING:
     from redis.asyncio import ConnectionPool
 
@@ -30,8 +33,8 @@ REDIS_PAUSE = 5.0
 READ_FACTOR = 20
 """The read limit as a multiple of the write limit."""
 
-FAILURES = RateLimitItemPerMinute(10)
-"""Cluster-wide limit of invalid keys per address; matches ``failure_limiter``."""
+FAILURES = RateLimitItemPerMinute(WRONG_KEYS.forgiven * MINUTE // WRONG_KEYS.interval)
+"""The rate of ``WRONG_KEYS``, in the form in which all nodes count it together in Redis."""
 
 SHARDS = 64
 """Number of in-memory counter shards."""

@@ -7,6 +7,7 @@ from sqlalchemy import ColumnElement, Connection, Row, delete, select, update
 from typing_extensions import override
 
 from tocsin.domain.access.audit import AuditEntry
+from tocsin.domain.access.failure_limits import FailureLimit, Failures
 from tocsin.domain.access.people import PasswordLink, Person
 from tocsin.domain.access.permissions import Role
 from tocsin.domain.access.sso_users import Identity
@@ -100,8 +101,13 @@ class SqlPeople(StoreBase, PeopleStore):
 
         def find_end_of_block() -> Millis | None:
             locked = select(table).where(named).order_by(table.c.counter).with_for_update()
-            full = (row for row in tx.conn.execute(locked) if row.attempts >= limits[row.counter])
-            return max((row.expires_at for row in full), default=None)
+            ends = (
+                FailureLimit.per_window(limits[row.counter], window).blocked_until(
+                    Failures(count=row.attempts, forgive_at=row.expires_at), now
+                )
+                for row in tx.conn.execute(locked)
+            )
+            return max(filter(None, ends), default=None)
 
         tx.conn.execute(delete(table).where(table.c.expires_at <= now))
         # Checked before the inserts as well, so that a blocked client cannot add rows.
