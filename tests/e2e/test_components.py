@@ -28,3 +28,15 @@ def test_an_incident_leads_to_its_runner_which_can_be_drained(visit, node):
     page.get_by_role("button", name="Resume: web-1").click()
     expect(page.get_by_role("button", name="Drain: web-1")).to_be_visible()
     node.client.delete("/api/v1/runners/web-1").raise_for_status()
+
+
+def test_the_overview_says_why_the_node_is_not_ready(visit, node):
+    node.post("/monitors", {"name": "backup"})
+    checks = [{"name": "store", "ok": False, "detail": "the database does not respond"}]
+    page = visit().open("/monitors")
+    page.route(
+        "**/readyz",
+        lambda route: route.fulfill(status=503, json={"ready": False, "checks": checks}),
+    )
+    page.get_by_role("link", name="Overview").click()
+    expect(page.get_by_text("The database does not respond")).to_be_visible()

@@ -56,7 +56,7 @@ def test_the_servers_warning_about_a_change_stays_until_it_is_closed(visit, node
     page.route("**/pause", lambda route: route.continue_(post_data={"priority": 1}))
     page.get_by_role("button", name="Pause").click()
     warning = page.get_by_role("alert").filter(has_text="Warning")
-    expect(warning).to_contain_text('ignored in the body: "priority"')
+    expect(warning).to_contain_text('Ignored in the body: "priority"')
     warning.get_by_role("button").click()
     expect(warning).to_have_count(0)
 
