@@ -273,7 +273,10 @@ def roll(workload):
 
 
 def migrate_behind_dump(workload, url, postgres, log):
-    """Fires and alerts continue while a migration waits for a dump whose output nobody reads."""
+    """Fires and alerts continue during a migration and a dump whose output nobody reads.
+
+    The migration waits for the dump only if this version alters a table.
+    """
     with contextlib.ExitStack() as stack:
 
         def start(*words, **streams):
@@ -285,9 +288,12 @@ def migrate_behind_dump(workload, url, postgres, log):
         dump.stdout.read(1)
         errors = stack.enter_context(log.open("w"))
         migration = start(*tocsin_command(), "migrate", "--database", url, stderr=errors)
-        until(lambda: "(pg_dump," in log.read_text(), "the blocker is printed")
+        until(
+            lambda: "(pg_dump," in log.read_text() or migration.poll() is not None,
+            "the migration has printed its blocker, or has ended",
+        )
         with workload.in_flight():
-            assert migration.poll() is None
+            assert migration.poll() == (None if "(pg_dump," in log.read_text() else 0)
 
 
 @pytest.mark.alone
