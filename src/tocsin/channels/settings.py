@@ -21,7 +21,7 @@ MAX_TEMPLATE: Final = 10_000
 MAX_ENTRIES: Final = 50
 """Maximum number of entries in a list or object."""
 
-NAME_IN_BRACES: Final = re.compile(r"\{\{ {0,9}([A-Za-z_]{1,20}) {0,9}\}\}")
+_NAME_IN_BRACES = re.compile(r"\{\{ {0,9}([A-Za-z_]{1,20}) {0,9}\}\}")
 """Matches what is meant as a placeholder, known or not. Other braces may be part of a token."""
 
 _CONTROL = re.compile(r"[\x00-\x1f\x7f-\x9f\u2028\u2029\ud800-\udfff]")
@@ -177,7 +177,7 @@ def _find_secrets_in_url(url: str) -> list[str]:
     """
     if origin := SECRET_REFERENCE.match(url):
         url = f"https://host{url[origin.end() :]}"
-    url = _MICROSOFT_TENANT.sub("", NAME_IN_BRACES.sub("/", SECRET_REFERENCE.sub("", url)))
+    url = _MICROSOFT_TENANT.sub("", _NAME_IN_BRACES.sub("/", SECRET_REFERENCE.sub("", url)))
     parts, unmasked = (re.split("[/?&=#]", text)[3:] for text in (url, mask_credentials(url)))
     return [
         part

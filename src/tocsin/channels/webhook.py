@@ -199,6 +199,8 @@ def _list_header_texts(values: SettingValues) -> list[str]:
 
 def _find_url_error(url: str) -> str | None:
     template = LineTemplate(url, {})
+    if "#" in "".join(template.texts[:-1]):
+        return "has a placeholder after #, and nothing after # is sent; write %23"
     # If a secret holds the origin, `validate` finds a placeholder in it: no host has braces.
     if template.names and not SECRET_REFERENCE.match(url):
         return find_origin_error(template.texts[0], template.names[0]) or template.find_typo()

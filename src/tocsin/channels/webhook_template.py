@@ -9,7 +9,6 @@ from typing import Final
 from urllib.parse import quote_plus
 
 from tocsin.channels import texts
-from tocsin.channels.settings import NAME_IN_BRACES
 from tocsin.domain.alerts.notification import Notification, NotificationType
 from tocsin.domain.calls.placeholders import SECRET, SECRET_REFERENCE, percent_encode
 from tocsin.domain.instant import format_instant
@@ -20,6 +19,8 @@ MAX_VALUE_BYTES: Final = 1_000
 
 _DOT_SEGMENT = re.compile(r"(?<![^/\\])\.\.?(?![^/\\])")
 _PLACEHOLDER = re.compile(r"\{\{([^{}]{0,200})\}\}")
+_TEMPLATE_NAME = re.compile(r"[.$]?[A-Za-z_][A-Za-z_.]*\s*(\|.*)?")
+"""A placeholder in other products' templates. Other braces may be part of a token, or of JSON."""
 
 
 def event_type(notice: Notification) -> str:
@@ -82,7 +83,8 @@ class LineTemplate:
 
     def find_typo(self) -> str | None:
         """Return an error if the text has something that is meant as a placeholder, but is none."""
-        unknown = (name for text in self.texts for name in NAME_IN_BRACES.findall(text))
+        rest = SECRET_REFERENCE.sub("x", "x".join(self.texts))
+        unknown = filter(_TEMPLATE_NAME.fullmatch, map(str.strip, _PLACEHOLDER.findall(rest)))
         return next(map(_describe_unknown, unknown), None)
 
     def render_url(self, notice: Notification) -> str:

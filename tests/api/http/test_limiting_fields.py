@@ -71,6 +71,11 @@ async def test_every_action_refuses_the_limits_that_it_does_not_declare(operatio
         ("post", "/jobs/{ref}/cancel", {"execution": "a"}, "POST /api/v1/executions/ID/cancel"),
         ("post", "/jobs/{ref}/skip", {"fire_time": LIMITS["fire_time"]}, "/jobs/JOB/marks"),
         ("post", "/jobs/{ref}/pause", {"for": "2h"}, '"until": "2h"'),
+        ("post", "/jobs/{ref}/pause", {"hours": 2}, '"until": "2h"'),
+        ("post", "/jobs/{ref}/pause", {"paused_until": LIMITS["fire_time"]}, '"until": "2h"'),
+        ("post", "/jobs/{ref}/resume", {"at": LIMITS["fire_time"]}, '"until": "2h"'),
+        ("post", "/jobs/{ref}/cancel", {"keep_schedule": True}, "POST /api/v1/jobs/JOB/stop"),
+        ("post", "/jobs/{ref}/stop", {"state": "pending"}, "note"),
         ("post", "/pools/{name}/pause", {"until": "2h"}, "resume"),
         ("post", "/runners/{name}/drain", {"until": "2h"}, "resume"),
         ("post", "/pools/{name}/purge", {"job": "x"}, "POST /api/v1/jobs/JOB/stop"),
@@ -146,6 +151,12 @@ async def test_a_body_may_repeat_what_the_url_says(api):
     body = {"execution": run, "force": True}
     await api.ask("POST", f"{EXECUTIONS}/{run}/cancel?force=true", json=body)
     await api.ask("DELETE", f"{JOBS}/job", status=204, json=job)
+
+
+async def test_a_paused_job_may_be_sent_back_to_resume_it(api):
+    await api.create(name="job")
+    job = (await api.ask("POST", f"{JOBS}/job/pause", json={"until": "2h"})).json()
+    assert (await api.ask("POST", f"{JOBS}/job/resume", json=job)).json()["status"] == "active"
 
 
 async def test_a_run_with_the_name_of_its_monitor_or_an_odd_id_is_a_limit(api):

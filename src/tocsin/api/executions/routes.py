@@ -12,7 +12,7 @@ from tocsin.api.context import ApiContext
 from tocsin.api.executions.render import execution_json, open_attempt_json, output_json
 from tocsin.api.executions.schemas import ExecutionOut, ExecutionPage, OutputOut, RetriesOut
 from tocsin.api.http.body import read_json, read_optional_json
-from tocsin.api.http.notes import note_docs, read_note
+from tocsin.api.http.notes import note_docs, read_note, select_note
 from tocsin.api.http.openapi import IDEMPOTENCY_KEY, REPLAYED, request_docs, response_docs
 from tocsin.api.http.paging import encode_cursor, read_id_cursor
 from tocsin.api.http.parameters import (
@@ -38,6 +38,8 @@ from tocsin.domain.access.permissions import Action
 from tocsin.domain.executions.model import State
 from tocsin.domain.periods.warnings import warn_of_uncertain
 from tocsin.pacing import cooperatively
+from tocsin.services.common.notes import NoteIn
+from tocsin.services.common.validation import validate_input
 from tocsin.services.executions.manual_retries import RetriesIn
 from tocsin.services.executions.retry_scheduler import BulkRetryResult
 from tocsin.services.executions.service import RequestedExecution
@@ -115,7 +117,9 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     )
     @requires(Action.CANCEL)
     async def stop_job(ref: JobRef, request: Request, force: _Force = False) -> Response:
-        runs = await scoped(request).with_note(await read_note(request)).stop_job(ref, force=force)
+        fields = validate_input(NoteIn, await read_optional_json(request, limits.body))
+        service = scoped(request).with_note(select_note(request, fields))
+        runs = await service.stop_job(ref, force=force)
         if runs.has_backfill:
             warn(request, "the job's backfill or repair goes on with its next run; cancel it too")
         body = {"job": job_json(runs.view), "stopped": runs.stopped, "stopping": runs.stopping}

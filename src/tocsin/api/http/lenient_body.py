@@ -43,10 +43,11 @@ _LIMITS = {
     "since from to before older_than limit": (
         "this route cannot select a range; leave it out to act without that limit"
     ),
-    "until for duration resume_at ttl expires_in": (
+    "until paused_until resume_at at for duration days hours minutes seconds ttl expires_in": (
         'only the pause of a job or monitor can end by itself, with "until": "2h" in a JSON body; '
         "otherwise leave it out, and resume or undo the action yourself"
     ),
+    "keep_schedule": "this route cannot keep it; end only the runs with POST /api/v1/jobs/JOB/stop",
     "if_version": (
         "this route reads no version from the body; leave it out, or send the header If-Match "
         "where the route declares it"
@@ -127,10 +128,12 @@ def _is_redundant(request: Request, name: str, value: object) -> bool:
         return True
     if name == "namespace":
         return text == get_caller_scope(request).namespace
-    # Some clients send the whole job or monitor back. Its tags select nothing below its own path.
+    # Some clients send the whole job or monitor back. Its fields then describe the present state.
     path, ref = request.scope["path"], request.path_params.get("ref")
     if name == "tags":
         return f"/jobs/{ref}" in path or f"/monitors/{ref}" in path
+    if name == "paused_until":
+        return not path.endswith("/pause")
     kind = name.partition("_")[0].replace("run", "execution")
     return text == ref and f"/{kind}s/{ref}" in path
 
