@@ -4,8 +4,9 @@ A node works under a *lease*, which it renews every second. Each lease has an *i
 random id that the store checks in the node's writes. If a lease expires, another node *revokes* it
 and *rescues* its claims. The *buffer* holds the node's claims until their results are stored. A
 *slot* is the right to make one concurrent call, and a *lane* is the share of the slots that one
-origin gets. ``domain.claims`` explains claims and *exact* jobs. Everything else that a node does
-regularly is a task in ``maintenance``.
+origin gets. The store knows only a fixed set of *lane numbers*, which several origins may share.
+``domain.claims`` explains claims and *exact* jobs. Everything else that a node does regularly is a
+task in ``maintenance``.
 
 For example, a job is due at 12:00:00. About a second earlier, ``PrefetchLoop`` (``claim_loops``)
 claims its run through ``Claimer``. An exact job would be claimed by ``DueClaimLoop``, at 12:00:00.

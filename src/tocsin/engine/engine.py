@@ -105,7 +105,7 @@ class Engine:
         self._started_at: Millis | None = None
         self._stopping = False
         self.published: dict[str, Callable[[], Json]] = {}
-        """Additional entries of ``Node.load``, evaluated for each heartbeat."""
+        """Functions, by name, whose results the node adds to the status that it publishes."""
         self._tasks: dict[str, asyncio.Task[None]] = {}
         self.lease = Lease(clock=clock, ttl=options.lease_ttl)
         self.recorder = Recorder(store=store, lease=self.lease, clock=clock, bus=bus, meter=meter)

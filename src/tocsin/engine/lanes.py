@@ -77,7 +77,7 @@ class LaneScheduler:
         self._calling: dict[int, int] = {}
         self._calling_of_job: dict[str, int] = {}
         self._deferred: dict[str, dict[int, deque[BufferedClaim]]] = {}
-        """Deferred claims by job and lane; a job whose target changed has two lanes."""
+        """Claims set aside at their job's limit, by job and lane. A new target adds a lane."""
         self._queue = LaneQueue()
         self._ranks = self._queue.ranks
         self.in_flight = 0
@@ -314,7 +314,7 @@ class LaneScheduler:
         return self._lanes_calling(self._max_per_lane)
 
     def slow_lanes(self) -> frozenset[int]:
-        """Return the lane numbers of the origins whose responses take up most of their slots."""
+        """Return the lane numbers of the origins whose running calls fill 75% of their limit."""
         return self._lanes_calling(0.75 * min(self._max_per_lane, self._max_in_flight))
 
     def _lanes_calling(self, count: float) -> frozenset[int]:

@@ -15,9 +15,9 @@ LogEvent: TypeAlias = tuple[str, MutableMapping[str, Any]]
 """The name of an event and its fields."""
 
 BATCH_EVENT = "outcomes"
-"""An event that carries a batch of ``lines``, which renderers unpack.
+"""An event that carries a batch of ``lines``. The log's formatter prints each as its own line.
 
-Logging each line separately would cost more than its call.
+A call of the logger for each execution would take more CPU time than the job's HTTP request.
 """
 
 # Reading a member from its enum class is slow, so the code for every fire uses this alias.

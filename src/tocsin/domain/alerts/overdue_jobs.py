@@ -63,7 +63,7 @@ class JobActivity:
     replaced: int
     """The number of runs that newer runs have cancelled. They count as failures."""
     unclaimed_due: Millis | None
-    """When the first fire time without a usable execution is due."""
+    """The earliest due time that has no execution yet, or only one whose row cannot be read."""
     unfinished: Sequence[Execution]
     """The oldest unfinished runs that are due, and the oldest that has not started."""
     recent: Sequence[Execution]

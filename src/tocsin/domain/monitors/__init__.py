@@ -4,9 +4,8 @@ A program sends *reports*, such as a start, a heartbeat, a success or a failure.
 a start to its result. A *due time* is an instant at which the monitor's schedule expects a run, and
 its *deadline* is that time plus the grace period. When a run starts, the run's time limit replaces
 that deadline, and later starts do not extend it. All that a monitor knows is one ``MonitorState``.
-Each function here takes that state with a report, an edit or the time, and returns a
-``MonitorUpdate``: the new state, the *transitions* for its history, and the *signals* for
-``domain.alerts``.
+A report, an edit or the passing of time turns that state into a ``MonitorUpdate``: the new state,
+the *transitions* for its history, and the *signals* for ``domain.alerts``.
 
 For example, a backup is due at 02:00, with a grace period of an hour. Its start report at 02:01
 adds a run, and its success at 02:20 ends that run and leaves the monitor up (``apply_report``). The
@@ -16,8 +15,8 @@ would get more time for the report.
 
 What must stay true:
 
-- After each update, ``check_at`` is the monitor's earliest deadline. The store looks at a silent
-  monitor only then.
+- After each update, ``check_at`` is the monitor's earliest deadline, or the next look at a failing
+  queue that may hold its report. The store looks at a silent monitor only then.
 - Deadlines use the server's clock. A client's clock may be wrong, and serves only to order its
   reports and to measure its runs.
 - A repeated or outdated report does not end an alert, and does not count twice.

@@ -36,7 +36,7 @@ def end_part(state: MonitorState, report: Report) -> tuple[MonitorState, bool]:
     Parts run on different machines, so their reports arrive in any order, and may be repeated.
     """
     run, early = find_run(state, report.run), dict(state.early_parts)
-    # The run has already ended, because another of its parts failed.
+    # The run has already ended: another of its parts failed, or this report is a repeat.
     if run is None and report.run in state.ended:
         return state, False
     if report.part:

@@ -75,7 +75,7 @@ class MonitorDeadlines:
         return count
 
     def clear_cache(self) -> None:
-        """Forget the cached heartbeat time, which a previous leader may have overwritten."""
+        """Forget when Tocsin last recorded that it was up; another leader may have since."""
         self._heartbeat_at = None
 
     async def _handle_clock_set_back(self, now: Millis) -> None:

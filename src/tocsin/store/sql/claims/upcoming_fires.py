@@ -37,7 +37,7 @@ _DUE = union_all(
     )
 ).subquery()
 # Fires of the same instant are ordered at random. In the order of their ids, the first ones would
-# often all call one origin, although their lane has several.
+# often all call one origin, although several origins share their lane number.
 _POSITION = func.row_number().over(
     partition_by=_DUE.c.lane, order_by=(_DUE.c.due_at, func.random())
 )

@@ -35,7 +35,7 @@ CHILDREN_PER_PAGE = 200
 """The most children that get their runs at once. A large definition counts as several."""
 
 STARTED_AT_ONCE = 500
-"""After this many children of several parents, a transaction leaves the rest to operations."""
+"""The most children, over all parents, that one transaction starts. Operations do the rest."""
 
 link = job_parents.c
 _PAGE = CHILDREN.where(link.job_id > bindparam("after"), link.job_id <= bindparam("last")).limit(
