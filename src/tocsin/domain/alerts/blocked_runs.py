@@ -1,4 +1,7 @@
-"""Alert signals about runs that their parents hold up. They share the incident of the cause."""
+"""Alert signals about runs that wait, or have waited, for their job's parents.
+
+Each signal names the parents responsible, so that the job can join a parent's incident.
+"""
 
 from collections.abc import Sequence
 from dataclasses import replace
@@ -11,16 +14,19 @@ from tocsin.domain.executions.model import Execution
 from tocsin.domain.instant import Millis
 
 MAX_NAMES = 400
-"""Characters of parents' names in an error."""
+"""The maximum length, in characters, of the list of parents in an error text."""
 
 
 def upstream_key(parent_id: str) -> str:
-    """Return the key that groups the jobs which a parent holds up, and later the parent itself."""
+    """Return the grouping key of the incident for the jobs that wait for this parent.
+
+    If the parent itself goes down later, it finds and joins that incident by the same key.
+    """
     return f"upstream:{parent_id}"
 
 
 def given_up_signal(run: Execution, at: Millis) -> Signal:
-    """Build the signal for a run that has missed its period because of its parents."""
+    """Build the "missed" signal for a run that has waited too long for its parents."""
     wait = run.parent_wait
     causes = (wait.causes or [need.id for need in wait.unmet]) if wait else ()
     names = describe_unmet(wait)[:MAX_NAMES]
@@ -29,13 +35,16 @@ def given_up_signal(run: Execution, at: Millis) -> Signal:
 
 
 def held_up_signal(run: Execution, parent_id: str, at: Millis) -> Signal:
-    """Build the signal with which a waiting run joins its parent's incident. It opens none."""
+    """Build the signal that adds a waiting run's job to its parent's incident, but opens none."""
     error = f"waiting for {describe_unmet(run.parent_wait)[:MAX_NAMES]}"
     return replace(_signal(run, AlertType.LATE, at, error, [parent_id]), joins_only=True)
 
 
 def blocked_signal(run: Execution) -> Signal:
-    """Build the signal for a run whose parent's period is neither done nor in progress."""
+    """Build the "late" signal for a run that waits for a parent which needs somebody to act.
+
+    The parent's period is neither done nor in progress, so waiting alone will not help.
+    """
     wait = run.parent_wait or ParentWait(since=run.due)
     error = f"waiting for {name_parents(wait.blockers)[:MAX_NAMES]}"
     causes = [need.id for need in wait.blockers]

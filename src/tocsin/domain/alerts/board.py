@@ -20,7 +20,7 @@ from tocsin.domain.schedule.zone_hints import check_zone
 MAX_ROWS: Final = 99
 """Maximum number of monitors shown. Slack allows 100 table rows, including the header."""
 MAX_NAMED: Final = 10
-"""Maximum number of incomplete monitors named in the summary."""
+"""How many monitors that did not complete a run are named in the window's closing summary."""
 
 DAYS: Final = ("mon", "tue", "wed", "thu", "fri", "sat", "sun")
 _WINDOW = re.compile(r"([01]?\d|2[0-3]):([0-5]\d)\s*-\s*([01]?\d|2[0-4]):([0-5]\d)")

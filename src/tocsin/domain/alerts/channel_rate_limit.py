@@ -24,17 +24,18 @@ PER_MINUTE: Mapping[MessagePriority, int] = {
     MessagePriority.UPDATE: 8,
     MessagePriority.SUMMARY: 4,
 }
-"""Per priority, the number of messages in the last minute at which a channel stops sending.
+"""A message is sent only if the channel sent fewer than its priority's limit in the last minute.
 
-With four digests the total is 20, the limit of a Telegram group. Messages that cannot be merged
-have the highest limit, so alerts cannot starve them.
+Digests are not counted. At most four of them fit in a minute, which makes a total of 20, the limit
+of a Telegram group. Messages that close or acknowledge an alert cannot be merged into a digest, and
+have the highest limit so that alerts cannot starve them.
 """
 
 DIGEST_INTERVAL: Millis = 15 * SECOND
 
 MAX_BACKLOG = 10
 MAX_BACKLOG_TIME: Millis = 12 * SECOND
-"""A backlog with more messages, or one that takes longer to send, is merged into one message."""
+"""A backlog of more than ``MAX_BACKLOG`` messages, or slower to send than this, is one digest."""
 
 MAX_RETRY_AFTER: Millis = HOUR
 
@@ -55,16 +56,16 @@ class ChannelState(Value, frozen=True, kw_only=True, omit_defaults=True):
     error: str | None = None
     """The error of the last attempt."""
     open_digests: tuple[str, ...] = ()
-    """The ids of summary messages for which a paging service may still have an open alert."""
+    """The ids of the digests for which a paging service may still have an open alert."""
     unconfirmed_digest: str | None = None
-    """The id of a summary message whose delivery is unconfirmed. The next summary reuses it."""
+    """The id of a digest whose delivery is unconfirmed. The next digest of alerts reuses it."""
     digest_end_at: Millis = 0
-    """When to retry closing the alert that a summary message opened."""
+    """When to retry closing the alert that a digest opened at a paging service."""
 
 
 @dataclass(frozen=True, slots=True)
 class MessageBatch:
-    """The choice of a channel's next message: one queued alert, or a summary of several."""
+    """The choice of a channel's next message: one queued message, or a digest of several."""
 
     priority: MessagePriority
     digest: bool

@@ -1,4 +1,4 @@
-"""Which channels receive nothing, although they may pass a test."""
+"""Find the channels that would never be notified, even though a test message reaches them."""
 
 from collections.abc import Iterable
 
@@ -9,10 +9,11 @@ _EVERYTHING = (SubjectSelector(), SubjectSelector(names=("*",)))
 
 
 def find_unselected_channels(policy: AlertPolicy, named: Iterable[str]) -> dict[str, str]:
-    """Return the reason for each enabled channel that nothing selects.
+    """Return the enabled channels to which nothing is routed, each with the reason, by name.
 
-    ``named`` are the channels of monitors, of enabled boards and digests, and of jobs' output.
-    Standing in for a failing channel or database does not count, because it may never happen.
+    ``named`` has the channels that monitors, enabled status boards, enabled reliability digests and
+    jobs' ``notify_output`` name. Use as a fallback when another channel or the database fails does
+    not count, because that may never happen.
     """
     selected = set(named)
     for rule in (*policy.rules, DEFAULT_RULE):

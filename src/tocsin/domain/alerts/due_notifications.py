@@ -35,7 +35,7 @@ PERMANENT_ERROR_RETRY: Millis = 5 * MINUTE
 """The retry delay after errors such as a revoked token, which may be fixed outside Tocsin."""
 
 OBSOLETE_AFTER: Millis = DAY
-"""How long after an incident closed a channel that was never notified is still retried."""
+"""How long after an incident has closed Tocsin keeps trying a channel that it never reached."""
 
 
 class MessagePriority(IntEnum):
@@ -86,7 +86,7 @@ class OutboxEntry(Value, frozen=True, kw_only=True, omit_defaults=True):
     """Whether the channel received a message about this incident alone."""
     reference: str | None = None
     digest: str | None = None
-    """The id of the last summary message that reported the incident as open."""
+    """The id of the last digest that reported the incident as open."""
     alerted_at: Millis = 0
     updated_at: Millis = 0
     reopened_at: Millis = 0

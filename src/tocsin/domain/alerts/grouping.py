@@ -93,7 +93,10 @@ class GroupingResult:
     memberships: dict[tuple[str, str], IncidentMembership] = field(default_factory=dict)
     pauses: dict[str, JobPauseRequest] = field(default_factory=dict)
     reviews: set[str] = field(default_factory=set)
-    """The open incidents that a paused or deleted subject has left, with its rule and channels."""
+    """The ids of the open incidents that a paused or deleted subject has left.
+
+    They need a review, because that subject's rule and channels no longer apply to them.
+    """
     last_open: dict[str, IncidentState] = field(default_factory=dict)
     """The incidents that were changed and then closed, as they were before closing, by id."""
 
@@ -253,9 +256,11 @@ class _IncidentGrouper:
             self._save_incident(after, subject, visible=not alert.silenced)
 
     def _join_cause(self, signal: Signal, info: SubjectInfo, alert: Alert) -> bool:
-        """Join the incident of a parent that holds up the run, or of other runs that it holds up.
+        """Add a subject to an incident about a parent that holds up runs; return whether it joined.
 
-        A parent that goes down after its children joins theirs. Returns whether one was joined.
+        A job whose run waits joins its parent's incident, or that of other jobs that wait for the
+        same parent. A parent that goes down joins the incident of the jobs that already wait for
+        it.
         """
         of_parents = [self._find_open_incident(parent) for parent in signal.blocked_by]
         candidates = of_parents.copy()
@@ -377,7 +382,7 @@ class _IncidentGrouper:
 
 
 def _outranks(before: Subject, new: Subject) -> bool:
-    """Whether an incident keeps showing a subject's problem instead of another that follows it."""
+    """Whether an incident keeps showing a subject's problem ``before`` instead of ``new``."""
     old_rank, new_rank = (
         SEVERITY_RANK[DEFAULT_SEVERITY[version.trouble]] for version in (before, new)
     )

@@ -66,7 +66,7 @@ class Closing(StrEnum):
 
     @property
     def sets_aside(self) -> bool:
-        """Whether the subject is no longer expected to recover."""
+        """Whether a pause, deletion, edit or clock reset closed the incident, without recovery."""
         return self not in {Closing.RECOVERED, Closing.BY_HAND, Closing.EXPIRED}
 
 
@@ -120,13 +120,13 @@ class Subject:
     set_aside: bool = False
     """Whether the alert ended by a pause, an edit or a deletion instead of a recovery."""
     joined: tuple[Millis, int] = (0, 0)
-    """The incident's ``joined`` right after this job or monitor joined it."""
+    """When this subject joined the incident, and how many subjects the incident then had."""
     caused_by: tuple[str, ...] = ()
     """The ids of the jobs and monitors that hold up a job's run, or of a monitor's parent."""
     open_periods: int = 0
-    """In a message about a job's recovery: its periods that remain open or uncertain."""
+    """In a message about a job's recovery: its undone periods that no run or repair is doing."""
     last_success_at: Millis | None = None
-    """Set in a message about a missed run."""
+    """When the subject last succeeded. Set only in a message about a missed run."""
     timezone: str | None = None
     """The time zone of its schedule; ``None`` for UTC, which is also a schedule's default."""
 
@@ -153,7 +153,7 @@ class Incident:
     cause: str
     """The grouping key, such as a target's host."""
     subjects: tuple[Subject, ...]
-    """The first jobs and monitors: in the order of ``causes_first`` and then by failure time."""
+    """The listed subjects: those that are down first, each after its causes, then by time."""
     more: int = 0
     """The number of jobs and monitors that are omitted from ``subjects``."""
     more_down: int = 0
@@ -167,7 +167,7 @@ class Incident:
     unreached: tuple[tuple[str, str], ...] = ()
     """Unreachable channels, each with its error."""
     relapse_offset: Millis = 0
-    """The correction of the downtime of an incident that was reopened."""
+    """What to add to the downtime of a reopened incident, mainly to leave out the healthy time."""
 
     @property
     def open(self) -> bool:

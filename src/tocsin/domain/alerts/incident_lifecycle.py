@@ -28,10 +28,12 @@ def acknowledge_incident(state: IncidentState, now: Millis, *, by: str) -> Incid
 
 
 def record_relapse(state: IncidentState, before: Subject, after: Subject) -> IncidentState:
-    """Keep the downtime of a closed incident right when ``after`` replaces ``before`` in it.
+    """Adjust a closed incident's ``relapse_offset`` when one of its subjects fails again.
 
-    The time since the recovery is no downtime. The time that the only job or monitor was down
-    before the incident opened is, and its entry forgets that.
+    ``before`` and ``after`` are the subject's old and new entries in the incident. The time between
+    the recovery and the new failure is subtracted from the downtime. If the incident has only this
+    subject, the time that it was down before the incident opened is added, because the new entry no
+    longer records that.
     """
     alone, opened = state.subjects == 1, state.opened_at
     recovered = (before.recovered_at if alone else state.closed_at) or after.since

@@ -32,13 +32,16 @@ class IncidentState(Value, frozen=True, kw_only=True, omit_defaults=True):
     closed_at: Millis | None = None
     closing: Closing | None = None
     dismissal: Closing | None = None
-    """Replaces the closing ``PAUSED`` with a reason that version 0.3 could not read there."""
+    """The actual reason for closing, such as ``RESCHEDULED``, when ``closing`` says ``PAUSED``.
+
+    It is a separate field because version 0.3 cannot decode these reasons in ``closing``.
+    """
     acknowledged_at: Millis | None = None
     acknowledged_by: str | None = None
     first_acknowledged_at: Millis | None = None
     """Kept when a relapse or a higher severity clears the acknowledgement."""
     relapse_offset: Millis = 0
-    """What to add to the time since ``opened_at`` to get the downtime; see ``record_relapse``."""
+    """What to add to the downtime of a reopened incident, mainly to leave out the healthy time."""
     down: int = 0
     """The number of the incident's jobs and monitors that are down."""
     subjects: int = 0
@@ -47,7 +50,10 @@ class IncidentState(Value, frozen=True, kw_only=True, omit_defaults=True):
     newest: tuple[str, ...] = ()
     """The ids of the jobs and monitors that joined last. Messages always list these."""
     last_join_down: tuple[Millis, int] | None = None
-    """After a pause or deletion: the latest ``Subject.joined`` of those that are still down."""
+    """The ``joined`` value of the last subject to join among those that are still down.
+
+    Set only after a subject was paused or deleted, so that channels are not alerted that it joined.
+    """
 
     route: tuple[str, ...] | None = None
     """The channels configured for its jobs and monitors; ``None`` if written by version 0.1."""
@@ -96,7 +102,10 @@ class IncidentState(Value, frozen=True, kw_only=True, omit_defaults=True):
         return self.joined_at, self.subjects
 
     def has_grown(self, since: tuple[Millis, int]) -> bool:
-        """Whether a job or monitor has joined since, and has not been paused or deleted."""
+        """Whether a subject has joined, and has not been paused or deleted afterwards.
+
+        ``since`` is the earlier value of ``joined`` to compare with.
+        """
         return self.joined != since if self.last_join_down is None else self.last_join_down > since
 
     @property

@@ -15,7 +15,7 @@ from tocsin.domain.monitors.state import Outage
 from tocsin.domain.schedule import Schedule
 
 GRACE: Millis = MINUTE
-"""The margin in the deadline of a lost period."""
+"""Extra time, beyond what a run needs, for another run to make up for a lost period."""
 
 START_WITHIN: Millis = 5 * MINUTE
 """How long a run may wait for a node."""
@@ -34,7 +34,10 @@ _EXEMPT = frozenset(
         Reason.MISFIRE,
     }
 )
-"""Reasons that start no deadline. A misfire has its own alert, unless a later run fires."""
+"""The reasons for skipping or cancelling a run that give its job no deadline to succeed.
+
+A misfire is among them because it has its own alert, unless a later run fires.
+"""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -53,9 +56,9 @@ class TimeBudget:
     spec: JobSpec | None
     """``None`` if the job's definition is unreadable."""
     max_wait: Millis = 0
-    """The ``max_wait`` of the job's pool."""
+    """How long a run may wait for the job's pool; 0 if the job has none."""
     longest_run: Millis | None = None
-    """The ``longest_run`` of the job's alert rule."""
+    """How long the job's alert rule lets one attempt take, if it sets a limit."""
     queue_moved_at: Millis = 0
     """When the last triggered run ahead of the unfinished ones ended. Deadlines count from then."""
 

@@ -70,7 +70,7 @@ def describe_signal(
 
 
 def _explain_timeouts(run: Execution) -> str | None:
-    """Say what a run's timeouts mean, if its target may have received those calls."""
+    """Return a hint that a run's timed-out HTTP calls may have done their work, if it has any."""
     calls = [
         attempt
         for attempt in run.attempts

@@ -25,7 +25,10 @@ def required_literal(pattern: str) -> str:
 
 
 def list_literals(name: str) -> set[str]:
-    """Return the ``required_literal`` of every pattern that a name can match."""
+    """Return all substrings of a name of up to ``MAX_LITERAL`` characters, including the empty one.
+
+    They include the ``required_literal`` of every pattern that the name matches.
+    """
     sizes = range(MAX_LITERAL + 1)
     return {name[start : start + size] for start in range(len(name) + 1) for size in sizes}
 

@@ -53,11 +53,11 @@ class RunOutput(Value, frozen=True, kw_only=True):
     host: str | None = None
     cause: str | None = None
     text: str
-    """Masked plain text."""
+    """The run's output as plain text, with credentials masked."""
     dropped: int = 0
     """How many earlier messages this one has replaced, because too many were waiting."""
     reference: str | None = None
-    """What the channel kept of a failed attempt, such as the recipients that it reached."""
+    """The channel's record of a failed attempt, such as the recipients that it did reach."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -86,7 +86,7 @@ class Notification:
     digest: tuple[Incident, ...] = ()
     """The incidents that this message summarizes; ``incident`` is then their merged summary."""
     ends_digest: bool = False
-    """Whether this only closes an earlier summary alert. Only paging services need that."""
+    """Whether this only closes the alert that a digest opened. Only paging services need that."""
     summary: ReportSummary | None = None
     """The content, if this message is a periodic reliability report."""
     output: RunOutput | None = None

@@ -15,7 +15,7 @@ TAIL: Final = 15_000
 
 MAX_WAITING_PER_JOB: Final = 10
 MAX_WAITING: Final = 1_000
-"""The unsent messages that a channel keeps of one job, and of all jobs."""
+"""The maximum numbers of unsent output messages on a channel: of one job, and of all jobs."""
 
 
 def build_run_output(execution: Execution, target: Target, output: str) -> RunOutput | None:
@@ -48,8 +48,9 @@ def build_run_output(execution: Execution, target: Target, output: str) -> RunOu
 def choose_replaced(waiting: Sequence[str], job_id: str) -> int | None:
     """Return the position of the message that a job's new one replaces; ``None`` if there is room.
 
-    ``waiting`` has the job ids of a channel's unsent messages, oldest first. The newest is
-    replaced, so the first messages of a backlog and its very last one arrive.
+    ``waiting`` has the job ids of a channel's unsent messages, oldest first. The job's newest
+    message is replaced, or the newest of all if the job has none. The first messages of a backlog
+    and its very last one therefore arrive.
     """
     own = waiting.count(job_id)
     if own < MAX_WAITING_PER_JOB and len(waiting) < MAX_WAITING:

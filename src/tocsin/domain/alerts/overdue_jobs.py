@@ -38,7 +38,7 @@ from tocsin.domain.periods.recovery import OVERLAP_SKIPS, can_recover, stands_fo
 from tocsin.domain.stats.counters import lateness
 
 SKIP_WINDOW = 20
-"""The number of a job's latest fire times to which a rule's ``skipped_percent`` refers."""
+"""How many of a job's latest scheduled times are compared with a rule's ``skipped_percent``."""
 
 _NO_NODE = "no node has started the run"
 
@@ -57,7 +57,10 @@ class JobActivity:
     subject: Subject | None
     """The job's entry in the incident in which it is down."""
     dismissed_at: Millis
-    """When its last incident was closed by a user or expired. Earlier problems are known."""
+    """When the job's last incident was closed by a user or expired, or 0.
+
+    Problems with a deadline up to this time are not reported again.
+    """
     failures: int
     lost: LostPeriods | None
     replaced: int
@@ -87,7 +90,7 @@ class JobCheck:
     """The result of checking a job."""
 
     signal: Signal | None
-    """Its worst problem, or the recovery that a problem had delayed."""
+    """The job's worst overdue problem, or else a recovery that such a problem had held back."""
     lost: LostPeriods | None
     """The lost periods that remain."""
     check_at: Millis | None
@@ -223,7 +226,10 @@ def _deadline_problems(activity: JobActivity, now: Millis) -> Iterator[Signal]:
 
 
 def _early_problems(activity: JobActivity, run: Execution, now: Millis) -> Iterator[Signal]:
-    """Yield what is reported about an unfinished run ahead of its deadline."""
+    """Yield an unfinished run's problems that have time limits other than the run's deadline.
+
+    They are a worker's missing heartbeat, a long wait for the pool, and a late start.
+    """
     attempt, late = activity.attempts.get(run.id), activity.rule.late
     if attempt is not None and attempt.silent:
         signal = missing_worker_signal(attempt, now)
@@ -260,7 +266,11 @@ def _unclaimed_problems(activity: JobActivity) -> Iterator[Signal]:
 
 
 def _parent_wait_problems(activity: JobActivity) -> Iterator[Signal]:
-    """Yield a problem for each run that is blocked, or whose wait no node has ended in time."""
+    """Yield the problems of the runs that wait for their parents.
+
+    A run is missed if it still waits ``START_WITHIN`` after a node should have ended its wait. It
+    is late as soon as a parent cannot succeed unless somebody acts.
+    """
     for run in activity.awaiting_parents:
         until = run.due if run.parent_wait is None else run.parent_wait.until
         if run.parent_wait and not until and (spec := activity.time_budget.spec):

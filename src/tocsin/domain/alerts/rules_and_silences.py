@@ -43,7 +43,7 @@ class Rule:
     longest: Millis | None = None
     """Alert if one attempt of a job takes longer than this."""
     skipped_percent: int | None = None
-    """Alert if a job's overlap policy drops a larger share of its latest fire times."""
+    """Alert if overlap skips or replaces more than this percentage of a job's last 20 runs."""
     severity: Severity | None = None
     """The severity of the incident; ``None`` uses the default of the alert type."""
     channels: tuple[str, ...] | None = None
@@ -70,7 +70,7 @@ class Rule:
         return problem.trouble is not AlertType.FAILED or problem.count >= self.failures
 
     def for_one_off(self) -> "Rule":
-        """Return the rule without its threshold, which a single run could not reach."""
+        """Return the rule with ``failures`` set to 1, for a subject that runs only once."""
         return replace(self, failures=1)
 
 
@@ -123,7 +123,7 @@ class Silence:
 
 
 class _SilenceTimes:
-    """The ``active_until`` of some silences at an instant, and when one next starts or ends."""
+    """When each silence ends (``None`` if inactive at ``at``), and when any next starts or ends."""
 
     def __init__(self, silences: Sequence[Silence], now: Millis) -> None:
         self.at = now

@@ -25,7 +25,11 @@ class SubjectSelector:
         object.__setattr__(self, "_has_wildcards", any(char in text for char in "*?["))
 
     def matches(self, subject: Subject) -> bool:
-        """Whether a subject matches this filter. A backfill also does if its job does."""
+        """Whether a subject matches this filter.
+
+        A component that belongs to a job, such as ``backfill/load``, also matches if the filter's
+        kinds and names select that job.
+        """
         if self.tags and set(self.tags).isdisjoint(subject.tags):
             return False
         if self._accepts(subject.kind, subject.name):
@@ -41,7 +45,7 @@ class SubjectSelector:
         return not self.names or name in self.names
 
     def select(self, subjects: Iterable[Subject]) -> list[Subject]:
-        """Return the matching jobs and monitors; fast even for many, and many exact names."""
+        """Return the matching subjects. Names without wildcards are looked up in a set."""
         if self.names and not self._has_wildcards:
             exact, component = set(self.names), SubjectKind.COMPONENT
             subjects = (item for item in subjects if item.name in exact or item.kind is component)

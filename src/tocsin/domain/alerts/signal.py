@@ -34,7 +34,7 @@ class Signal:
     count: int = 1
     """The number of consecutive failures or missed runs."""
     unfinished: int = 0
-    """How many of them are overdue runs that may still succeed."""
+    """How many of the runs in ``count`` are overdue but unfinished, and may still succeed."""
     error: str | None = None
     host: str | None = None
     output: str | None = None
@@ -52,15 +52,21 @@ class Signal:
     paused_by: str | None = None
     """The name of the alert rule that has just paused the job."""
     blocked_by: tuple[str, ...] = ()
-    """The jobs and monitors that hold up the run, nearest first. It joins their incident."""
+    """The ids of the jobs and monitors that hold up the run, direct parents first.
+
+    The run's job joins the incident of one of them if it can.
+    """
     joins_only: bool = False
-    """Whether it opens no incident of its own, because those parents may yet succeed."""
+    """Whether the signal may only join an incident, not open one: the parents may yet succeed."""
     ends: tuple[AlertType, ...] = ()
-    """If set, it ends only these problems, and with ``execution_id`` only those of that run."""
+    """If not empty, the only alert types that this signal ends.
+
+    If ``execution_id`` is set too, the alert must also be about that run.
+    """
     unless_overdue: bool = False
-    """Whether it is void if the job is still overdue, which could not be checked at the time."""
+    """Whether to drop this signal of a success if the job is still overdue when it is applied."""
     dismissal: Closing | None = None
-    """Why the alert is set aside, if not by a pause."""
+    """Why a ``SET_ASIDE`` signal ends the alert, if not because of a pause."""
     cause: str | None = None
     """The key that groups jobs and monitors that fail for the same reason."""
 

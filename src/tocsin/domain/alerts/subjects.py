@@ -47,7 +47,10 @@ class SubjectInfo:
     """When a job was paused or cancelled."""
 
     def is_expected(self, signal: Signal) -> bool:
-        """Whether a problem counts. A stopped job has only the runs that were requested later."""
+        """Whether a problem may alert. For a paused or cancelled job, only later runs may.
+
+        The signal that announces a pause by a rule always may.
+        """
         if self.stopped_at is None or signal.paused_by is not None:
             return True
         run = signal.execution_id
@@ -170,5 +173,9 @@ def as_subject(owner: Job | Monitor) -> Subject:
 
 
 def refresh_entry(subject: Subject, info: SubjectInfo | None, namespace: str) -> Subject:
-    """Update an incident's entry, unless its subject is gone or now alerts another namespace."""
+    """Update a subject's name, tags and contacts in an incident of ``namespace``.
+
+    The entry stays as it is if the subject was deleted (``info`` is ``None``) or now belongs to
+    another namespace.
+    """
     return subject if info is None or info.namespace != namespace else info.refresh_subject(subject)

@@ -22,7 +22,10 @@ MERGE_WITHIN: Millis = MINUTE
 """Consecutive events that differ only in their subject are one event if they are this close."""
 
 CLOSING_DELAY: Millis = SECOND
-"""How much later than the closing of an incident the action that closed it may be dated."""
+"""An audited action up to this long after an incident closed still belongs to its timeline.
+
+The action that closed the incident may have a slightly later timestamp than the closing.
+"""
 
 MAX_SUMMARY_NAMES = 3
 
@@ -129,8 +132,9 @@ def build_timeline(
 ) -> list[IncidentEvent]:
     """Return an incident's events, oldest first, from audit entries in any order.
 
-    After the incident has closed, only what winds it up belongs to it: retries of its runs, and
-    the end of its silences. The audit log lacks the days of a silence, so ``calendars`` gives them.
+    Of the actions after the incident closed, only retries of its runs and the ends of its silences
+    are included. ``calendars`` has the business days of the calendars that recurring silences name,
+    because the audit log does not record those days.
     """
     closed_at = state.closed_at or FOREVER
     actions: list[IncidentEvent] = []
@@ -224,7 +228,7 @@ def _silence_event(
 
 
 def default_silence_reason(by: str) -> str:
-    """Return the reason of a quick silence that has no note."""
+    """Return the reason for a silence that a user created from a page without giving a note."""
     return f"Silenced by {by}"
 
 

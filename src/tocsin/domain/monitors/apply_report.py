@@ -54,7 +54,10 @@ START_RETRY_WINDOW: Millis = 2 * MINUTE
 """A start repeated within this time counts as a retried request, not as a heartbeat."""
 
 BACKLOG_WAIT: Millis = MINUTE
-"""How long a new monitor that has received an old run waits for the runs that followed it."""
+"""How long a new monitor counts no miss after a delayed report of a run from before it existed.
+
+Reports of the runs that followed that one may still be on their way.
+"""
 
 
 def apply_report(monitor: Monitor, state: MonitorState, report: Report) -> MonitorUpdate:
@@ -162,14 +165,18 @@ def _apply_heartbeat(monitor: Monitor, state: MonitorState, report: Report) -> M
 
 
 def _restore_lost_start(monitor: Monitor, state: MonitorState, report: Report) -> MonitorUpdate:
-    """Begin a report's run if it is unknown. A later part may belong to a forgotten one."""
+    """Add a report's run to the state if the run's start report never arrived.
+
+    A report about any part but the first adds no run, because its run may have ended so long ago
+    that the monitor no longer remembers the id.
+    """
     if report.part or find_run(state, report.run) or report.run in state.ended:
         return MonitorUpdate(state=state)
     return _record_run_start(monitor, state, add_run(state, report), report)
 
 
 def _apply_part(monitor: Monitor, state: MonitorState, report: Report) -> MonitorUpdate:
-    """Apply a part's success, which is a result only if it is the run's last."""
+    """Apply the success of one part of a run. The run succeeds when no part remains unfinished."""
     update = _restore_lost_start(monitor, state, report)
     after, is_complete = end_part(update.state, report)
     if is_complete:
@@ -179,7 +186,7 @@ def _apply_part(monitor: Monitor, state: MonitorState, report: Report) -> Monito
 
 
 def _apply_failed_attempt(monitor: Monitor, state: MonitorState, report: Report) -> MonitorUpdate:
-    """Let a run wait for its retry."""
+    """Record that an attempt failed and its run awaits a retry. No failure is counted yet."""
     update = _restore_lost_start(monitor, state, report)
     state = update.state
     if (run := find_run(state, report.run)) is None:
@@ -219,7 +226,10 @@ def _apply_result(monitor: Monitor, state: MonitorState, received: Report) -> Mo
 def _apply_end_without_result(
     monitor: Monitor, state: MonitorState, report: Report
 ) -> MonitorUpdate:
-    """Satisfy the due time. That ends an alert about a missing run, but none about a failure."""
+    """Apply an ``ended`` or ``skipped`` report, which counts as a run but has no result.
+
+    It can end an alert about a missing run, but never one about a failure.
+    """
     at, is_skipped = report.happened_at, report.status is ReportStatus.SKIPPED
     # Without a run id, `ended` means that the reporter could not see whether a run has started at
     # all. It can only excuse a due time that has passed and has not alerted yet.
@@ -308,7 +318,11 @@ def _record_run(
 
 
 def _record_manual_run(monitor: Monitor, state: MonitorState, result: Report) -> MonitorState:
-    """A manual run satisfies no due time, but its success makes up for those that have alerted."""
+    """Apply the result of a manually started run to the due time, which normally stays as it is.
+
+    If the monitor is alerting and the due time's deadline has passed, a success moves the due time
+    to the next one after the run.
+    """
     due, at = state.due_at, result.happened_at
     is_missed = state.alerting and due is not None and report_deadline(monitor.spec, due) <= at
     is_repair = is_missed and result.status is ReportStatus.SUCCEEDED
@@ -318,9 +332,10 @@ def _record_manual_run(monitor: Monitor, state: MonitorState, result: Report) ->
 def _mark_alive(
     monitor: Monitor, state: MonitorState, after: MonitorState, at: Millis
 ) -> MonitorUpdate:
-    """Mark a monitor up, unless it has an active alert. Failure and miss counts are kept.
+    """Mark a monitor up after a start or heartbeat, unless it has an active alert.
 
-    An adapter reports every result, so its monitor waits for one.
+    Failure and miss counts are kept. A monitor whose runs an adapter reports keeps its health until
+    the run's result, because an adapter always reports one.
     """
     if state.alerting:
         return update_state_only(monitor, state, after)

@@ -21,7 +21,7 @@ def monitor_spec_to_json(spec: MonitorSpec) -> dict[str, Any]:
 
 
 def scheduler_limits_to_json(spec: MonitorSpec) -> dict[str, str]:
-    """Encode the limits that a monitor's scheduler has declared."""
+    """Encode ``max_wait`` and ``max_duration``, which the monitor's source sets, omitting zeros."""
     return {name: format_duration(limit) for name, limit in spec.scheduler_limits.items() if limit}
 
 

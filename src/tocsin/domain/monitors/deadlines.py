@@ -59,7 +59,11 @@ def check_unless_queued(
     now: Millis,
     outages: Sequence[Outage],
 ) -> MonitorUpdate:
-    """Like ``check_deadlines``, but wait while the report may lie in one of the failing queues."""
+    """Apply the deadlines that have passed, unless a report may be stuck in a message queue.
+
+    ``failing`` has the URLs of the queues that Tocsin cannot read. If the monitor's last report
+    came through one of them, the check is postponed by ``QUEUE_RECHECK``.
+    """
     if state.queue in failing and state.health is not Health.PAUSED:
         return MonitorUpdate(state=replace(state, check_at=now + QUEUE_RECHECK))
     return check_deadlines(monitor, state, now, outages)
@@ -138,7 +142,11 @@ def _count_misses(
 
 
 def _follows_from_overrun(monitor: Monitor, state: MonitorState) -> bool:
-    """Whether these are the first runs that a source's scheduler skips for an overlong one."""
+    """Whether these are the first misses since a run that exceeded its time limit began.
+
+    A source's scheduler may skip runs while an earlier one is in progress, so these misses need no
+    alert besides the one for the overrun. Always false for a monitor without an adapter.
+    """
     is_first = (state.missed_at or 0) < (state.began_at or 0)
     is_overrun = state.trouble is AlertType.OVERRUN and not state.obstacle
     return monitor.has_adapter and is_overrun and is_first
@@ -212,7 +220,7 @@ def _mark_unknown(
 
 
 def miss_deadline(spec: MonitorSpec, due: Millis, outages: Sequence[Outage]) -> Millis:
-    """Return until when a report for a due time may arrive, also if an outage has delayed it."""
+    """Return the deadline for a due time's report, extended if an outage of Tocsin excuses it."""
     deadline = report_deadline(spec, due)
     excusing = [outage for outage in outages if outage.exceeds_threshold(spec)]
     outage = _find_outage(excusing, earliest_report_time(spec, due), deadline)

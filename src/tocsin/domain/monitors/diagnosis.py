@@ -11,7 +11,11 @@ MAX_OUTPUT = 1_000
 """The maximum lengths, in characters, of a failure's error line and output excerpt."""
 
 _MASKED_BYTES = 16 * MAX_OUTPUT
-"""Masking covers more output than is kept, so truncation cannot strip a credential's label."""
+"""How much of the end of a report's body is searched for credentials to mask.
+
+It is more than is kept, because a credential is recognized by a label such as ``password=``, which
+cutting the text first could remove.
+"""
 
 _OFFSETS = sorted(range(-14, 15), key=abs)
 
@@ -32,7 +36,11 @@ def describe_failure(report: Report) -> tuple[str | None, str | None]:
 def detect_timezone_offsets(
     spec: MonitorSpec, state: MonitorState, began: Millis
 ) -> tuple[int, ...]:
-    """Return by how many hours the last two successes missed the schedule, to spot a wrong zone."""
+    """Return by how many whole hours the previous success and this one began off schedule.
+
+    Equal offsets suggest a wrong time zone. The result is empty if this run, which started at
+    ``began``, was on schedule or not off by whole hours.
+    """
     schedule = spec.schedule
     if schedule is None or not schedule.uses_timezone:
         return ()

@@ -17,7 +17,7 @@ from tocsin.domain.schedule.previous_time import newest_at_or_before
 from tocsin.domain.schedule.zones import zone_offsets
 
 INTERVAL_DIVISOR = 10
-"""The defaults of ``grace`` and ``early`` are a tenth of the interval."""
+"""By default, ``grace`` and ``early`` are a tenth of the time between runs, within bounds."""
 
 MAX_EARLY: Millis = 5 * MINUTE
 
@@ -79,7 +79,11 @@ def record_replaced_schedule(overdue: Overdue, schedule: Schedule | None, now: M
 def review_overdue(
     spec: MonitorSpec, overdue: Overdue, began: Millis, ended: Millis
 ) -> tuple[Millis, Overdue | None]:
-    """Return from when the schedule applies, and what is overdue, had a run been known in time."""
+    """Recompute what is overdue when a run is reported after edits of the schedule.
+
+    The run is compared with each replaced schedule in turn, as if its report had arrived before the
+    edits. Returns the earliest time at which the next run can be due, and what remains overdue.
+    """
     since = overdue.since
     for index, replaced in enumerate(overdue.schedules):
         earlier = replace(spec, schedule=replaced.stored and schedule_from_json(replaced.stored))
@@ -93,7 +97,10 @@ def review_overdue(
 
 
 def due_not_before(spec: MonitorSpec, due: Millis | None, earliest: Millis) -> Millis | None:
-    """Move a due time to the first one from ``earliest`` on. An elapsed interval is due then."""
+    """Return ``due``, or the first due time at or after ``earliest`` if ``due`` is before that.
+
+    For an interval schedule, that first due time is ``earliest`` itself.
+    """
     if due is None or spec.schedule is None or due >= earliest:
         return due
     if spec.schedule.interval:

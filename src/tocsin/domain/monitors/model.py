@@ -28,14 +28,14 @@ OUTAGE_AFTER: Millis = 30 * SECOND
 """The default minimum length of an outage of Tocsin that excuses a missing report."""
 
 SHORTEST_OUTAGE: Millis = 10 * SECOND
-"""The minimum of ``outage_after``: shorter gaps are not stored."""
+"""The lowest allowed ``outage_after``. Shorter outages of Tocsin are not recorded."""
 
 REPORTS_KEPT = 1_000
 """How many reports and health changes are kept for each monitor by default."""
 
 
 SCHEDULER_LIMITS = ("max_wait", "max_duration")
-"""The fields of ``MonitorSpec`` that only an inventory sets, and that no definition shows."""
+"""The fields of ``MonitorSpec`` that only a source's inventory sets. Users cannot define them."""
 
 
 class Health(StrEnum):
@@ -129,17 +129,17 @@ class MonitorSpec(Value, frozen=True, kw_only=True):
     tags: tuple[str, ...] = ()
     metadata: Mapping[str, Json] = field(default_factory=dict)
     max_wait: Duration = 0
-    """How long its source's scheduler lets a run wait. It is added to the default grace."""
+    """How long the source's scheduler may delay a run's start. It is added to the default grace."""
     max_duration: Duration = 0
-    """How long that scheduler lets a run last. The default time limit is longer."""
+    """How long the source's scheduler lets a run last. A run's default time limit exceeds it."""
 
     @property
     def scheduler_limits(self) -> dict[str, Millis]:
-        """The values of ``SCHEDULER_LIMITS``."""
+        """The values of ``max_wait`` and ``max_duration``, by field name."""
         return {name: getattr(self, name) for name in SCHEDULER_LIMITS}
 
     def with_limits_of(self, other: "MonitorSpec") -> "MonitorSpec":
-        """Return this definition with the scheduler's limits of the one that it replaces."""
+        """Return this definition with the ``max_wait`` and ``max_duration`` of ``other``."""
         return replace(self, **other.scheduler_limits)
 
     @property
@@ -168,13 +168,13 @@ class SourceEntry(Value, frozen=True, kw_only=True, omit_defaults=True):
     enabled: bool = True
     removed_at: Millis | None = None
     user_pause: Millis | None = None
-    """The end of a user's pause, which continues when an inactive entry becomes active."""
+    """When a user's pause ends, kept while the entry is inactive so that the pause can continue."""
     digest: str = ""
-    """The fingerprint of the entry as it was sent; empty unless all of it is in effect."""
+    """A hash of the entry as the source sent it; empty if some of the entry was not applied."""
 
     @property
     def is_active(self) -> bool:
-        """Whether the scheduler runs it. Otherwise its monitor is paused."""
+        """Whether the entry is enabled and in the inventory. If not, its monitor is paused."""
         return self.enabled and self.removed_at is None
 
 

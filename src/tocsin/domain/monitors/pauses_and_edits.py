@@ -132,7 +132,7 @@ def _apply_schedule(
 
 
 def _due_after_last_run(monitor: Monitor, state: MonitorState) -> Millis | None:
-    """Return the first due time after the last run, or after the wait for a run began."""
+    """Return the first due time after the last run, or after ``counted_from`` if that is later."""
     spec, since = monitor.spec, state.counted_from
     # Versions before 0.4 did not store `counted_from`, so infer it from the monitor's health.
     if since is None:

@@ -1,4 +1,8 @@
-"""What a scheduler reports between a run's start and its result: delays, obstacles and parts."""
+"""Apply the reports that a source's scheduler sends between a run's start and its result.
+
+They announce a delay, an *obstacle* (the reason why a run cannot start or go on), or the success of
+one part of the run.
+"""
 
 from msgspec.structs import replace
 
@@ -14,7 +18,7 @@ MAX_PARTS = 1_000
 
 
 def postpone(run: Run, report: Report) -> Run:
-    """Record the delay that a report announces, if any."""
+    """Record when the scheduler will continue a run, if the report announces a delay."""
     if report.resumes_in is None:
         return run
     at = min(report.happened_at + report.resumes_in, run.started_at + MAX_DELAY)

@@ -16,7 +16,7 @@ from tocsin.domain.monitors.model import LONGEST_RUN, MonitorSpec
 from tocsin.domain.monitors.state import MonitorState, Report, ReportStatus, Run, RunEnd
 
 NEGLIGIBLE_DELAY: Millis = 5 * SECOND
-"""Reports delayed by less than this keep their arrival order, since clients round timestamps."""
+"""A report delayed by no more than this counts as prompt, since clients round timestamps."""
 
 MAX_LIVE_RUNS = 100
 MAX_PAST_RUNS = 10
@@ -66,7 +66,8 @@ def _is_next_run(spec: MonitorSpec, run: Run, at: Millis) -> bool:
 def add_run(state: MonitorState, report: Report) -> MonitorState:
     """Add the run that a report starts to the monitor's state.
 
-    At ``MAX_LIVE_RUNS`` the newest run is dropped, so that the earliest deadlines are kept.
+    If there are already ``MAX_LIVE_RUNS`` unexpired runs, the new one replaces the newest of them,
+    so that the earliest deadlines are kept.
     """
     run = Run(
         id=report.run,
@@ -89,7 +90,7 @@ def replace_run(state: MonitorState, old: Run, new: Run) -> MonitorState:
 def end_run(
     spec: MonitorSpec, state: MonitorState, report: Report
 ) -> tuple[Run | None, MonitorState]:
-    """Remove the run that a success or failure report ends; return it (if any) and the state."""
+    """Remove the runs that a report ends; return the newest of them, if any, and the new state."""
     closed = _match_runs_to_report(spec, state, report) if state.runs else ()
     if closed:
         runs = tuple(run for run in state.runs if run not in closed)
@@ -139,7 +140,11 @@ def record_run_ends(state: MonitorState, ends: Mapping[str, RunEnd]) -> MonitorS
 def count_failure(
     spec: MonitorSpec, before: MonitorState, after: MonitorState, report: Report, began: Millis
 ) -> MonitorState:
-    """Count the failure that ended a run, once for each run id and due time."""
+    """Count the failure that ended a run, unless the same run has already been counted.
+
+    That is so if the run was counted when it timed out, or if it is a retry, with the same run id,
+    that began before a report could count for the next due time.
+    """
     previous = before.ends.get(report.run)
     until = 0 if previous is None else previous.counted_until
     expired = (run for run in before.runs if run.expired and run not in after.runs)

@@ -66,13 +66,13 @@ class Report(Value, frozen=True, kw_only=True):
     will_retry: bool = False
     """Whether this log report is a failed attempt, after which its run waits for a retry."""
     resumes_in: Millis | None = None
-    """How long the scheduler delays the retry, or the last of the new parts."""
+    """How long until the scheduler starts the retry, or the last of ``new_parts``."""
     blocked: bool = False
     """Whether this log report says that its run cannot go on."""
     part: str = ""
-    """The part of the run that it is about; empty for the first one."""
+    """The id of the part of the run that the report is about; empty for the run's first part."""
     new_parts: tuple[str, ...] = ()
-    """The parts that this one has started, and that must succeed too."""
+    """The ids of the parts that the reported part has started, which must succeed too."""
     manual: bool = False
     """Whether a person started the run, which therefore says nothing about the schedule."""
     ignored: bool = False
@@ -84,7 +84,7 @@ class Report(Value, frozen=True, kw_only=True):
     host: str | None = None
     """Name or address of the reporting machine."""
     source: str | None = None
-    """Client address and user agent."""
+    """The client's address and user agent, or the queue's URL if the report is ``queued``."""
     queued: bool = False
     """Whether a message queue delivered it, so its delay is exact and duplicates share an id."""
     namespace: str | None = None
@@ -115,15 +115,15 @@ class Run(Value, frozen=True, kw_only=True, omit_defaults=True, rename=_STORED_K
     awaits_retry: bool = False
     """Whether the run is between two attempts, when it sends no heartbeats."""
     is_counted: bool = False
-    """Whether its expiry has counted as a failure."""
+    """Whether the run was counted as a failure when it timed out, so it is not counted again."""
     resumes_at: Millis = 0
-    """When its scheduler continues it after a delay. The default time limit counts from there."""
+    """When the scheduler continues the delayed run. The default time limit counts from then."""
     blocked_at: Millis | None = None
-    """Since when it cannot go on. It must start again within the grace period."""
+    """When the run was first reported as blocked. It must start again within the grace period."""
     obstacle: str = ""
-    """What blocks it."""
+    """The reported reason why the run is blocked."""
     parts: tuple[str, ...] = ()
-    """The parts that it waits for, once the first has succeeded."""
+    """The ids of the parts that must still succeed. Empty until the first part has succeeded."""
 
     @property
     def last_start(self) -> Millis:
@@ -147,7 +147,7 @@ class ReplacedSchedule(Value, frozen=True, kw_only=True):
 
     until: Millis
     stored: dict[str, Any] | None
-    """Its stored JSON; ``None`` if the monitor had no schedule."""
+    """The schedule as stored JSON; ``None`` if the monitor had no schedule."""
 
 
 class Overdue(Value, frozen=True, kw_only=True, omit_defaults=True):
@@ -171,7 +171,7 @@ class MonitorState(Value, frozen=True, kw_only=True, omit_defaults=True, rename=
     due_at: Millis | None = None
     """When the next run is due; ``None``: never."""
     check_at: Millis | None = None
-    """The earliest deadline; ``None``: there is none."""
+    """When to check the monitor next, normally its earliest deadline; ``None`` if it has none."""
     seen_at: Millis | None = None
     """The time of the newest report that was not ignored."""
     began_at: Millis | None = None
@@ -179,7 +179,7 @@ class MonitorState(Value, frozen=True, kw_only=True, omit_defaults=True, rename=
     beat_at: Millis | None = None
     """Time of the last heartbeat."""
     pending_at: Millis | None = None
-    """The client's timestamp in the last report, if its status was "pending"."""
+    """When the client said that its next run has not started yet; cleared by a later run."""
     succeeded_at: Millis | None = None
     failed_at: Millis | None = None
     """Time of the last failure. Only a run that began after it ends the alert."""
@@ -220,21 +220,28 @@ class MonitorState(Value, frozen=True, kw_only=True, omit_defaults=True, rename=
     excused_at: Millis = 0
     """The end of the first outage that excused a missing result. Ignored once a result arrives."""
     overdue: Overdue | None = None
-    """Set when a miss or an edit moves ``due_at`` on from a time that passed without a run."""
+    """The first due time that passed without a run, kept when a miss or edit moves ``due_at``."""
     counted_from: Millis | None = None
-    """When the wait for a run last began anew without one, as at the end of a pause."""
+    """When due times last began to count afresh without a run, such as at the end of a pause."""
     obstacle: str | None = None
     """Why a run cannot start, from a log report since the last start or result."""
     held_since: Millis | None = None
-    """The value of ``since`` when the silence of its source made the monitor unknown."""
+    """When the monitor became unknown because its source had stopped reporting.
+
+    While this equals ``since``, the health has not changed again, and the source's return marks the
+    monitor up.
+    """
     backlog_until: Millis = 0
-    """No run is missed before this, because runs from before the creation are still arriving."""
+    """No miss is counted before this time, because a new monitor is still receiving old reports."""
     early_parts: dict[str, tuple[str, ...]] = field(default_factory=dict)
-    """The parts that succeeded before those that started them, each with its own new parts."""
+    """The parts whose success was reported before that of the part that started them.
+
+    Each part's id maps to the ids of the parts that it has started in turn.
+    """
     queue: str | None = None
     """The URL of the queue through which the last report came, if any."""
     no_result: str | None = None
-    """Why the last run has left the monitor unknown."""
+    """Why the last run ended without a result, such as "skipped", which left the health unknown."""
 
     def health_at(self, now: Millis) -> Health:
         """Return the health to display, which is ``LATE`` if a healthy monitor is overdue."""

@@ -1,6 +1,6 @@
 """The outbox entries of reliability digests, which send a report to a channel on a schedule.
 
-Every write holds the incident lock.
+They are unrelated to the digests that combine incidents. Every write holds the incident lock.
 """
 
 from sqlalchemy import ColumnElement, Connection, bindparam, delete, select, update
@@ -34,7 +34,7 @@ def _key_conditions(namespace: str, name: str) -> tuple[ColumnElement[bool], ...
 
 
 def last_queued_period(conn: Connection, digest: Document) -> Day:
-    """Return the end of the newest period for which a message was queued, or 0."""
+    """Return the end of the newest range of days for which a digest's report was queued, or 0."""
     query = select(digests.c.period_end).where(*_key_conditions(digest.namespace, digest.name))
     return conn.scalar(query) or 0
 
@@ -42,7 +42,11 @@ def last_queued_period(conn: Connection, digest: Document) -> Day:
 def queue_digest_message(
     tx: Transaction, digest: Document, summary: ReportSummary, period_end: Day, now: Millis
 ) -> bool:
-    """Queue a scheduled report, unless its period was queued before or it has been edited."""
+    """Queue a digest's report for the days up to ``period_end``; return whether it was queued.
+
+    It is not if that report or a later one was queued before, or if ``digest`` has been edited or
+    deleted since it was read.
+    """
     conn = tx.conn
     lock_incidents(conn)
     namespace, channel = digest.namespace, str(digest.data["channel"])

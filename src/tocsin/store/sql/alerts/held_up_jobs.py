@@ -47,7 +47,10 @@ def find_held_up_runs(conn: Connection, _now: Millis) -> Sequence[str]:
 
 
 def report_held_up_runs(tx: Transaction, keys: Sequence[str], now: Millis) -> None:
-    """Offer each run's job to its parent's incident, once."""
+    """Raise a signal that adds each waiting run's job to its parent's incident, if it can join.
+
+    ``keys`` are ``run/parent`` pairs of ids. Each pair is marked, so that it is tried only once.
+    """
     pairs = [(run, parent_id) for run, _, parent_id in (key.partition("/") for key in keys)]
     lock_dependencies(tx.conn)
     ids = {"ids": [run for run, _ in pairs]}

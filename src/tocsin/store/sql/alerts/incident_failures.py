@@ -30,7 +30,10 @@ def load_incident_subjects(conn: Connection, incident_id: str) -> Sequence[Subje
 def load_unsuccessful(
     conn: Connection, job_id: str, since: Millis, until: Millis
 ) -> Sequence[Execution]:
-    """Return a job's executions that ended within a period without success."""
+    """Return a job's failed, cancelled and skipped executions that ended in ``[since, until]``.
+
+    Runs of backfills are left out.
+    """
     return [
         execution
         for state in _STATES
@@ -41,9 +44,10 @@ def load_unsuccessful(
 def _scan_back(
     conn: Connection, job_id: str, state: State, since: Millis, until: Millis
 ) -> Iterator[Execution]:
-    """Search from the end of the period, until all runs of one scan have ended before it.
+    """Yield a job's executions in ``state`` that ended in ``[since, until]``, except backfills.
 
-    The index is by fire time, and a run can end any time after that.
+    The index is by fire time, and a run can end any time after that. It is therefore read backwards
+    in batches, until a batch has no run that ended at or after ``since``.
     """
     row = executions.c
     query = ExecutionQuery(until=until + _EARLY_END)

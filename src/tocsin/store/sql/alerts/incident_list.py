@@ -89,7 +89,7 @@ def _candidate_ids(query: IncidentQuery, key: ColumnElement[str], first: str) ->
 
 
 def _is_few(query: IncidentQuery) -> bool:
-    """Whether an index finds all matches, however many incidents have closed."""
+    """Whether the query is for open incidents or a single one, so it need not scan closed ones."""
     return bool(query.open) or query.incident_id is not None or query.number is not None
 
 
@@ -98,7 +98,7 @@ def _is_by_subject(query: IncidentQuery) -> bool:
 
 
 def _incident_conditions(query: IncidentQuery) -> list[Any]:
-    """Return the conditions that ``_candidate_ids`` leaves out."""
+    """Return the query's filters that are tested on each incident that the index scan finds."""
     conditions: list[Any] = []
     if query.incident_id is not None:
         conditions.append(incidents.c.id == query.incident_id)
@@ -185,7 +185,7 @@ def find_deliveries(conn: Connection, state: IncidentState, limit: int) -> Seque
 
 
 def delete_deliveries(conn: Connection, before: Millis) -> None:
-    """Delete old deliveries channel by channel, which reads none of the others."""
+    """Delete deliveries older than ``before``, channel by channel to avoid scanning newer ones."""
     table, place = deliveries.c, ("", "")
     while True:
         # Skip to the first delivery of the next channel, by comparing with the highest id that the

@@ -21,7 +21,7 @@ from tocsin.store.sql.common.transaction import Transaction
 from tocsin.store.sql.monitors.tables import CHECK_SCHEDULED
 
 BATCH = 200
-"""Incidents per transaction."""
+"""The maximum number of incidents that one transaction reviews."""
 
 _DUE = (
     select(incidents.c.id, incidents.c.data)

@@ -29,7 +29,7 @@ from tocsin.store.sql.common.transaction import Transaction
 from tocsin.store.sql.common.upsert import upsert_rows
 
 REVIEW_MARGIN: Millis = 10 * SECOND
-"""A review due within this time counts as due, since the nodes read their clocks at other times."""
+"""A review due within this time counts as due already, since nodes' clock readings differ."""
 
 _BY_ID = select(incidents.c.data, incidents.c.id, incidents.c.look_at).where(
     incidents.c.id.in_(bindparam("ids", expanding=True))
@@ -74,7 +74,7 @@ def load_incidents(conn: Connection, ids: Collection[str]) -> list[IncidentState
 
 
 def load_incident_views(conn: Connection, states: Sequence[IncidentState]) -> list[IncidentView]:
-    """Load a capped list of each incident's jobs and monitors, led by the cause."""
+    """Load up to ``MAX_LISTED_SUBJECTS`` subjects of each incident: down ones and causes first."""
     small = [state.id for state in states if state.subjects <= MAX_LISTED_SUBJECTS]
     queries = [(_SUBJECTS, {"ids": part}) for part in sorted_chunks(small)]
     # The incident's own id keeps the list from being empty, which PostgreSQL could not type.
@@ -98,7 +98,7 @@ def load_incident_views(conn: Connection, states: Sequence[IncidentState]) -> li
 
 
 def _include_causes(conn: Connection, incident_id: str, listed: list[Subject]) -> list[Subject]:
-    """Replace the end of a large incident's capped list with the causes that it has omitted."""
+    """Add the omitted parents of the ``listed`` subjects, dropping other subjects to make room."""
     causes: list[Subject] = []
     seen, found = {subject.id for subject in listed}, listed
     while named := {cause for subject in found for cause in subject.caused_by} - seen:

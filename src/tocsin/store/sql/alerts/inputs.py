@@ -35,7 +35,7 @@ MAX_AUDIT_LOOKUPS = 50
 """If more subjects change at once, messages do not say who last edited them."""
 
 RECENT: Millis = 7 * DAY
-"""Older edits are not mentioned."""
+"""A notification mentions a subject's last edit only if the edit is no older than this."""
 
 JOIN_CANDIDATES = 100
 """How many of the newest open incidents with the same cause a subject may join."""

@@ -114,7 +114,7 @@ def find_unrecovered(
 def load_activities(
     conn: Connection, cache: JobCache, ids: Sequence[str], now: Millis
 ) -> list[JobActivity]:
-    """Load the activity of a batch of jobs."""
+    """Load what decides whether each job is overdue: its rule, failures, deadlines and runs."""
     batch = {"ids": ids}
     definitions = load_jobs(conn, cache, ids)
     deadlines = {row.job_id: row for row in conn.execute(_DEADLINES, batch)}
@@ -175,7 +175,10 @@ def _rule_for(job: Job, policy: AlertPolicy | None) -> Rule:
 
 
 def _timer_due(timer: Row[Any] | None, job: Job | None) -> Millis | None:
-    """Return when a timer was due, also if it has been postponed because it cannot be planned."""
+    """Return when a job's next scheduled run is due, passing over one that a user has skipped.
+
+    A timer is postponed if its run cannot be planned. The original due time is returned then.
+    """
     if timer is None:
         return None
     if job is not None and timer.fire_at == job.skipped_fire_at:

@@ -100,7 +100,7 @@ _POSTPONE = (
 
 
 class SqlOutbox(StoreBase, OutboxStore):
-    """The SQL implementation of ``OutboxStore``. Every write holds the incident lock."""
+    """Leases each channel's next message and records the result, under the incident lock."""
 
     @override
     @read_transaction

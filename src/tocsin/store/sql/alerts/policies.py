@@ -27,7 +27,10 @@ from tocsin.store.sql.resources.tables import documents
 log = structlog.stdlib.get_logger("tocsin.store")
 
 FEW_DOCUMENTS = 20
-"""A policy with up to this many documents is read whole each time."""
+"""Up to this many rules, silences, channels and boards are all read again on each load.
+
+In a larger policy, only those whose version has changed are read.
+"""
 
 _KINDS = (DocumentKind.CHANNEL, DocumentKind.RULE, DocumentKind.SILENCE, DocumentKind.BOARD)
 _IN_POLICY = documents.c.kind.in_([kind.value for kind in _KINDS])
@@ -73,7 +76,7 @@ class StoredPolicies(Mapping[str, AlertPolicy]):
 
 
 def load_policies(conn: Connection, cache: PolicyCache) -> dict[str, AlertPolicy]:
-    """Load every namespace's alert policy, which is too slow for a write transaction."""
+    """Load every namespace's alert policy. This is too slow to call in a write transaction."""
     names = conn.scalars(_NAMESPACES).all()
     for gone in cache.copy().keys() - names:
         cache.pop(gone, None)
@@ -83,7 +86,10 @@ def load_policies(conn: Connection, cache: PolicyCache) -> dict[str, AlertPolicy
 
 
 def _load_policy(conn: Connection, cache: PolicyCache, namespace: str) -> AlertPolicy | None:
-    """Build a policy from its documents, skipping bad ones so that they cannot block all alerts."""
+    """Build a namespace's policy, reusing the cached parts that have not changed.
+
+    An unreadable rule, silence or board is skipped, so that it cannot block all alerts.
+    """
     before, space = cache.get(namespace), {"space": sanitize_text(namespace)}
     known, stamps = {} if before is None else before.parts, None
     if before is not None and len(known) > FEW_DOCUMENTS:
@@ -133,7 +139,11 @@ def _load_policy(conn: Connection, cache: PolicyCache, namespace: str) -> AlertP
 
 
 def _find_changed_names(policy: AlertPolicy, stamps: Iterable[str]) -> set[str]:
-    """Return the names of the documents to read again, given the stamps that differ."""
+    """Return the names of the rules, silences, channels and boards to read again.
+
+    ``stamps`` has a text ``kind name version@time`` for each document that was added, edited or
+    deleted since ``policy`` was loaded.
+    """
     changed = [stamp.split(" ") for stamp in stamps]
     names = {name for _, name, _ in changed}
     if any(kind == DocumentKind.CALENDAR for kind, _, _ in changed):

@@ -80,7 +80,11 @@ _WITH_OTHER_WORK = union(
 
 
 def counts_for_job(tx: Transaction, success: Execution) -> bool:
-    """Whether a backfill's success counts for the health of its job."""
+    """Whether a backfill's success counts for the health of its job.
+
+    It does if the job's own run of that period did not succeed, or if the period is the latest that
+    was scheduled.
+    """
     now = success.finished_at or success.due
     job = _load_job(tx, success.job_id)
     latest = last_planned_fire(tx.conn, success.job_id, until=now)
@@ -138,9 +142,10 @@ def success_makes_up_for(
 def load_earlier_failures(
     tx: Transaction, results: Sequence[Execution]
 ) -> dict[str, list[Execution]]:
-    """For failing jobs with a success in ``results``, load the failures that may outlast it.
+    """Load, by job id, the stored failures that may keep a job down despite a new success.
 
-    Those in ``results`` are left out.
+    They are the failed runs of failing jobs with a success in ``results``, created after the
+    earliest period among the job's results. Failures that are in ``results`` are left out.
     """
     succeeded = (run.job_id for run in results if run.state is State.SUCCEEDED)
     failing = {
@@ -175,7 +180,10 @@ def _load_failures(
     last: Millis,
     besides: Sequence[Execution] = (),
 ) -> list[Execution]:
-    """Load the runs created in ``[first, last]`` that failed since a time, by latest period."""
+    """Load a job's failed runs created in ``[first, last]`` that ended at or after ``since``.
+
+    Returns at most ``RECENT`` runs, latest period first, without those in ``besides``.
+    """
     parameters = {
         "of": job_id,
         "since": since,
@@ -190,9 +198,11 @@ def _load_failures(
 def settle_lost_periods(
     conn: Connection, results: Mapping[str, Execution], *, check_again: bool
 ) -> set[str]:
-    """Forget the lost periods that each job's result stands for; return the jobs that have more.
+    """Forget the lost periods that each job's result covers; return the jobs that still have some.
 
-    With ``check_again``, the next sweep checks the jobs that had any.
+    A *lost* period is one whose run was skipped or cancelled. A result covers it if the result is
+    for that period or a later one, or if the period was skipped because it overlapped the result's
+    run. With ``check_again``, the next sweep checks the jobs whose deadlines were cleared.
     """
     settled, remaining = [], []
     for row in lock_deadlines(conn, results):
@@ -214,9 +224,10 @@ def settle_lost_periods(
 def find_still_overdue(
     tx: Transaction, ids: Collection[str], now: Millis, *, any_job: bool
 ) -> set[str]:
-    """Return the jobs that a success does not recover, and have the sweep follow them up.
+    """Return the jobs that stay down despite a success, and have the next sweep check them.
 
-    Unless ``any_job`` is set, a job without other due work is known to have recovered.
+    Unless ``any_job`` is set, only jobs with another due run are examined. The others count as
+    recovered.
     """
     conn = tx.conn
     found: set[str] = set()
@@ -231,8 +242,9 @@ def find_still_overdue(
 def end_alerts_of_waits(tx: Transaction, runs: Sequence[Execution]) -> None:
     """End the alerts of jobs whose waiting runs have ended because they were unnecessary.
 
-    A standby may never run again, so its original's run makes up for its misses, though not for a
-    failure. A run that an edit has removed is no longer late.
+    A standby's run is unnecessary if the monitored program did the work. The standby may never run
+    again, so that ends its alerts for missed and late runs, though not for a failure. A run that an
+    edit has removed is no longer late.
     """
     scheduled = [run for run in runs if run.trigger is TriggerKind.SCHEDULE]
     standbys = {
@@ -265,7 +277,7 @@ def end_alerts_of_waits(tx: Transaction, runs: Sequence[Execution]) -> None:
 
 
 def _load_other_losses(conn: Connection, result: Execution, lost: LostPeriods) -> list[Execution]:
-    """Load the lost runs of a job that its result does not stand for, oldest first."""
+    """Load a job's skipped and cancelled runs that ``result`` does not cover, oldest first."""
     is_rerun = result.retry_of is not None or result.original_fire_time is not None
     skipped = _find_skipped_range(conn, result) if is_rerun else None
     first = result.logical_time + 1 if skipped is None else skipped.fire_time

@@ -1,4 +1,4 @@
-"""The codecs of what incidents and their messages store."""
+"""The JSON codecs of stored signals, incidents, component problems, subjects and deliveries."""
 
 from tocsin.domain.alerts.incident import Subject
 from tocsin.domain.alerts.incident_state import IncidentState

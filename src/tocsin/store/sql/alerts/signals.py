@@ -1,7 +1,8 @@
 """Signals: job and monitor health changes, turned into incidents before a transaction commits.
 
-The ``signals`` table holds only the changes that could not be applied, and job pauses requested by
-alert rules.
+The ``signals`` table holds only the signals that could not be applied and await a retry, and job
+pauses requested by alert rules. Function names here call those signals "deferred", which has
+nothing to do with deferred runs.
 """
 
 from collections.abc import Collection, Sequence
@@ -27,7 +28,7 @@ LAST_INCIDENT = "last_incident"
 """The metadata key for the number of the newest incident."""
 
 FULL_SWEEP_AT = "full_sweep_at"
-"""The name of the stored time at which the next full sweep was requested to run."""
+"""The metadata key for the time at which the next full sweep is to run."""
 
 _PAUSE = Codec(JobPauseRequest)
 _PAUSING = "pause"
@@ -68,10 +69,11 @@ _TAKE = (
 
 
 class NeededLookups(NamedTuple):
-    """Which tables a batch of results must consult; none while everything is healthy.
+    """Which lookups are needed to store a batch of run results.
 
-    Each field says whether anything is in that state at all: a subject that is down, or a job that
-    has a deadline, is failing or has parents.
+    Each field says whether the store has any such row at all: a subject that is down or has a
+    stored signal, a job with a deadline, a failing job, or a job with parents. If not, the lookup
+    is skipped.
     """
 
     down: bool = False
@@ -91,7 +93,7 @@ def lock_incidents(conn: Connection) -> int:
 def add_signals(tx: Transaction, found: Sequence[Signal], *, now: Millis = 0) -> None:
     """Queue job or monitor health changes, to be turned into incidents before the commit.
 
-    Pass ``now`` if the changes happened before the current time.
+    The latest signal's time serves as the current time, so pass ``now`` if the signals are older.
     """
     if found:
         work = tx.alerts
@@ -130,7 +132,7 @@ def store_signals(conn: Connection, found: Sequence[Signal]) -> None:
 
 
 def _last_signal_positions(conn: Connection, ids: Collection[str]) -> dict[str, int]:
-    """Return the sort key of the last deferred health change of each job or monitor."""
+    """Return the highest sort key (``at``) among each subject's rows in the ``signals`` table."""
     found: dict[str, int] = {}
     for part in sorted_chunks(ids):
         in_chunk = signals.c.subject_id.in_(part)
@@ -140,7 +142,7 @@ def _last_signal_positions(conn: Connection, ids: Collection[str]) -> dict[str, 
 
 
 def find_needed_lookups(conn: Connection) -> NeededLookups:
-    """Find out with one statement which lookups a batch of results needs."""
+    """Check in one query whether anything is down, has a deadline, is failing or has parents."""
     return NeededLookups(*conn.execute(_ANY).one())
 
 
@@ -154,19 +156,19 @@ def find_alerting_subjects(conn: Connection, ids: Collection[str]) -> set[str]:
 
 
 def subjects_with_deferred_signals(conn: Connection, limit: int) -> list[str]:
-    """Return the ids of the jobs and monitors with the oldest deferred health changes."""
+    """Return the ids of up to ``limit`` subjects whose signals await a retry, oldest first."""
     subjects = select(signals.c.subject_id).where(_WAITS).group_by(signals.c.subject_id)
     return list(conn.scalars(subjects.order_by(func.min(signals.c.at)).limit(limit)).all())
 
 
 def find_deferred_subjects(conn: Connection, ids: Collection[str]) -> set[str]:
-    """Return those of the jobs and monitors that have deferred health changes."""
+    """Return those of the subjects that have stored signals awaiting a retry."""
     query = select(signals.c.subject_id).where(_WAITS, in_ids(signals.c.subject_id)).distinct()
     return {key for part in sorted_chunks(ids) for key in conn.scalars(query, {"ids": part})}
 
 
 def pop_deferred_signals(conn: Connection, ids: Sequence[str]) -> list[Signal]:
-    """Delete and return the deferred health changes of jobs or monitors, oldest first."""
+    """Delete and return these subjects' stored signals that await a retry, oldest first."""
     rows = [
         (row.at, row.data)
         for start in range(0, len(ids), CHUNK)

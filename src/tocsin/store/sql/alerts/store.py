@@ -93,14 +93,14 @@ BATCH = 500
 """Maximum subjects whose stored signals one transaction processes."""
 
 MAX_FAILED_SUBJECTS = 3
-"""After this many subjects fail, the rest are left to the next transaction."""
+"""Once applying stored signals has failed for this many subjects, the rest wait for a later try."""
 
 SWEEP_BATCH = 100
 """Subjects per transaction of the sweep, which reads the history of each."""
 
 
 class SqlAlerts(StoreBase, AlertStore):
-    """The SQL implementation of ``AlertStore``."""
+    """Stores incidents and the delivery history of channels in SQL, and runs the sweep."""
 
     @override
     @engine_transaction

@@ -1,7 +1,8 @@
 """The periodic scan for jobs and monitors that are down but have raised no alert.
 
 Each ``find_*`` function is read-only, and uses an index that skips healthy jobs and monitors. The
-next handler below it locks and rechecks the rows that were found.
+ids that it returns are passed in batches to the next public function in this file, which acts on
+them in a write transaction.
 """
 
 from collections.abc import Sequence
@@ -89,7 +90,11 @@ def last_incident_end(subject_id: Any) -> Any:
 
 
 def _select_unchecked_work(*conditions: Any) -> Any:
-    """Select the job and due time of work that was due ``by``, unless a check follows ``soon``."""
+    """Select the job id and due time of timers, runs and waits for parents that may be overdue.
+
+    They were due by the bound parameter ``by``. Jobs that already have a check scheduled by the
+    parameter ``soon`` are left out. ``conditions`` restrict the runs.
+    """
     late_timers = select(timers.c.job_id, timers.c.due_at).where(timers.c.due_at <= bindparam("by"))
     late = union_all(
         *(late_timers.where(timers.c.exact == exact) for exact in (False, True)),
@@ -171,7 +176,7 @@ def is_job_failing(conn: Connection, job_id: str) -> bool:
 
 
 def find_stalled_jobs(conn: Connection, now: Millis, cache: PolicyCache) -> Sequence[str]:
-    """Find jobs with a timer or an unfinished execution that may be overdue."""
+    """Find jobs with a run that may be overdue, whether or not it has an execution yet."""
     if not has_caught_up_after_outage(conn, now):
         return ()
     found = conn.scalars(_STALLED, {"by": now - START_WITHIN, "soon": now + START_WITHIN}).all()
@@ -212,7 +217,7 @@ def _late_jobs(conn: Connection, now: Millis, cache: PolicyCache) -> list[str]:
 
 
 def check_stalled_jobs(tx: Transaction, ids: Sequence[str], now: Millis) -> None:
-    """Check jobs now, and again whenever one of their runs may be overdue."""
+    """Check now whether these jobs are overdue, and schedule their further checks."""
     # Lock the jobs, so that a concurrent pause waits for this transaction, sees the new alert and
     # ends it.
     active = select(jobs.c.id).where(jobs.c.id.in_(ids), _IS_ACTIVE)
@@ -292,7 +297,10 @@ def _last_failure(conn: Connection, job_id: str, since: Millis, count: int) -> S
 
 
 def find_overdue_jobs(conn: Connection, _now: Millis) -> Sequence[str]:
-    """Find the jobs that may be overdue, whose rule, pool or incident may have changed."""
+    """Return all jobs that have a deadline, to check them again in a full sweep.
+
+    A change of a job's rule, pool or incident can change what is overdue.
+    """
     return conn.scalars(select(job_deadlines.c.job_id)).all()
 
 

@@ -51,9 +51,10 @@ partial_index("incidents_look", incidents.c.look_at, where=CHECK_SCHEDULED)
 STILL_DOWN = "recovered_at IS NULL"
 """Matches the unrecovered subjects of open incidents."""
 NOT_RECOVERED = """data NOT LIKE '%"recovered_at":%'"""
-"""Also matches subjects whose incident closed while they were down.
+"""Matches the subjects that are down, and those whose incident closed while they were down.
 
-This index predicate is exact only while no field of ``Subject`` has keys that a user chooses.
+It searches the JSON text for the key ``recovered_at``. That is exact only as long as no field of
+``Subject`` has keys that a user chooses.
 """
 
 incident_subjects = Table(
@@ -72,7 +73,7 @@ Index("incident_subjects_end", *_BY_END)
 partial_index("incident_subjects_dismissed", *_BY_END, where=NOT_RECOVERED)
 
 HAS_PENDING = "wanted > told"
-"""The entry has a pending message."""
+"""Matches the outbox entries (rows of ``notices``) that have a message to send."""
 
 notices = Table(
     "notices",

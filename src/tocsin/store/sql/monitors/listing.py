@@ -22,7 +22,7 @@ ORDER = (Health.DOWN, Health.UNKNOWN, Health.LATE, Health.NEW, Health.PAUSED, He
 """Health values, most urgent first."""
 
 IS_ALERTING = json_equals(watches.c.data, "told", value=True)
-"""``MonitorState.alerting`` in SQL."""
+"""The SQL condition that a monitor has an active alert (``alerting``, stored as ``told``)."""
 
 _SILENT = watches.c.health.in_([Health.NEW.value, Health.UNKNOWN.value]) & IS_ALERTING
 

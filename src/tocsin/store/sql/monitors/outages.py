@@ -1,4 +1,4 @@
-"""Finds recent outages of Tocsin by their primary key, the start."""
+"""Queries for the recorded outages of Tocsin: times in which no node could receive reports."""
 
 from sqlalchemy import ColumnElement, Connection, Executable, func, select
 

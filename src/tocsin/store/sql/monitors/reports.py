@@ -23,7 +23,10 @@ def add_reports(
     new: Sequence[tuple[str, Report]],
     counts: Mapping[str, int],
 ) -> dict[str, int]:
-    """Store monitor reports, and return ``counts`` increased by each monitor's new reports."""
+    """Store (monitor id, report) pairs; return the new report total of each of these monitors.
+
+    ``counts`` has the previous totals, by monitor id.
+    """
     if not new:
         return {}
     statements.insert_reports(conn, [report_row(of, report) for of, report in new])
@@ -47,7 +50,11 @@ def has_report(conn: Connection, monitor_id: str, report_id: str) -> bool:
 def trim_history(
     conn: Connection, monitor_id: str, before: int, total: int, limit: int | None
 ) -> None:
-    """Keep only a monitor's newest ``limit`` reports; runs every ``limit / 10`` new reports."""
+    """Delete all but a monitor's newest ``limit`` reports, once per ``limit / 10`` new reports.
+
+    ``before`` and ``total`` count the reports received before and after this batch. Health
+    transitions are trimmed too, but never to fewer than ``REPORTS_KEPT``.
+    """
     limit = limit or REPORTS_KEPT
     interval = limit // 10 or 1
     if total <= limit or total // interval == before // interval:

@@ -114,7 +114,7 @@ def decode_monitor(row: Any) -> MonitorWithState:
 
 
 def try_decode_monitor(row: Any) -> MonitorWithState | StoreCorrupt:
-    """Like ``decode_monitor``, but log and return an error so that other rows can proceed."""
+    """Decode a monitor with its state; if it is unreadable, log the error and return it."""
     try:
         return decode_monitor(row)
     except StoreCorrupt as error:

@@ -88,7 +88,7 @@ _NEXT = select(watches.c.look_at).where(text(CHECK_SCHEDULED)).order_by(watches.
 
 
 class SqlMonitors(StoreBase, MonitorStore):
-    """The SQL implementation of ``MonitorStore``."""
+    """Stores monitors, their reports and health history, and the outages of Tocsin, in SQL."""
 
     @override
     @write_transaction
