@@ -5,8 +5,12 @@ random id that the store checks in the node's writes. If a lease expires, anothe
 and *rescues* its claims. The *buffer* holds the node's claims until their results are stored. A
 *slot* is the right to make one concurrent call, and a *lane* is the share of the slots that one
 origin gets. The store knows only a fixed set of *lane numbers*, which several origins may share.
-``domain.claims`` explains claims and *exact* jobs. Everything else that a node does regularly is a
-task in ``maintenance``.
+
+A *fire* is one scheduled run of a job, and a job's *timer* is the stored time of its next fire.
+Most runs are claimed *ahead*, up to the *horizon* (a second) before they are due. An *exact* job,
+such as one that limits overlap or has a pool, is claimed only when it can start. A node's
+*heartbeat* renews its lease, and is unrelated to the heartbeat of a run. Everything that a node
+does regularly besides claiming, calling and recording is a task in ``maintenance``.
 
 For example, a job is due at 12:00:00. About a second earlier, ``PrefetchLoop`` (``claim_loops``)
 claims its run through ``Claimer``. An exact job would be claimed by ``DueClaimLoop``, at 12:00:00.

@@ -28,14 +28,14 @@ SOLE_NAMESPACE_INTERVAL = 0.5
 SAMPLE_SIZE = 100
 
 SAMPLE_LIFETIME = 1.0
-"""Seconds for which the overdue work that a claim has found counts."""
+"""Seconds after which a sample of overdue runs or of unstored results is discarded."""
 
 BEHIND_FOR = 2.0
 """Seconds for which a namespace stays behind after it last had a backlog."""
 
 SATURATED_LAG: Millis = SECOND
 SATURATED_AFTER: Millis = MINUTE
-"""A node is saturated once it has been that far behind for this long."""
+"""A node is saturated once runs have waited ``SATURATED_LAG`` or more for it, for this long."""
 
 SATURATION_MARGIN: Millis = 10 * SECOND
 """For how long a saturated node may seem to keep up, and still count as saturated."""
@@ -51,7 +51,7 @@ class Saturation(NamedTuple):
 
 
 class _Run(NamedTuple):
-    """An overdue run. If only its result waits, it has nothing but a namespace."""
+    """An overdue run. If only its result is waiting to be stored, only ``namespace`` is set."""
 
     namespace: str
     late: Millis = 0
@@ -89,7 +89,7 @@ class Backlog:
         self.behind: frozenset[str] = frozenset()
         """The namespaces that cause a backlog, whether the node or a target is the bottleneck."""
         self.lanes_of: dict[str, set[int]] = {}
-        """The lanes in which a namespace last had overdue work."""
+        """For each namespace that is behind, the lane numbers in which it last had overdue work."""
         self.rates: defaultdict[str, float] = defaultdict(float)
         """Runs claimed or skipped per second, by namespace; measured only during a backlog."""
         self.on_change: Callable[[], None] = lambda: None
@@ -108,7 +108,10 @@ class Backlog:
         return Saturation(self._lag, frozenset(self._saturating_at))
 
     def note_claim(self, source: Hashable, result: ClaimResult, now: Millis) -> None:
-        """Sample the overdue work that a claim has found, in place of that source's last sample."""
+        """Sample the overdue work that a claim request has found.
+
+        ``source`` identifies the kind of request. The sample replaces the last one of that kind.
+        """
         if overdue := result.overdue:
             weight = math.ceil(len(overdue) / SAMPLE_SIZE)
             items = [_describe(job, now - due) for due, job in overdue[::weight]]
@@ -129,7 +132,7 @@ class Backlog:
         self.watch()
 
     def watch(self) -> None:
-        """Start to check, because work waits."""
+        """Schedule a check of the backlog, unless one is scheduled. Call this when work waits."""
         if self._timer is None:
             self._checked_at = self._clock.monotonic()
             interval = INTERVAL if self.is_shared else SOLE_NAMESPACE_INTERVAL

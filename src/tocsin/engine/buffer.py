@@ -10,14 +10,17 @@ from tocsin.domain.targets.base import LANES
 from tocsin.store.port import Claim
 
 READY_BATCH = 2_000
-"""Claims made ready per batch, so that a burst blocks the loop for under 1 ms."""
+"""Due claims marked ``READY`` per batch, so that a burst blocks the event loop for under 1 ms."""
 
 LANE_BATCH = 500
 """Claims of one lane that are made ready before those of the next lane."""
 
 
 FAVOURED_EXACT, FAVOURED, EXACT, PREFETCHED = range(4)
-"""The order within a lane. While some namespaces are behind, the others' claims are favoured."""
+"""Priorities within a lane, lowest value first. ``PREFETCHED`` claims were made ahead of time.
+
+While some namespaces are behind, the claims of the other namespaces are favoured.
+"""
 
 
 class ClaimStage(Enum):
@@ -64,12 +67,12 @@ class BufferedClaim:
         self.claim = claim
         execution = claim.execution
         self.lane = execution.lane + LANES * hash(claim.job.spec.target.concurrency_key)
-        """Its lane on this node, which has one origin only; the store's is ``lane % LANES``."""
+        """The claim's lane on this node, one per origin. Its lane number is ``lane % LANES``."""
         self.leaves_at = execution.due if execution.available_at is None else execution.available_at
         self.priority = EXACT if execution.exact else PREFETCHED
         self.stage = _WAITING
         self.prepared: object = None
-        """The result of ``Caller.prepare``."""
+        """The request that ``Caller.prepare`` has built in advance, if any."""
         self.since = 0.0
         """When its call started, on the monotonic clock."""
         self.started_at: Millis = 0
@@ -101,7 +104,7 @@ class ClaimBuffer:
         self.due = 0
         """Claims in ``_due``."""
         self.jobs_at_limit: dict[str, None] = {}
-        """Jobs with at least ``many_of_job`` buffered claims."""
+        """The ids of the jobs with at least ``many_of_job`` buffered claims, as an ordered set."""
 
     def __len__(self) -> int:
         return len(self._by_id)
@@ -114,7 +117,7 @@ class ClaimBuffer:
         return self._by_id.get(execution_id)
 
     def find(self, execution_ids: Iterable[str]) -> Iterator[BufferedClaim]:
-        """Yield the claims of those executions that are buffered when their turn comes."""
+        """Yield the buffered claims of these executions, omitting any dropped while iterating."""
         return filter(None, map(self._by_id.get, execution_ids))
 
     def all(self) -> Iterable[BufferedClaim]:
@@ -167,7 +170,7 @@ class ClaimBuffer:
         return buffered
 
     def lanes_at_limit(self, limit: int) -> frozenset[int]:
-        """Return the lanes (groups of targets) that have at least ``limit`` buffered claims."""
+        """Return the lane numbers that have at least ``limit`` buffered claims."""
         if len(self._by_id) < limit:
             return frozenset()
         return frozenset(lane for lane, count in self._by_lane.items() if count >= limit)
@@ -203,7 +206,7 @@ class ClaimBuffer:
         return None
 
     def pop_due(self, now: Millis) -> Iterator[tuple[int, list[BufferedClaim]]]:
-        """Mark a batch of due claims as ready and yield them, alternating between target hosts."""
+        """Mark a batch of due claims as ready, and yield them in groups, each with its lane."""
         while self._instants and self._instants[0] <= now:
             for lane, waiting in self._leaving.pop(heappop(self._instants)).items():
                 self._due.append((lane, waiting))

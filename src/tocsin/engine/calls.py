@@ -40,13 +40,14 @@ START_BATCH = 64
 """Calls started per batch: 1 to 5 ms of work, depending on TLS and the machine."""
 
 MAX_BATCH_SECONDS = 0.02
-"""Any batch of calls to build ends after this time, because one can take milliseconds."""
+"""Seconds after which a batch stops building or starting calls; one call can take milliseconds."""
 
 BATCH_SECONDS = 0.002
-"""While many calls run, a batch ends after this time.
+"""Seconds after which a batch ends if at least ``START_BATCH`` calls are already running.
 
-Their responses return together. Larger batches lengthen each turn of the event loop, until TLS
-handshakes, which take several turns, make lone jobs a second late.
+Calls that start together get their responses together. Larger batches would lengthen each turn of
+the event loop. A TLS handshake takes several turns, so a job outside the burst could then be a
+second late.
 """
 
 # Reading a member from its enum class is slow, so the code for every fire uses these aliases.
@@ -76,7 +77,8 @@ class CallRunner:
         """Set up the runner; ``on_free`` is invoked whenever a call frees its concurrency slot.
 
         ``after_response`` is invoked once a response has been handled, and may start other calls.
-        ``hand_over`` takes the claims of deferred targets, and ``forget`` then drops them.
+        ``hand_over`` starts a deferred run, after which ``forget`` removes its claim from the
+        buffer.
         """
         self._caller = caller
         self._results = results
@@ -293,7 +295,7 @@ class CallRunner:
         )
 
     def abort(self, buffered: BufferedClaim) -> None:
-        """Abort a running call; it ends as cancelled."""
+        """Abort a running call, so that it ends as cancelled. Does nothing for a deferred run."""
         call = self.in_progress.get(buffered)
         if buffered.claim.job.spec.target.deferral is not None:
             # A deferred run is not aborted here. Its worker learns of the cancellation from the

@@ -1,4 +1,4 @@
-"""Limits on how many executions a node may claim: in total, per target group (lane) and per job."""
+"""Limits on how many executions a node may claim: in total, per lane and per job."""
 
 import asyncio
 import math
@@ -25,13 +25,13 @@ class ClaimFetch:
     """A claim request in progress, with the job edits and cancellations that arrived meanwhile."""
 
     before: tuple[BufferedClaim, ...]
-    """The claims buffered at the start, if requested."""
+    """The claims that were buffered when the request began; empty without ``all_owned``."""
     seen: set[str]
-    """Ids buffered since the start; only with ``before``."""
+    """The ids of the executions in ``before``, and of those buffered during the request."""
     jobs: list[Job] = field(default_factory=list)
-    """Jobs that changed since."""
+    """Jobs that changed during the request."""
     aborted: list[str] = field(default_factory=list)
-    """Executions that were ended elsewhere since."""
+    """The ids of the executions that ended in the store during the request."""
     expected: int = 0
     """Capacity reserved for claims still to arrive."""
 
@@ -67,7 +67,7 @@ class ClaimCapacity:
         # that a burst of other runs cannot block them.
         self._reserve = min(math.ceil(max_in_flight / RESERVE), max_held // 2)
         self._waiters: dict[Callable[[], None], CapacityWaiter] = {}
-        """Keyed by callback."""
+        """The claim loops that wait for capacity, by the callback that wakes each."""
         self._check_timer: asyncio.TimerHandle | None = None
         self.payloads = HeldPayloads(claims)
         self.fetches: list[ClaimFetch] = []
@@ -75,7 +75,11 @@ class ClaimCapacity:
 
     @property
     def remaining(self) -> int:
-        """How many more claims fit in the buffer; an eighth may be kept for favoured ones."""
+        """How many more claims fit in the buffer.
+
+        While other namespaces are favoured over those that are behind, an eighth of the buffer is
+        kept for the favoured claims, and is not counted.
+        """
         return max(0, self._room - self._max_held // 8) if self._lanes.yielding else self._room
 
     @property
@@ -94,21 +98,21 @@ class ClaimCapacity:
         return min(self._lanes.free_slots(self._claims.due), self.remaining)
 
     def favoured_limits(self, batch: int) -> tuple[int, int]:
-        """Return how many favoured executions a request may claim in advance, and exactly."""
+        """Return how many favoured runs a request may claim: ahead, and of exact jobs."""
         room = self._room
         exact = min(batch, self._max_in_flight - self._lanes.in_flight, (room + 1) // 2)
         return min(batch, room - exact), exact
 
     def closed_lanes(self) -> frozenset[int]:
-        """Return the lanes (groups of targets) that have no slot even for a favoured claim."""
+        """Return the lane numbers that have no slot even for a favoured claim."""
         return self._lanes.closed_lanes()
 
     def full_lanes(self) -> frozenset[int]:
-        """Return the lanes (groups of targets) that are at their concurrency limit."""
+        """Return the lane numbers whose running and queued calls reach the limit per lane."""
         return self._lanes.full_lanes()
 
     def saturated_lanes(self) -> frozenset[int]:
-        """Return the lanes (groups of targets) that are too backlogged to claim more work for.
+        """Return the lane numbers that hold so many claims that no more should be made for them.
 
         This keeps a hanging target from starving the others.
         """
@@ -116,7 +120,10 @@ class ClaimCapacity:
         return backlogged | self._claims.lanes_at_limit(self._max_held_per_lane)
 
     def busy_jobs(self) -> frozenset[str]:
-        """Return jobs at their concurrency limit, which the next claim request should skip."""
+        """Return up to ``MAX_BUSY_JOBS`` jobs that the next claim request should skip.
+
+        Each already has as many buffered claims as it may have concurrent calls.
+        """
         return frozenset(islice(self._claims.jobs_at_limit, MAX_BUSY_JOBS))
 
     def notify_when_free(

@@ -28,10 +28,10 @@ SMALL_BATCH = 250
 NEVER: Millis = 10**15
 
 EXACT_WINDOW: Millis = 1_000
-"""The period around an exact claim in which more are expected."""
+"""Exact claims are expected if exact work is due within this time, or was claimed within it."""
 
 LEAD_TIME: Millis = 100
-"""How long before its instant a claim should begin, so that the call leaves on time."""
+"""How long before a run is due its claim should begin, so that the call starts on time."""
 
 
 class ClaimLoop:
@@ -53,7 +53,7 @@ class ClaimLoop:
         self.last_step = float("-inf")
         """When a claim last succeeded, on the monotonic clock."""
         self._next_claim_at = float("inf")
-        """When the next claim begins; infinite during a claim, so that no hint is missed."""
+        """When the next claim begins; infinite during one, so that no ``notify_due`` is lost."""
         self._timer: asyncio.TimerHandle | None = None
         self._pool_at = NEVER
         self._stopping = False
@@ -83,7 +83,7 @@ class ClaimLoop:
         return 0
 
     def _gathering_time(self, now: Millis) -> Millis:
-        """Return for how long hints are gathered after a claim."""
+        """Return how long to wait after a claim, so that the next one covers more new work."""
         return min(self._pace.store_step, self._pool_at - now)
 
     def stop(self) -> None:
@@ -179,8 +179,7 @@ class ClaimLoop:
 class DueClaimLoop(ClaimLoop):
     """Claims executions only when they are due and can start immediately.
 
-    This serves jobs with overlap checks or at-most-once delivery, which cannot be claimed in
-    advance.
+    This serves exact jobs, which cannot be claimed in advance.
     """
 
     name = "fire_exact"
@@ -189,11 +188,14 @@ class DueClaimLoop(ClaimLoop):
         # ``PrefetchLoop`` usually polls for both loops; this poll is the fallback.
         super().__init__(claimer=claimer, poll=poll * 3 // 2)
         self._slots = BATCH
-        """Slots to fill per claim; reduced when a lane rejects most claims."""
+        """The most runs per claim; reduced after claimed runs were released for lack of a slot."""
         self._next = NEVER
-        """The time of the next claim."""
+        """When the next exact work is due, as the store last reported it."""
         self._earliest_hint = NEVER
-        """The earliest hint since the last claim; ``PrefetchLoop``'s results may be older."""
+        """The earliest due time passed to ``notify_due`` since this loop's last claim.
+
+        A result from ``PrefetchLoop`` may predate that work, and must not delay the poll for it.
+        """
 
     def expects_claims(self) -> bool:
         """Return whether exact work is due soon, or any loop has just claimed some."""
@@ -256,7 +258,7 @@ class PrefetchLoop(ClaimLoop):
         super().__init__(claimer=claimer, poll=poll)
         self._exact = exact
         self._was_empty = False
-        """Whether the last claim was empty and the next work can be claimed ahead."""
+        """Whether the last claim found nothing, and the next due work is not of an exact job."""
         self._has_claimed = False
 
     @property

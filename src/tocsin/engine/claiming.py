@@ -29,7 +29,7 @@ class _Store(ClaimStore, JobStore, Protocol): ...
 
 
 class ClaimOutcome(NamedTuple):
-    """The result of a claim request, with how many due executions exceeded concurrency limits."""
+    """The result of a claim request, with how many of its exact claims found no slot."""
 
     claimed: ClaimResult
     need_slots: int
@@ -39,7 +39,7 @@ class ClaimOutcome(NamedTuple):
 
 
 class Claimer:
-    """Claims executions from the store and passes them to the dispatcher; calls may overlap."""
+    """Claims executions and passes them to the dispatcher. Several loops may use it at once."""
 
     def __init__(
         self,
@@ -56,7 +56,7 @@ class Claimer:
         self.dispatcher = dispatcher
         self.lease = lease
         self.allowed = asyncio.Event()
-        """Not set while another node of a replicated cluster leads, or on standby."""
+        """Set while this node may claim, which is whenever ``Engine.is_leader`` is true."""
         self.allowed.set()
         self.excluded_jobs: set[str] = set()
         """The ids of jobs that are left to other nodes."""
@@ -64,9 +64,9 @@ class Claimer:
         self._bus = bus
         self.meter = meter
         self.horizon = horizon
-        """How far ahead of their instant fires are claimed, in milliseconds."""
+        """How many milliseconds before their due time runs may be claimed."""
         self.latest: Millis = 0
-        """The latest instant at which work was claimed or announced."""
+        """The highest clock reading at a claim or ``notify_due``, to detect a clock set back."""
         self.exact_claimed_at: Millis = 0
         """When work was last claimed at its due time."""
         self.pools_waiting = False
@@ -79,7 +79,7 @@ class Claimer:
         self._exact_at: Millis | None = None
         self._in_progress: set[asyncio.Future[None]] = set()
         self.on_unconfirmed: Callable[[], None] = lambda: None
-        """Called when a request failed: its commit may have happened all the same."""
+        """Called when a request has failed, because it may have committed all the same."""
 
     def note_store_users(self, pending: PendingWork) -> None:
         """Remember whether several nodes, and several namespaces, use the store."""
@@ -98,7 +98,8 @@ class Claimer:
     ) -> ClaimOutcome:
         """Claim up to ``ahead`` executions in advance, and up to ``exact`` at their due time.
 
-        ``turns`` may give the request to one namespace.
+        If several namespaces are behind, ``turns`` may exclude all but one of those from the
+        request.
 
         Raises ``LeaseRevoked`` if the node lost its lease, and ``StoreError`` if the store fails.
         """

@@ -16,14 +16,18 @@ of all nodes.
 """
 
 DRIFT = 200e-6
-"""Assumed maximum drift rate (quartz: 100 ppm). Beyond it, the newest sample wins."""
+"""The assumed maximum drift between two clocks: twice that of a quartz clock (100 ppm).
+
+If a sample shows more drift than this, it replaces all earlier samples.
+"""
 
 
 LATE_BIAS = 5.0
-"""Maximum milliseconds by which a shared clock prefers late calls to early ones.
+"""The most milliseconds by which ``SharedClock`` is set back, so that calls are late, not early.
 
-With more uncertainty the store is remote and delays are symmetric, so the midpoint is the better
-estimate.
+Samples give a range for the database's time, and the clock uses the lower end of a narrow range. A
+wide range means a remote database with similar delays in both directions, so the clock then stays
+near the midpoint.
 """
 
 

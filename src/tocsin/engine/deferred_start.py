@@ -28,7 +28,10 @@ T = TypeVar("T")
 DeferAttempts: TypeAlias = Callable[
     [str, Sequence[tuple[DeferredAttempt, int]]], Awaitable[HandOverResult]
 ]
-"""Calls ``Store.defer_attempts``, adding the requests of runners that wait for the attempts."""
+"""Stores deferred attempts, and offers them to the runners that are waiting for a command.
+
+Takes the node's incarnation, and each attempt with the version of its job.
+"""
 
 MAX_BATCH = 100
 """Attempts that are stored in one transaction at most."""

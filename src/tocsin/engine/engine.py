@@ -391,11 +391,15 @@ class Engine:
 
     @property
     def is_leader(self) -> bool:
-        """``False`` only on the followers of a replicated cluster."""
+        """Whether this node may claim work and run all maintenance.
+
+        This is false on the followers of a replicated cluster, and on an embedded node without jobs
+        of its own while it leaves the work to other nodes.
+        """
         return self._is_leader.is_set()
 
     def task_error(self, name: str) -> str:
-        """Return why a leader-only maintenance task fails here; empty if it does not."""
+        """Return the current error of a maintenance task; empty if none, or on a follower."""
         return self._backoffs[name].failure if self.is_leader and name in self._backoffs else ""
 
     def become_follower(self) -> None:
@@ -456,7 +460,7 @@ class Engine:
         self._unsubscribe()
 
     def problems(self) -> list[str]:
-        """Return the reasons why this node is not ready; empty if it is healthy."""
+        """Return the reasons why this node is not ready; empty if it is ready."""
         found, health = self.firing_problems(), self.recorder_health
         if not found and health.stalled:
             return [f"no result has been stored for a minute: {health.reason}"]

@@ -1,4 +1,4 @@
-"""The loop that claims for the other namespaces while some are behind."""
+"""The loop that claims for the namespaces that are on time, while others are behind."""
 
 from collections.abc import Iterable
 from dataclasses import replace
@@ -21,7 +21,7 @@ behind, so it should hardly slow this loop down.
 """
 
 LOOK_BACK: Millis = SECOND
-"""How far back work is read again, after a hint or for lack of a slot."""
+"""How far back a request may reread due work that was announced late or found no slot."""
 
 NAMESPACES_LIFETIME = 1.0
 """Seconds for which the list of namespaces is kept."""
@@ -45,9 +45,13 @@ class FairClaimLoop(ClaimLoop):
         self._listed_at = float("-inf")
         self._since: Millis = 0
         self._ahead_since: Millis = 0
-        """The bounds of the next request: see ``ClaimScope``."""
+        """The earliest due times that the next request reads.
+
+        ``_ahead_since`` applies to the timers of jobs that are claimed ahead, and ``_since`` to all
+        other work.
+        """
         self._announced = NEVER
-        """The earliest due time that another node has announced since the last listing."""
+        """The earliest due time passed to ``notify_due`` since the namespaces were last listed."""
         self._full_since: dict[int, Millis] = {}
 
     @property
@@ -67,7 +71,7 @@ class FairClaimLoop(ClaimLoop):
             self._look_back(due_at, ahead=True)
 
     def notify_executions(self, executions: Iterable[Execution]) -> None:
-        """Note executions that have become pending, or have made room for others."""
+        """Claim soon if a favoured run has become pending, or may have unblocked an exact job."""
         yielding = self._dispatcher.yielding
         for execution in executions if yielding else ():
             if execution.namespace in yielding:
@@ -94,7 +98,7 @@ class FairClaimLoop(ClaimLoop):
             super()._schedule_poll(poll_at)
 
     async def step(self, now: Millis) -> Millis:
-        """Decide who goes first, and claim their work; return the time of the next poll."""
+        """Favour the namespaces that are not behind, and claim for them; return when to poll."""
         if self._backlog.behind:
             await self._list_namespaces()
         behind = self._backlog.behind
@@ -108,7 +112,7 @@ class FairClaimLoop(ClaimLoop):
         return await super().step(self._clock.now())
 
     async def _list_namespaces(self) -> None:
-        """Find out whether there are other namespaces: a single one need make room for nobody."""
+        """Refresh the list of namespaces, which shows whether any is not behind."""
         if self._clock.monotonic() - self._listed_at < NAMESPACES_LIFETIME:
             return
         self._namespaces = frozenset((await self._store.storage_usage()).by_namespace)

@@ -1,4 +1,4 @@
-"""The memory that the large definitions and bodies of a node's claims take."""
+"""Counting the memory that a node's claims hold in large job definitions and request bodies."""
 
 from collections import Counter, defaultdict
 from typing import NamedTuple
@@ -7,7 +7,7 @@ from tocsin.engine.buffer import ClaimBuffer
 from tocsin.store.port import ClaimResult
 
 MIN_HOLD = 1.0
-"""Seconds for which a copy counts at least, so that the limits also bound the decoding."""
+"""The least seconds for which a payload counts, so that memory limits also bound decoding time."""
 
 
 class _Copy(NamedTuple):

@@ -3,7 +3,7 @@
 from collections import OrderedDict
 
 FIRST = -4
-"""The rank of a lane whose next call is favoured over a backlog."""
+"""The rank of a lane whose next call is favoured. A lower rank gets a free slot first."""
 
 URGENT = -3
 """The rank of a lane whose next call is an exact claim."""
@@ -12,11 +12,11 @@ LONE = -2
 """The rank of an idle lane that gets a single call, which must not wait for a burst to start."""
 
 NEW = -1
-"""The rank of an idle lane that gets several calls; the first need not wait for a backlog."""
+"""The rank of an idle lane that gets several calls, so that its first goes before busy lanes'."""
 
 
 class LaneQueue:
-    """A priority queue of lanes (per-host call queues); equal ranks are served in order."""
+    """A priority queue of lanes: the lowest rank goes first, and equal ranks go in queue order."""
 
     __slots__ = ("_by_rank", "_lowest", "ranks")
 

@@ -1,7 +1,7 @@
 """Share the limit on concurrent calls fairly between target origins.
 
 Each origin has its own queue, called a lane, so that a hanging target blocks only its own calls.
-The store has only ``LANES`` lanes, so several origins may share a lane number there.
+The store has only ``LANES`` lane numbers, so several origins may share one.
 
 Slots are not shared round-robin, because a burst would then need more handshakes.
 """
@@ -19,27 +19,32 @@ from tocsin.engine.lane_queue import FIRST, LONE, NEW, URGENT, LaneQueue
 Key = TypeVar("Key", int, str)
 
 RESERVE = 16
-"""One slot in this many is kept from bursts: for exact claims, and half of them for lone calls."""
+"""One slot in this many is reserved for exact and favoured claims, so that no burst takes all.
+
+A single call to an otherwise idle origin may also use half of the reserved slots.
+"""
 
 BACKLOG = 2
 FAST_BACKLOG = 10
-"""The backlog at which a lane is saturated, in multiples of its concurrency limit.
+"""How many calls a lane may have running or queued, as a multiple of its limit, before claims stop.
 
-A lane with most slots free waits only for the CPU, and would run empty during the next claim.
+``FAST_BACKLOG`` applies if most slots of the lane and of the node are free, and ``BACKLOG``
+otherwise. A lane with most slots free waits only for the CPU, and with the smaller backlog would
+run empty during the next claim.
 """
 
 EAGER_LIMIT = 64
 """Maximum concurrent calls per lane, not counting slow calls.
 
-A fast target needs no more: a new connection costs as much as two fires, and open ones fill the CPU
-caches.
+A fast target needs no more: opening a connection takes as much CPU time as two runs, and open
+connections fill the CPU caches.
 """
 
 SLOW_CALL = 0.005
 """Seconds after which a call is slow and no longer counts toward ``EAGER_LIMIT``.
 
-A lane can thus start nearly 13,000 calls a second without responses, and is unthrottled if they
-arrive within 3 ms.
+A lane can thus start ``EAGER_LIMIT`` calls in this time (nearly 13,000 a second), even if none of
+them gets a response.
 """
 
 
@@ -53,7 +58,8 @@ class LaneScheduler:
     A lane is skipped while it is at its limit or has ``eager`` recently started calls. A job at its
     limit waits. Executions that could not be claimed in advance (``exact``) go first.
 
-    Namespaces that are ``yielding`` go after all others, and leave them some slots of each lane.
+    The namespaces in ``yielding`` are behind. They go after all others, and leave a sixteenth of
+    each lane's slots to those.
     """
 
     def __init__(
@@ -72,12 +78,15 @@ class LaneScheduler:
         self._slow: dict[int, int] = {}
         """The number of slow calls per lane."""
         self._throttled: set[int] = set()
-        """Lanes stopped by the eager limit; may include empty lanes."""
+        """Lanes that wait because they have ``eager`` recently started calls; some may be empty."""
         self._ready: dict[int, deque[BufferedClaim]] = {}
         self._calling: dict[int, int] = {}
         self._calling_of_job: dict[str, int] = {}
         self._deferred: dict[str, dict[int, deque[BufferedClaim]]] = {}
-        """Claims set aside at their job's limit, by job and lane. A new target adds a lane."""
+        """Claims that wait for their job's concurrency limit, by job and lane; not deferred runs.
+
+        A job has claims in several lanes only after an edit has changed its target.
+        """
         self._queue = LaneQueue()
         self._ranks = self._queue.ranks
         self.in_flight = 0
@@ -107,7 +116,7 @@ class LaneScheduler:
         self._schedule_lane(lane, new=new)
 
     def set_yielding(self, namespaces: frozenset[str]) -> None:
-        """Let all other namespaces go first, also with their queued claims; none if empty."""
+        """Make these namespaces go last, including their queued claims; an empty set ends that."""
         self.yielding = namespaces
         self._lane_limit = self._max_per_lane - (self._max_per_lane // RESERVE if namespaces else 0)
         self._eager = min(self._max_eager, self._lane_limit)
@@ -134,7 +143,7 @@ class LaneScheduler:
         return bool(self._ready)
 
     def sample_queued(self, size: int) -> tuple[int, list[BufferedClaim]]:
-        """Return every n-th queued claim, about ``size`` at most, and n."""
+        """Return n and every n-th queued claim, with n chosen to give at most ``size`` claims."""
         step = 1 + sum(map(len, self._ready.values())) // size
         return step, list(islice(chain.from_iterable(self._ready.values()), 0, None, step))
 

@@ -23,10 +23,10 @@ class Lease:
         self._ends = float("-inf")
         self._gapless_since = float("inf")
         self.incarnation = ""
-        """The lease holder; empty if there is no lease."""
+        """The random id of the current lease; empty if there is no lease."""
 
     def mark_acquired(self, incarnation: str, requested_at: float) -> None:
-        """Record a newly granted lease and the node id (incarnation) that holds it."""
+        """Record a new lease, with its incarnation and the monotonic time of its request."""
         self.incarnation = incarnation
         self.mark_renewed(requested_at)
 
@@ -37,7 +37,7 @@ class Lease:
         self._ends = requested_at + self._ttl
 
     def mark_lost(self) -> None:
-        """Mark the lease as ended, and clear the id of its holder."""
+        """Mark the lease as ended, and clear its incarnation."""
         self.incarnation = ""
         self._ends = float("-inf")
         self._gapless_since = float("inf")

@@ -12,7 +12,7 @@ from tocsin.store.port import MaintenanceStore
 from tocsin.store.port.maintenance import PendingWork
 
 FAST_POLL_FACTOR = 4
-"""Maximum polling speed-up after hints and while notifications are due."""
+"""How many times as often to poll, at most, after ``wake`` or while notifications are due."""
 
 
 class WorkPoller:

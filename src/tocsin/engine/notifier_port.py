@@ -10,8 +10,8 @@ class NotificationError(Exception):
     """A notification failed. The message names the cause and, if possible, the fix.
 
     ``retry_after`` is the delay that the service requested. ``permanent`` means that a retry fails
-    until somebody intervenes, as with a revoked token. ``reference`` is set after a partial
-    delivery, and is passed to the retry.
+    until somebody intervenes, as with a revoked token. ``reference`` is the service's id of a
+    message that was sent only in part, and is passed to the retry.
     """
 
     def __init__(

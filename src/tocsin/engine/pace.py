@@ -1,7 +1,7 @@
-"""The size of the engine's steps, which grows with its load.
+"""The time between the engine's wakeups and between its commits, which grows with its load.
 
-A wakeup or a commit costs as much as many runs, so a busy node does more in each. A quiet node
-waits for nothing.
+A wakeup or a commit has a fixed cost in CPU time, so a busy node waits up to ``MAX_STEP`` and
+handles more runs in each. A quiet node waits only 1 or 2 ms.
 """
 
 from collections.abc import Callable
@@ -16,7 +16,7 @@ MAX_STEP: Millis = 25
 
 
 class Pace:
-    """Measures the sustained load, and derives from it how long work is gathered."""
+    """Measures the sustained load, and derives from it how long to wait between batches of work."""
 
     def __init__(self, monotonic: Callable[[], float]) -> None:
         self._monotonic = monotonic
@@ -32,7 +32,7 @@ class Pace:
 
     @property
     def load(self) -> int:
-        """Runs per second. It is the lower count of two seconds, so that a burst does not count."""
+        """Runs claimed per second: the lower of the last two seconds' counts, to ignore a burst."""
         self._advance()
         return min(self._counts[:2])
 
@@ -44,7 +44,7 @@ class Pace:
 
     @property
     def store_step(self) -> Millis:
-        """The least time between two claims, and between two commits of urgent results."""
+        """The least time between two claim requests, and between two commits of a busy recorder."""
         return min(MAX_STEP, MIN_STORE_STEP + max(0, self.load - QUIET) // 50)
 
     def _advance(self) -> None:

@@ -1,4 +1,4 @@
-"""Detects from samples that results are not being stored, at no cost to the recorder."""
+"""Detects that results are not being stored, by reading the recorder's counters on demand."""
 
 from tocsin.domain.instant import MINUTE, Millis
 from tocsin.engine.clock import Clock
@@ -8,7 +8,7 @@ STALLED_AFTER: Millis = MINUTE
 
 
 class RecorderHealth:
-    """Tells a recorder that stores nothing from one that cannot store single results."""
+    """Distinguishes a recorder that stores nothing from one that fails only on certain results."""
 
     def __init__(self, recorder: Recorder, clock: Clock) -> None:
         self._recorder = recorder
@@ -30,7 +30,7 @@ class RecorderHealth:
 
     @property
     def stuck(self) -> bool:
-        """Whether any result is not being stored."""
+        """Whether a result is set aside as unstorable, or results have been stalled for 10 s."""
         self._sample()
         return self._recorder.failed > 0 or self._has_lasted(
             self._waiting_since, STALLED_AFTER // 6

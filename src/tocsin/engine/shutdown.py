@@ -19,7 +19,7 @@ log = structlog.stdlib.get_logger("tocsin.engine")
 T = TypeVar("T")
 
 STORE_TIMEOUT = 5.0
-"""Extra seconds for the store after the calls' grace period."""
+"""Seconds that shutdown allows for storing results, beyond the ``shutdown_grace`` for calls."""
 
 
 class _Store(ClaimStore, NodeStore, Protocol): ...

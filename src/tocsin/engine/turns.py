@@ -1,4 +1,4 @@
-"""Even shares for several namespaces that are behind."""
+"""Sharing a node's claims evenly between several namespaces that are behind."""
 
 from dataclasses import replace
 
@@ -8,11 +8,11 @@ from tocsin.engine.backlog import Backlog
 from tocsin.store.port import ClaimRequest, ClaimResult, ClaimScope
 
 REST: Millis = 100
-"""How long a namespace gets no turn after one that took or left none of its work."""
+"""How long a namespace gets no turn after a turn that made no progress or left no work due."""
 
 
 class Turns:
-    """Gives claim requests to the namespace that gets less than the others.
+    """Gives extra claim requests (turns) to the namespace that is behind and gets the fewest runs.
 
     Claiming the oldest work would share the node in proportion to the load that each one brings.
     """
@@ -20,7 +20,7 @@ class Turns:
     def __init__(self, backlog: Backlog) -> None:
         self._backlog = backlog
         self._resume_at: dict[str, Millis] = {}
-        """Where each namespace's next turn begins, so that it reads the others' work only once."""
+        """The due time at which each namespace's next turn begins, so that no rows are reread."""
         self._rested_at: dict[str, Millis] = {}
 
     def next_turn(self, request: ClaimRequest) -> tuple[str, ClaimRequest] | None:
@@ -46,7 +46,7 @@ class Turns:
         return chosen, replace(request, scope=scope)
 
     def record(self, namespace: str, request: ClaimRequest, result: ClaimResult) -> None:
-        """Remember how far a namespace's turn has come."""
+        """Remember where a namespace's next turn begins, and whether it must wait ``REST``."""
         until = request.ahead_until if request.ahead_limit else request.now
         self._resume_at[namespace] = until if result.resume_at is None else result.resume_at
         # Rest a namespace whose turn started nothing, as when its runs only joined a queue. Its

@@ -8,7 +8,10 @@ from tocsin.engine.pace import Pace
 
 
 class WakeupTimer:
-    """A resettable one-shot timer that calls a function at a given time, or up to 1 ms early."""
+    """A resettable one-shot timer that calls a function at a given time, or up to 1 ms early.
+
+    It always waits at least ``step``, which grows with the load, so it can also be that late.
+    """
 
     def __init__(self, wake: Callable[[], None], pace: Pace) -> None:
         self._wake = wake

@@ -18,7 +18,7 @@ MAX_FIRES_PER_PLAN = 1_000
 """Maximum fire times per plan; the next claim plans the rest."""
 
 MAX_QUEUED_PER_JOB = 10
-"""Maximum waiting runs for scheduled times with overlap ``queue``; further ones are skipped."""
+"""The most scheduled runs that a job with overlap ``queue`` may queue; further ones are skipped."""
 
 
 class Timer(Value, frozen=True, kw_only=True, gc=False):
@@ -39,9 +39,9 @@ class LiveCounts(Value, frozen=True, kw_only=True):
     queued: int = 0
     """The number of executions that wait for older ones to end."""
     triggered: int = 0
-    """How many of the queued ones are triggers, which take no place from scheduled runs."""
+    """How many of the queued executions are triggers, which ``MAX_QUEUED_PER_JOB`` ignores."""
     backfilling: bool = False
-    """Whether one of them belongs to a backfill."""
+    """Whether any unfinished execution belongs to a backfill."""
     planned: frozenset[Millis] = frozenset()
     """Fire times that already have an execution; the timer revisits them after a clock reset."""
 
@@ -118,9 +118,10 @@ def apply_overlap_policy(
 def queue_on_overlap(
     overlap: Overlap, live: LiveCounts, *, scheduled: bool = True
 ) -> OverlapDecision:
-    """Decide the start of a manual retry, which queues unless runs may overlap.
+    """Decide whether a manual retry starts or queues. It is never skipped merely for an overlap.
 
-    It is for another period than the unfinished runs, so neither can stand in for the other.
+    The retry is for another period than the job's unfinished runs, so it must neither replace them
+    nor be dropped in their favour.
     """
     overlap = overlap if overlap is Overlap.ALLOW else Overlap.QUEUE
     return apply_overlap_policy(overlap, live, scheduled=scheduled)
@@ -129,7 +130,8 @@ def queue_on_overlap(
 def is_replaceable(execution: Execution) -> bool:
     """Whether overlap ``replace`` cancels an unfinished execution.
 
-    Retries stay, and so do runs that still wait for their parents. A backfill repeats its period.
+    Manual retries are kept, and so are runs that still wait for their parents. A backfill's run is
+    cancelled, because the backfill then runs that period again.
     """
     return not (execution.trigger is TriggerKind.RETRY or execution.awaits_parents)
 
@@ -174,7 +176,7 @@ def may_skip_fires(spec: JobSpec, fire_at: Millis, due: Millis, now: Millis, exa
 
 
 def plan_fires(job: Job, timer: Timer, live: LiveCounts, window: ClaimWindow) -> FirePlan:
-    """Plan executions for up to ``MAX_FIRES_PER_PLAN`` fire times that are due in the window.
+    """Plan executions for up to ``MAX_FIRES_PER_PLAN`` fire times due by ``window.until``.
 
     The misfire policy is applied to overdue fire times first, then the overlap policy to the rest.
     """

@@ -10,7 +10,10 @@ MIN_RATE = 200
 
 
 def find_causes(overdue: Mapping[str, float]) -> set[str]:
-    """Return the namespaces that have at least half as many overdue runs as the one with most."""
+    """Return the namespaces that have at least half as many overdue runs as the one with most.
+
+    The result is empty if fewer than ``MIN_BACKLOG`` runs are overdue in all.
+    """
     if sum(overdue.values()) < MIN_BACKLOG:
         return set()
     most = max(overdue.values())
@@ -18,7 +21,7 @@ def find_causes(overdue: Mapping[str, float]) -> set[str]:
 
 
 def find_heavy_namespaces(rates: Mapping[str, float], behind: Collection[str]) -> set[str]:
-    """Return the namespaces that get more runs a second than any of those that are behind.
+    """Return the namespaces whose runs a second exceed ``MIN_RATE`` and those of all in ``behind``.
 
     Namespaces without a backlog have priority. One that uses more of the node than the others may
     be on time only because of that priority.
@@ -28,7 +31,7 @@ def find_heavy_namespaces(rates: Mapping[str, float], behind: Collection[str]) -
 
 
 def choose_turn(rates: Mapping[str, float], ready: Collection[str]) -> str | None:
-    """Return the one of the ``ready`` namespaces that is furthest below an even share, if any is.
+    """Return the ``ready`` namespace with the lowest rate, if that is under 90% of the highest.
 
     ``rates`` has the runs a second of each namespace that is behind.
     """

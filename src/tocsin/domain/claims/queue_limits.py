@@ -1,7 +1,8 @@
 """How long a job's queue may grow with runs that are not for a scheduled time.
 
-The next scheduled run makes up for a skipped one, so few of them wait. Nothing makes up for a
-trigger. Its limit is therefore high, and applies only on arrival, while the caller can be refused.
+Only a few scheduled runs may queue, because the next one makes up for one that is skipped. Nothing
+makes up for a skipped trigger. The limit for triggers is therefore high, and is checked only when a
+trigger arrives, while its sender can still be told.
 """
 
 from tocsin.domain.claims.misfire_and_overlap import (
@@ -15,14 +16,16 @@ from tocsin.domain.jobs.model import JobSpec, Overlap
 MAX_QUEUED_TRIGGERS = 10_000
 
 MAX_OPEN_RUNS = 100
-"""How many runs of an ``all_runners`` job may be open at once; further ones queue.
+"""The limit on open runs of an ``all_runners`` job, which runs on every matching runner.
+
+A run is open if it is unfinished and not queued. Runs queue once more than this many are open.
 
 Each request of a runner reads all open runs of the job, so their number must stay small.
 """
 
 
 def admit_trigger(spec: JobSpec, live: LiveCounts) -> OverlapDecision:
-    """Decide the start of a trigger or a webhook delivery."""
+    """Decide whether a trigger or a delivery starts, queues, is skipped or replaces other runs."""
     overlap = spec.execution_overlap
     if spec.applied_overlap is Overlap.QUEUE:
         if live.queued >= MAX_QUEUED_TRIGGERS:
@@ -33,5 +36,5 @@ def admit_trigger(spec: JobSpec, live: LiveCounts) -> OverlapDecision:
 
 
 def count_free_places(live: LiveCounts) -> int:
-    """Count the further runs that an ``all_runners`` job may open."""
+    """Return how many more runs of an ``all_runners`` job may be unfinished without queuing."""
     return MAX_OPEN_RUNS + 1 - live.running

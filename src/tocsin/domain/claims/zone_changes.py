@@ -48,8 +48,8 @@ class TimerReplanner:
     def replan_timer(self, job: Job, fire_at: Millis, *, now: Millis, late: bool) -> Timer | None:
         """Return the job's timer under the new time zone rules; ``None`` if it is unchanged.
 
-        Set ``late`` if ``fire_at`` may already follow the new rules; it is then kept if it is
-        valid.
+        Set ``late`` if ``fire_at`` may have been computed with the new rules. The timer is then
+        kept if the schedule fires at ``fire_at`` under those rules.
         """
         schedule = job.spec.schedule
         if not schedule.uses_timezone or fire_at <= now:

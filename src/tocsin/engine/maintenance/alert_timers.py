@@ -13,10 +13,13 @@ from tocsin.store.port.maintenance import PendingWork
 SWEEP_INTERVAL: Millis = 30 * SECOND
 
 FULL_SWEEP_INTERVAL: Millis = HOUR
-"""The first sweep after a start or a change of the configuration is a full one too."""
+"""The time between full sweeps, which also look for failing subjects that have no incident.
+
+The first sweep after the node starts or the configuration changes is also a full one.
+"""
 
 PauseCallback: TypeAlias = Callable[[JobPauseRequest], Awaitable[None]]
-"""Pauses a job for a rule."""
+"""Pauses a job because an alert rule's ``pause_after`` asks for it."""
 
 
 async def ignore_pause_request(_: JobPauseRequest) -> None:
@@ -32,7 +35,7 @@ class AlertTimers:
         self._pause = pause
         self._documents = 0
         self._loaded_version: int | None = None
-        """The documents' version when the policies were last loaded."""
+        """The version of the stored configuration when the policies were last loaded."""
         self._swept_at: Millis = 0
         self._fully_swept_at: Millis = 0
         self._sweep_requested = False

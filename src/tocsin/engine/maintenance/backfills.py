@@ -10,7 +10,7 @@ from tocsin.store.port.maintenance import PendingWork
 
 
 class BackfillStarter:
-    """Starts the next run of each backfill that can. Several nodes may do this at once."""
+    """Starts the next runs of the backfills that are due. Several nodes may do this at once."""
 
     def __init__(self, *, store: BackfillStore, clock: Clock, bus: Bus) -> None:
         self._store = store
@@ -22,7 +22,7 @@ class BackfillStarter:
         return is_check_due(pending.backfill_at, now)
 
     async def step(self, now: Millis) -> None:
-        """Check the backfills that are due. One that cannot be read raises after the others."""
+        """Advance the backfills that are due. If one is unreadable, raise after trying the rest."""
         if not self._clock.ready:
             return
         failure: Exception | None = None

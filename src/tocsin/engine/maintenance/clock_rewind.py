@@ -30,7 +30,7 @@ MAX_MARK_LAG: Millis = 10 * SECOND
 """How far the watermark may lag, to avoid a write every second."""
 
 PAUSE = 0.02
-"""Seconds between two parts, in which claims and results go first."""
+"""Seconds between two batches of replanned jobs, so that claims and results can be written."""
 
 REPORT_PERIOD = 3_600.0
 """Seconds for which a backward jump is reported."""
@@ -58,7 +58,7 @@ class ClockRewind:
         self._mark: Millis | None = None
         """The cached watermark; ``None`` before the first read."""
         self._has_stranded = False
-        """Whether claims may be held that wait for an instant far ahead."""
+        """Whether this node may still hold claims that the jump has left due far in the future."""
         self._unstored: set[BufferedClaim] = set()
         """Results from before the clock went back; a retry among them is dated far ahead."""
         self._reached: Millis = 0
@@ -112,7 +112,7 @@ class ClockRewind:
         return await self._replan_if_clock_set_back(now)
 
     def clear_cache(self) -> None:
-        """Forget the cached latest clock reading, which a previous leader may have overwritten."""
+        """Forget the cached watermark, which another leader may have changed."""
         self._mark = None
 
     @property

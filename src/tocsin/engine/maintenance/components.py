@@ -32,7 +32,10 @@ MAX_PUBLISHED = 20
 """The most problems of one kind that a node publishes, since each heartbeat writes them all."""
 
 StoredCheck: TypeAlias = Callable[[Sequence[Problem], Millis], Awaitable[Iterable[Problem]]]
-"""Finds problems in stored data, so with the same result on any node; is given the open ones."""
+"""Takes the open problems and the time, and returns the problems that stored data shows.
+
+Its result is the same on every node.
+"""
 
 NodeCheck: TypeAlias = Callable[[Millis], Iterable[Problem]]
 """Returns the problems that this process has now. Called for each heartbeat: it must be cheap."""
@@ -42,7 +45,7 @@ class _Store(AlertStore, ComponentStore, NodeReader, Protocol): ...
 
 
 class ComponentWatcher:
-    """Runs the checks, and stores what differs from the open problems.
+    """Runs the checks of components, and stores the problems that are new, changed or over.
 
     A node publishes the problems in its memory with its heartbeat, so they reach the other nodes,
     also from a follower, and disappear with its lease.
@@ -63,7 +66,7 @@ class ComponentWatcher:
 
     @property
     def cannot_alert(self) -> bool:
-        """Whether the database has not taken the incident of a problem for several rounds."""
+        """Whether a problem's incident has remained unstored for over three check intervals."""
         now = self._clock.now()
         return any(now - since > 3 * CHECK_INTERVAL for since in self._unannounced.values())
 

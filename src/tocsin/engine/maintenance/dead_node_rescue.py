@@ -22,7 +22,7 @@ MIN_PAUSE = 0.1
 """Minimum seconds between checks."""
 
 UNSTABLE_POLL_FACTOR = 4
-"""Polling speed-up until this node's lease is stable."""
+"""How many times as often to check until this node has held its lease for a full lease period."""
 
 
 MIN_FORWARD_JUMP: Millis = SECOND

@@ -1,4 +1,4 @@
-"""End the waits for parents that are over, and announce what the store did to children."""
+"""End the waits of runs for their parents when due, and publish the resulting changes."""
 
 from collections.abc import Callable
 
@@ -32,11 +32,11 @@ class DependencyChecker:
         store.set_dependency_listener(self._announce)
 
     def has_work(self, pending: PendingWork, now: Millis) -> bool:
-        """Return whether a wait is due for a check, or a child has to follow an edit."""
+        """Return whether a waiting run is due for a check, or an edit has yet to reach a child."""
         return pending.dependencies_at is not None and pending.dependencies_at <= now
 
     async def step(self, now: Millis) -> None:
-        """Do all checks that are due."""
+        """Check the waiting runs that are due, and update the children of edited parents."""
         while self._clock.ready and await self._store.check_dependencies(now=now):
             now = self._clock.now()
 

@@ -12,7 +12,7 @@ from tocsin.domain.monitors.model import MIN_GRACE
 from tocsin.store.port import AlertStore, Claim
 
 SHORT_CALL: Millis = SECOND
-"""The lateness of a shorter call is reported with its result."""
+"""A call is checked for a late start once it has run this long. A shorter one is when it ends."""
 
 
 class OverrunDetector:

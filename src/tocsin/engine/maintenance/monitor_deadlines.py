@@ -75,7 +75,7 @@ class MonitorDeadlines:
         return count
 
     def clear_cache(self) -> None:
-        """Forget when Tocsin last recorded that it was up; another leader may have since."""
+        """Forget the cached time at which Tocsin was last up; another leader may have moved it."""
         self._heartbeat_at = None
 
     async def _handle_clock_set_back(self, now: Millis) -> None:

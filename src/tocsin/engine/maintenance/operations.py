@@ -1,4 +1,4 @@
-"""Continue unfinished operations, with the namespaces in turn."""
+"""Continue operations: stored changes that are too large for one transaction."""
 
 from collections.abc import Callable, Collection, Mapping
 from itertools import count
@@ -8,14 +8,14 @@ from tocsin.domain.instant import SECOND, Millis
 from tocsin.store.port.operations import Operation, OperationKind, OperationStore
 
 DELAY: Millis = SECOND
-"""For how long an operation is left to its request, or left alone after an error."""
+"""How long to leave an operation alone after an error, or while an API request may be doing it."""
 
 _DONE_BY_REQUESTS = (OperationKind.JOB_BATCH, OperationKind.JOB_CHANGE, OperationKind.CALENDAR_EDIT)
-"""A request takes these steps itself, because its response describes their result."""
+"""The operations that the API request performs itself, because its response gives their result."""
 
 
 class OperationResumer:
-    """Takes one step for each namespace in a round, in the operation that has waited longest."""
+    """Continues operations in rounds: one step of each namespace's longest-waiting operation."""
 
     def __init__(
         self,
@@ -32,7 +32,7 @@ class OperationResumer:
         self._delayed_at: dict[Operation, Millis] = {}
 
     async def step(self, _now: Millis) -> None:
-        """Finish the operations. One that fails holds up no other, and raises after them."""
+        """Continue operations until none is ready. If one fails, go on, and raise at the end."""
         rounds: dict[tuple[OperationKind, str], int] = {}
         numbers, failure = count(1), None
         while chosen := self._choose(await self._store.list_operations(), rounds):

@@ -51,7 +51,7 @@ _DIGEST_TYPES: dict[MessagePriority | None, NotificationType] = {
 
 
 MAX_LAST_SUCCESSES = 3
-"""For how many missed jobs and monitors a message gives the last success."""
+"""The most missed jobs and monitors for which one message gives the time of the last success."""
 
 
 class _Store(
@@ -170,7 +170,7 @@ class Outbox:
             log.warning("alert.not_noted", channel=message.channel, error=str(error))
 
     async def _add_open_periods(self, incident: Incident) -> Incident:
-        """Count what recovered jobs leave to repair. The message is sent even if that fails."""
+        """Add each recovered job's number of undone periods. An error is only logged."""
         ids = [
             subject.id
             for subject in incident.subjects

@@ -12,7 +12,11 @@ from tocsin.store.port.reliability import ROLL_UP_AFTER, ReliabilityStore
 BACKFILL_BATCH = 20_000
 
 BACKFILL_DELAY: Millis = 5 * SECOND
-"""Time for the results that ended just before the journal began to be stored."""
+"""How long to wait before counting the executions that predate the journal of results.
+
+New results are counted from that journal. A run that ended just before the journal began needs this
+time to be stored.
+"""
 
 
 class RollupUpdater:
@@ -38,7 +42,7 @@ class RollupUpdater:
         self._summed_before: Day | None = None
 
     async def step(self, now: Millis) -> None:
-        """Update the daily counts, backfilling them after an upgrade, and delete old ones."""
+        """Update the daily counts, add any history that predates them, and delete old ones."""
         store = self._store
         # Count results before retention deletes them. A deleted one-off job is purged with its
         # execution, and its tags would then be unknown.

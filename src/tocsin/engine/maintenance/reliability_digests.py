@@ -25,7 +25,7 @@ class DigestScheduler:
         self._store = store
         self._clock = clock
         self._documents = 0
-        """``PendingWork.documents`` at the last poll."""
+        """The version of the stored configuration at the last poll."""
         self._idle = range(0)
         """The instants at which nothing can be due."""
 
@@ -36,7 +36,7 @@ class DigestScheduler:
         return pending_work.documents != 0 and now not in self._idle
 
     async def step(self, now: Millis) -> None:
-        """Queue the digests that are due. After an outage, only the newest period is sent."""
+        """Queue the digests that are due. After an outage, only the last week or month is sent."""
         if not self._clock.ready:
             return
         start = now - (now - SEND_AFTER) % DAY

@@ -22,13 +22,13 @@ from tocsin.store.port import (
 from tocsin.store.port.documents import DocumentKind
 
 BATCH = 500
-"""Rows deleted in one transaction: a few milliseconds of the one writer."""
+"""Rows deleted in one transaction, which blocks other writes for a few milliseconds."""
 
 MAX_BATCH = 5_000
 """The largest batch of a busy node that is behind with deleting executions."""
 
 BATCH_SECONDS = 0.5
-"""How long a larger batch may take. Claims wait for it, and run only a second ahead."""
+"""Seconds that an enlarged batch may take. Claims wait for it, and are made only a second ahead."""
 
 STEP_BATCHES = 100
 """Batches after which a step ends, so that new results are counted for reports in between."""
@@ -49,10 +49,11 @@ class _MonitorRetentionStore(AlertStore, DocumentStore, MonitorStore, Protocol):
 class ExecutionRetention:
     """Deletes ended executions that are older than their retention.
 
-    Each step applies the server's retention. Once in ``visit_interval`` it also visits every job.
-    After a step that left work, a batch has twice as many rows as the node stored during the last
-    one. With a fixed size, a busy node would store faster than it deletes. Punctuality comes
-    first, so slow batches shrink again.
+    Each step applies the server's retention. Once in ``visit_interval`` it also *visits* every job,
+    to apply that job's own retention and the retention of successes. After a step that left work, a
+    batch grows to twice the number of results that the node stored during the previous batch. With
+    a fixed size, a busy node would store faster than it deletes. A batch that takes over
+    ``BATCH_SECONDS`` delays claims, so the next one is smaller.
     """
 
     def __init__(
@@ -74,7 +75,7 @@ class ExecutionRetention:
         self._visit_interval = visit_interval
         self._visited_at: Millis | None = None
         self._next_job: str | None = None
-        """Where an unfinished visit continues."""
+        """The id of the job at which an unfinished visit continues."""
         self.is_behind = False
         """Whether the last step left work, so that the next should follow soon."""
 

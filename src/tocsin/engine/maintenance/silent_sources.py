@@ -1,4 +1,4 @@
-"""Show the monitors of a silent source as unknown, until it returns."""
+"""Show a source's monitors as unknown while the source has stopped contacting Tocsin."""
 
 from collections.abc import Callable
 
@@ -24,7 +24,11 @@ Sources then get time to report again before they count as silent.
 
 
 class SilentSources:
-    """Changes only the health that is shown. Deadlines are held whether or not this has run."""
+    """Marks the healthy monitors of a silent source as unknown, and restores them when it returns.
+
+    This changes only what is shown. The deadlines of those monitors are suspended whether or not
+    this task has run.
+    """
 
     def __init__(self, *, store: SourceStore, clock: Clock) -> None:
         self._store = store

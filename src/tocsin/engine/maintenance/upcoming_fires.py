@@ -9,10 +9,13 @@ from tocsin.store.port import MaintenanceStore
 from tocsin.store.port.maintenance import PendingWork, UpcomingFire
 
 ForecastListener: TypeAlias = Callable[[Sequence[UpcomingFire]], frozenset[int]]
-"""Takes fires that replace those of the last forecast, and returns the lanes it has a use for."""
+"""Takes the upcoming fires, which replace those that it was last given.
+
+Returns the lane numbers for which it prepares connections.
+"""
 
 FIRES_PER_SECOND = 1_000
-"""A large forecast is renewed later, so that it reads no more than this on average."""
+"""The average rate at which upcoming fires are read. After a large read, the next one waits."""
 
 
 class FireForecaster:
@@ -44,7 +47,7 @@ class FireForecaster:
         self._in_use = False
         self._paused = range(0)
         self._ignored: dict[int, Millis] = {}
-        """Lanes that the listener had no use for, and when."""
+        """The lane numbers that the listener did not return, and when. Queries skip them."""
 
     def has_work(self, _: PendingWork, now: Millis) -> bool:
         """Whether a job fires soon, or connections are being prepared for upcoming fires."""

@@ -33,10 +33,10 @@ from tocsin.store.port.maintenance import PendingWork
 log = structlog.stdlib.get_logger("tocsin.engine")
 
 RULES = "zone_rules"
-"""The version in force and the one before it, with a space between."""
+"""The metadata key of the current and the previous version of the rules, separated by a space."""
 
 SETTLED = "zone_rules_settled"
-"""Key of the version that all timers use, including those planned by lagging nodes."""
+"""The metadata key of the version that all timers follow, even those planned during the switch."""
 
 PAGE = 500
 

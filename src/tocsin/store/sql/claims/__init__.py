@@ -1,9 +1,14 @@
 """The transactions that claim due work for a node, and that store the results of its calls.
 
-``domain.claims`` explains the terms. A claim (``due_work``) reads due timers and pending executions
-(``candidates``), loads their jobs (``loading``), and then plans and writes them (``assignment``).
-If more is due than the node can take, a quarter of the claim goes to the newest work, so that a
-backlog does not delay new fires, and the rest to the oldest, so that it does not starve.
+A job's *timer* holds the time of its next scheduled run, or *fire*. Most runs are claimed about a
+second *ahead*. An *exact* job, such as one that limits overlap or has a pool, is claimed only when
+it can start. A node's *incarnation* is the id of its current lease, and a *lane* is a numbered
+group of targets. ``domain.claims`` explains how fires are planned.
+
+A claim (``due_work``) reads due timers and pending executions (``candidates``), loads their jobs
+(``loading``), and then plans and writes them (``assignment``). If more is due than the node can
+take, a quarter of the claim goes to the newest work, so that a backlog does not delay new fires,
+and the rest to the oldest, so that it does not starve.
 
 What must stay true:
 

@@ -52,7 +52,7 @@ class Assignment:
     """How many more runs the node can take, by whether they are exact."""
     more: bool
     left_from: list[Millis]
-    """The due times from which a limit has left work unclaimed."""
+    """The due times of work that a limit has left unclaimed; the earliest is where to resume."""
     broken_executions: list[str]
     broken_timers: list[str] = field(default_factory=list)
     claims: list[Claim] = field(default_factory=list)
@@ -69,7 +69,7 @@ class Assignment:
 def assign_work(
     tx: Transaction, request: ClaimRequest, work: LoadedWork, plan: Planner
 ) -> Assignment:
-    """Decide on each candidate, and write in bulk.
+    """Plan each due timer and claim each due execution, within the limits, and write in bulk.
 
     A planned execution that already exists does not count against the node's limit, so planning and
     writing repeat until the limit is reached or no work is left.

@@ -17,13 +17,13 @@ from tocsin.store.sql.jobs.tables import timers as timer_table
 from tocsin.store.sql.operations.rows import HAS_JOB_CHANGES
 
 CLAIM_CONDITIONS = f"(SELECT min(namespace) FROM pool_entries) IS NOT NULL, {HAS_JOB_CHANGES}"  # noqa: S608
-"""Whether any pool is in use, and whether any change of a job is unfinished."""
+"""SQL for two flags: whether any run is in a pool, and whether a job's edit is partly applied."""
 
 EXTRA_CANDIDATES = 100
 """Rows read beyond the limit, since skipped or cancelled work uses no capacity."""
 
 MAX_SCOPE_ROWS = 200_000
-"""The most rows of one kind that a claim with a ``ClaimScope`` may scan.
+"""The most rows of one kind that a claim may scan if it skips some namespaces (``ClaimScope``).
 
 The limit lets the claim end well within the node's lease.
 """
@@ -31,19 +31,19 @@ The limit lets the claim end well within the node's lease.
 MAX_SHARED_CHILDREN = 40
 """The most timers of jobs with parents that one claim plans while other namespaces wait for it.
 
-Each costs as much time as five timers of other jobs.
+Planning such a timer takes five times as long as planning another.
 """
 
 AnyRow = TypeVar("AnyRow", bound=Sequence[Any])
 
 Candidate: TypeAlias = tuple[Millis, str, bool, Any]
-"""The due instant, the id of the job or execution, whether it is exact, the row."""
+"""A due timer or execution, as (due time, job or execution id, whether it is exact, its row)."""
 
 _AVAILABLE_AT = EXECUTION_COLUMNS.index("available_at")
 
 
 def _overflow_time(due: Column[int], *, exact: bool, since: str) -> ColumnElement[int]:
-    """Select the latest due time that does not fit in a scope. This reads only an index."""
+    """Select the due time of the newest row that would exceed ``MAX_SCOPE_ROWS``, from an index."""
     return (
         select(due)
         .where(due.between(bindparam(since), bindparam("now" if exact else "until")))
@@ -71,11 +71,11 @@ class DueWork(NamedTuple):
     executions: list[Row]
     more: bool
     unread_from: list[Millis]
-    """The due times at which full pages of timers and unqueued executions end."""
+    """The last due time read by each query of timers or unqueued executions that hit its limit."""
 
 
 def read_due_work(conn: Connection, statements: Statements, request: ClaimRequest) -> DueWork:
-    """Read the oldest due work of each requested kind, and the newest if there is too much."""
+    """Read the oldest due work, and also the newest if there is more than the request can take."""
     busy = ahead_busy = ClaimExclusions(request.busy_lanes, request.busy_jobs, request.capabilities)
     if (scope := request.scope) is not None:
         since, ahead_since = _bound_scope(conn, request, scope)
@@ -196,7 +196,7 @@ def _job_id(candidate: Candidate) -> str:
 def _bound_scope(
     conn: Connection, request: ClaimRequest, scope: ClaimScope
 ) -> tuple[Millis, Millis]:
-    """Return ``since`` and ``ahead_since``, raised if the scope spans too many rows."""
+    """Return the scope's two earliest due times, raised to scan at most ``MAX_SCOPE_ROWS`` rows."""
     bounds = {"since": scope.since, "ahead_since": scope.ahead_since, "rows": MAX_SCOPE_ROWS}
     bounds |= {"now": request.now, "until": request.ahead_until}
     found: Sequence[Millis | None] = conn.execute(_OVERFLOW_TIMES, bounds).one()

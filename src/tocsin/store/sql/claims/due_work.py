@@ -1,7 +1,7 @@
 """The claim transaction, which turns due timers into executions and assigns due work to a node.
 
-Each claim is a row. With one row per batch, the primary key would not make fire times unique, and
-rescue, overlap, cancelling and lists would need a second lookup.
+Each claimed run has its own row. With one row per batch, the primary key would not make fire times
+unique, and rescue, overlap, cancelling and lists would need a second lookup.
 """
 
 import dataclasses
@@ -120,7 +120,8 @@ def _settle_runs(
 ) -> tuple[list[Claim], list[Execution], bool]:
     """Record the runs that have ended, and then give the others their parameters and windows.
 
-    Returns the claims to start, the ended runs, and whether a later window had overtaken any.
+    Returns the claims to start, the ended runs, and whether any run was cancelled because the
+    window of a later run has already covered its time.
     """
     claims, closed = [*assigned.claims, *admitted.claims], [*assigned.closed, *admitted.cancelled]
     windowed = work.windowed.union(find_windowed(claim.job for claim in admitted.claims))
@@ -146,8 +147,8 @@ def _find_catching_up(
 ) -> set[str]:
     """Return the ids of the jobs whose skipped fire times need no alert, since a run follows.
 
-    That is not so for a job with the misfire policy ``skip`` and a grace period of its own, whose
-    user wants to hear of each skipped time.
+    A job with the misfire policy ``skip`` is included only if one of its runs is starting and it
+    sets no misfire grace. A user who sets both wants to hear of each skipped time.
     """
     known = filter(None, (jobs.get(execution.job_id) for execution in closed))
     later = {job.id for job in known if job.spec.misfire.policy is not MisfirePolicy.SKIP}
@@ -166,7 +167,10 @@ def _count_completed_jobs(tx: Transaction, jobs: Sequence[Job]) -> None:
 def _find_next_due(
     tx: Transaction, request: ClaimRequest, *retries: Millis | None
 ) -> tuple[Millis | None, Millis | None]:
-    """Return ``wake_at`` and ``exact_at``, given the times at which steps want another try."""
+    """Return when work of any requested kind is next due, and when exact work is.
+
+    ``retries`` are times at which to claim again anyway. They count as exact work.
+    """
     limits = (False, request.ahead_limit), (True, request.exact_limit)
     kinds = [exact for exact, limit in limits if limit > 0]
     due = tx.statements.next_due(tx.conn, after=request.now, busy=request.busy_lanes, kinds=kinds)

@@ -39,7 +39,7 @@ def cancel_forbidden_retries(
     now: Millis,
     cancel_check: CancelCheck,
 ) -> list[Execution]:
-    """Return the execution results, with a retry cancelled if its job may no longer run."""
+    """Return the results, cancelling each pending retry whose job may no longer run."""
     retries = [result for result in results if result.state is _PENDING]
     if not retries:
         return list(results)

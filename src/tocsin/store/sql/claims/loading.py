@@ -46,22 +46,22 @@ class LoadedWork(NamedTuple):
     """In the order in which to take them."""
     jobs: Mapping[str, Job]
     lost_jobs: set[str]
-    """The jobs without a row. Any other that ``jobs`` lacks is unreadable."""
+    """The ids of jobs that have no row. Any other job missing from ``jobs`` is unreadable."""
     windowed: set[str]
-    """The jobs with ``{{ since }}``. Their timers may not be exact, if format 4 wrote them."""
+    """The ids of jobs that use ``{{ since }}``. Timers stored in format 4 may not say exact."""
     live: Mapping[str, LiveCounts]
     max_runs: Mapping[str, int]
-    """How many runs the timer of each large job may claim."""
+    """For each job with a large definition, the most runs that may be claimed from its timer."""
     unreadable: list[str]
     """The ids of the executions whose rows cannot be decoded."""
     more: bool
     unread_from: list[Millis]
     retry_at: Millis | None
-    """When to come back for the work that the budget has left."""
+    """When to claim again for the work that exceeded this claim's budget of bytes, if any did."""
 
 
 def load_due_work(tx: Transaction, request: ClaimRequest, budget: PayloadBudget) -> LoadedWork:
-    """Lock and load due timers and executions, as far as the budget allows."""
+    """Lock and load due timers and executions with their jobs, within the budget of bytes."""
     work, retry_at = read_due_work(tx.conn, tx.statements, request), None
     versions = {timer[0]: timer[4] for _, timer in work.timers}
     versions.update({row[1]: row[EXECUTION_WIDTH] for row in work.executions})
@@ -99,8 +99,8 @@ def _leave_work(
 ) -> DueWork:
     """Remove the timers that did not fit into this claim's budget of bytes.
 
-    ``left`` says for each timer or run whether the node has memory for it. Those for which it has
-    are read by the next claim.
+    ``left`` maps the id of each timer or run that did not fit to whether the node has memory for
+    it. If so, the next claim reads it.
     """
     timers = {timer[0]: timer[2] for _, timer in work.timers if timer[0] in left}
     runs = {row[0]: row[_AVAILABLE_AT] or row[_DUE] for row in work.executions if row[0] in left}

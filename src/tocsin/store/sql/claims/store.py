@@ -1,4 +1,4 @@
-"""The SQL implementation of ``ClaimStore``."""
+"""The store's methods that claim due work, release claims and record the results of calls."""
 
 from collections.abc import Collection, Sequence
 
@@ -49,7 +49,7 @@ _OWNED_VERSIONS = BulkQuery(
 
 
 class SqlClaims(StoreBase, ClaimStore):
-    """The SQL implementation of ``ClaimStore``."""
+    """Claims work for nodes and stores their results in SQL, as ``ClaimStore`` specifies."""
 
     @override
     async def claim(self, request: ClaimRequest, plan: Planner) -> ClaimResult:

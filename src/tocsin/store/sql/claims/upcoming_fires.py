@@ -52,7 +52,11 @@ UPCOMING = BulkQuery(
     .order_by(_RANKED.c.place, _RANKED.c.due_at)
     .limit(bindparam("limit"))
 )
-"""Parameters: after, until, skip (lanes), per_lane, limit."""
+"""Selects the timers due in ``(after, until]``, except those in the lanes ``skip``.
+
+Each lane gives at most ``per_lane`` timers for each due time, and the lanes take turns up to
+``limit`` rows in all.
+"""
 
 _NODE_COUNT = select(func.count()).select_from(nodes)
 

@@ -5,7 +5,9 @@ edit, or a policy that skips it. Each of them calls ``record_outcomes`` (``finis
 function stores what it can at once, and *notes* the rest in the ``Transaction``. Just before the
 commit, ``finish_transaction`` acts on those notes. A job's *health* is its last result and its
 number of consecutive failures. A *signal* is a change of health, from which ``domain.alerts`` opens
-or closes an incident.
+or closes an incident. A *wait* is the stored record that a run is waiting for a parent, and to
+*release* the run is to end its wait so that it can start. An *operation* is stored work that is
+done in several transactions.
 
 For example, the last attempt of a nightly ``load`` job fails, and its child ``report`` is waiting
 for it. ``record_outcomes`` counts the run in the statistics, adds a failure to the job's health

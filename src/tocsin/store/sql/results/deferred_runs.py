@@ -55,7 +55,7 @@ def update_run(
 def load_runs(
     conn: Connection, statements: Statements, cache: JobCache, encoded: Sequence[str]
 ) -> list[DeferredRun]:
-    """Add their executions and jobs to encoded attempts, and return those that are still open."""
+    """Decode attempts and load their executions and jobs; omit attempts no longer awaited."""
     attempts = [decode_attempt(data) for data in encoded]
     if not attempts:
         return []
@@ -96,7 +96,10 @@ def load_run(
 
 
 def end_if_superseded(run: DeferredRun) -> DeferredRun:
-    """End a deferred attempt if an older node, unaware of it, has cancelled its execution."""
+    """Return the run with its attempt marked as ended, if the execution no longer waits for it.
+
+    A node of an older version can cancel an execution without updating its deferred attempt.
+    """
     execution = run.execution
     if execution.deferred and run.attempt.number == len(execution.attempts) + 1:
         return run

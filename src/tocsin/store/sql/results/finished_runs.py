@@ -34,7 +34,7 @@ from tocsin.store.sql.results.undone_work import update_list, warn_of_incomplete
 from tocsin.store.sql.stats.counters import EXCUSED, namespaced_name
 
 NO_NODE = ""
-"""The node key for counting executions ended by a user, an edit or a rescue."""
+"""The node under which the statistics count runs ended by a user, an edit or a node's death."""
 
 
 def record_outcomes(

@@ -70,7 +70,7 @@ def _record_results(
     limits: RunLimits,
     now: Millis,
 ) -> list[Signal]:
-    """Update job health, and return alert events for failures, delays and recoveries."""
+    """Update the jobs' health; return signals for failures, late or slow runs, and recoveries."""
     conn = tx.conn
     failing = load_earlier_failures(tx, results) if lookups.failing else {}
     streaks = Streaks(results, failing, partial(success_makes_up_for, tx))
@@ -110,7 +110,11 @@ def _record_results(
 def _earlier_signals(
     conn: Connection, results: Sequence[Execution], streaks: Streaks, limits: RunLimits
 ) -> list[Signal]:
-    """Return the signals of the results before each job's last; call it before health changes."""
+    """Return the signals of all results but each job's last, for jobs with a failed or late run.
+
+    A slow run counts too. Call this before the jobs' health is updated, because it reads their
+    stored counts of failures.
+    """
     counted = [run for run in results if run.id not in streaks.ignored]
     troubled = {
         run.job_id
@@ -137,7 +141,7 @@ def _earlier_signals(
 def _late_or_slow_signals(
     last: Mapping[str, Execution], failures: Mapping[str, int], limits: RunLimits
 ) -> dict[str, Signal]:
-    """Return alert events for jobs that succeeded but started late or ran too long."""
+    """Return signals, by job id, for jobs that succeeded but started late or ran too long."""
     found = {}
     for job_id, ended in last.items():
         if job_id not in failures and (signal := late_or_slow_signal(ended, limits)) is not None:

@@ -55,13 +55,13 @@ CATCH_UP_RECHECK: Millis = 5 * SECOND
 MAX_CAUSES = 50
 
 READS_PER_BACKLOG = 20
-"""A namespace's turn has at least this fraction (one in 20) of its due waits.
+"""A batch takes at least one in this many of each namespace's due waits, up to ``MAX_SHARES``.
 
-Dividing the waits by namespace reads all of them, so short turns would make that quadratic.
+Choosing a batch reads all due waits, so batches of a fixed size would take quadratic time.
 """
 
 MAX_SHARES = 10
-"""A namespace's turn has at most this many times the usual number of waits."""
+"""A batch takes at most this many times a namespace's usual share of due waits."""
 
 wait = parent_waits.c
 
@@ -109,31 +109,37 @@ _AWAITED = select(wait.parent_id).where(in_ids(wait.job_id)).distinct().order_by
 
 
 def list_due_waits(conn: Connection, now: Millis, limit: int) -> Sequence[tuple[str, str]]:
-    """Return the executions whose check is due and their jobs, once for each awaited parent."""
+    """Return (execution id, job id) of the oldest waits due for a check, one per awaited parent."""
     return conn.execute(_FIRST_DUE, {"now": now, "limit": limit}).all()
 
 
 def list_waits_in_turn(conn: Connection, now: Millis, share: int) -> dict[str, str]:
-    """Return at least ``share`` of each namespace's oldest due waits, one of each in turn."""
+    """Return each namespace's oldest due waits, interleaved, as job ids by execution id.
+
+    A namespace gets up to ``share`` waits, or up to ``MAX_SHARES`` times that if it has a backlog.
+    """
     values = {"now": now, "share": share, "most": share * MAX_SHARES}
     return dict(conn.execute(_IN_TURN, values).all())
 
 
 def keep_due_waits(conn: Connection, ids: Collection[str], now: Millis) -> set[str]:
-    """Return those of some executions whose check is due."""
+    """Return the execution ids, among ``ids``, that have a wait that is due for a check."""
     return set(conn.scalars(_STILL_DUE, {"ids": sorted(ids), "now": now}))
 
 
 def list_due_waits_of_jobs(
     conn: Connection, job_ids: Collection[str], now: Millis, limit: int
 ) -> Sequence[tuple[str, str]]:
-    """Like ``list_due_waits``, for some jobs and in no order."""
+    """Return (execution id, job id) for up to ``limit`` due waits of these jobs, in no order."""
     values = {"ids": sorted(job_ids), "now": now, "limit": limit}
     return conn.execute(_DUE_OF_JOBS, values).all() if job_ids else ()
 
 
 def take_first_waits(conn: Connection, runs: Mapping[str, str], limit: int) -> dict[str, str]:
-    """Return the first runs that have ``limit`` parents in all. ``runs`` maps ids to jobs' ids."""
+    """Return the leading runs whose numbers of parents add up to at most ``limit``.
+
+    ``runs`` maps execution ids to job ids. The first run is returned even if it exceeds the limit.
+    """
     if len(runs) * MAX_PARENTS <= limit:
         return dict(runs)
     first = list(islice(runs.items(), limit))
@@ -149,7 +155,7 @@ def _find(conn: Connection, query: Any, ids: Iterable[str]) -> set[str]:
 
 
 class WaitResolver:
-    """Decides about waiting executions within one transaction, and adds them to ``changes``."""
+    """Releases or skips runs that wait for parents, in one transaction, and adds to ``changes``."""
 
     def __init__(
         self, tx: Transaction, links: ParentLinks, changes: DependencyChanges, now: Millis
@@ -164,8 +170,9 @@ class WaitResolver:
     def conclude(self, ids: Collection[str]) -> None:
         """Release or end those executions whose wait is over.
 
-        Ending one waits for other locks, so this must precede ``lock_dependencies``. Neither
-        decision needs that lock: a concurrent change of a parent counts as the later event.
+        Ending a run takes locks that must not be requested after ``lock_dependencies``, so call
+        this first. Neither releasing nor ending needs the lock of dependencies: a concurrent change
+        of a parent counts as the later event.
         """
         runs, definitions, decisions = self._decide(ids)
         live = self._lock_jobs_with_overlap(definitions, runs, decisions)
@@ -182,7 +189,9 @@ class WaitResolver:
     def update(self, ids: Collection[str]) -> None:
         """Release the executions that can start, and store what wakes the others.
 
-        This needs ``lock_dependencies``, and so leaves to ``conclude`` what would wait for a lock.
+        The caller holds ``lock_dependencies``, and so must not wait for the locks that ending or
+        replacing a run needs. Such runs are made due for another check, in which ``conclude``
+        handles them.
         """
         conn, now = self._conn, self._now
         runs, definitions, decisions = self._decide(ids)
@@ -219,12 +228,12 @@ class WaitResolver:
         add_signals(self._tx, [blocked_signal(run) for run in own])
 
     def postpone(self, ids: Collection[str]) -> None:
-        """Leave executions to the next ``check_dependencies``."""
+        """Leave waiting executions to the next periodic check of dependencies."""
         make_due(self._conn, ids, self._now + 1)
         self._changes.more |= bool(ids)
 
     def postpone_new(self, runs: Iterable[Execution]) -> None:
-        """Leave new runs to the next ``check_dependencies``.
+        """Leave new runs to the next periodic check of dependencies.
 
         Their check is due at once, so that a later run of the same job cannot start before them.
         """
@@ -235,7 +244,10 @@ class WaitResolver:
     def _decide(
         self, ids: Collection[str]
     ) -> tuple[list[Execution], dict[str, Job], dict[str, Decision]]:
-        """Lock the executions that still wait, except locked ones, and decide about each."""
+        """Lock the executions that still wait, and decide whether each starts, waits or is skipped.
+
+        Those that another transaction has locked are omitted.
+        """
         conn, now = self._conn, self._now
         rows = [
             row for part in sorted_chunks(ids) for row in conn.execute(_TRY_LOCK, {"ids": part})
@@ -267,7 +279,10 @@ class WaitResolver:
         runs: Sequence[Execution],
         decisions: Mapping[str, Decision],
     ) -> dict[str, LiveCounts]:
-        """Count the other runs of jobs that limit overlap. A job that is locked is omitted."""
+        """Lock the jobs that limit overlap and have a run to release; count their unfinished runs.
+
+        A job that another transaction has locked is omitted.
+        """
         limited = (
             run.job_id
             for run in runs
@@ -287,7 +302,11 @@ class WaitResolver:
         *,
         may_end: bool = False,
     ) -> list[Execution]:
-        """Apply the overlap policy to a run that is due now; return nothing if that must wait."""
+        """Make a run due, and apply its overlap policy; return the changed run in a list.
+
+        The list is empty if the run must be checked again later: its job is not in ``live``, or the
+        policy would skip or replace a run and ``may_end`` is false.
+        """
         overlap, now = job.spec.execution_overlap, self._now
         # A bulk retry spreads its runs over time, so a retry keeps a due time that is still ahead.
         due = max(now, run.due) if run.trigger is TriggerKind.RETRY else now
@@ -336,7 +355,7 @@ class WaitResolver:
         return close_execution(_with_wait(run, record), State.SKIPPED, reason, self._now)
 
     def _trace(self, unmet: Sequence[Need]) -> tuple[str, ...]:
-        """Return the ids of parents, followed by those of what they wait for in turn."""
+        """Return the ids of the awaited parents, then of those that they await, and so on."""
         causes = level = [need.id for need in unmet]
         while level and len(causes) < MAX_CAUSES:
             awaited = self._conn.scalars(_AWAITED, {"ids": level})

@@ -1,7 +1,8 @@
 """Creating the runs of the children of a parent that has no schedule, when that parent succeeds.
 
-A parent with few children gets their runs in the transaction of its success. For one with many,
-that transaction stores an operation, which maintenance continues with a page in each step.
+Up to ``CHILDREN_PER_PAGE`` children get their runs in the transaction that stores the success. If
+there are more, that transaction stores an operation, and maintenance creates the runs page by page.
+A *follower* here is a child that gets a run for each such success of its first parent.
 """
 
 from collections import deque
@@ -47,14 +48,15 @@ _NEWEST_CHILD = (
 
 
 def start_followers(tx: Transaction, work: DependencyWork) -> bool:
-    """Create the runs that follow this transaction's successes; return whether some must wait."""
+    """Create children's runs for this transaction's successes; return whether any are postponed."""
     return bool(work.inherited) and _Starter(tx, work).finish(work.inherited)
 
 
 def continue_start(tx: Transaction, operation: Operation, now: Millis) -> None:
-    """Reach the next children, as far as they have ``WAITS_PER_TRANSACTION`` parents in all.
+    """Create the runs of an operation's next page of children, and save or finish the operation.
 
-    All of their runs are then checked in this transaction, so that no later run overtakes one.
+    The parents of the page's children add up to at most ``WAITS_PER_TRANSACTION``. All the new runs
+    can therefore be checked in this transaction, so that no later run starts before one of them.
     """
     if (locked := lock_operation(tx.conn, operation)) is None:
         return
@@ -84,7 +86,7 @@ class _Starter:
         self._skipped: list[Execution] = []
 
     def finish(self, successes: Sequence[Inheritance]) -> bool:
-        """Create the runs below parents with few children; return whether any were postponed."""
+        """Create the children's runs for each success; return whether any went to an operation."""
         conn, has_queued = self._tx.conn, False
         pending = deque(map(Start, dict.fromkeys(successes)))
         while pending:
@@ -104,7 +106,7 @@ class _Starter:
         return has_queued
 
     def read_page(self, start: Start, limit: int) -> tuple[Sequence[Any], bool]:
-        """Return the next children of a start, and whether they are its last."""
+        """Return the next page of the successful parent's children, and whether it is the last."""
         parent_id = start.success.parent_id
         values = {"of": parent_id, "after": start.after, "last": start.last, "limit": limit + 1}
         rows = self._tx.conn.execute(_PAGE, values).all()
@@ -112,7 +114,7 @@ class _Starter:
         return page, len(page) == len(rows)
 
     def load_followers(self, rows: Sequence[Any]) -> dict[str, Job]:
-        """Load those children that get a run, if only a skipped one."""
+        """Load the children that get a run for this parent's success. A paused one's is skipped."""
         ids = (row.id for row in rows if row.position == 0)
         found = load_jobs(self._tx.conn, self._tx.cache, ids)
         return {job.id: job for job in found.values() if is_started_by_first_parent(job)}
@@ -123,7 +125,8 @@ class _Starter:
         """Create the runs of some children for a parent's success.
 
         If a monitor's report began the chain, each job that it starts gets an audit entry. Returns
-        the children whose own children still need theirs.
+        the success once for each of those jobs that has children, so that these get audit entries
+        too.
         """
         self._room -= sum(map(_measure, rows))
         jobs = [followers[row.id] for row in rows if row.id in followers]
@@ -138,7 +141,7 @@ class _Starter:
         return [success._replace(parent_id=job_id, audit_only=True) for job_id in parents]
 
     def _create_runs(self, success: Inheritance, jobs: Sequence[Job]) -> list[Job]:
-        """Return the jobs that had no run for the period."""
+        """Create each job's run for the success's period; return the jobs that got a new one."""
         tx, now, runs = self._tx, self._work.now, []
         wanted = {job.id: job for job in self._omit_covered(jobs, success.key)}
         for job in wanted.values():
@@ -153,7 +156,7 @@ class _Starter:
         return [wanted[run.job_id] for run in new]
 
     def _omit_covered(self, jobs: Sequence[Job], key: PeriodKey) -> Sequence[Job]:
-        """Omit the jobs that a user has run or marked for that time already."""
+        """Omit the jobs whose period ``key`` a user has already run or marked."""
         if key.trigger_id:
             return jobs
         reader = SqlPeriodReader(self._tx.conn, self._tx.cache, self._work.now, unstarted=False)
