@@ -39,9 +39,10 @@ class Follower(NamedTuple):
 
 
 def is_started_by_first_parent(job: Job) -> bool:
-    """Whether a child gets a run for a success that its first parent had without a schedule.
+    """Whether a child gets a run when its first parent succeeds while that parent has no schedule.
 
-    Its copy of the parent's schedule does not matter, because that may be older or newer.
+    The schedule that the child has copied is ignored, because the parent may have been edited just
+    before or after the success.
     """
     spec = job.spec
     follows = spec.inherits_schedule and not spec.after[0].standby
@@ -74,7 +75,7 @@ class InheritedFields(NamedTuple):
 
 
 def follow_edit(follower: Follower, parent: InheritedFields) -> JobSpec:
-    """Return a follower's definition after an edit of that parent."""
+    """Return a child's definition with its parent's new name and, if it inherits that, schedule."""
     spec = follower.job.spec
     parents: list[InheritedFields | None] = [None] * len(spec.after)
     parents[follower.position] = parent
@@ -87,7 +88,7 @@ def parent_job_names(spec: JobSpec) -> list[str]:
 
 
 def gains_trigger(before: Job, after: Job) -> bool:
-    """Whether an edit lets the successes of another parent start an unscheduled job."""
+    """Whether an edit gives a job a new first parent whose successes start it."""
     old, new = before.spec, after.spec
     return new.inherits_schedule and new.schedule.is_on_demand and new.after[:1] != old.after[:1]
 
@@ -179,7 +180,7 @@ def find_cycles(parents: Mapping[str, str]) -> Iterator[list[str]]:
 def count_generations(
     names: Sequence[str], parents: Mapping[str, Sequence[str]], known: dict[str, int]
 ) -> int:
-    """Return the length of the longest chain that ends in one of some jobs.
+    """Return the number of jobs in the longest chain that ends in one of ``names``.
 
     ``known`` keeps each job's result for later calls.
     """
@@ -197,7 +198,7 @@ def count_generations(
 
 
 def find_depths(jobs: Collection[Job]) -> dict[str, int]:
-    """Return, by id, how many generations of a job's ancestors are among some jobs."""
+    """Return, by id, how many generations of each job's ancestors are among ``jobs``."""
     ids = {job.name: job.id for job in jobs}
     parents = {
         job.id: [

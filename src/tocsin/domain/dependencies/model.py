@@ -52,7 +52,7 @@ class Need(Value, frozen=True, kw_only=True, omit_defaults=True):
     since: Millis | None = None
     """If set, a result for this time or any later one counts too."""
     trigger_id: str = ""
-    """The ``trigger_id`` of the period, if parent and child inherited it from the same trigger."""
+    """The id of the triggered run that began the period, if parent and child both stem from it."""
     after: Millis | None = None
     """If set, any success that ended after this instant counts too."""
     met: bool = False
@@ -76,9 +76,9 @@ class ParentWait(Value, frozen=True, kw_only=True, omit_defaults=True):
     """When the run is skipped, or a standby starts; 0 until its parents are first checked."""
     needs: tuple[Need, ...] = ()
     causes: tuple[str, ...] = ()
-    """Once the run is skipped: the ids of its unmet parents, then of those that they waited for."""
+    """Once the run is skipped: the ids of its unmet parents, then of what those waited for."""
     blocked_at: Millis | None = None
-    """Since when a need is blocked."""
+    """Since when at least one need has been blocked; ``None`` if none is."""
 
     @property
     def blockers(self) -> list[Need]:

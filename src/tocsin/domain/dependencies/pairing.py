@@ -1,7 +1,7 @@
 """Which result of a parent a run needs: that for its newest scheduled time at or before the run's.
 
-A fixed offset fails when two zones change their clocks on different days, and the latest success
-may be yesterday's.
+Simpler rules fail. A fixed offset between the two times breaks when their time zones change clocks
+on different days. Accepting the parent's latest success could accept yesterday's.
 """
 
 from collections.abc import Iterator, Sequence
@@ -33,11 +33,11 @@ class LinkedParent(Value, frozen=True, kw_only=True):
     state: MonitorState | None = None
     rescheduled_at: Millis | None = None
     last_period: Millis | None = None
-    """When its schedule last changed, and the last scheduled time before that."""
+    """Its last scheduled time before ``rescheduled_at``, when its schedule last changed."""
 
 
 class ParentResult(Value, frozen=True, kw_only=True):
-    """A parent's success for a period, or a monitor's sign that the period's run took place."""
+    """A parent's success for a period or, without ``succeeded``, a monitor's start or failure."""
 
     parent_id: str
     period: Millis
@@ -49,7 +49,7 @@ class ParentResult(Value, frozen=True, kw_only=True):
 def period_schedule(subject: Job | Monitor) -> Schedule | None:
     """Return the schedule of a parent's periods; ``None`` if its runs have no fixed times.
 
-    A monitor's interval counts from its last report.
+    A monitor with an interval has none, because the interval counts from its last report.
     """
     schedule = subject.spec.schedule
     if schedule is None or schedule.is_on_demand:
@@ -137,7 +137,7 @@ def find_standby_time(standby: Schedule, monitor: Schedule, period: Millis) -> M
 def find_monitor_results(
     monitor: Monitor, state: MonitorState, ended: Run | None = None
 ) -> list[ParentResult]:
-    """Return the periods of a monitor's newest run and last success.
+    """Return the results that a monitor's state shows: its newest run and its last success.
 
     ``ended`` is the run of that success, if it is known.
     """
@@ -165,7 +165,7 @@ def find_monitor_results(
 
 
 def find_ignored_results(monitor: Monitor, report: Report) -> list[ParentResult]:
-    """Return the periods of a report that a paused monitor ignores. They count only as runs."""
+    """Return the results of a report that a paused monitor ignores: runs, but never successes."""
     at = report.happened_at
     sign = MonitorState(since=at, began_at=at - (report.duration or 0), failed_at=at)
     return find_monitor_results(monitor, sign)
@@ -174,7 +174,7 @@ def find_ignored_results(monitor: Monitor, report: Report) -> list[ParentResult]
 def find_report_results(
     monitor: Monitor, before: MonitorState, after: MonitorState, report: Report
 ) -> list[ParentResult]:
-    """Return the periods of the start or result that a report has brought."""
+    """Return a monitor's results after a report. A success is included only if it is new."""
     succeeded = after.succeeded_at != before.succeeded_at
     ended = find_run(before, report.run) if succeeded and report.run else None
     found = find_monitor_results(monitor, after, ended)
@@ -213,7 +213,11 @@ def _start_of_last_success(state: MonitorState) -> Millis | None:
 
 
 def period_of_run(spec: MonitorSpec, began: Millis) -> Millis | None:
-    """Return the period of a monitor with fixed times for which a run began."""
+    """Return the scheduled time to which a monitor's run belongs, given when it ``began``.
+
+    That is the next time if the run is early by no more than the monitor allows, and otherwise the
+    last.
+    """
     if (schedule := spec.schedule) is None:
         return None
     following = schedule.next_after(began)

@@ -12,9 +12,9 @@ from tocsin.domain.periods.identity import PeriodKey
 def audit_report(
     monitor_name: str, key: PeriodKey, followers: Iterable[Job], now: Millis
 ) -> list[AuditEntry]:
-    """Build an entry for each job that an unscheduled monitor has started.
+    """Build an audit entry for each job that a report to an unscheduled monitor has started.
 
-    The actor is Tocsin, because a ping has no key. The report records its sender.
+    The actor is Tocsin, because a ping has no API key. The report itself records its sender.
     """
     return [
         AuditEntry(

@@ -40,10 +40,10 @@ def hastens_miss(before: Monitor, after: Monitor) -> bool:
 
 
 def keep_timing(before: MonitorSpec, after: MonitorSpec) -> MonitorSpec:
-    """Return an edited definition with the earlier values of what ``hastens_miss`` compares."""
+    """Return ``after`` with the schedule, grace period and other time limits of ``before``."""
     return replace(after, **{name: getattr(before, name) for name in _TIMING})
 
 
 def _may_shrink(old: int | None, new: int | None) -> bool:
-    """``None`` is a computed default, which can be larger or smaller."""
+    """Whether a limit may get smaller. ``None`` is a computed default, which can be of any size."""
     return old != new and (old is None or new is None or new < old)

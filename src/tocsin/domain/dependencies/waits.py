@@ -20,10 +20,16 @@ LAST_RUN_WAIT: Millis = DAY
 """The default ``wait`` of a run that no scheduled time follows."""
 
 HOLD_RECHECK: Millis = MINUTE
-"""How often a run that a repair holds is checked. Each step of the repair wakes it too."""
+"""How often a run is checked while it waits for a repair to do its job's earlier periods.
+
+Each step of the repair wakes it too.
+"""
 
 PLANNED_ON_TIME: Millis = 5 * SECOND
-"""A run that is created later, as after an outage, gets its whole wait from then."""
+"""How long after it was due a run may be created, and still count its wait from the due time.
+
+A run that is created later, as after an outage, counts its wait from its creation.
+"""
 
 
 class Outcome(Enum):
@@ -46,7 +52,7 @@ class Decision(Value, frozen=True, kw_only=True):
 
 
 def await_parents(execution: Execution, now: Millis, needs: Sequence[Need] = ()) -> Execution:
-    """Return a new execution as waiting for its job's parents, outside the index of claims.
+    """Return a new execution as waiting for its job's parents, so that no node can claim it yet.
 
     ``needs`` are those that an earlier run of its period has recorded.
     """
@@ -62,7 +68,10 @@ def await_parents(execution: Execution, now: Millis, needs: Sequence[Need] = ())
 
 
 def run_after(child: Job, key: PeriodKey, origin: str, now: Millis) -> Execution:
-    """Build the run that a success of a first parent without a schedule starts."""
+    """Build a child's run for the period ``key``, which its unscheduled first parent has done.
+
+    ``origin`` is the id of the job or monitor at which that period began.
+    """
     execution = Execution(
         id=execution_id(child.id, key.time, key.trigger_id),
         job_id=child.id,
@@ -130,13 +139,13 @@ def decide(reader: PeriodReader, run: Execution, job: Job) -> Decision:
 
 
 def _is_held(reader: PeriodReader, job: Job, key: PeriodKey, wait: ParentWait) -> bool:
-    """Whether a repair that found a run waiting has yet to do an earlier period of its job."""
+    """Whether a run must let a repair, begun during its wait, do an earlier period first."""
     repair = reader.find_running_repair(job)
     return repair is not None and wait.since <= repair.created_at and (repair.next_key or key) < key
 
 
 def find_wait_end(run: Execution, spec: JobSpec, since: Millis) -> Millis:
-    """Return when a run gives up on the parents that it has waited for ``since``."""
+    """Return when a run gives up on its parents, if it began to wait at ``since``."""
     start = run.due if since - run.due <= PLANNED_ON_TIME else since
     if spec.wait is not None:
         return start + spec.wait

@@ -27,10 +27,10 @@ from tocsin.domain.schedule import Schedule
 from tocsin.domain.schedule.zones import zone_offsets
 
 WHOLE_RESPONSES = 10
-"""Failed attempts that keep their whole excerpt: the first, and the latest ones."""
+"""How many failed attempts keep their whole response excerpt: the first, and the latest ones."""
 
 SHORT_EXCERPT = 200
-"""The characters that the others keep, so that a run's row stays small."""
+"""How many characters of their excerpt the other attempts keep, so that a run's row stays small."""
 
 # Aliases for speed: see domain/value.py.
 _SUCCEEDED = State.SUCCEEDED
@@ -112,8 +112,8 @@ def rescue_execution(execution: Execution, job: Job | None, *, node: str, now: M
     """Return an execution's next state after the node that claimed it lost its lease.
 
     An execution that is not yet due becomes pending again. Any other may have started, so it gets a
-    lost attempt and is retried if the job allows. This includes all ``exact`` executions, which are
-    claimed only when due. ``job`` is ``None`` if it was purged.
+    lost attempt and is retried if the job allows. An ``exact`` execution is claimed only when due,
+    so it always counts as started. ``job`` is ``None`` if it was purged.
     """
     starts_at = execution.due if execution.available_at is None else execution.available_at
     started = execution.exact or starts_at <= now
@@ -157,8 +157,9 @@ def _was_requested_during_pause(execution: Execution, job: Job) -> bool:
 def was_rescheduled(execution: Execution, job: Job) -> bool:
     """Whether an edit has removed a scheduled run's fire times from the schedule.
 
-    A run that has made an attempt keeps its retries, unless the job's only run was moved. A child
-    keeps the periods of a schedule that it followed, unless their day was closed.
+    This is false for a run that has made an attempt, unless the job runs only once. For a child
+    that inherits its schedule, and is not a standby, it is true only if the calendar has closed
+    that day.
     """
     schedule, fire_time = job.spec.schedule, execution.fire_time
     if execution.trigger is not TriggerKind.SCHEDULE or execution.job_version >= job.version:

@@ -20,8 +20,9 @@ _BACKFILL = TriggerKind.BACKFILL
 class Outcomes:
     """Finished runs, sorted by what follows from them.
 
-    Skipped runs of the jobs in ``running`` are not missed. Of a backfill's runs, only the successes
-    that ``counts_for_job`` accepts concern their job.
+    A misfire of a job whose id is in ``running`` is only counted. A backfill's run affects its
+    job's health only if it is a success that ``counts_for_job`` accepts, or a failed run of a
+    repair.
     """
 
     def __init__(
@@ -31,13 +32,13 @@ class Outcomes:
         counts_for_job: Callable[[Execution], bool],
     ) -> None:
         self.counts: dict[tuple[Millis, str, bool], ExecutionCounters] = {}
-        """By minute, namespace, and whether the runs are excused."""
+        """By minute, namespace, and whether the runs were skipped or cancelled but not missed."""
         self.reruns: list[Execution] = []
         """Runs that are for an earlier period or have a window, and so may concern a backfill."""
         self.results: list[Execution] = []
-        """The other successes and failures."""
+        """The successes and failures that affect their job's health."""
         self.lost: list[Execution] = []
-        """Runs without a result, after which their job must succeed by a deadline."""
+        """Skipped or cancelled runs after which their job must succeed by a deadline."""
         self.missed: dict[str, Execution] = {}
         self.purged: dict[str, Execution] = {}
         self.replaced: dict[str, Execution] = {}
@@ -85,7 +86,8 @@ class Outcomes:
 class Streaks:
     """What a batch of results does to each job's consecutive failures.
 
-    A success counts only if it ``makes_up_for`` the job's failures, including the ``earlier`` ones.
+    A success ends them only if ``makes_up_for`` accepts it for the job's failures: those in this
+    batch, and the ``earlier`` ones, by job id.
     """
 
     def __init__(
@@ -98,7 +100,7 @@ class Streaks:
         self.failures: dict[str, int] = {}
         self.failing_since: dict[str, Millis] = {}
         self.reset_by: dict[str, Execution] = {}
-        """Successes between two failures."""
+        """By job id, the success in this batch after which the job began to fail again."""
         self.ignored: set[str] = set()
         """The ids of the successes that do not count."""
         last, failures = self.last, self.failures

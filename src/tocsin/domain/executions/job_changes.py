@@ -28,25 +28,28 @@ from tocsin.domain.value import Value
 
 
 class Revision(Value, frozen=True, kw_only=True):
-    """What a change of a job does to the executions of its earlier versions, oldest first."""
+    """What a change of a job does to its waiting executions, and how far that has been applied.
+
+    It is applied in steps to the executions of the job's earlier versions, oldest first.
+    """
 
     version: int
     """The job's version after the change."""
     cancel: Reason | None = None
     cancel_before: int = 0
-    """Why waiting executions are cancelled, and the first version that this spares."""
+    """The waiting executions of versions before this one are cancelled, for reason ``cancel``."""
     edited: bool = False
-    """Whether an edit changes more than what a waiting execution reads when it starts."""
+    """Whether the edit can end or requeue waiting executions, as a new schedule or overlap can."""
     new_overlap: bool = False
     new_pool: bool = False
     new_target_kind: bool = False
     now_at_most_once: bool = False
     after: str | None = None
-    """The id of the last execution that the change has reached."""
+    """The id of the last execution to which the change has been applied."""
     ahead: LiveCounts = LiveCounts()
-    """The started executions, and the waiting ones that the new overlap policy has kept."""
+    """Counts of the started executions, and the waiting ones kept by the new overlap policy."""
     newest: str | None = None
-    """The id of the last one that ``replace`` has kept, which a later one replaces in turn."""
+    """With overlap ``replace``, the id of the newest execution kept; a later one may replace it."""
 
     @property
     def has_effect(self) -> bool:
@@ -69,7 +72,10 @@ class Revision(Value, frozen=True, kw_only=True):
 
 
 def plan_revision(old: JobSpec | None, job: Job, cancel: Reason | None = None) -> Revision:
-    """Compare a job with its ``old`` definition, which is ``None`` if it was unreadable."""
+    """Return what a change from the definition ``old`` does to a job's waiting executions.
+
+    ``old`` is ``None`` if it was unreadable. ``cancel`` is the reason, if the change cancels them.
+    """
     new = job.spec
     revision = Revision(
         version=job.version,

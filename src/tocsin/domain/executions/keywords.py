@@ -8,10 +8,13 @@ from typing import Any
 from tocsin.domain.value import Value
 
 SLOW_SEARCH = 5_000_000
-"""Bytes times forms of keywords: up to 20 ms."""
+"""The largest search that needs no thread, which takes up to 20 ms.
+
+The size of a search is the bytes of the text times the number of encoded forms of the keywords.
+"""
 
 _STEP = 65_536
-"""The bytes that are searched at once. No other thread runs meanwhile."""
+"""How many bytes one ``bytes.find`` searches. It holds the GIL, so other threads wait for it."""
 
 
 @lru_cache(maxsize=4_096)
@@ -31,7 +34,7 @@ def is_slow_search(keywords: Iterable[str], size: int) -> bool:
 
 
 def contains(data: bytes, form: bytes) -> bool:
-    """Whether a text has a form of a keyword."""
+    """Whether ``data`` contains ``form``. It searches in steps, so that other threads can run."""
     starts = range(0, len(data), _STEP)
     return any(data.find(form, start, start + _STEP + len(form)) >= 0 for start in starts)
 
@@ -57,7 +60,10 @@ class KeywordSearch(Value, frozen=True, kw_only=True):
     offset: int = 0
     """The position after the last byte that was searched."""
     partial: str = ""
-    """The last bytes in hexadecimal, if a keyword begins with them. So it holds no secret."""
+    """The end of the searched text, in hexadecimal, if a keyword may continue in the next chunk.
+
+    It is always the beginning of a keyword, so storing it reveals no secret from the text.
+    """
 
 
 class Keywords(Value, frozen=True, kw_only=True):
@@ -67,7 +73,7 @@ class Keywords(Value, frozen=True, kw_only=True):
     failure: tuple[str, ...] = ()
 
     def are_slow_to_find(self, size: int) -> bool:
-        """Apply ``is_slow_search`` to both kinds."""
+        """Whether searching ``size`` bytes for these keywords is slow enough to need a thread."""
         return is_slow_search(self.success + self.failure, size)
 
     def check(self, data: bytes, searched: str) -> str | None:
@@ -77,7 +83,8 @@ class Keywords(Value, frozen=True, kw_only=True):
     def search(self, before: KeywordSearch, data: bytes, offset: int | None) -> KeywordSearch:
         """Search a chunk that starts at ``offset``, by default after the last one.
 
-        Bytes that were searched before are skipped, and no keyword spans a gap.
+        Bytes that were searched before are skipped. If bytes are missing before the chunk, no
+        keyword is matched across the gap.
         """
         start = before.offset if offset is None else offset
         if start + len(data) <= before.offset:
@@ -99,7 +106,7 @@ class Keywords(Value, frozen=True, kw_only=True):
         return describe_mismatch(searched, search.failure)
 
     def _unfinished_keyword(self, text: bytes) -> bytes:
-        """Return the longest end of a text with which a keyword begins."""
+        """Return the longest suffix of a text that is the beginning of a keyword."""
         keywords = [
             form for keyword in self.success + self.failure for form in encode_keyword(keyword)
         ]

@@ -10,9 +10,10 @@ ON_TIME: Millis = MINUTE
 
 
 def count_missed(execution: Execution) -> int:
-    """Count the due periods of a skipped or cancelled execution that count against its job.
+    """Count the scheduled times that a skipped or cancelled execution has missed.
 
-    A user's decision excuses a run, unless it had already failed or was overdue.
+    A run that a user's decision ended is not missed, unless it was cancelled after a failed attempt
+    or when it was already overdue.
     """
     state, reason = execution.state, execution.reason
     if state is not State.SKIPPED and state is not State.CANCELLED:
@@ -37,7 +38,10 @@ def success_rate(succeeded: int, failed: int, missed: int) -> float | None:
 
 
 def _is_user_decision(reason: Reason) -> bool:
-    """Classify a reason. The manual lists them under "Missed runs" in ``reliability.md``."""
+    """Whether a reason means that the run was not wanted, rather than that it could not start.
+
+    The manual lists the reasons under "Missed runs" in ``reliability.md``.
+    """
     match reason:
         case Reason.PAUSED | Reason.DELETED | Reason.CHANGED | Reason.REQUESTED | Reason.PURGED:
             return True

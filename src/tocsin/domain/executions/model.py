@@ -67,7 +67,7 @@ class Reason(StrEnum):
     NOT_NEEDED = "not_needed"
     """The monitor of a standby has reported the run."""
     SUPERSEDED = "superseded"
-    """A user started another run for the same period, or marked it."""
+    """Another run, a later run's window or a mark has taken over its period."""
 
 
 class ErrorKind(StrEnum):
@@ -153,15 +153,15 @@ class Attempt(Value, frozen=True, kw_only=True, gc=False):
     details: dict[str, Json] | None = None
     """Results specific to the target kind, such as an exception."""
     holds_pool_until: Millis | None = None
-    """Until when the response holds back the job's pool; see ``requested_hold``."""
+    """Until when the job's pool starts no calls, after a 429 response with ``Retry-After``."""
     started: bool = True
     """False if no runner started the command; ``started_at`` is then when the wait began."""
     sent: bool = True
-    """False if a call timed out, or an ``at_most_once`` call failed, before any was written."""
+    """False if no byte was sent before a timeout, or before an ``at_most_once`` call failed."""
 
     @property
     def shares(self) -> Mapping[str, Mapping[str, Any]]:
-        """With ``all_runners``, the result on each runner."""
+        """The result on each runner, by name, if the command runs on ``all_runners``."""
         return cast("Mapping[str, Any]", (self.details or {}).get("runners", {}))
 
 
@@ -193,7 +193,8 @@ class Execution(Value, frozen=True, kw_only=True, gc=False):
     input: str | None = None
     """The JSON sent with a trigger, which replaces the target's body. Decoded, it can take 5 MB.
 
-    A long one is read only for a claim or a single execution; otherwise see ``unread_body_size``.
+    A long body is loaded only for a claim or a read of one execution. Otherwise this holds a
+    stand-in with the body's size in bytes, such as ``@70000``.
     """
     context: RunContext | None = None
     skipped_until: Millis | None = None
@@ -259,7 +260,7 @@ class Execution(Value, frozen=True, kw_only=True, gc=False):
 
     @property
     def counts_for_children(self) -> bool:
-        """Whether it belongs to the period that the children of a scheduled job wait for."""
+        """Whether its result counts for a scheduled job's children. Most custom runs do not."""
         return (self.context or NO_CONTEXT).for_children or not self.is_custom
 
     @property
@@ -273,12 +274,12 @@ class Execution(Value, frozen=True, kw_only=True, gc=False):
         return not self.state.final
 
     def is_planned_ahead(self, now: Millis) -> bool:
-        """Whether it is a future run of the schedule, which exists as a node claims runs early."""
+        """Whether it is a scheduled run that is not due yet. Nodes create and claim runs early."""
         return self.trigger is TriggerKind.SCHEDULE and not self.attempts and self.due > now
 
     @property
     def deferred(self) -> bool:
-        """Whether an external worker is completing the attempt, so that no node owns it."""
+        """Whether a worker or runner has to complete the attempt, so that no node owns it."""
         return self.state is _CLAIMED and self.owner is None
 
     @property
@@ -318,12 +319,12 @@ def execution_id(job_id: str, fire_time: Millis, salt: str = "") -> str:
 
 
 def unread_body(size: int) -> str:
-    """Return the ``input`` that stands for a body of so many bytes. No JSON begins like it."""
+    """Return the stand-in for a body of ``size`` bytes that is not loaded. It is never JSON."""
     return f"@{size}"
 
 
 def unread_body_size(text: str | None) -> int:
-    """Return the size of the body that an ``input`` stands for; 0 if it is the body itself."""
+    """Return the size in a stand-in such as ``@70000``; 0 for a real body or ``None``."""
     return int(text[1:]) if text and text[0] == "@" and text[1:].isdecimal() else 0
 
 

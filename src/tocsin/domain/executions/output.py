@@ -12,13 +12,20 @@ KEPT_TAIL: Final = 768 * 1_024
 """The bytes kept at the start and end of an execution's output, rounded up to whole chunks."""
 
 FULL_SHARES: Final = 8
-"""Up to this many runners of one execution each have those limits; more divide their sum."""
+"""How many runners of one execution can each keep ``KEPT_HEAD`` and ``KEPT_TAIL`` bytes.
+
+If there are more, they share equally what this many would keep.
+"""
 
 MAX_OFFSET: Final = 2**50
 
 
 class OutputShare(Value, frozen=True, kw_only=True):
-    """The lines that one of several runners adds to an output. They have limits of their own."""
+    """The lines that one of several runners adds to an output, which are trimmed separately.
+
+    ``writers`` is the number of runners, and ``size_before`` the bytes that this one has added so
+    far.
+    """
 
     prefix: str
     """The start of each line."""
@@ -33,7 +40,7 @@ class OutputShare(Value, frozen=True, kw_only=True):
 
 
 class NewOutput(Value, frozen=True, kw_only=True):
-    """Masked text to append to an execution's output."""
+    """Text to append to an execution's output, with secrets already masked."""
 
     text: str
     skipped: int = 0

@@ -5,10 +5,10 @@ from dataclasses import dataclass
 from tocsin.domain.instant import DAY, HOUR, Millis
 
 SHORTEST_RETENTION: Millis = DAY
-"""The limit for jobs and for successes.
+"""The shortest retention that can be set for a job, or for successes.
 
-For a day, an execution answers a repeated idempotency key, and keeps its fire time from running
-again if the clock is set back.
+An execution must be kept for a day, so that a repeated idempotency key finds it, and its fire time
+does not run again if the clock is set back.
 """
 
 LONGEST_RETENTION: Millis = 3_660 * DAY
@@ -20,9 +20,10 @@ So a run for an old period does not expire as it ends, and ordinary runs expire 
 """
 
 NEWEST_KEPT = 50
-"""How many of a job's newest executions, besides backfills, the retention of successes spares.
+"""How many of a job's newest executions are exempt from the shorter retention of successes.
 
-Alerts, the last result and the recent success rate read no further back, and so see no gaps.
+Runs of backfills are not counted. Alerts, the last result and the recent success rate read no
+further back, and so see no gaps.
 """
 
 
@@ -32,7 +33,7 @@ class Retention:
 
     executions: Millis
     successes: Millis | None = None
-    """An earlier limit for successes. Retries and backfills stay: they may repair a failure."""
+    """A shorter retention for successes, except retries and backfills, which may fix a failure."""
 
     def for_job(self, executions: Millis | None, successes: Millis | None) -> "Retention":
         """Apply a job's own settings. Its ``retention`` replaces both of the server's."""

@@ -25,32 +25,32 @@ class RunContext(Value, frozen=True, kw_only=True, omit_defaults=True):
     since: Millis | None = None
     """The value of ``{{ since }}``, from the first attempt on."""
     period_start: Millis | None = None
-    """Where a period begins that a backfill adds or repeats, under the schedule of its request."""
+    """For a backfill's run, where its period begins, by the schedule at the time of the request."""
     wait: ParentWait | None = None
     partial: bool = False
     """Whether a run has its own body or parameters, and so does not cover its window or period."""
     for_children: bool = False
     """Whether children accept the run even if it is partial, as after an edit of a default."""
     nominal_time: Millis | None = None
-    """The time that ``when_closed`` moved the period from. Later edits and retries keep it."""
+    """The scheduled time before a calendar moved the run. Later edits and retries keep it."""
     trigger_id: str = ""
-    """The trigger whose period the run repeats, or has inherited from a parent."""
+    """The id of the triggered run whose period this run repeats, or has inherited from a parent."""
     origin: str | None = None
     """The id of the unscheduled job or monitor at which an inherited period began."""
     covers: tuple[Series, ...] | None = None
-    """If the job has parents, the earlier periods in the run's window for which they were done."""
+    """If the job has parents, the earlier periods in the run's window that the parents had done."""
     repair: bool = False
     """Whether a repair started the run."""
     variant: str = ""
-    """That of its period, if it has custom parameters."""
+    """If the run has custom parameters, their hash, which gives it a period of its own."""
     extra: bool | None = None
-    """Of a scheduled job's trigger: whether it has no date, custom inputs or delivery."""
+    """Whether a scheduled job's trigger is an extra run; ``None`` if that was not recorded."""
     at_most_once: bool | None = None
-    """The delivery mode of its call, if an edit has changed the job's since."""
+    """Whether the call was made under ``at_most_once``. Set only when an edit changes the mode."""
     period_key: str | None = None
     """The value of ``Tocsin-Period-Key``, if that is not the run's id."""
     done_runners: tuple[str, ...] = ()
-    """With ``all_runners``, those on which an earlier run has done the period."""
+    """With ``all_runners``, the runners on which an earlier run has done the period."""
 
 
 NO_CONTEXT = RunContext()
@@ -67,7 +67,7 @@ def update_context(context: RunContext | None, **values: Any) -> RunContext | No
 def with_nominal_time(
     context: RunContext | None, schedule: Schedule, period: Millis
 ) -> RunContext | None:
-    """Return the context of a new run for a period, with its nominal time if it was moved."""
+    """Return a context with the period's original scheduled time, if a calendar has moved it."""
     if schedule.days is None or (nominal := nominal_time(schedule, period)) == period:
         return context
     return update_context(context, nominal_time=nominal)

@@ -20,7 +20,7 @@ from tocsin.domain.schedule.previous_time import newest_at_or_before
 
 
 def bind_context(execution: Execution, job: Job, covered_until: Millis | None) -> Execution:
-    """Fix the parameters and the window of an execution that is about to make an attempt.
+    """Return an execution with the parameters and the window start for its coming attempt.
 
     ``covered_until`` is ``None`` if the job does not use ``{{ since }}``. Values that the execution
     has already are kept.
@@ -49,15 +49,19 @@ def _window_start(execution: Execution, schedule: Schedule, covered_until: Milli
 
 
 def is_late(run: Execution) -> bool:
-    """Whether a later window may have passed a run's period: it waited for parents, or repeats."""
+    """Whether a run may start after the runs of later periods.
+
+    It may if it has waited for parents, or is a retry, backfill or trigger for a past time.
+    """
     return run.original_fire_time is not None or run.parent_wait is not None
 
 
 def first_window_start(job: Job, expired_before: Millis, has_run: bool) -> Millis:
-    """Return the last scheduled time up to a job's creation, which is where a backfill ends.
+    """Return the earliest start of a job's first window: its last scheduled time up to creation.
 
-    The times whose history has expired are left out too, if they may be done: the job ``has_run``
-    to a result, or an ``at_most_once`` call may have ended without one.
+    Earlier periods are left to a backfill. The start moves up to the last scheduled time before
+    ``expired_before`` if deleted runs may have done work: the job ``has_run`` to a result, or it is
+    ``at_most_once``, whose calls can end without one.
     """
     unknown = expired_before if has_run or job.spec.delivery is DeliveryMode.AT_MOST_ONCE else 0
     found = find_time_before(job.spec.schedule, max(job.created_at + 1, unknown))
@@ -80,15 +84,17 @@ def find_time_before(schedule: Schedule, end: Millis) -> Millis | None:
 
 
 def find_window(run: Execution) -> tuple[Millis, Millis] | None:
-    """Return the time for which a run does its job's usual work, if it has a window."""
+    """Return the start and end of a run's window; ``None`` if it has none or is a custom run."""
     since = None if run.context is None else run.context.since
     return None if since is None or run.is_custom else (since, run.logical_time)
 
 
 def window_includes(run: Execution, time: Millis, *, was_released: bool = False) -> bool:
-    """Whether a run's window includes the usual work of another period.
+    """Whether a run's window does the work of the period at ``time``.
 
-    Windows before format 5 did not check parents. They include a period that ``was_released``.
+    If the job has parents, only the periods that they had done count. Runs from before format 5 did
+    not record those, so ``was_released`` decides: whether the parents let that period's own run
+    start.
     """
     context, window = run.context or NO_CONTEXT, find_window(run)
     if window is None or not window[0] < time <= window[1]:

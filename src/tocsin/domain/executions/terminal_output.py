@@ -18,7 +18,8 @@ _MOVE = re.compile(r"\x1b\[(\d{0,4})([ABEFGK])")
 def plain_text(output: str) -> str:
     """Remove escape sequences, and keep only the last state of each line that was redrawn.
 
-    Text after a carriage return replaces its whole line, so no rest of a longer bar remains.
+    Text after a carriage return replaces its whole line, so nothing remains of a longer progress
+    bar.
     """
     if not _NOT_PLAIN.search(output):
         return output

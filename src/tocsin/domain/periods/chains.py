@@ -12,10 +12,13 @@ from tocsin.domain.schedule import Schedule
 from tocsin.domain.schedule.nominal_times import paired_time, pairs_by_nominal_time
 
 MAX_MOVE: Millis = 31 * DAY
-"""How far before or after its parent's period a child's is searched, if calendars move them."""
+"""How far from a parent's period a child's is searched for, if calendars move their runs."""
 
 Span = tuple[Millis, Millis]
-"""From a parent's scheduled time to its next: the child's periods in it need that parent's run."""
+"""A range ``[start, end)`` of a child's times that all need the same period of a parent.
+
+Unless a calendar moves runs, it reaches from that period's time to the parent's next.
+"""
 
 
 def find_descendants(
@@ -43,7 +46,7 @@ def find_descendants(
 
 
 def list_spans(child: Schedule, parent: Schedule, times: Sequence[Millis]) -> list[Span]:
-    """Return, for each of a parent's ascending periods, the time in which a child's need it."""
+    """Return, for each of a parent's ascending ``times``, the span of child times that need it."""
     spans = [(time, parent.next_after(time) or MAX_INSTANT) for time in times]
     if not times or not pairs_by_nominal_time(child, parent, times[0]):
         return spans
@@ -51,7 +54,7 @@ def list_spans(child: Schedule, parent: Schedule, times: Sequence[Millis]) -> li
 
 
 def _find_moved_span(child: Schedule, parent: Schedule, span: Span) -> Span:
-    """Return the span of the child's times that pair with a period by nominal time."""
+    """Return the child's span for a parent's, pairing runs by their times before calendar moves."""
     start, end = span
 
     def first_pairing_with(period: Millis) -> Millis:

@@ -16,7 +16,10 @@ from tocsin.domain.periods.tracking import MAX_ENTRIES
 from tocsin.domain.schedule.zones import local_day, to_local_datetime
 
 MAX_RUNS = 3
-"""Schedules are compared if they run equally often in a day, week or month, up to this number."""
+"""The most runs in a day, week or month for which two schedules are compared.
+
+They are compared only if both have the same number of runs in it.
+"""
 
 _SCHEDULED = frozenset({JobStatus.ACTIVE, JobStatus.PAUSED})
 
@@ -29,21 +32,24 @@ class Effect(NamedTuple):
     repeat: tuple[Millis, Millis] | None = None
     """A time that was due, and the time at which the new schedule does its work again."""
     lost: Sequence[Millis] = ()
-    """The past times to which the new schedule has moved runs that were still to come."""
+    """The times, already past, to which the new schedule moves runs that had not happened yet."""
     restored: Sequence[Millis] = ()
-    """The times that an earlier edit has lost, and whose runs move into the future again."""
+    """The times that an earlier edit made ``lost``, and whose runs are now in the future again."""
     entries: int = 0
-    """The undone periods of a job that is resumed or deleted."""
+    """How many periods are on the list of undone work, if the job is resumed or deleted."""
 
 
 def may_have_effect(old: Job, new: Job) -> bool:
-    """Whether ``find_effect`` is worth a read."""
+    """Whether a change reschedules, resumes or deletes a job, and the job was not a one-off.
+
+    This reads nothing, so callers use it to avoid the reads of ``find_effect``.
+    """
     is_rescheduled = old.spec.schedule != new.spec.schedule
     return not old.spec.schedule.is_once and (is_rescheduled or _meets_entries(old, new))
 
 
 def find_effect(reader: PeriodReader, old: Job, new: Job) -> Effect:
-    """Compare two versions of a job, of which the second begins now."""
+    """Return the work that is repeated, lost or left undone if ``new`` replaces ``old`` now."""
     effect = Effect()
     if old.spec.schedule != new.spec.schedule and {old.status, new.status} <= _SCHEDULED:
         with suppress(ValueError):  # An unknown time zone must not fail the change.

@@ -1,4 +1,4 @@
-"""The grid of a chain: its jobs and monitors, by the periods of one of its jobs."""
+"""The grid of a chain: a row for each job or monitor, and a column for each period of one job."""
 
 from collections import deque
 from collections.abc import Callable, Iterator, Mapping, Sequence
@@ -28,7 +28,10 @@ _MOST_URGENT_FIRST = (Status.CHECK, Status.NOT_DONE, Status.IN_PROGRESS)
 
 
 class Cell(NamedTuple):
-    """The period of a row in one column. Of several, it is the one that most needs attention."""
+    """A row's period in one column.
+
+    If the row has several ``periods`` there, ``period`` is the one that most needs attention.
+    """
 
     period: Period
     periods: int = 1
@@ -55,7 +58,7 @@ class Grid:
     rows: Sequence[Row]
     more_rows: bool
     next: PeriodKey | None
-    """The key before which older columns follow."""
+    """The ``before`` that gives the next page of older columns, if there is one."""
 
 
 def build_grid(

@@ -22,7 +22,7 @@ class PeriodKey(NamedTuple):
     time: Millis
     """The fire time that the target receives."""
     trigger_id: str = ""
-    """The execution of the trigger that began it. Unscheduled children inherit it."""
+    """The id of the triggered run that began the period, if any. Unscheduled children share it."""
     variant: str = ""
     """Separates the runs with a custom body or parameters from the others for that time."""
 
@@ -49,7 +49,7 @@ class PeriodKey(NamedTuple):
 
 
 def params_variant(spec: JobSpec, params: Mapping[str, str] | None) -> str:
-    """Return the variant of the periods with some parameters; empty for the job's defaults."""
+    """Return the ``variant`` for runs with these parameters; empty if they are the defaults."""
     defaults = with_defaults(spec.params, None)
     custom = sorted(with_defaults(spec.params, params).items() - defaults.items())
     return blake2b(repr(custom).encode(), digest_size=8).hexdigest() if custom else ""

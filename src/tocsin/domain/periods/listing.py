@@ -12,7 +12,7 @@ from tocsin.domain.periods.state import Cause, Period, PeriodState
 from tocsin.domain.schedule import Schedule
 
 UNSETTLED = frozenset({PeriodState.IN_PROGRESS, PeriodState.OPEN, PeriodState.UNCERTAIN})
-"""The states that a period can have only because of a run without success."""
+"""The states of an unsettled period. A search finds these by their unsuccessful runs."""
 
 BATCH = 1_000
 
@@ -40,7 +40,10 @@ def list_periods(
     limit: int,
     states: Collection[str] = (),
 ) -> PeriodPage:
-    """List the periods from a time on and before a key, with some states or statuses, or all."""
+    """List a page of the periods from the time ``first`` up to the key ``before``, newest first.
+
+    ``states`` filters by values of ``PeriodState`` or ``Status``; if it is empty, any is accepted.
+    """
     only_unsettled = bool(states) and UNSETTLED.issuperset(states)
     batches = _read_batches(reader, job, first, before, limit + 1, unsettled=only_unsettled)
     items: list[Period] = []
@@ -122,7 +125,10 @@ def list_newest_times(schedule: Schedule, first: Millis, last: Millis, limit: in
 def list_scheduled_keys(
     reader: PeriodReader, job: Job, first: Millis, last: Millis, limit: int
 ) -> Iterator[PeriodKey]:
-    """Yield the periods in ``[first, last]``: the newest ``limit`` of each schedule."""
+    """Yield the scheduled periods in ``[first, last]``, by the schedule that applied at each time.
+
+    Each past or present schedule contributes at most its newest ``limit``.
+    """
     for until, schedule in (*reader.list_past_schedules(job), (last, job.spec.schedule)):
         with suppress(ValueError):  # An unknown time zone must not fail the transaction.
             yield from map(PeriodKey, list_newest_times(schedule, first, min(last, until), limit))

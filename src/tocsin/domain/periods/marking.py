@@ -20,7 +20,7 @@ from tocsin.domain.periods.windows import load_periods_between
 from tocsin.domain.schedule.zones import format_local_time
 
 MAX_DESCENDANTS = 100
-"""The jobs below a parent whose periods can be marked with its own."""
+"""The most descendants that are searched for periods to mark together with a parent's."""
 
 
 def select_for_mark(
@@ -28,8 +28,8 @@ def select_for_mark(
 ) -> list[Period]:
     """Return the periods that a mark changes, oldest first.
 
-    Raises ``InvalidInput`` for a time that is no period, and ``Conflict`` during a call or after
-    a success.
+    Raises ``InvalidInput`` for a key that is none of the job's periods. Raises ``Conflict`` if the
+    window of an unfinished run includes a period, or if one that has succeeded is to be skipped.
     """
     changed = []
     for period in reader.load_periods(job, sorted(set(keys))).values():
@@ -56,7 +56,7 @@ def call_in_progress_error(job: Job, period: Period) -> Conflict:
 
 
 def require_period(reader: PeriodReader, job: Job, period: Period) -> None:
-    """Raise ``InvalidInput`` unless a job has had a period, or it is the next."""
+    """Raise ``InvalidInput`` unless a period exists, and is either past or the job's next."""
     key, name = period.key, _name(job, period.key.time)
     if period.runs or period.mark or key in reader.list_entries(job):
         return
@@ -69,7 +69,7 @@ def require_period(reader: PeriodReader, job: Job, period: Period) -> None:
 
 
 def find_next_time(reader: PeriodReader, job: Job) -> Millis | None:
-    """Return the one future time that can be marked."""
+    """Return a job's next scheduled time, which is the only future time that can be marked."""
     if job.status is JobStatus.PAUSED:
         return job.spec.schedule.next_after(reader.now)
     return reader.first_unplanned(job)
@@ -78,7 +78,11 @@ def find_next_time(reader: PeriodReader, job: Job) -> Millis | None:
 def move_window_start(
     reader: PeriodReader, job: Job, start: Millis, marked: Sequence[Period]
 ) -> Millis:
-    """Return where a job's next window begins after a mark; raises ``Conflict`` for a gap."""
+    """Return where a job's next window begins once some periods are marked: at the latest of them.
+
+    That is never before the present ``start``. Raises ``Conflict`` if the move would pass over a
+    period that is not done, marked or uncertain.
+    """
     keys = {period.key for period in marked if period.is_usual}
     end = max([start, *(key.time for key in keys)])
     for period in load_periods_between(reader, job, start, end):
@@ -95,7 +99,7 @@ def move_window_start(
 def find_dependent_periods(
     reader: PeriodReader, parent_id: str, keys: Sequence[PeriodKey]
 ) -> list[Entry]:
-    """Return the periods of descendants that cannot run without some of a job's or monitor's."""
+    """Return the descendants' periods that lack a parent's periods ``keys``, even indirectly."""
     needed = {(parent_id, key._replace(variant="")) for key in keys}
     found: dict[tuple[str, PeriodKey], Entry] = {}
     for child in reader.list_children(parent_id, MAX_DESCENDANTS):
@@ -117,7 +121,7 @@ def find_dependent_periods(
 
 
 def as_success(job: Job, key: PeriodKey, at: Millis, origin: str | None = None) -> Execution:
-    """Return the run that a mark stands for in a job's health and for its children."""
+    """Build a successful run to represent a mark in the job's health and to its children."""
     return Execution(
         id=execution_id(job.id, at, f"mark {key}"),
         job_id=job.id,

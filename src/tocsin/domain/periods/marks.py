@@ -13,7 +13,7 @@ class MarkKind(StrEnum):
     DONE = "done"
     SKIPPED = "skipped"
     EXTRA_RUN = "extra_run"
-    """An extra run succeeded while it was the latest period, and not done."""
+    """An extra run succeeded while this period was the job's latest and was not done."""
     BACKFILL_CANCELLED = "backfill_cancelled"
     MOVED = "moved"
     """An edit moved a run that was still to come to this time, which had passed."""
@@ -29,7 +29,7 @@ class Mark(Value, frozen=True, kw_only=True):
 
     @property
     def settles(self) -> bool:
-        """Whether it is a person's decision."""
+        """Whether a person marked the period as done or skipped. Tocsin records the other kinds."""
         return self.kind in {MarkKind.DONE, MarkKind.SKIPPED}
 
 
@@ -39,7 +39,7 @@ class Pause(NamedTuple):
     began_at: Millis
     ended_at: Millis | None
     by_rule: bool
-    """Whether ``pause_after`` began it, so that nobody has decided to skip its times."""
+    """Whether an alert rule's ``pause_after`` began it, so no person chose to skip its runs."""
 
     def includes(self, time: Millis) -> bool:
         """Whether a scheduled time fell into it."""

@@ -43,7 +43,7 @@ def list_standbys(reader: PeriodReader, monitor: Monitor) -> list[Job]:
 def load_monitor_periods(
     reader: PeriodReader, parent: LinkedParent, times: Sequence[Millis]
 ) -> dict[Millis, Period]:
-    """Return the periods of a monitor with fixed times."""
+    """Return a monitor's periods for some times. Its schedule must have fixed times, like cron."""
     if not times or not isinstance(monitor := parent.subject, Monitor):
         return {}
     marks = reader.load_marks(parent.id, min(times), max(times))
@@ -141,7 +141,7 @@ def _derive(
 
 
 def _with_standbys(reader: PeriodReader, parent: LinkedParent, own: Period) -> Period:
-    """A period is done if all its standbys succeeded, and in progress until they have ended."""
+    """Return a monitor's period as done if all standbys did it, or in progress while one is."""
     monitor = parent.subject
     if (
         own.state is PeriodState.DONE

@@ -42,13 +42,16 @@ class NeedStatus(Enum):
     BLOCKED = auto()
     """The parent's period is neither done nor in progress, so somebody has to act."""
     AWAITED = auto()
-    """No particular period is needed, so only the job's ``wait`` ends the wait."""
+    """The need is unmet and names no single period. The run waits for a result, or gives up."""
     NOT_NEEDED = auto()
     """The child is a standby, and the monitored program has run after all."""
 
 
 class CheckedNeed(NamedTuple):
-    """A need with its parent, and that parent's period if a particular one is needed."""
+    """What a child's run needs from one parent, and whether the parent has done it.
+
+    ``period`` is the parent's period, if a particular one is needed.
+    """
 
     need: Need
     parent: LinkedParent
@@ -59,7 +62,7 @@ class CheckedNeed(NamedTuple):
 
 
 def needs_parents(job: Job, period: Period) -> bool:
-    """Whether a period depends on the job's parents. That of its own trigger does not."""
+    """Whether a period depends on the job's parents. One begun by triggering the job does not."""
     if not job.spec.after:
         return False
     if period.key.trigger_id or job.spec.schedule.is_on_demand:
@@ -70,7 +73,11 @@ def needs_parents(job: Job, period: Period) -> bool:
 def check_parents(
     reader: PeriodReader, job: Job, key: PeriodKey, origin: str | None, recorded: Sequence[Need]
 ) -> list[CheckedNeed]:
-    """Pair a period with each parent, given what its runs have ``recorded``; check the needs."""
+    """Find what the period ``key`` needs from each parent, and check whether that is done.
+
+    ``recorded`` are the needs that the period's runs have stored. ``origin`` is the id of the
+    unscheduled ancestor whose success began the period, if one did.
+    """
     earlier = {need.id: need for need in recorded}
     checked = []
     for position, parent in enumerate(reader.list_parents(job)[: len(job.spec.after)]):
@@ -95,7 +102,7 @@ def check_parents(
 
 
 def check_needs_of_period(reader: PeriodReader, job: Job, period: Period) -> list[CheckedNeed]:
-    """Check the needs of a stored period; there are none unless it ``needs_parents``."""
+    """Check what a period needs from each parent; empty if it does not depend on parents."""
     if not needs_parents(job, period):
         return []
     return check_parents(reader, job, period.key, period.origin, period.needs)
@@ -115,7 +122,11 @@ def is_stuck(reader: PeriodReader, checked: CheckedNeed, depth: int = MAX_DEPTH)
 
 
 def _is_final(recorded: Need, parent: LinkedParent) -> bool:
-    """Whether a need stays as recorded: rescheduling a job does not pair a due period anew."""
+    """Whether a recorded need is kept, instead of being computed from the present schedules.
+
+    It is kept if it accepts any success after an instant, or if the parent is a job that was
+    rescheduled after the needed period was due.
+    """
     was_due = (recorded.period or 0) <= (parent.rescheduled_at or -1)
     return recorded.after is not None or (was_due and isinstance(parent.subject, Job))
 
@@ -123,7 +134,10 @@ def _is_final(recorded: Need, parent: LinkedParent) -> bool:
 def _pair_as_it_was(
     reader: PeriodReader, job: Job, need: Need, parent: LinkedParent, time: Millis
 ) -> Need:
-    """Pair a period that was due but never began to wait, by the schedules of its time."""
+    """Return a need with the parent's period chosen by the schedules both jobs had at ``time``.
+
+    This is for a period that was due before the parent was rescheduled, and has no recorded need.
+    """
     subject = parent.subject
     if not isinstance(subject, Job) or not (past := reader.list_past_schedules(subject)):
         return need
@@ -156,7 +170,11 @@ def _pair_across_edit(reader: PeriodReader, need: Need, parent: LinkedParent) ->
 def _pair_inherited(
     reader: PeriodReader, job: Job, need: Need, parent: LinkedParent, source: tuple[str, PeriodKey]
 ) -> Need:
-    """Pair a period that began at an unscheduled ancestor; ``source`` is its id and that period."""
+    """Return what a period that an unscheduled ancestor began needs from one parent.
+
+    ``source`` is the ancestor's id and the period's key. The need changes only if the parent has no
+    fixed times.
+    """
     subject, (origin, key) = parent.subject, source
     if subject is None or period_schedule(subject) is not None:
         return need
@@ -218,7 +236,7 @@ def _will_start(reader: PeriodReader, parent: LinkedParent, period: Period) -> b
 
 
 def _has_stood_in(reader: PeriodReader, parent: LinkedParent, need: Need) -> bool:
-    """Whether all standbys of a monitor have a success that a need accepts."""
+    """Whether the parent is a monitor with standbys, and each has a success that meets the need."""
     standbys = list_standbys(reader, parent.subject) if isinstance(parent.subject, Monitor) else ()
     return bool(standbys) and all(
         reader.has_result(LinkedParent(kind=SubjectKind.JOB, id=job.id, subject=job), need)
@@ -265,7 +283,7 @@ def _find_miss_deadline(reader: PeriodReader, parent: LinkedParent, need: Need) 
 
 
 def _is_excused(parent: LinkedParent, need: Need, missed_at: Millis, now: Millis) -> bool:
-    """Whether a monitor expected no run: it was not scheduled then, or an earlier run goes on."""
+    """Whether a monitor expected no run: it was not scheduled then, or a run is still going."""
     monitor, state = parent.subject, parent.state
     # The caller has found a deadline, which only a monitor with a state has.
     assert isinstance(monitor, Monitor)  # noqa: S101

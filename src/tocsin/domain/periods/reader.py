@@ -23,7 +23,7 @@ class KeyPage(NamedTuple):
 
     keys: set[PeriodKey]
     first: Millis
-    """The time from which no period is missing."""
+    """The page is complete from this time on. Earlier periods need another search."""
 
 
 class MonitorRecord(NamedTuple):
@@ -32,7 +32,7 @@ class MonitorRecord(NamedTuple):
     results: Mapping[Millis, bool]
     """The periods that had a run, and whether it succeeded."""
     complete_since: Millis
-    """Earlier reports have been deleted."""
+    """Reports from before this time may have been deleted; 0 if none is known to be."""
 
 
 class PeriodReader(Protocol):
@@ -71,40 +71,43 @@ class PeriodReader(Protocol):
         """Return the marks of a job's or monitor's periods in ``[first, last]``."""
 
     def list_pauses(self, subject_id: str, first: Millis, last: Millis) -> Sequence[Pause]:
-        """Return the pauses of a job or monitor that reach into ``[first, last]``."""
+        """Return the pauses of a job or monitor that overlap ``[first, last]``."""
 
     def list_entries(self, job: Job) -> Sequence[PeriodKey]:
         """Return a job's periods that are on the list of undone work, oldest first."""
 
     def has_trigger_url(self, job: Job) -> bool:
-        """Whether a job accepts deliveries."""
+        """Whether a job has a trigger URL."""
 
     def has_deleted_namesake(self, job: Job) -> bool:
         """Whether a deleted job that is still stored had a job's name."""
 
     def find_running_repair(self, job: Job) -> Backfill | None:
-        """Return a job's part of a repair that has not ended."""
+        """Return the backfill by which an unfinished repair runs this job's periods, if any."""
 
     def first_unplanned(self, job: Job) -> Millis | None:
-        """Return the fire time of a job's timer."""
+        """Return a job's next scheduled time for which no execution has been created yet."""
 
     def list_past_schedules(self, job: Job | Monitor) -> Sequence[PastSchedule]:
         """Return the latest schedules that edits of a job have replaced, oldest first."""
 
     def list_later_windows(self, job: Job, time: Millis) -> Sequence[Execution]:
-        """Return the unfinished, successful and uncertain runs that follow a time closely."""
+        """Return the first unfinished, successful and uncertain runs for periods from ``time`` on.
+
+        These are the runs whose windows may include that time.
+        """
 
     def last_start(self, job: Job) -> Millis | None:
-        """Return when a job's newest run that got past its parents was due."""
+        """Return the latest due time among a job's runs that have started or are free to start."""
 
     def require_history(self, first: Millis) -> None:
-        """Raise ``Conflict`` while a migration has executions from that time on out of sight."""
+        """Raise ``Conflict`` while a migration may hide executions from the time ``first`` on."""
 
     def list_parents(self, job: Job) -> Sequence[LinkedParent]:
         """Return a job's parents in the order of ``after``."""
 
     def list_children(self, parent_id: str, limit: int) -> Sequence[Job]:
-        """Return the first children of a job or monitor."""
+        """Return up to ``limit`` children of a job or monitor, in order of id."""
 
     def has_result(self, parent: LinkedParent, need: Need) -> bool:
         """Whether a parent's newest results include one that a need accepts."""
@@ -118,7 +121,7 @@ class PeriodReader(Protocol):
         """Return Tocsin's recent outages."""
 
     def find_source(self, monitor: Monitor) -> Source | None:
-        """Return the source that may hold a monitor's deadlines."""
+        """Return a monitor's source, if any. While it is silent, the monitor's deadlines wait."""
 
     def deadlines_apply(self) -> bool:
-        """Return false while results may arrive that an outage of Tocsin has delayed."""
+        """Whether deadlines may expire: not just after an outage, while results may be delayed."""

@@ -1,7 +1,8 @@
-"""What a success makes up for in its job's health: its own period, and the earlier ones.
+"""When a success makes a failing job healthy again.
 
-A job therefore recovers unless a later period has gone wrong and is not done. Earlier periods stay
-open until they are repaired.
+A success makes up for the failures of its own period and of earlier ones. A job therefore recovers
+unless a later period has gone wrong and is not done. Earlier periods stay open until they are
+repaired.
 """
 
 from collections.abc import Sequence
@@ -19,7 +20,11 @@ OVERLAP_SKIPS = frozenset({Reason.OVERLAP, Reason.QUEUE_FULL})
 def makes_up_for(
     reader: PeriodReader, job: Job, success: Execution, failures: Sequence[Execution]
 ) -> bool:
-    """Whether each of a job's failed runs is for a success's period, an earlier or a done one."""
+    """Whether a success makes up for all of a job's ``failures``.
+
+    It does if each failure is for the success's period, an earlier one, or one that is now done or
+    marked.
+    """
     keys = reader.find_periods_of(job, [success, *failures])
     time = following = keys[success.id].time
     # If this node does not know the time zone, treat extra runs like any others.
@@ -37,7 +42,7 @@ def makes_up_for(
 
 
 def can_recover(job: Job, run: Execution) -> bool:
-    """Whether a run or a mark counts as a success of its job's usual work."""
+    """Whether a run can make its job healthy: a success, and not a scheduled job's custom run."""
     return run.state is State.SUCCEEDED and (job.spec.schedule.is_on_demand or not run.is_custom)
 
 
@@ -66,9 +71,10 @@ def backfill_counts(
 
 
 def stands_for(result: Execution, loss: Execution) -> bool:
-    """Whether a run's result also decides a skipped or cancelled period.
+    """Whether ``result`` takes the place of the skipped or cancelled run ``loss`` in job health.
 
-    It does if it is for that period or a later one, or if the period was skipped in its favour.
+    It does if it is for the same period or a later one, or if ``loss`` was skipped for an overlap
+    or a full queue at or after the fire time of ``result``.
     """
     if loss.reason in OVERLAP_SKIPS and result.fire_time <= (loss.finished_at or 0):
         return True

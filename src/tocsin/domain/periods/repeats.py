@@ -46,7 +46,8 @@ def find_repeats(
 ) -> list[Repeat]:
     """Return the periods of finished executions, oldest first and each once.
 
-    A skipped range has a period for each fire time, or none if ``is_range_lost``.
+    A skipped range has a period for each fire time, or none if a change of the schedule has made
+    those times unknown.
     """
     by_job = defaultdict(list)
     for run in sorted(finished, key=lambda run: run.finished_at or 0):
@@ -69,7 +70,10 @@ def find_repeats(
 def omit_further_tries(
     reader: PeriodReader, repeats: Sequence[Repeat], jobs: Mapping[str, Job]
 ) -> list[Repeat]:
-    """Leave out the extra runs that only tried a failed period of a tracked job again."""
+    """Leave out a tracked job's extra runs that were triggered after its latest period had failed.
+
+    Such a run is taken for another try of that period, not for work of its own.
+    """
 
     def is_further_try(job: Job, period: Period) -> bool:
         if not is_extra(reader, job, period) or find_track(reader, job) is Track.LATEST:
@@ -112,7 +116,7 @@ def select_undone(repeats: Sequence[Repeat], consent: Consent) -> list[Repeat]:
 
 
 def find_covering_run(period: Period, consent: Consent) -> Execution | None:
-    """Return the run that stands in place of a retry, if its period must not run."""
+    """If a period must not run again, return the run that decides its state, or else its newest."""
     return (
         (period.decided_by or next(iter(period.runs), None))
         if find_exclusion_reason(period, consent)
@@ -121,9 +125,9 @@ def find_covering_run(period: Period, consent: Consent) -> Execution | None:
 
 
 def find_duplicate_run(before: Execution, period: Period) -> Execution | None:
-    """Return the run that a single retry would duplicate: it is under way, or has succeeded since.
+    """Return the run that a retry of ``before`` would duplicate: one under way, or a later success.
 
-    The retry takes the place of a run that waits for parents.
+    A run that waits for its parents is no duplicate, because the retry replaces it.
     """
     if period.reason is Cause.RUNNING:
         return period.decided_by

@@ -13,7 +13,7 @@ from tocsin.domain.periods.state import Period, PeriodState
 
 
 class Consent(NamedTuple):
-    """Which periods a request may run besides those that are not done.
+    """Which periods a request may run again, besides dropped ones and open ones not in doubt.
 
     ``at`` is the time of the request. Its consent does not extend to a mark or an unknown outcome
     that came later, which the user has not seen.
@@ -25,7 +25,7 @@ class Consent(NamedTuple):
     uncertain: bool = False
     unknown: bool = False
     in_doubt: bool = True
-    """Open periods that a person may have done or given up. Only a repair leaves these out."""
+    """Open periods that a person may have done or given up. A repair runs them only if selected."""
 
 
 class ExclusionReason(Enum):

@@ -23,9 +23,10 @@ def find_schedule_at(job: Job, past: Sequence[PastSchedule], time: Millis) -> Sc
 
 
 def find_period_start(job: Job, past: Sequence[PastSchedule], end: Millis) -> Millis:
-    """Return when a job was last due before a scheduled time, or else when it was created.
+    """Return the job's scheduled time before ``end``, or else when the job was created.
 
-    A time at which the job was not due belongs to its present schedule.
+    The search follows the ``past`` schedules. If the schedule that the job had at ``end`` does not
+    include that time, only the present schedule is used.
     """
     if not was_scheduled(job, past, end):
         return period_start(job.spec.schedule, end)

@@ -83,11 +83,11 @@ class Evidence(Value, frozen=True, kw_only=True):
     windows: Sequence[Execution] = ()
     """The unfinished, successful and uncertain runs of other periods whose windows include it."""
     unplanned: bool = False
-    """Whether the schedule, or a success of its first parent, has yet to create its run."""
+    """Whether its run has yet to be created, by the schedule or by the first parent's success."""
     expired: bool = False
     """Whether retention may have deleted a success for its time."""
     rescheduled: bool = False
-    """Whether the job ran around its time under another schedule."""
+    """Whether the job had another schedule at its time, so it may never have been due."""
     paused_by_rule: bool = False
     mark: Mark | None = None
 
@@ -108,11 +108,11 @@ class Period(Value, frozen=True, kw_only=True):
     check_at: Millis | None = None
     """When its state may change although no run has ended."""
     mark: Mark | None = None
-    """Its mark, if that gives it its state."""
+    """Its mark, if the mark decides its state."""
 
     @property
     def status(self) -> Status:
-        """Which of the five states people see."""
+        """Its state and reason, reduced to one of the five values that users see."""
         if status := _STATUS_OF_STATE.get(self.state):
             return status
         if self.is_in_doubt or self.was_dropped_by_outage or self.reason is Reason.CHANGED:
@@ -128,17 +128,21 @@ class Period(Value, frozen=True, kw_only=True):
 
     @property
     def is_marked(self) -> bool:
-        """Whether a person has settled it."""
+        """Whether its state comes from a person's mark as done or skipped."""
         return self.reason is Cause.MARKED
 
     @property
     def is_covered(self) -> bool:
-        """Whether no new window may include it."""
+        """Whether it is done, marked or uncertain, so that no new window may include it."""
         return self.is_marked or self.state in {PeriodState.DONE, PeriodState.UNCERTAIN}
 
     @property
     def is_in_doubt(self) -> bool:
-        """Whether it is open, but a person may have done its work or given it up."""
+        """Whether it is open, but a person may have done its work or given it up.
+
+        That is so if a user cancelled its run before it started, or if Tocsin itself recorded a
+        mark, such as after an extra run.
+        """
         if self.reason is Cause.CANCELLED and (run := self.decided_by):
             return run.first_started_attempt is None and (
                 run.owner is None or (run.finished_at or 0) < run.due
@@ -154,7 +158,11 @@ class Period(Value, frozen=True, kw_only=True):
 
     @property
     def was_dropped_by_outage(self) -> bool:
-        """Whether it was noticed too late, or gave way to another run while the job caught up."""
+        """Whether its run was lost to a misfire, or to an overlap while the job was catching up.
+
+        An overlap counts if the run was skipped over a minute after it was due or, for a child,
+        began to wait for its parents over ten minutes late.
+        """
         if self.reason not in _BY_OVERLAP or (run := self.decided_by) is None:
             return self.reason is Reason.MISFIRE
         if wait := run.parent_wait:
@@ -182,13 +190,13 @@ class Period(Value, frozen=True, kw_only=True):
 
     @property
     def needs(self) -> tuple[Need, ...]:
-        """What its latest run that was paired with parents needed from them."""
+        """What it needs from each parent, as recorded by the newest of its runs that has needs."""
         waits = (run.parent_wait for run in self.runs)
         return next((wait.needs for wait in waits if wait and wait.needs), ())
 
     @property
     def origin(self) -> str | None:
-        """The id of the unscheduled job or monitor from which it was inherited."""
+        """The id of the unscheduled ancestor whose success began this period, if one did."""
         contexts = (run.context for run in self.runs)
         return next((context.origin for context in contexts if context and context.origin), None)
 
@@ -204,7 +212,7 @@ NO_RESPONSE = frozenset(
     }
 )
 GATEWAY_ERRORS = (502, 504)
-"""With these, a proxy says that the application has not responded, and so may still be at work."""
+"""The HTTP statuses of a proxy that got no valid response; the application may still be at work."""
 
 ABORTS = frozenset({Reason.REQUESTED, Reason.REPLACED})
 """The reasons for which a call in progress is cancelled."""
@@ -235,7 +243,7 @@ def derive_period(job: Job, key: PeriodKey, evidence: Evidence) -> Period:
 
 
 def apply_mark(period: Period, mark: Mark) -> Period:
-    """Return a period as a person has settled it."""
+    """Return a period in the state that a person's mark gives it: done or waived."""
     state = PeriodState.DONE if mark.kind is MarkKind.DONE else PeriodState.WAIVED
     return Period(key=period.key, state=state, reason=Cause.MARKED, runs=period.runs, mark=mark)
 
@@ -276,7 +284,10 @@ def _find_undone_state(
     later: Sequence[Execution],
     evidence: Evidence,
 ) -> tuple[PeriodState, Cause | Reason, Execution | None]:
-    """``later`` are the runs since the last success, newest first."""
+    """Return the state, reason and deciding run of a period that is neither done nor in progress.
+
+    ``later`` are the runs since the last success, newest first.
+    """
     windows = (run for run in evidence.windows if run.state is not State.SUCCEEDED)
     if calls := [run for run in (*later, *windows) if has_unknown_outcome(job, run)]:
         return PeriodState.UNCERTAIN, Cause.UNCONFIRMED, max(calls, key=creation_order)
@@ -308,7 +319,11 @@ def _find_undone_state(
 
 
 def creation_order(run: Execution) -> tuple[Millis, Millis, Millis]:
-    """Order runs by creation. An inherited period's run is created long after its fire time."""
+    """Return a key that sorts runs by when they were created.
+
+    The fire time is not enough: a run that a parent's success starts has the parent's fire time,
+    which can be long past.
+    """
     wait, ended = run.parent_wait, run.finished_at or MAX_INSTANT
     return min(max(run.fire_time, wait.since if wait else 0), ended), ended, run.fire_time
 
@@ -325,7 +340,11 @@ def has_failed(run: Execution) -> bool:
 
 
 def has_given_up(job: Job, run: Execution) -> bool:
-    """Whether a run never started, although neither a policy nor a user dropped its work."""
+    """Whether a run ended without starting, although its work is still wanted.
+
+    It expired in its pool, gave up on its parents, or found the queue full. A full queue does not
+    count for a run of the job's schedule, because the next one makes up for it.
+    """
     if run.reason is Reason.QUEUE_FULL:
         return run.trigger is not TriggerKind.SCHEDULE or job.spec.schedule.is_on_demand
     return not run.live and run.reason in {Reason.EXPIRED, Reason.UPSTREAM}

@@ -18,23 +18,30 @@ from tocsin.domain.periods.windows import load_periods_between
 
 MAX_ENTRIES = 1_000
 ENTRY_RETENTION: Millis = 400 * DAY
-"""A job keeps its newest entries for so long. Expired ones are only counted."""
+"""How long a period stays on the list of undone work. After that it is only counted."""
 
 _MONTH: Millis = 20 * DAY
-"""The shortest gap of a monthly schedule whose runs a calendar moves."""
+"""A schedule whose runs are at least this far apart counts as monthly.
+
+It is less than a month, because a calendar can move runs closer together.
+"""
 
 _RUNS_READ = 50
 
 
 class Entry(NamedTuple):
-    """A period of a job."""
+    """A period together with its job, as on the list of undone work."""
 
     job: Job
     period: Period
 
 
 def find_track(reader: PeriodReader, job: Job) -> Track:
-    """Return a job's ``track``, or else what its definition and its ancestors imply."""
+    """Return whether every period of a job matters, or only the latest.
+
+    The job's own ``track`` decides if it is set. Otherwise every period matters if the job's
+    definition implies that, or if it is so for a parent job.
+    """
     unvisited, seen = [job], {job.id}
     while unvisited:
         member = unvisited.pop()
@@ -77,7 +84,7 @@ def may_have_entries(reader: PeriodReader, job: Job) -> bool:
 
 
 def select_entries(reader: PeriodReader, job: Job, periods: Sequence[Period]) -> list[Period]:
-    """Return those of a job's periods that get on the list, if they have just changed."""
+    """Of a job's periods that have just changed, return those to put on the list of undone work."""
     undone = [
         period for period in periods if period.is_undone and not is_extra(reader, job, period)
     ]
@@ -101,7 +108,11 @@ def find_recorded_extra(period: Period) -> bool | None:
 
 
 def is_extra(reader: PeriodReader, job: Job, period: Period) -> bool:
-    """Whether a period is a scheduled job's trigger without a date, custom inputs or a delivery."""
+    """Whether a period is an extra run.
+
+    That is a trigger of a scheduled job that has no date, body or parameters, and did not come
+    through a trigger URL.
+    """
     if (recorded := find_recorded_extra(period)) is not None:
         return recorded
     first = period.runs[-1]
@@ -151,7 +162,7 @@ def may_be_done_by_extra_run(job: Job, latest: Period, successes: Sequence[Execu
 
 
 def count_unattended_entries(reader: PeriodReader, job: Job) -> int:
-    """Count a job's entries that no run or repair is doing."""
+    """Count a job's entries that still need a run or a decision, and that no repair will run."""
     repair = reader.find_running_repair(job)
     keys = [key for key in reader.list_entries(job) if not (repair and repair.will_run(key))]
     return sum(period.is_undone for period in reader.load_periods(job, keys).values())

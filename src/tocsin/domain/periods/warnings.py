@@ -16,7 +16,10 @@ from tocsin.domain.schedule.zones import format_local_time
 
 
 def warn_of_trigger(reader: PeriodReader, job: Job, run: Execution) -> list[str]:
-    """Warn about a triggered run that is not stored yet."""
+    """Warn if a trigger repeats a period, or will not count for a latest period that is not done.
+
+    ``run`` must not be stored yet.
+    """
     if run.is_custom:
         return []
     if run.original_fire_time is not None:
@@ -44,14 +47,17 @@ def warn_of_trigger(reader: PeriodReader, job: Job, run: Execution) -> list[str]
 
 
 def find_dropped(ended: Sequence[Execution], now: Millis) -> set[Millis]:
-    """Return the periods of the due runs among those that a change has ended."""
+    """Return the period times of the runs that a change has ``ended``, leaving out future runs."""
     return {run.logical_time for run in ended if run.fire_time <= now}
 
 
 def warn_of_change(
     before: JobView, job: Job, effect: Effect, dropped: Collection[Millis]
 ) -> list[str]:
-    """Warn about any change of a job, given the results of ``find_effect`` and ``find_dropped``."""
+    """Warn about the runs that a change of a job drops, skips, repeats or leaves undone.
+
+    ``effect`` comes from ``find_effect``, and ``dropped`` from ``find_dropped``.
+    """
     found = []
     with suppress(ValueError):  # An unknown time zone must not fail a stored change.
         if dropped and job.status is not JobStatus.CANCELLED:
@@ -67,7 +73,7 @@ def warn_of_change(
 
 
 def warn_of_namesake(reader: PeriodReader, job: Job, wanted: Sequence[Period]) -> list[str]:
-    """Warn that a backfill reaches into the time of a deleted job with the same name."""
+    """Warn if a backfill reaches back before the job's creation and a deleted job had its name."""
     early = [period.key.time for period in wanted if period.reason is Cause.BEFORE_CREATION]
     if not early or not reader.has_deleted_namesake(job):
         return []

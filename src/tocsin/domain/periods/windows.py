@@ -24,14 +24,20 @@ from tocsin.domain.periods.state import (
 )
 
 MAX_COVERED = 1_000
-"""Of a longer window, only this many of the newest periods are checked. The others stay open."""
+"""How many scheduled times, and about how many runs, are read of a window, newest first.
+
+If the job has parents, a run does not count for the older periods in its window.
+"""
 
 MAX_SEARCHED = 100
-"""How many of the newest runs may move the start of a first or late window."""
+"""How many runs, newest first, are read to find the start of a job's first window or a rerun's."""
 
 
 def bind_covered_periods(reader: PeriodReader, run: Execution, job: Job) -> Execution:
-    """Record, as a run begins, the periods in its window that the job's parents have done."""
+    """Return a starting run with the list of the earlier periods that its window counts for.
+
+    These are the periods in the window that the job's parents have done. They go in ``covers``.
+    """
     context = run.context or NO_CONTEXT
     if context.since is None or context.covers is not None or run.is_custom:
         return run
@@ -66,7 +72,8 @@ def find_first_start(reader: PeriodReader, job: Job, floor: Millis, before: Mill
 def is_overtaken(run: Execution, period: Period) -> bool:
     """Whether another call has done a run's period, or may have, while the run was waiting.
 
-    A user's ``--for`` or custom run starts regardless. ``period`` is as it would be without it.
+    This is never true of a manual trigger or a custom run. ``period`` must be derived without
+    ``run``.
     """
     if not period.is_covered or run.trigger is TriggerKind.MANUAL or run.is_custom:
         return False
@@ -75,10 +82,10 @@ def is_overtaken(run: Execution, period: Period) -> bool:
 
 
 def find_late_start(reader: PeriodReader, job: Job, run: Execution, period: Period) -> Millis:
-    """Return where the window of a run begins whose period the job's windows have passed.
+    """Return where a run's window begins if the job's later windows have already passed its time.
 
-    A repeat or custom run takes the whole period, and any other run what is left of it. ``period``
-    is as it would be without the run.
+    A custom run, or a repeat of a done period, takes the whole period. Any other run takes the part
+    that other runs have not processed. ``period`` must be derived without ``run``.
     """
     end, contexts = (
         run.logical_time,
@@ -121,9 +128,9 @@ def _skip_covered(reader: PeriodReader, job: Job, start: Millis, end: Millis) ->
 
 
 def _select_covered(reader: PeriodReader, job: Job, keys: Iterable[PeriodKey]) -> list[Period]:
-    """Return the periods of the usual work that are done or uncertain, oldest first.
+    """Return the periods without a variant that are done, marked or uncertain, oldest first.
 
-    A triggered period counts only if a window has included it.
+    A trigger's period counts only if it had a window, or a later window has included it.
     """
     usual = sorted(key for key in keys if not key.variant)
     return [
@@ -139,7 +146,11 @@ def _select_covered(reader: PeriodReader, job: Job, keys: Iterable[PeriodKey]) -
 
 
 def _is_taken_from(call: Execution, period: Period) -> bool:
-    """Whether another run is doing a period in a call's window, or may have done it since."""
+    """Whether a rerun of ``call`` must leave out a period in that call's window.
+
+    It must if the period is marked or in progress, or if another run has done it since, or may
+    have.
+    """
     if period.is_marked or not period.is_covered:
         return period.is_marked or period.state is PeriodState.IN_PROGRESS
     run = period.decided_by
@@ -163,7 +174,7 @@ def add_uncertain_times(
 def load_periods_between(
     reader: PeriodReader, job: Job, since: Millis, end: Millis
 ) -> list[Period]:
-    """Load the newest periods of the usual work between two times, oldest first."""
+    """Load the newest periods without a variant strictly between two times, oldest first."""
     first, last = since + 1, end - 1
     keys = set(map(PeriodKey, _list_times(job, first, last, MAX_COVERED)))
     if first <= last:
@@ -172,7 +183,7 @@ def load_periods_between(
 
 
 def _list_times(job: Job, first: Millis, last: Millis, limit: int) -> list[Millis]:
-    """List a job's newest fire times. Claims call this module, so only this reads the schedule."""
+    """List a job's newest fire times in ``[first, last]``; none if its time zone is unknown."""
     try:
         return list_newest_times(job.spec.schedule, first, last, limit)
     except ValueError:  # An unknown time zone must not fail the claims of other jobs.

@@ -1,6 +1,7 @@
-"""Writing an edit of a parent to the links of its children, some in each transaction.
+"""Writing an edit of a parent to the links of its children, ``LINKS_PER_STEP`` at a time.
 
-Until the last is written, readers take the new values from the operation.
+Until the last link is written, the new values are also stored in an operation, from which readers
+take them.
 """
 
 from collections.abc import Mapping
@@ -29,12 +30,12 @@ LINKS_PER_STEP = 500
 STALE_SPACING: Millis = 10
 """The time added to ``stale_since`` for each link that is written.
 
-Children are updated in that order, so those of a later, smaller edit need not wait for all of
-these.
+Children are updated in order of ``stale_since``. Spreading out a large edit lets the children of a
+later, smaller edit have their turn before it is finished.
 """
 
 LinkValues: TypeAlias = Mapping[str, Millis | None]
-"""What all links to a parent are to get, by column."""
+"""The new values for all links to a parent, by column of ``job_parents``."""
 
 _KIND = OperationKind.PARENT_EDIT
 
@@ -50,14 +51,17 @@ def load_unfinished_edits(conn: Connection) -> dict[str, LinkValues]:
 
 
 def edit_links(conn: Connection, parent: Job | Monitor, values: LinkValues) -> None:
-    """Give values to all links to a parent. This needs ``lock_dependencies``."""
+    """Set columns in all links to a parent; an operation writes those beyond the first step.
+
+    This needs ``lock_dependencies``.
+    """
     if earlier := find_operation(conn, _KIND, parent.id):
         values = load_json(earlier.state)[0] | values
     _take_step(conn, earlier or Operation(_KIND, parent.id, parent.namespace, ""), values, FIRST_ID)
 
 
 def continue_parent_edit(conn: Connection, operation: Operation) -> None:
-    """Write the next links."""
+    """Write a stored edit of a parent to the next ``LINKS_PER_STEP`` links."""
     lock_dependencies(conn)
     if locked := lock_operation(conn, operation):
         _take_step(conn, locked, *load_json(locked.state))

@@ -1,4 +1,4 @@
-"""The children that an edit or a success of their parent reaches, without their definitions."""
+"""Queries for the children that a parent's edit or success affects. They load no definitions."""
 
 from collections.abc import Sequence
 from typing import Any
@@ -15,7 +15,7 @@ from tocsin.store.sql.executions.tables import AWAITS_PARENTS, executions
 from tocsin.store.sql.jobs.tables import jobs
 
 MAX_FOLLOW_COST = 131_072
-"""The ``measure_follow`` of the children in one transaction: about 50 ms."""
+"""The total ``measure_follow`` at which a transaction stops updating children: about 50 ms."""
 
 link, _below = job_parents.c, job_parents.alias("below").c
 
@@ -61,7 +61,10 @@ _WAITING = (
 def list_waiting_children(
     conn: Connection, parent_id: str, first: Millis, last: Millis
 ) -> list[WaitingChild]:
-    """Implement ``ChildReader.list_waiting_children``."""
+    """List the jobs with a run that waits for a parent's period in ``[first, last]``.
+
+    A run that accepts the results of several periods counts for any range.
+    """
     rows = conn.execute(_WAITING, {"of": parent_id, "first": first, "last": last})
     return [WaitingChild(*row) for row in rows]
 
@@ -69,7 +72,11 @@ def list_waiting_children(
 def list_follower_rows(
     conn: Connection, cursor: FollowerCursor, *, is_direct: bool, unscheduled: bool
 ) -> tuple[Sequence[Any], FollowerCursor | None]:
-    """Return the candidates for a page of ``ChildReader.list_followers``, and the next cursor."""
+    """Return a page of the children of the cursor's parent, and the next cursor if there are more.
+
+    With ``is_direct``, all children count; otherwise only those whose first parent it is.
+    ``unscheduled`` always selects only the latter, and of those only the jobs without a schedule.
+    """
     query = _PAGES[_UNSCHEDULED if unscheduled else CHILDREN if is_direct else _FIRST_LINKS]
     page = {"of": cursor.parent_id, "after": cursor.after or FIRST_ID, "limit": JOBS_PER_READ + 1}
     rows = conn.execute(query, page).all()

@@ -1,4 +1,7 @@
-"""The links from jobs to their parents."""
+"""The links from jobs to their parents.
+
+A link is *stale* while the child's definition lacks the parent's present name or schedule.
+"""
 
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from typing import Any, NamedTuple
@@ -36,7 +39,7 @@ PUT_BACK_BY: Millis = 10 * SECOND
 """How far back in the queue a child moves if it could not be updated from its parent."""
 
 LINKS_COMPARED = 50
-"""The links to a monitor that are read to find one from before its run was postponed."""
+"""How many links to a monitor are read to find out whether its run was already postponed."""
 
 link = job_parents.c
 
@@ -91,12 +94,12 @@ class Link(NamedTuple):
 
 
 def list_child_ids(conn: Connection, parent_id: str, limit: int) -> Sequence[str]:
-    """Return the ids of a job's or monitor's first children."""
+    """Return the ids of up to ``limit`` children of a job or monitor, in ascending order."""
     return conn.scalars(_CHILDREN, {"of": parent_id, "limit": limit}).all()
 
 
 def count_generations_below(conn: Connection, job_id: str, *, limit: int) -> int:
-    """Implement ``ChildReader.count_generations_below``."""
+    """Return the length of the longest chain of a job's descendants, up to ``limit``."""
     level = {job_id}
     for count in range(limit):
         parts = sorted_chunks(level)
@@ -107,7 +110,7 @@ def count_generations_below(conn: Connection, job_id: str, *, limit: int) -> int
 
 
 def list_stale_children(conn: Connection, limit: int) -> Sequence[str]:
-    """Return the ids of jobs that have not followed an edit of a parent yet."""
+    """Return the ids of jobs with a stale link, in the order in which they are to be updated."""
     return conn.scalars(_STALE, {"limit": limit}).all()
 
 
@@ -232,7 +235,10 @@ class ParentLinks:
         return rows
 
     def mark_edited(self, before: Job | Monitor, followed: Collection[str], now: Millis) -> bool:
-        """Update the links to an edited parent; return whether any child has yet to follow it."""
+        """Record a parent's rename or new schedule in its links; return whether they became stale.
+
+        ``followed`` are the ids of the children whose definitions are already updated.
+        """
         rows = self._read(_FIRST_LINKS, [{"of": before.id, "limit": len(followed) + 1}])
         if not rows:
             return False
@@ -266,7 +272,7 @@ class ParentLinks:
         edit_links(self._conn, monitor, edit)
 
     def mark_followed(self, job_ids: Collection[str]) -> int:
-        """Clear the marks of jobs whose definitions agree with their parents; return how many."""
+        """Mark links as no longer stale if their job agrees with its parents; return how many."""
         definitions = self.load_jobs(job_ids)
         fresh = [
             job_id
@@ -276,7 +282,7 @@ class ParentLinks:
         return self._conn.execute(_MARK_FRESH, {"ids": fresh}).rowcount if fresh else 0
 
     def put_back(self, job_ids: Collection[str], now: Millis) -> int:
-        """Move the marks that jobs still have behind the others; return how many have moved."""
+        """Delay the next update of jobs whose links are still stale; return how many links."""
         values = {"ids": sorted(job_ids), "now": now, "at": now + PUT_BACK_BY}
         return self._conn.execute(_PUT_BACK, values).rowcount
 

@@ -80,7 +80,10 @@ _KEPT_REPORTS = select(func.min(reports.c.at), func.count()).where(
 def save_results(
     conn: Connection, results: Sequence[ParentResult], reopened: Sequence[ParentResult], now: Millis
 ) -> None:
-    """Store parents' results, and delete their old ones and those whose repeat has failed."""
+    """Store parents' results, and delete their expired ones.
+
+    ``reopened`` are periods whose repeat has failed, so their earlier results are deleted too.
+    """
     if reopened:
         conn.execute(_FORGET, [{"of": lost.parent_id, "time": lost.period} for lost in reopened])
     for succeeded, write in ((False, insert_new_rows), (True, upsert_rows)):
@@ -139,7 +142,10 @@ class MonitorResults:
         self._complete_since = 0
 
     def load(self, first: Millis, last: Millis, now: Millis) -> MonitorRecord:
-        """Implement ``PeriodReader.load_monitor_record``."""
+        """Return which periods in ``[first, last]`` had a run, and whether it succeeded.
+
+        The record may include periods outside that range.
+        """
         monitor, state = self._parent.subject, self._parent.state
         if not (isinstance(monitor, Monitor) and state and (schedule := period_schedule(monitor))):
             return MonitorRecord({}, 0)

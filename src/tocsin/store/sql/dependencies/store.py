@@ -1,4 +1,4 @@
-"""The SQL implementation of ``DependencyStore``, and the last step of related transactions."""
+"""The SQL ``DependencyStore``, and the work before a commit that affects parents or children."""
 
 from collections import defaultdict
 from collections.abc import Collection, Iterator, Sequence
@@ -56,10 +56,10 @@ from tocsin.store.sql.results.parent_waits import (
 from tocsin.store.sql.results.starts import start_followers
 
 EDITS_PER_TRANSACTION = 100
-"""Children that follow edits in one transaction; fewer if they or their parents are large."""
+"""The most children that one transaction updates from edited parents; fewer if they are large."""
 
 STALE_PER_STEP = 3
-"""How many of the remaining children each maintenance step updates.
+"""How many children each maintenance step updates, of those that a parent's edit left over.
 
 The number is small because, on SQLite, every other write waits for the step.
 """

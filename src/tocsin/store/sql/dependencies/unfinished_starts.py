@@ -1,6 +1,7 @@
-"""The successes of parents without a schedule that have yet to reach some children.
+"""The successes of parents without a schedule for which some children have no run yet.
 
-A parent's operations are numbered, so that a child gets its runs in the order of the successes.
+Each is stored as an operation. A parent's operations are numbered, so that a child gets its runs in
+the order of the successes.
 """
 
 from typing import NamedTuple, Self
@@ -18,7 +19,7 @@ _KIND = OperationKind.FOLLOWER_START
 
 
 class Start(NamedTuple):
-    """A success, and the children that it has yet to reach."""
+    """A parent's success, and the children without a run for it: the ids in ``(after, last]``."""
 
     success: Inheritance
     after: str = FIRST_ID
@@ -32,7 +33,7 @@ class Start(NamedTuple):
         return cls(Inheritance(parent_id, PeriodKey(*key), *others), after, last)
 
     def encode(self) -> str:
-        """Return the state of its operation."""
+        """Return the JSON that is stored as the state of its operation."""
         parent_id, key, *others = self.success
         return dump_json([[parent_id, list(key), *others], self.after, self.last])
 
@@ -42,7 +43,7 @@ class Start(NamedTuple):
 
 
 def queue_start(conn: Connection, start: Start) -> None:
-    """Store a start behind its parent's others. It changes none of them, so it needs no lock."""
+    """Store a start as its parent's last operation. No other row changes, so this needs no lock."""
     success = start.success
     last = find_operations(conn, _KIND, success.parent_id, "last")
     number = int(last[0].position.partition("/")[0]) + 1 if last else 0
@@ -55,10 +56,10 @@ def queue_start(conn: Connection, start: Start) -> None:
 
 
 def has_unfinished_start(conn: Connection, parent_id: str | None = None) -> bool:
-    """Whether a parent, or else any parent, has a success that has yet to reach some children."""
+    """Whether a parent (by default, any) has a success for which some children have no run yet."""
     return find_operation(conn, _KIND, parent_id) is not None
 
 
 def list_unfinished_starts(conn: Connection, parent_id: str) -> list[Start]:
-    """Return a parent's successes that have yet to reach some children."""
+    """Return a parent's successes for which some children have no run yet."""
     return [Start.decode(start.state) for start in find_operations(conn, _KIND, parent_id)]

@@ -1,6 +1,7 @@
-"""Finding the waiting executions that a change affects.
+"""Finding the waiting executions that a change affects, so that their parents are checked again.
 
-A transaction that finds too many stores its search as an operation, which makes them due in steps.
+A wait is *due* when its ``check_at`` has come. A transaction that finds more than
+``WOKEN_PER_TRANSACTION`` stores its search as an operation, which makes them due in steps.
 """
 
 import secrets
@@ -26,8 +27,8 @@ WOKEN_PER_TRANSACTION = 500
 WOKEN_PER_STEP = 5_000
 """How many waits one step makes due.
 
-A wait that has been checked and goes on is found again by the next step. The search therefore ends
-only if a step takes far more than are checked in between.
+A run that is checked and keeps waiting is found again by the next step. The operation therefore
+ends only if this is far more than the number of runs that are checked between two steps.
 """
 
 
@@ -53,7 +54,11 @@ _NAMESPACES = union_all(
 
 
 class Wakeup(NamedTuple):
-    """Selects the executions that wait for changed periods, belong to jobs, or wait for parents."""
+    """A search for waiting executions.
+
+    It matches those that wait for a ``changed`` period, those of the jobs ``job_ids``, and those
+    that wait for any period of the parents ``parent_ids``.
+    """
 
     changed: Mapping[str, Sequence[Millis]]
     """The first and the last period that has changed, by the parent's id."""
@@ -70,7 +75,10 @@ class AffectedWaits(NamedTuple):
 
 
 def find_affected_waits(conn: Connection, wakeup: Wakeup) -> AffectedWaits:
-    """Find some of the executions, and leave the others to an operation in each namespace."""
+    """Find the executions that match a search, up to ``WOKEN_PER_TRANSACTION``.
+
+    If there are more, an operation is stored for each namespace to wake the others.
+    """
     woken = _search(conn, wakeup, WOKEN_PER_TRANSACTION)
     if not woken.is_complete:
         for namespace, part in _divide(conn, wakeup):
@@ -80,7 +88,10 @@ def find_affected_waits(conn: Connection, wakeup: Wakeup) -> AffectedWaits:
 
 
 def continue_wakeup(conn: Connection, operation: Operation, now: Millis) -> None:
-    """Make further executions due. Checking one that is not affected does no harm."""
+    """Make the next waits of a stored search due, and finish the operation when none is left.
+
+    This may include unaffected executions, which does no harm: they are checked and keep waiting.
+    """
     lock_dependencies(conn)
     room = WOKEN_PER_STEP
     for query, values in _build_wait_queries(Wakeup(*load_json(operation.state))):
@@ -92,7 +103,7 @@ def continue_wakeup(conn: Connection, operation: Operation, now: Millis) -> None
 
 
 def make_due(conn: Connection, ids: Iterable[str], at: Millis) -> None:
-    """Have executions checked by a time. This needs ``lock_dependencies``."""
+    """Schedule a check of waiting executions for ``at`` or earlier. Needs ``lock_dependencies``."""
     for part in sorted_chunks(ids):
         conn.execute(_MAKE_DUE, {"ids": part, "at": at})
 

@@ -1,6 +1,7 @@
-"""What a transaction has done that concerns dependencies. ``store`` acts on it at the end.
+"""Notes of what a transaction has changed about dependencies. ``store`` acts on them at its end.
 
-A transaction that concerns none notes nothing, and so takes no lock and runs no statement.
+A transaction that touches no parent or child notes nothing, so that step takes no lock and runs no
+statement.
 """
 
 from collections.abc import Sequence
@@ -48,8 +49,9 @@ _HAS_CHILDREN = select(exists().where(job_parents.c.parent_id == bindparam("of")
 def lock_dependencies(conn: Connection) -> None:
     """Take the lock for all links, results and waits.
 
-    Of two transactions that could each miss the other's write, the second then sees the first.
-    To avoid deadlocks, the caller must then wait for no other lock than that of the incidents.
+    Without it, a transaction that stores a parent's result and one that makes a run wait could each
+    miss the other's write. To avoid deadlocks, the only lock that the caller may wait for
+    afterwards is that of the incidents.
     """
     lock_metadata(conn, "dependencies", "")
 
@@ -60,12 +62,12 @@ def has_children(conn: Connection, parent_id: str) -> bool:
 
 
 def note_waiting_run(tx: Transaction, execution: Execution, now: Millis) -> None:
-    """Note an execution from ``await_parents`` that this transaction has inserted."""
+    """Note that this transaction has inserted an execution that waits for its parents."""
     tx.dependency_work(now).new_runs.append(execution)
 
 
 def note_changed_runs(tx: Transaction, runs: Sequence[Execution], now: Millis) -> None:
-    """Note the runs that have ended, or begun to repeat a period, of jobs that have children."""
+    """Note runs that have ended or begun to repeat a period, if children may wait for them."""
     kinds = {
         row.id: row.kind
         for part in sorted_chunks(run.job_id for run in runs)
@@ -106,7 +108,7 @@ def _note_changed_run(work: DependencyWork, run: Execution, *, is_unscheduled: b
 def note_report(
     tx: Transaction, monitor: Monitor, before: MonitorState, after: MonitorState, report: Report
 ) -> None:
-    """Note the start or result that a report has brought a monitor with children."""
+    """Note the start or result in a report to a monitor that has children."""
     now = report.at
     if after.health is Health.PAUSED and report.status is not ReportStatus.LOG:
         tx.dependency_work(now).results += find_ignored_results(monitor, report)

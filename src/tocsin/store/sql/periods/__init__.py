@@ -8,8 +8,8 @@ What must stay true:
 - A period's first run is found by its id, and the others in a partial index of reruns. A lookup
   therefore costs the same at any age.
 - The list of undone work holds only keys (``entries``). The transaction that ends a run or stores a
-  mark updates it, so an upgrade or an edit of ``track`` adds no history, and a page costs the same
-  at any size.
+  mark updates it. So an upgrade or an edit of ``track`` lists no past periods, and reading a page
+  derives the states of only that page's periods.
 - A job with ``{{ since }}`` stores the time of its newest done or uncertain period
   (``since_windows``), because retention deletes executions. A claim copies that time into the
   execution, and a success advances it. It never moves back.

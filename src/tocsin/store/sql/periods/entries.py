@@ -49,7 +49,7 @@ _POSITION = entry.fire_time, entry.job_id, entry.trigger_id, entry.variant
 
 
 def has_period_in(table: Table, runs: FromClause) -> ColumnElement[bool]:
-    """Match the executions of the periods in ``undone_periods`` or ``retained_periods``."""
+    """Match executions whose period is in ``table``: ``undone_periods`` or ``retained_periods``."""
     time = func.coalesce(runs.c.original_fire_time, runs.c.fire_time)
     in_range = table.c.fire_time.between(time, func.coalesce(runs.c.skipped_until, time))
     found = select(table.c.job_id).where(table.c.job_id == runs.c.job_id, in_range).limit(1)
@@ -57,12 +57,12 @@ def has_period_in(table: Table, runs: FromClause) -> ColumnElement[bool]:
 
 
 def list_entry_keys(conn: Connection, job_id: str) -> list[PeriodKey]:
-    """Implement ``PeriodReader.list_entries``."""
+    """Return a job's periods that are on the list of undone work, oldest first."""
     return [PeriodKey(*row) for row in conn.execute(_KEYS, {"of": job_id})]
 
 
 def find_jobs_with_entries(conn: Connection, ids: Iterable[str]) -> set[str]:
-    """Return those of some jobs that have entries."""
+    """Return those of the job ids that have periods on the list."""
     return {
         id_ for part in sorted_chunks(ids) for id_ in conn.scalars(_WITH_ENTRIES, {"ids": part})
     }
@@ -74,7 +74,11 @@ def add_entries(
     parents: Mapping[PeriodKey, Sequence[tuple[str, Millis]]],
     now: Millis,
 ) -> None:
-    """List periods, each given with the ids and times of the parents' periods that it needs."""
+    """Put periods on the list, and expire the job's oldest entries beyond ``MAX_ENTRIES``.
+
+    ``parents`` gives, for each period, the parent ids and times that it needs. Retention keeps the
+    executions of all these periods, so that the entry can be repaired.
+    """
     values = {"job_id": job.id, "namespace": job.namespace, "listed_at": now}
     insert_new_rows(conn, undone_periods, [values | key_columns(key) for key in parents])
     retained = [
@@ -87,7 +91,7 @@ def add_entries(
 
 
 def remove_entries(conn: Connection, job_id: str, keys: Collection[PeriodKey]) -> None:
-    """Take periods off the list, and leave their executions to retention."""
+    """Take periods off the list, so that retention may delete their executions again."""
     if rows := [{"of": job_id, **key_columns(key)} for key in keys]:
         conn.execute(_DELETE, rows)
         conn.execute(_RELEASE, rows)
@@ -96,7 +100,7 @@ def remove_entries(conn: Connection, job_id: str, keys: Collection[PeriodKey]) -
 def expire_entries(
     conn: Connection, namespace: str, job_id: str, keys: Collection[PeriodKey]
 ) -> None:
-    """Replace entries with their count."""
+    """Take periods off the list, and add their number to the job's count of expired entries."""
     if keys:
         remove_entries(conn, job_id, keys)
         table, key = expired_undone_periods, {"namespace": namespace, "job_id": job_id}
@@ -111,7 +115,7 @@ def dismiss_expired(conn: Connection, query: UndoneQuery) -> int:
 
 
 def count_entries(conn: Connection, query: UndoneQuery) -> UndoneCount:
-    """Implement ``PeriodStore.count_undone``."""
+    """Count the listed and the expired entries that match a query, over all pages."""
     table = expired_undone_periods
     listed = conn.scalar(select(func.count()).where(*_match(undone_periods, query)))
     expired = conn.scalar(select(func.sum(table.c.periods)).where(*_match(table, query)))
@@ -119,12 +123,12 @@ def count_entries(conn: Connection, query: UndoneQuery) -> UndoneCount:
 
 
 def count_by_namespace(conn: Connection) -> dict[str, int]:
-    """Implement ``PeriodStore.count_undone_by_namespace``."""
+    """Count the entries of each namespace that has any."""
     return dict(conn.execute(select(entry.namespace, func.count()).group_by(entry.namespace)).all())
 
 
 def list_page(conn: Connection, query: UndoneQuery) -> Sequence[Any]:
-    """Return the positions of a page's entries and of the next one, newest first."""
+    """Return the sort keys of a page's entries, newest first, plus one more if a page follows."""
     page = select(*_POSITION).where(*_match(undone_periods, query))
     if query.before is not None:
         page = page.where(tuple_(*_POSITION) < query.before)

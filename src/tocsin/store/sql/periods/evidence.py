@@ -34,7 +34,10 @@ from tocsin.store.sql.periods.marks import load_marks, load_pauses
 from tocsin.store.sql.periods.past_schedules import load_past_schedules
 
 UNPLANNED_RECHECK: Millis = 15 * SECOND
-"""How often a period without a run is checked once it is due. A pause drops it without a record."""
+"""How often a due period is checked while its run has not been created.
+
+It has to be polled: if the job is paused, the run is never created, and no execution says so.
+"""
 
 _DECIDED = frozenset({PeriodState.DONE, PeriodState.IN_PROGRESS})
 
@@ -43,7 +46,7 @@ _TIMER = select(timers.c.fire_at).where(timers.c.job_id == bindparam("of"))
 
 
 def load_first_unplanned(conn: Connection, job_id: str) -> Millis | None:
-    """Implement ``PeriodReader.first_unplanned``."""
+    """Return a job's next scheduled time for which no execution has been created yet."""
     fire_at: Millis | None = conn.scalar(_TIMER, {"of": job_id})
     return fire_at
 
@@ -58,7 +61,11 @@ def load_periods(
     list_unstarted: Callable[[Job], Collection[PeriodKey]],
     now: Millis,
 ) -> dict[PeriodKey, Period]:
-    """Implement ``PeriodReader.load_periods``, given the result of ``load_runs``."""
+    """Derive a job's periods from their ``runs``, reading more only where those do not decide.
+
+    With ``for_children``, a period includes the custom runs for its time that children accept.
+    ``list_unstarted`` returns the periods whose runs a parent's success is about to create.
+    """
     groups = group_by_period(job.spec, runs)
     if for_children:
         groups = _merge_accepted_variants(job, groups)
@@ -124,7 +131,10 @@ def _add_windows(
 
 
 def _cuts(run: Execution, job: Job, key: PeriodKey) -> bool:
-    """Whether a job's earliest window begins inside a period that only a later schedule has."""
+    """Whether a run's window begins before the job's creation and partway through a period.
+
+    The window's start then came from an earlier schedule, which did not have that period.
+    """
     since = (run.context or NO_CONTEXT).since or 0
     return since < job.created_at and period_start(job.spec.schedule, key.time) < since
 
@@ -179,7 +189,11 @@ def _add_causes_of_missing_runs(
 def _find_never_scheduled(
     conn: Connection, job: Job, past: Sequence[PastSchedule], times: Sequence[Millis]
 ) -> set[Millis]:
-    """Return the times that only a later schedule has, from the day of the job's earliest run."""
+    """Return those of ``times`` that the schedule in effect then did not include.
+
+    Times before the day of the job's earliest run are left out, and all if it had no run before its
+    last change of schedule.
+    """
     edited_at = past[-1].until if past else -1
     found = {time for time in times if time <= edited_at and not was_scheduled(job, past, time)}
     if not found or (earliest := load_earliest_period(conn, job.id, edited_at)) is None:
@@ -191,9 +205,10 @@ def _find_never_scheduled(
 def _infer_rescheduled(
     conn: Connection, job: Job, past: Sequence[PastSchedule], times: Sequence[Millis]
 ) -> set[Millis]:
-    """Return the times that the job did not have, and those next to a run of another schedule.
+    """Return the times at which the job seems to have had another schedule.
 
-    Calendars, and versions before format 5, change a schedule without a record.
+    Calendars, and versions before format 5, change a schedule without a record. The sign of such a
+    change is a neighbouring run at a time that the present schedule does not have.
     """
     schedule = job.spec.schedule
     recorded = {
@@ -215,7 +230,7 @@ def _infer_rescheduled(
 
 
 def _load_neighbours(conn: Connection, job: Job, times: Sequence[Millis]) -> Iterator[Execution]:
-    """Yield the scheduled runs between ascending times and their neighbours in the schedule."""
+    """Yield the scheduled runs around ascending ``times``, up to the adjacent scheduled times."""
     schedule, reached = job.spec.schedule, 0
     last = (schedule.next_after(times[-1]) or MAX_INSTANT) - 1
     for position, time in enumerate(times):

@@ -74,12 +74,12 @@ def read_periods_in(tx: Transaction, now: Millis) -> "SqlPeriodReader":
 
 
 class SqlPeriodReader(PeriodReader):
-    """Reads each fact once, so take a new reader after a write or a wait for a lock."""
+    """A ``PeriodReader`` that caches what it reads. Take a new one after a write or a lock wait."""
 
     def __init__(
         self, conn: Connection, cache: JobCache, now: Millis, *, unstarted: bool = True
     ) -> None:
-        """Without ``unstarted``, a period does not count as in progress before its run exists."""
+        """With ``unstarted``, a period is in progress if a parent's success will create its run."""
         self.now = now
         self._reads_starts = unstarted
         self._starts: dict[str, Sequence[Start]] = {}
@@ -147,7 +147,7 @@ class SqlPeriodReader(PeriodReader):
         return page
 
     def _list_unstarted(self, job: Job) -> list[PeriodKey]:
-        """Return the periods whose success of a job's first parent has yet to reach the job."""
+        """Return the periods that a job's first parent has done, but that have no run yet."""
         is_follower = job.spec.after and job.spec.schedule.is_on_demand and job.status in CAN_RUN
         if not (is_follower and self._has_starts and (parents := self.list_parents(job))):
             return []
@@ -234,7 +234,7 @@ class SqlPeriodReader(PeriodReader):
         self._parents |= {**dict.fromkeys(ids, ()), **self._links.load(ids)}
 
     def preload_periods(self, periods: Iterable[tuple[str, PeriodKey]]) -> None:
-        """Load the runs of many jobs' periods at once. Old periods are left until they are read."""
+        """Load the runs of many jobs' periods at once, except for periods over a day old."""
         keys = defaultdict(set)
         for job_id, key in periods:
             if key.time > self.now - DAY:
@@ -266,7 +266,11 @@ class SqlPeriodReader(PeriodReader):
         return self._results[parent.id, need]
 
     def _has_success(self, parent: LinkedParent, need: Need) -> bool:
-        """Search the executions, which also have what was stored while a job became a parent."""
+        """Whether a parent job's executions have a success that a need with ``since`` accepts.
+
+        A success that was stored while the job became a parent can be missing from
+        ``parent_results``.
+        """
         job = parent.subject
         if not isinstance(job, Job) or need.since is None:
             return False

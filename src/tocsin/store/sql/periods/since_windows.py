@@ -1,4 +1,7 @@
-"""Storage of the parameters and windows of runs: see ``domain.executions.since_windows``."""
+"""Storing the parameters and windows of runs, and where each job's next window begins.
+
+A job is *covered* up to that time, because its runs have succeeded or must not be repeated.
+"""
 
 from collections.abc import Container, Iterable, Sequence
 
@@ -76,7 +79,8 @@ def bind_claims(
 ) -> tuple[list[Claim], list[Execution]]:
     """Store the parameters and windows of executions that were just claimed.
 
-    Returns the claims, and the runs that have ended instead because a window has overtaken them.
+    Returns the remaining claims, and the runs that were cancelled instead because another call did
+    their period, or may have, while they waited.
     """
     windowed = {
         claim.job.id: (claim.job, claim.execution.fire_time)
@@ -119,14 +123,14 @@ def _load_period_without(
 
 
 def begin_windows(tx: Transaction, job_ids: Sequence[str], now: Millis) -> None:
-    """Fix where the first windows of jobs begin, so that a later schedule does not move it."""
+    """Store where the first windows of jobs begin, so that a later schedule does not move that."""
     jobs = load_jobs(tx.conn, tx.cache, job_ids)
     wanted = {job_id: (jobs[job_id], now) for job_id in find_windowed(jobs.values())}
     _load_covered(tx.conn, read_periods_in(tx, now), wanted)
 
 
 def revise_windows(conn: Connection, job: Job, old: JobSpec, now: Millis) -> None:
-    """Apply an edit: remember a replaced schedule, and begin anew if ``{{ since }}`` is added."""
+    """Apply an edit: store a replaced schedule, and reset windows if ``{{ since }}`` is added."""
     add_past_schedule(conn, job, old.schedule, now)
     if job.spec.target.uses_since and not old.target.uses_since:
         conn.execute(delete(job_windows).where(job_windows.c.job_id == job.id))
@@ -137,7 +141,7 @@ def revise_windows(conn: Connection, job: Job, old: JobSpec, now: Millis) -> Non
 
 
 def move_window_past(tx: Transaction, job: Job, marked: Sequence[Period], now: Millis) -> None:
-    """Begin a job's next window after marked periods; see ``move_window_start``."""
+    """Begin a job's next window after marked periods; raises ``Conflict`` if that leaves a gap."""
     reader = read_periods_in(tx, now)
     start = _load_covered(tx.conn, reader, {job.id: (job, marked[0].key.time)})[job.id]
     end = move_window_start(reader, job, start, marked)
@@ -147,7 +151,11 @@ def move_window_past(tx: Transaction, job: Job, marked: Sequence[Period], now: M
 def _load_covered(
     conn: Connection, reader: PeriodReader, wanted: dict[str, tuple[Job, Millis]]
 ) -> dict[str, Millis]:
-    """Return how far each job is covered: at first, to its last done period before a time."""
+    """Return, by job id, the time at which each job's next window begins.
+
+    If a job has none stored yet, it is computed from the history before the time in ``wanted``, and
+    stored.
+    """
     covered: dict[str, Millis] = {
         row.job_id: row.covered_until
         for ids in sorted_chunks(wanted)
@@ -168,7 +176,10 @@ def _load_covered(
 
 
 def advance_windows(tx: Transaction, results: Sequence[Execution]) -> None:
-    """Extend the time that each job has covered by the adjoining windows that may be done."""
+    """Move each job's covered time to the end of the windows that succeeded or are uncertain.
+
+    A window that begins after the covered time does not move it, because that would leave a gap.
+    """
     found = [
         (run, window) for run in results if run.context is not None and (window := find_window(run))
     ]
