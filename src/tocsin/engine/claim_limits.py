@@ -63,8 +63,8 @@ class ClaimCapacity:
         # One lane may fill half of the buffer, so that a burst to one target can be claimed ahead.
         # `saturated_lanes` stops the claims for a hanging target long before that.
         self._max_held_per_lane = max(1, max_held // 2)
-        # This much of the buffer is kept for runs that are claimed only when they can start, so
-        # that a burst of other runs cannot block them.
+        # The number of places in the buffer that are kept for exact runs (those claimed only when
+        # they can start), so that a burst of other runs cannot block them.
         self._reserve = min(math.ceil(max_in_flight / RESERVE), max_held // 2)
         self._waiters: dict[Callable[[], None], CapacityWaiter] = {}
         """The claim loops that wait for capacity, by the callback that wakes each."""

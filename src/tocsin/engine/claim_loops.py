@@ -269,9 +269,9 @@ class PrefetchLoop(ClaimLoop):
         capacity = self._capacity
         saturated = capacity.saturated_lanes()
         skipped = saturated | capacity.busy_jobs()
-        # Use small claims, and leave the other loop's work to it, if that loop expects work or
-        # several namespaces are behind. Those namespaces take turns claim by claim, which is fairer
-        # with small ones.
+        # Make small claims, and leave exact work to `DueClaimLoop`, if that loop expects work or
+        # several namespaces are behind. Such namespaces take turns claim by claim, so small claims
+        # share the node more fairly.
         hurried = self._exact.expects_claims() or len(self._backlog.behind) > 1
         batch = SMALL_BATCH if hurried or self._claimer.is_shared else BATCH
         ahead = min(batch, capacity.ahead_limit)
@@ -312,7 +312,8 @@ class PrefetchLoop(ClaimLoop):
         claimed = result.claimed
         self._exact.record_result(now, result)
         if claimed.wake_at is not None and claimed.wake_at <= now + self._claimer.horizon:
-            # This claim has taken all work within the horizon that can be claimed ahead. What
-            # remains there belongs to the other loop, so do not wake up for it.
+            # This claim has taken all work within the horizon that can be claimed ahead. The work
+            # that remains within it is exact and belongs to `DueClaimLoop`, so do not wake this
+            # loop for it.
             return replace(claimed, wake_at=None)
         return claimed

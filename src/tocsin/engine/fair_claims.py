@@ -118,8 +118,9 @@ class FairClaimLoop(ClaimLoop):
         self._namespaces = frozenset((await self._store.storage_usage()).by_namespace)
         self._listed_at = self._clock.monotonic()
         if self._announced != NEVER:
-            # Another node announced work of an unknown namespace. It is probably part of the
-            # backlog, and reading ahead again is costly, so do that only once for each listing.
+            # Another node announced work of an unknown namespace, which is probably part of the
+            # backlog. Rereading the timers of jobs that are claimed ahead is costly, so do it for
+            # such work only here, once for each refresh of the namespaces.
             self._look_back(self._announced, ahead=True)
             self._announced = NEVER
 
@@ -146,16 +147,18 @@ class FairClaimLoop(ClaimLoop):
                 now, ahead=ahead, exact=exact, busy_lanes=full, scope=scope
             )
             resume_at = NEVER if claimed.resume_at is None else claimed.resume_at
-            # This request skipped the full lanes. One that has just become full will soon free the
-            # slots that are reserved for these namespaces, so read its recent work again next time.
+            # This request skipped the full lanes. A lane that has only just become full will soon
+            # free the slots reserved for the namespaces that are not behind, so the next request
+            # rereads the recent work.
             is_waiting = any(now - at < LOOK_BACK for at in self._full_since.values())
             again = now - LOOK_BACK
             since = max(since, again) if is_waiting or turned_away or not exact else now
             ahead_since = (
                 max(ahead_since, again) if is_waiting or not ahead else now + self._claimer.horizon
             )
-            # `resume_at` is the earliest unclaimed time of both kinds of work, so it may lie before
-            # one bound's previous value. Never move a bound back because of it.
+            # `resume_at` is the earliest due time left unclaimed, whether of work that is claimed
+            # ahead or of other work. It may therefore lie before the previous value of either
+            # bound, and must not move that bound back.
             since = max(scope.since, min(since, resume_at))
             ahead_since = max(scope.ahead_since, min(ahead_since, resume_at))
         finally:

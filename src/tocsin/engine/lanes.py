@@ -264,8 +264,8 @@ class LaneScheduler:
             self._queue.discard(buffered.lane)
             self._schedule_lane(buffered.lane)
         if aside is not None and buffered.set_aside:
-            # The removed claim had been resumed for a free slot of its job. Give that slot to the
-            # next one.
+            # The removed claim had waited for its job's limit of concurrent calls, and was resumed
+            # when a call ended. Resume the job's next waiting claim in its place.
             self._resume_deferred_claims(execution.job_id)
 
     def clear(self) -> None:

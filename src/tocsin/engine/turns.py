@@ -49,7 +49,8 @@ class Turns:
         """Remember where a namespace's next turn begins, and whether it must wait ``REST``."""
         until = request.ahead_until if request.ahead_limit else request.now
         self._resume_at[namespace] = until if result.resume_at is None else result.resume_at
-        # Rest a namespace whose turn started nothing, as when its runs only joined a queue. Its
-        # rate would stay the lowest, so it would get every turn.
+        # Give a namespace no turn for a while if it has no more work, or if its turn neither
+        # claimed nor ended a run, as when its runs only joined a queue. Its rate of runs would stay
+        # the lowest, so it would otherwise get every turn.
         if not (result.more and (result.claims or result.closed)):
             self._rested_at[namespace] = request.now

@@ -150,9 +150,9 @@ def reconcile_outbox(
         for entry in after
         if entry.channel not in errors and (time := _delivery_deadline(entry)) is not None
     ]
-    # A pending edit of a message has a low priority, and can wait long on a busy channel. Review
-    # the incident when the alert about its new subjects is due, so that the edit does not hold that
-    # up.
+    # A pending update of an earlier message (`CHANGED`) has a low priority, and can wait long on a
+    # busy channel. Review the incident when the alert about its new subjects is due, so that this
+    # alert does not wait for the update.
     checks += [
         time
         for entry in after
@@ -237,8 +237,9 @@ def begin_delivery(
             and entry.received
             and notification_type in {NotificationType.CHANGED, NotificationType.ACKNOWLEDGED}
         ):
-            # An edit or an acknowledgement draws nobody's attention. Record only that much as
-            # delivered, so that an alert that is due is still sent.
+            # An update of an earlier message, or a notice of an acknowledgement, draws nobody's
+            # attention. Record only the revision and the acknowledgement as delivered, so that an
+            # alert that is due, for example about new subjects, is still sent.
             receipt = replace(
                 entry.received,
                 sequence=receipt.sequence,

@@ -42,8 +42,8 @@ MAX_NEWEST = 20
 _RULE_ACTOR = "rule "
 
 _CLOSINGS = {
-    # A slow or late success arrives as a `DOWN` signal. It is resolved only if it is within the
-    # limits of the job's own rule, and is then a recovery.
+    # A success that may have been slow or late arrives as a `DOWN` signal. If the run turns out to
+    # be within the limits of the job's own rule, that signal counts as a recovery.
     SignalKind.DOWN: Closing.RECOVERED,
     SignalKind.UP: Closing.RECOVERED,
     SignalKind.SET_ASIDE: Closing.PAUSED,
@@ -386,7 +386,8 @@ def _outranks(before: Subject, new: Subject) -> bool:
     old_rank, new_rank = (
         SEVERITY_RANK[DEFAULT_SEVERITY[version.trouble]] for version in (before, new)
     )
-    # Keep showing a failure and its error, which says more than the missed run that follows it.
+    # Keep showing a failure and its error, which say more than a later problem such as a missed
+    # run. For a job, also keep any problem that is more severe than the new problem.
     return before.trouble is AlertType.FAILED or (
         new.kind is SubjectKind.JOB and old_rank > new_rank
     )

@@ -74,8 +74,9 @@ def _explain_timeouts(run: Execution) -> str | None:
     calls = [
         attempt
         for attempt in run.attempts
-        # Count only HTTP calls that got no timely response. After status 202, or without a request,
-        # a timeout means that a worker has not reported.
+        # Keep the HTTP calls that were sent and then got a response or timed out. Leave out
+        # attempts with status 202 or without a request: their timeout means that a worker has not
+        # reported, not that the call was slow.
         if attempt.timings and attempt.sent and attempt.http_status != 202
         if attempt.http_status or attempt.error_kind is ErrorKind.TIMEOUT
     ]

@@ -247,8 +247,8 @@ def _early_problems(activity: JobActivity, run: Execution, now: Millis) -> Itera
         if delay > late:
             yield late_start_signal(run, delay)
     elif run.owner is None:
-        # A claimed run may have started without a record yet, so its own node reports if it is
-        # late.
+        # Only an unclaimed run is reported here. A claimed run may have started although no attempt
+        # is stored yet, so the node that holds it reports a late start.
         yield _run_problem(activity, run, AlertType.LATE, run.due + late)
 
 

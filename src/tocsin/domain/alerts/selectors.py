@@ -66,8 +66,8 @@ class SelectorIndex:
         """Return the positions of the filters that a subject matches, in order."""
         if not self._selectors:
             return []
-        # A backfill is a component whose name contains that of its job, so this also finds the
-        # filters that name the job.
+        # The name of a job's component, such as `backfill/load`, contains the job's name. Looking
+        # up its substrings therefore also finds the filters that name the job.
         literals = filter(self._by_literal.__contains__, list_literals(subject.name))
         candidates = {position for literal in literals for position in self._by_literal[literal]}
         return [at for at in sorted(candidates) if self._selectors[at].matches(subject)]

@@ -168,8 +168,8 @@ def may_skip_fires(spec: JobSpec, fire_at: Millis, due: Millis, now: Millis, exa
     Only then does the caller need to load the fire times that already have executions.
     """
     if exact and spec.applied_overlap is not _ALLOW:
-        # Fire times are at least a second apart, so from then on a second one may be due, which the
-        # overlap policy could skip.
+        # Fire times are at least a second apart. Once `fire_at` is a second old, the next fire time
+        # may be due too, and the overlap policy could skip it.
         return now - fire_at >= SECOND
     grace = spec.misfire.grace
     return now - due > (MIN_GRACE if grace is None else grace)

@@ -139,7 +139,8 @@ def plan_follow(
         status = JobStatus.COMPLETED if job.status is JobStatus.ACTIVE else job.status
         ended = replace(job, spec=spec, status=status, version=job.version + 1, updated_at=now)
         return JobChange(job=ended, timer=None, event="updated")
-    # An edit restarts a cancelled job, but an edit of its parent must not.
+    # `plan_edit` can make a cancelled job active again. Keep the child cancelled, since only its
+    # parent was edited.
     if change is not None and job.status is JobStatus.CANCELLED:
         return JobChange(job=replace(change.job, status=job.status), timer=None, event="updated")
     return change

@@ -103,8 +103,9 @@ def _find_periods(
     valid_from = parent.rescheduled_at or subject.created_at
     if period is not None and period >= scheduled_from(subject, parent.rescheduled_at):
         return period, None
-    # The parent was saved at exactly this fire time, so its schedule begins just after it. The rule
-    # below would accept any later success of the parent for this run; require this very period.
+    # The parent was created or rescheduled at exactly this fire time. A recurring job does not fire
+    # at the instant at which it is saved, so the test above has failed. Require this period anyway:
+    # the rule below would let a later success of the parent release this run.
     if period == fire_time == valid_from:
         return period, None
     # The parent was created or rescheduled after that period, and never ran for it. Accept its last

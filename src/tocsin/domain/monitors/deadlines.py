@@ -46,7 +46,7 @@ def check_deadlines(
     """
     outages = [outage for outage in outages if outage.exceeds_threshold(monitor.spec)]
     update = MonitorUpdate(state=state)
-    # Each pass removes a deadline or moves it forward, so the loop ends.
+    # Each iteration removes a deadline or moves it forward, so the loop ends.
     while update.state.check_at is not None and update.state.check_at <= now:
         update = update.followed_by(_apply_next_deadline(monitor, update.state, now, outages))
     return update

@@ -48,7 +48,12 @@ class Health(StrEnum):
     """A run is due, and the grace period has not ended."""
     DOWN = "down"
     UNKNOWN = "unknown"
-    """The monitor was resumed, or a run was due during an outage of Tocsin."""
+    """Tocsin cannot tell whether the program works.
+
+    The monitor was resumed, a report may have been lost in an outage of Tocsin, or the monitor's
+    source is silent. Or a run ended without a result, or a skipped run ended an alert. Or an alert
+    was dismissed because the schedule or calendar was edited, or the clock was set back.
+    """
     PAUSED = "paused"
 
 

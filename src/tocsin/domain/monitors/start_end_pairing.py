@@ -44,8 +44,8 @@ def find_continued_run(spec: MonitorSpec, state: MonitorState, start: Report) ->
 
 def _run_may_have_died(spec: MonitorSpec, state: MonitorState, run: Run, at: Millis) -> bool:
     """Whether an unfinished run may have died, so that a start with its id could be a new run."""
-    # No run with this id has ended before, so the client seems to use a new id for each run, and
-    # this start belongs to the same one.
+    # No run with this id has ended before, so the client seems to use a new id for each run. A
+    # second start with this id then belongs to the unfinished run.
     if run.id and run.id not in state.ended:
         return False
     if spec.longest_run is None:
@@ -105,8 +105,8 @@ def _match_runs_to_report(spec: MonitorSpec, state: MonitorState, report: Report
     runs = [run for run in state.runs if run.id == report.run]
     if report.run and len(runs) == 1:
         return runs
-    # The client may send a run id with only its start or only its end, so match the open runs for
-    # which one of the two lacks it.
+    # No run has the report's id. The client may send an id with only the start or only the end of a
+    # run, so match each unexpired run if either the run or the report has no id.
     if not runs:
         runs = [run for run in state.runs if not run.expired and not (run.id and report.run)]
     if is_delayed(report):

@@ -137,7 +137,8 @@ def _pair_parent(reader: PeriodReader, child: Job, cells: _Cells, parent: Linked
     keys = [cell and find_key(cell.period) for cell in cells]
     if isinstance(subject, Job):
         periods = reader.load_periods(subject, set(filter(None, keys)), for_children=True)
-        # A period without a run is shown too if it is the reason why the child's is not done.
+        # `_fill` hides a period that has not started or is from before the parent's creation. Show
+        # it anyway if the child's period is held up by its parents.
         return [
             Cell(periods[key]) if key and _is_held_up(cell) else shown
             for key, cell, shown in zip(keys, cells, _fill(keys, periods), strict=True)
@@ -169,7 +170,9 @@ def _pair_child(
         time: (start, min(end, reader.now + 1))
         for time, (start, end) in zip(times, list_spans(own, schedule, times), strict=True)
     }
-    # Of a frequent child, only the newest period of each span and the unsettled ones are read.
+    # A child that runs more often than its parent has several periods in one column, whose times
+    # form a span. Read only the newest period of each span, and the periods that are unsettled (in
+    # progress, open or uncertain).
     newest = {time: newest_at_or_before(own, end - 1) or 0 for time, (_, end) in spans.items()}
     first, last = spans[times[0]][0], spans[times[-1]][1] - 1
     troubled = reader.find_keys(child, first, last, limit=BATCH, unsettled=True).keys

@@ -123,8 +123,8 @@ def _derive(
         return period(PeriodState.IN_PROGRESS, Cause.RUNNING, max(deadlines))
     if time in record.results:
         return period(PeriodState.OPEN, Cause.FAILED)
-    # A pause that began before format 6 is missing from `pauses`, so add the current one from the
-    # monitor's state.
+    # A pause that began before storage format 6 is missing from `pauses`, so add the current pause
+    # from the monitor's state.
     if state.health is Health.PAUSED:
         pauses = [*pauses, Pause(state.since, None, by_rule=False)]
     missed_at = miss_deadline(spec, time, ())

@@ -103,8 +103,9 @@ def select_undone(repeats: Sequence[Repeat], consent: Consent) -> list[Repeat]:
             wider is not None
             and not run.is_custom
             and window_includes(wider.execution, period.key.time)
-            # A retry's window leaves out the periods with an unknown outcome, unless it retries
-            # such a period itself. It therefore covers only those of its own kind.
+            # A retry's window leaves out uncertain periods (those whose call may have done its
+            # work), unless the retried period is uncertain itself. So `wider` counts as covering
+            # this period only if both periods are uncertain, or neither is.
             and (wider.period.uncertain_call is None) == (period.uncertain_call is None)
         )
         if is_inside or find_exclusion_reason(period, consent):

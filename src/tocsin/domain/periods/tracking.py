@@ -100,8 +100,8 @@ def find_recorded_extra(period: Period) -> bool | None:
     if not (period.key.trigger_id and period.runs):
         return False
     first = period.runs[-1]
-    # The next scheduled window begins after this one, so this run's work is the job's own and not
-    # an extra.
+    # A triggered run with a `{{ since }}` window processes a range of time that the next scheduled
+    # run then leaves out. It does the job's own work, and so is not an extra run.
     if find_window(first):
         return False
     return (first.context or NO_CONTEXT).extra

@@ -107,8 +107,9 @@ def find_late_start(reader: PeriodReader, job: Job, run: Execution, period: Peri
     is_undone = period.state in {PeriodState.UNCERTAIN, PeriodState.OPEN}
     if not is_undone or call is None or (window := find_window(call)) is None:
         return _skip_covered(reader, job, start, end)
-    # The job's position has moved past the window of that failed or uncertain call, so only a rerun
-    # can still process it. A retry or repair takes the part that no other run has taken since.
+    # The job's later windows begin after the window of that failed or uncertain call, so only a
+    # rerun can still process the call's window. A retry or repair takes the part of it that no
+    # other run has taken since.
     start = window[0] if run.retry_of else max(window[0], start)
     earlier = load_periods_between(reader, job, start, end)
     return max(

@@ -144,8 +144,8 @@ class ClockRewind:
         if now - mark >= DAY:
             self._doubted_until = self._clock.monotonic() + DISTRUST_PERIOD
         if self._unsaved_mark or stored is None:
-            # Store a higher value even if the old one would do. A node that is replanning then
-            # fails to reset the watermark, and starts over.
+            # Raise the watermark even if it is already high enough. A node that is replanning
+            # resets it only if it is unchanged, so that node then starts over.
             raised = max(mark + 1, self._unsaved_mark)
             if not await self._store.set_metadata(WATERMARK_KEY, str(raised), if_value=stored):
                 return 0

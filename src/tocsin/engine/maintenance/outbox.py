@@ -166,7 +166,8 @@ class Outbox:
                 permanent=result.permanent,
             )
         except StoreError as error:
-            # The lease expires, and the message is sent again with the same key.
+            # The attempt could not be recorded. When the message's lease on its channel expires,
+            # the message is sent again with the same idempotency key.
             log.warning("alert.not_noted", channel=message.channel, error=str(error))
 
     async def _add_open_periods(self, incident: Incident) -> Incident:

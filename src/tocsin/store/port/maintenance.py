@@ -112,8 +112,10 @@ class MaintenanceStore(MetadataReader, Protocol):
     ) -> Sequence[UpcomingFire]:
         """Return the next fires that are due in ``(after, until]``, earliest first.
 
-        Nothing is locked. Each lane (group of target hosts) contributes its earliest ``per_lane``
-        fires; ties are broken at random. If they exceed ``limit``, the largest lanes are cut first.
+        Nothing is locked. A lane (group of target hosts) contributes a fire if its place is at most
+        ``per_lane``. The place is its random position among the lane's fires of the same due time,
+        plus one for each earlier due time in the lane. A lane can therefore give more than
+        ``per_lane`` fires in all. If the fires exceed ``limit``, the highest places are cut first.
         Only the earliest 20,000 timers may be examined. A returned job may be an earlier version
         that has the same ``lane`` and ``exact`` values.
 

@@ -77,7 +77,8 @@ def load_incident_views(conn: Connection, states: Sequence[IncidentState]) -> li
     """Load up to ``MAX_LISTED_SUBJECTS`` subjects of each incident: down ones and causes first."""
     small = [state.id for state in states if state.subjects <= MAX_LISTED_SUBJECTS]
     queries = [(_SUBJECTS, {"ids": part}) for part in sorted_chunks(small)]
-    # The incident's own id keeps the list from being empty, which PostgreSQL could not type.
+    # Add the incident's id, which matches no subject, so that the list `newest` is never empty.
+    # PostgreSQL cannot infer the type of an empty list.
     queries += [
         (_FIRST_SUBJECTS, {"ids": [state.id], "newest": [*state.newest, state.id]})
         for state in states

@@ -154,8 +154,9 @@ class SqlOutbox(StoreBase, OutboxStore):
         conn = tx.conn
         channel = _lock_leased_channel(conn, message)
         now, error = delivery.at, delivery.error
-        # A channel that cannot edit its messages sends nothing for an update. That is no proof that
-        # the channel works, so it is normally left out of its history.
+        # A channel that cannot edit its earlier messages sends nothing for an update (`CHANGED`).
+        # Such an attempt does not prove that the channel works, so it is normally left out of the
+        # channel's history of deliveries.
         skipped = (
             delivery.notification_type is NotificationType.CHANGED
             and reference is None

@@ -56,7 +56,8 @@ _LATEST_FAILURES = (
         *_IN_RANGE,
         text(NO_BACKFILL),
         _row.state == State.FAILED.value,
-        # Runs with later ids were created while the clock was ahead, and must not block the
+        # Ids begin with a timestamp, and `before` is just after the end of the searched time. A run
+        # with a later id was created while the clock was ahead, and must not block the job's
         # recovery.
         _row.id < bindparam("before"),
         _row.id.not_in(_IDS),
@@ -253,8 +254,8 @@ def end_alerts_of_waits(tx: Transaction, runs: Sequence[Execution]) -> None:
         if execution.reason is Reason.NOT_NEEDED
     }
     behind = settle_lost_periods(tx.conn, standbys, check_again=False)
-    # The job's problem may still be a signal of this transaction, so it cannot be looked up. Each
-    # recovery therefore lists the types of problem that it ends.
+    # The job's problem may so far exist only as a signal in this transaction, so its type cannot be
+    # read from an incident. Each recovery therefore lists the types of problem that it ends.
     signals = [
         replace(recovery_signal(run), ends=(AlertType.MISSED, AlertType.LATE))
         for run in standbys.values()

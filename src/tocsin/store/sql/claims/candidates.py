@@ -123,8 +123,9 @@ def order_candidates(
     """Sort by due time, except that some of the newest go first, and overloaded namespaces last."""
     ordered = _prioritize_newest(sorted(candidates, key=_sort_key), request, jobs)
     if yielding := request.yielding:
-        # A concurrent claim for the namespaces that are on time skips the rows that this claim has
-        # locked. Take their work first, so that it is not left unclaimed by both.
+        # Take the work of the namespaces that are not behind first. A concurrent claim for those
+        # namespaces skips the rows that this claim has locked, so both claims could otherwise leave
+        # that work unclaimed.
         behind = {job.id for job in jobs.values() if job.namespace in yielding}
         ordered.sort(key=lambda candidate: _job_id(candidate) in behind)
     return ordered

@@ -120,8 +120,8 @@ def reset_future_timestamps(conn: Connection, statements: Statements, now: Milli
     conn.execute(update(pool_buckets).where(pool_buckets.c.at > now).values(at=now))
     conn.execute(update(pool_entries).where(pool_entries.c.since > now).values(since=now, due=now))
     conn.execute(update(pool_states).where(pool_states.c.held_until > now).values(held_until=None))
-    # A job whose `{{ since }}` position lies in the future would skip work. Without its row, the
-    # next window begins at the last success before the clock was ahead.
+    # If a job's next `{{ since }}` window began in the future, the job would skip work. Without its
+    # row, that window begins at the last success before the clock was ahead.
     conn.execute(delete(job_windows).where(job_windows.c.covered_until > now))
     rewind_attempts(conn, now)
     conn.execute(delete(tallies).where(tallies.c.minute > now))

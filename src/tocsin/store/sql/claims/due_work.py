@@ -71,8 +71,9 @@ def claim_due_work(tx: Transaction, request: ClaimRequest, plan: Planner) -> Cla
         _count_completed_jobs(tx, [work.jobs[job_id] for job_id in assigned.completed])
 
     retry_at = work.retry_at or (now + ROOM_RETRY_DELAY if has_revisions else None)
-    # Claim again at once if this claim may have uncovered more work: a queued run can follow one
-    # that was just cancelled, and the limit on jobs with parents may have left timers.
+    # Claim again at once if more work may be ready: a queued run can follow a run that was just
+    # cancelled, and a claim may plan only a limited number of jobs with parents, so their timers
+    # may still be due.
     if has_overtaken or (assigned.children and assigned.more):
         retry_at = now + 1
     wake_at, exact_at = _find_next_due(tx, request, retry_at, admitted.wake_at)
@@ -132,7 +133,8 @@ def _settle_runs(
             lock_open_backfills(tx.conn, sorted(ids))
         running = _find_catching_up(closed, work.jobs, [*claims, *assigned.waiters])
         record_outcomes(tx, closed, node=request.incarnation, running=running)
-    # A run that an earlier pass of this transaction claimed may have been replaced by a later one.
+    # With overlap `replace`, this transaction may have claimed a run and then cancelled it in
+    # favour of a newer run of the same job. Drop the claims of such cancelled runs.
     if assigned.replaced_jobs:
         closed_ids = {execution.id for execution in closed}
         claims = [claim for claim in claims if claim.execution.id not in closed_ids]

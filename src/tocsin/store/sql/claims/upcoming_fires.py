@@ -41,8 +41,9 @@ _DUE = union_all(
 _POSITION = func.row_number().over(
     partition_by=_DUE.c.lane, order_by=(_DUE.c.due_at, func.random())
 )
-# A fire's place counts each earlier instant once, however many fires it has. A burst therefore does
-# not push the fires that follow it out of the result.
+# A fire's `place` in its lane is its position among the fires of its own due time, plus one for
+# each earlier due time, however many fires that time has. A burst therefore does not push the fires
+# that follow it out of the result.
 _EARLIER_FIRES = func.rank().over(partition_by=_DUE.c.lane, order_by=_DUE.c.due_at)
 _EARLIER_INSTANTS = func.dense_rank().over(partition_by=_DUE.c.lane, order_by=_DUE.c.due_at)
 _RANKED = select(_DUE, (_POSITION - _EARLIER_FIRES + _EARLIER_INSTANTS).label("place")).subquery()

@@ -50,8 +50,8 @@ _WAITING = (
     .where(
         _wait.parent_id == bindparam("of"),
         or_(_wait.period.between(bindparam("first"), bindparam("last")), _wait.period.is_(None)),
-        # A cancelled run keeps its rows in `parent_waits` until they next wake it, so check the
-        # execution too.
+        # Cancelling a run does not delete its rows in `parent_waits`; they remain until the wait is
+        # next checked. So also require that the execution is still waiting.
         text(AWAITS_PARENTS),
     )
     .group_by(_wait.job_id)

@@ -39,8 +39,9 @@ parent_results = Table(
     sqlite_with_rowid=False,
 )
 
-# What wakes a waiting execution: a row for each unmet parent. The rows of an execution that was
-# cancelled are deleted when they next wake it, so no other path has to know of them.
+# A row for each parent that an execution still waits for, which says when to check the wait again.
+# The rows of a cancelled execution are deleted at that check, so the code that cancels runs need
+# not know of this table.
 parent_waits = Table(
     "parent_waits",
     metadata,

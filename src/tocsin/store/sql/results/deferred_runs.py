@@ -129,8 +129,8 @@ def write_runs(
     for job_id in {job.id for job in finished_jobs if job and job.spec.target.overlaps_per_worker}:
         open_queued_runs(tx.conn, tx.statements, job_id)
     ended = [execution for update in updates for execution in update.changed]
-    # A deferred run is skipped only because another run of its job takes its place, so it raises no
-    # alert about a missed run.
+    # A deferred run is skipped only because another run of its job takes its place. Pass its job as
+    # `running`, so that a skip that is recorded as a misfire raises no alert about a missed run.
     running = {execution.job_id for execution in ended if execution.state is State.SKIPPED}
     record_outcomes(tx, ended, running=running, limits=tx.cache.limits, now=now)
     return updates

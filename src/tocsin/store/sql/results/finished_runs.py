@@ -49,8 +49,9 @@ def record_outcomes(
 ) -> None:
     """Store what follows at once from newly finished runs, and note the rest in ``tx``.
 
-    Skipped runs of the jobs in ``running`` raise no missed-run alert. ``limits`` holds the
-    lateness and duration thresholds. Pass ``now`` if the runs may have ended a while ago.
+    A misfire of a job whose id is in ``running`` is counted, but raises no missed-run alert. Runs
+    that were skipped for other reasons are not exempt. ``limits`` holds the lateness and duration
+    thresholds. Pass ``now`` if the runs may have ended a while ago.
     ``cached`` looks up jobs in memory, which avoids a database query for them.
     """
     conn = tx.conn
