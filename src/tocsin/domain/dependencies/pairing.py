@@ -113,8 +113,9 @@ def _find_periods(
     first = valid_from if parent.last_period is None else parent.last_period
     moves_runs = isinstance(subject, Monitor) and schedule.days and schedule.days.moves_runs
     if moves_runs and (period or 0) < (parent.last_period or 0) <= fire_time:
-        # The monitor's calendar has postponed the run of its last period. Wait for that run, not
-        # for the one before it, whose result is out of date.
+        # A calendar edit has postponed a run that the monitor still owed. `last_period` holds its
+        # original due time, which the schedule no longer has, so `period` is the run before it.
+        # Wait for the postponed run instead of accepting that old result.
         if not standby:
             period = first
         elif (moved := schedule.next_after(valid_from)) and not find_standby_time(
