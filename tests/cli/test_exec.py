@@ -296,7 +296,7 @@ def test_the_spool_is_bounded_in_number_and_age(
         spool.save("x", at, {"at": at})
     assert spool.count() == MAX_REPORTS
     seen = []
-    assert spool.send(lambda _, report: seen.append(report["at"]) or True) == MAX_REPORTS - 1
+    assert spool.send(lambda _, report, __: seen.append(report["at"]) or True) == MAX_REPORTS - 1
     assert seen == list(range(100, MAX_REPORTS + 99)), "in order, and none that is too old"
     assert spool.count() == 0
 

@@ -30,9 +30,12 @@ class Proxy:
     def __init__(self, node):
         self.node, self.url = node, ""
         self.response, self.refusals_left, self.refusals = None, 0, 0
+        self.refused_text = b""
 
     def respond(self, method, path, headers, content):
         body = json.loads(content)
+        if self.refused_text and self.refused_text in content:
+            return self.response
         if body.get("run") == "refused" and body["status"] != "log" and self.refusals_left:
             self.refusals_left -= 1
             self.refusals += 1
@@ -75,9 +78,9 @@ class Exec:
         monkeypatch.setenv("XDG_STATE_HOME", str(folder))
         self._url, self._source, self._at = url, source, now_ms()
 
-    def fail(self, key, run):
+    def fail(self, key, run, output=None):
         self._at += 1
-        report = {"status": "failed", "run": run, "monitor": {}}
+        report = {"status": "failed", "run": run, "monitor": {}, "message": output}
         Spool(self._url, "").save(f"{self._source}.{key}", self._at, report)
 
     def step(self):
@@ -94,8 +97,9 @@ class Library:
         self._source = Source(name=source, client=client, interval=15, fields={})
         self._inventory = self._source.create_sender("test", "")
 
-    def fail(self, key, run):
-        Run(self._source.client, self._source.name, key, run, environment="", part="").fail("full")
+    def fail(self, key, run, output=""):
+        failed = Run(self._source.client, self._source.name, key, run, environment="", part="")
+        failed.fail("full", output)
 
     def step(self):
         entries = [{"key": key} for key in KEYS]
@@ -112,8 +116,8 @@ class Kubernetes:
         self._reporter.set_entries([{"key": key} for key in KEYS])
         self._clock = SkippingClock(monkeypatch, reporter)
 
-    def fail(self, key, run):
-        self._reporter.add_reports([reporter.Report(key, "failed", run, now_ms())])
+    def fail(self, key, run, output=None):
+        self._reporter.add_reports([reporter.Report(key, "failed", run, now_ms(), output=output)])
 
     def step(self):
         self._clock.sleep(1)
@@ -143,8 +147,8 @@ class Host:
         self._watcher = watcher.Watcher(self._settings)
         self._stack.callback(self._watcher._client._connections[0].close)
 
-    def fail(self, key, run):
-        self._journal.append(Report(key, "failed", run, time.time()))
+    def fail(self, key, run, output=None):
+        self._journal.append(Report(key, "failed", run, time.time(), message=output))
 
     def step(self):
         self._clock.sleep(watcher.INTERVAL)

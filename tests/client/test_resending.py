@@ -144,6 +144,20 @@ def test_a_report_whose_settings_were_refused_is_neither_repeated_nor_lost(
     assert (proxy.refusals, read_error(node, source)) == (1, "None")
 
 
+@pytest.mark.parametrize("kind", SENDERS)
+@pytest.mark.parametrize("status", [403, 413])
+def test_a_failure_arrives_although_a_firewall_refuses_its_output(
+    node, source, proxy, start, kind, status
+):
+    sender = start(kind)
+    proxy.response, proxy.refused_text = from_proxy(status), b"SELECT"
+    sender.fail("first", "long", "SELECT * FROM payments")
+    step_until(sender, lambda: list_failures(node, source, "first"), "the failure")
+    monitor = node.client.get(f"/api/v1/monitors/{source}.first").json()
+    assert monitor["health"] == "down"
+    assert f"a proxy refused the run's output with status {status}" in monitor["error"]
+
+
 @pytest.mark.parametrize("kind", SOURCES)
 def test_a_source_shows_that_reports_are_waiting_until_they_arrive(
     node, source, proxy, start, kind

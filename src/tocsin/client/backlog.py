@@ -9,7 +9,7 @@ from collections import Counter
 from collections.abc import Mapping
 from contextlib import AbstractContextManager, nullcontext, suppress
 from copy import copy
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import datetime, timezone
 from typing import Any
 
@@ -24,6 +24,7 @@ from .resending import (
     describe_loss,
     describe_wait,
     explain_limit,
+    strip_refused_output,
 )
 
 MAX_REPORTS = 500
@@ -90,6 +91,10 @@ class Report:
             return None
         else:
             return None
+        if shorter := strip_refused_output({**self.details, "status": self.status}, refusal):
+            del shorter["status"]
+            if shorter != self.details:
+                return replace(self, details=shorter).deliver(client)
         if refusal.verdict.keeps_report:
             return refusal
         if refusal.verdict is Verdict.STORED:

@@ -24,6 +24,9 @@ if TYPE_CHECKING:
 NO_RESPONSE = 0
 """The status of a request that got no response."""
 
+OTHER_KEY = "other_key"
+"""The code that ``exec`` gives to a refusal of a report that only another key can deliver."""
+
 LOSS_SHOWN_FOR = 900
 """Seconds for which a source sends a lost report as its error, which is long enough to alert."""
 
@@ -78,7 +81,7 @@ class Refusal:
         if self.code and self.status == 409:
             return Verdict.STORED
         # A key may be limited to tags, and the limit of monitors affects only new ones.
-        if self.code in {"forbidden", "rate_limited", "capacity_exceeded"}:
+        if self.code in {"forbidden", "rate_limited", "capacity_exceeded", OTHER_KEY}:
             return Verdict.HOLD_MONITOR
         if self.status in _SERVER_STATUSES or not 400 <= self.status <= 500:
             return Verdict.HOLD_ALL
@@ -133,6 +136,20 @@ class Round:
         elif verdict is Verdict.HOLD_ALL:
             self._is_stopped = True
         return verdict
+
+
+def strip_refused_output(report: Mapping[str, object], refusal: Refusal) -> dict[str, object]:
+    """Return a failure without its output if a proxy may have refused that, or else nothing.
+
+    Firewalls refuse long bodies, SQL and tracebacks, and the alert matters more than the output. A
+    success keeps its output, in which the monitor's keywords may find a failure.
+    """
+    is_from_proxy = not refusal.code and refusal.verdict is Verdict.HOLD_REPORT
+    has_output = report.get("error") or report.get("message")
+    if not (is_from_proxy and has_output and report.get("status") == "failed"):
+        return {}
+    error = f"failed, and a proxy refused the run's output with status {refusal.status}"
+    return {name: report[name] for name in report if name != "message"} | {"error": error}
 
 
 def describe_loss(monitor: str, status: object, reason: object) -> str:

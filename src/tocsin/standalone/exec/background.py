@@ -4,7 +4,7 @@ Without it, a result that missed an outage of the server would wait for the next
 monitor would alert meanwhile. It is a new program rather than a fork, so it shares no lock, pipe or
 command line with the job.
 
-There is at most one for each user, server and namespace.
+There is at most one for each user, server, namespace and key.
 """
 # pathlib is slow to import
 
@@ -91,7 +91,7 @@ def _flush_needs_new_key(server: ReportClient, spool: Spool) -> bool:
 def _main() -> None:
     signal.pthread_sigmask(signal.SIG_SETMASK, ())  # The wrapper blocks those that it forwards.
     server = ReportClient({})
-    send_until_delivered(server, Spool(server.address, server.namespace))
+    send_until_delivered(server, Spool(server.address, server.namespace, server.find_key))
 
 
 if __name__ == "__main__":

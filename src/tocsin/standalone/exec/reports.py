@@ -9,7 +9,7 @@ import signal
 import time
 from contextlib import suppress
 
-from tocsin.client.resending import Round, Verdict, describe_loss
+from tocsin.client.resending import OTHER_KEY, Refusal, Round, Verdict, describe_loss
 from tocsin.client.state import claim_warning
 from tocsin.standalone.exec.messages import print_warning
 from tocsin.standalone.exec.send import DeliveryError, ReportClient, format_rfc3339
@@ -47,7 +47,7 @@ class RunReporter:
         self._monitor = options["--monitor"]
         self._run_id = os.urandom(8).hex()
         self._server = ReportClient(options)
-        self._spool = Spool(self._server.address, self._server.namespace)
+        self._spool = Spool(self._server.address, self._server.namespace, self._server.find_key)
         self._on_done = on_done
         self._rejection: DeliveryError | None = None
         self._last_error: Exception | None = None
@@ -181,7 +181,7 @@ class RunReporter:
 def send_spooled(options: Mapping[str, str]) -> int:
     """Send the reports that earlier runs saved on disk, print counts and return an exit status."""
     server = ReportClient(options)
-    spool = Spool(server.address, server.namespace)
+    spool = Spool(server.address, server.namespace, server.find_key)
     sent, errors = flush_spool(server, spool)
     _warn_about_losses(spool)
     for monitor, error in errors:
@@ -199,14 +199,18 @@ def flush_spool(server: ReportClient, spool: Spool) -> tuple[int, list[tuple[str
 
     The error of a dropped report is recorded in the spool instead, as nobody may be watching.
     """
-    this_round = Round()
+    own_round, foreign_round = Round(), Round()
     errors: list[tuple[str, DeliveryError]] = []
 
-    def deliver(monitor: str, report: Report) -> bool:
+    def deliver(monitor: str, report: Report, is_foreign: bool) -> bool:
+        this_round = foreign_round if is_foreign else own_round
         if not this_round.may_send(monitor):
             return False
         try:
-            server.send_report(monitor, report)
+            if is_foreign:
+                _send_foreign_report(server, monitor, report)
+            else:
+                server.send_report(monitor, report)
         except DeliveryError as error:
             verdict = this_round.record(monitor, error.refusal)
             if verdict is Verdict.DROP:
@@ -217,6 +221,21 @@ def flush_spool(server: ReportClient, spool: Spool) -> tuple[int, list[tuple[str
         return True
 
     return spool.send(deliver), errors
+
+
+def _send_foreign_report(server: ReportClient, monitor: str, report: Report) -> None:
+    """Send a report that another key saved, but only to a monitor that this key already has.
+
+    This key may have replaced the other one, or belong to another team. In that case the report
+    must neither create a monitor in the wrong namespace nor be dropped.
+    """
+    try:
+        server.send_report(monitor, {name: report[name] for name in report if name != "monitor"})
+    except DeliveryError as error:
+        if not error.refusal.is_monitor_missing:
+            raise
+        cause = "another key has kept reports for it, and this key has no such monitor"
+        raise DeliveryError(Refusal(cause, 404, {"code": OTHER_KEY})) from error
 
 
 def _warn_about_losses(spool: Spool) -> None:

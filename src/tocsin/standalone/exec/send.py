@@ -11,7 +11,7 @@ import socket
 import time
 from urllib.parse import quote
 
-from tocsin.client.resending import Refusal
+from tocsin.client.resending import Refusal, strip_refused_output
 from tocsin.standalone.connection import Connection, describe_error, normalize_address, parse_object
 
 TYPE_CHECKING = False
@@ -43,6 +43,25 @@ class ReportClient:
 
         Raises ``DeliveryError``.
         """
+        try:
+            return self._post(monitor, report)
+        except DeliveryError as error:
+            if shorter := strip_refused_output(report, error.refusal):
+                return self._post(monitor, shorter)
+            raise
+
+    def find_key(self) -> str:
+        """Return the API key, or an empty string."""
+        key = self._key or os.environ.get("TOCSIN_KEY")
+        if not key:
+            from tocsin.client.logins import is_this_machine, saved_key
+
+            key = saved_key(self.address)
+            if not key and is_this_machine(self.address):
+                key = os.environ.get("TOCSIN_BOOTSTRAP_KEY")
+        return key or ""
+
+    def _post(self, monitor: str, report: Mapping[str, object]) -> tuple[list[str], str]:
         headers = {"Content-Type": "application/json", "Accept": "application/json"}
         headers |= self._build_auth_headers()
         headers["Tocsin-Host"] = quote(socket.gethostname(), errors="replace")
@@ -65,14 +84,7 @@ class ReportClient:
 
     def _build_auth_headers(self) -> dict[str, str]:
         headers = {"Tocsin-Namespace": self.namespace} if self.namespace else {}
-        key = self._key or os.environ.get("TOCSIN_KEY")
-        if not key:
-            from tocsin.client.logins import is_this_machine, saved_key
-
-            key = saved_key(self.address)
-            if not key and is_this_machine(self.address):
-                key = os.environ.get("TOCSIN_BOOTSTRAP_KEY")
-        if key:
+        if key := self.find_key():
             headers["Authorization"] = f"Bearer {key}"
         for value in headers.values():
             if not (value.isascii() and value.isprintable()):
@@ -94,7 +106,9 @@ def _response_error(address: str, status: int, problem: Mapping[str, Any]) -> De
     ]
     reason = "; ".join(errors) or problem.get("detail") or problem.get("title")
     refusal = Refusal(f"{address} refused it: {reason}", status, problem)
-    if not refusal.code:
+    if not refusal.code and status in {429, 502, 503, 504}:
+        refusal.cause = f"a proxy at {address} returned {status}"
+    elif not refusal.code:
         refusal.cause = f"{address} does not look like a Tocsin server: it returned {status}"
     if refusal.is_monitor_missing:
         return DeliveryError(refusal, f"{refusal.cause}; --cron or --every makes one")

@@ -1,8 +1,8 @@
 """A disk queue of undelivered reports, for the background sender or a later run.
 
 The files are in ``$XDG_STATE_HOME/tocsin/kept`` (by default under ``~/.local/state``). Only the
-user can read them, because they may contain command output. File names sort by time and identify
-the server.
+user can read them, because they may contain command output. File names sort by time, and identify
+the server and the API key by their checksums.
 
 The background sender has no output, so lost reports are recorded in a file beside that folder, and
 the next run prints them.
@@ -40,7 +40,8 @@ Report = dict[str, object]
 class Spool:
     """The undelivered reports for one server and namespace."""
 
-    def __init__(self, server: str, namespace: str) -> None:
+    def __init__(self, server: str, namespace: str, find_key: Callable[[], str] = str) -> None:
+        self._namespace, self._find_key = namespace, find_key
         self.folder = os.path.join(state_directory(), "kept")  # noqa: PTH118  # pathlib is slow
         self._losses = f"{self.folder}.lost"
         self._server_hash = f"{zlib.crc32(f'{server} {namespace}'.encode()):08x}"
@@ -48,7 +49,7 @@ class Spool:
     def save(self, monitor: str, at: int, report: Report) -> None:
         """Save an undelivered report to a file; raise ``OSError`` if it cannot be written."""
         os.makedirs(self.folder, mode=0o700, exist_ok=True)  # noqa: PTH103
-        name = f"{at:013}-{self._server_hash}-{os.urandom(4).hex()}"
+        name = f"{at:013}-{self._server_hash}-{os.urandom(4).hex()}{self._key_suffix()}"
         unfinished = self._path(f".{name}")
         descriptor = os.open(unfinished, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600)
         with open(descriptor, "w", encoding="utf-8") as file:  # noqa: PTH123
@@ -57,19 +58,20 @@ class Spool:
         for old in self._list_files()[:-MAX_REPORTS]:
             self._drop_file(old, f"more than {MAX_REPORTS} reports are undelivered")
 
-    def send(self, deliver: Callable[[str, Report], bool]) -> int:
+    def send(self, deliver: Callable[[str, Report, bool], bool]) -> int:
         """Deliver spooled reports, oldest first, and return the number sent.
 
-        A report stays if ``deliver`` returns false. File locks let several processes share the
-        work.
+        ``deliver`` gets the monitor, the report, and whether it may belong to another namespace.
+        The report stays if it returns false. File locks let several processes share the work.
         """
         sent = 0
+        busy_monitors: set[str] = set()
         for name in self._list_files():
             at, server_hash, _ = name.split("-")
             if int(at) < time.time_ns() // 1_000_000 - MAX_AGE:
                 self._drop_file(name, f"it was undelivered for {MAX_AGE // 86_400_000} days")
             elif server_hash == self._server_hash:
-                sent += self._send_file(name, deliver)
+                sent += self._send_file(name, deliver, busy_monitors)
         return sent
 
     def count(self) -> int:
@@ -77,10 +79,12 @@ class Spool:
         return sum(self._server_hash in name for name in self._list_files())
 
     def has_reports(self, *, max_age: int) -> bool:
-        """Return whether a report for this server and namespace is at most ``max_age`` ms old."""
+        """Return whether a report that is not another key's is at most ``max_age`` ms old."""
         since = time.time_ns() // 1_000_000 - max_age
         return any(
-            f"-{self._server_hash}-" in name and int(name[:13]) >= since
+            f"-{self._server_hash}-" in name
+            and int(name[:13]) >= since
+            and not self._is_foreign(name)
             for name in self._list_files()
         )
 
@@ -102,9 +106,10 @@ class Spool:
             return []
 
     def lock_sender(self) -> BinaryIO | None:
-        """Take the background sender's lock until the file is closed; ``None`` if unavailable."""
+        """Take this key's sender lock until the file is closed; ``None`` if unavailable."""
         try:
-            file = open(f"{self.folder}-{self._server_hash}.lock", "ab")  # noqa: PTH123, SIM115
+            path = f"{self.folder}-{self._server_hash}{self._key_suffix()}.lock"
+            file = open(path, "ab")  # noqa: PTH123, SIM115
         except OSError:
             return None
         try:
@@ -114,27 +119,41 @@ class Spool:
             return None
         return file
 
-    def _send_file(self, name: str, deliver: Callable[[str, Report], bool]) -> bool:
+    def _key_suffix(self) -> str:
+        key = self._find_key()
+        return f".{zlib.crc32(key.encode(errors='replace')):08x}" if key else ""
+
+    def _is_foreign(self, name: str) -> bool:
+        """Return whether another key saved a file, and no namespace shows that it is our team's."""
+        _, dot, key_hash = name.partition(".")
+        return bool(dot) and not self._namespace and dot + key_hash != self._key_suffix()
+
+    def _send_file(
+        self, name: str, deliver: Callable[[str, Report, bool], bool], busy_monitors: set[str]
+    ) -> bool:
         try:
             file = open(self._path(name), encoding="utf-8")  # noqa: PTH123, SIM115
         except OSError:
             return False
         with file:
             try:
-                fcntl.flock(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
-            except BlockingIOError:
-                return False
-            except OSError:
-                pass  # no file locks: risk a duplicate rather than lose the report
-            if os.fstat(file.fileno()).st_nlink == 0:
-                return False
-            try:
                 monitor, report = json.load(file)
             except ValueError:  # cut off by a full disk
                 self.record_loss("a kept report is damaged; check that the disk is not full")
                 self._remove_file(name)
                 return False
-            delivered = deliver(monitor, report)
+            if monitor in busy_monitors:  # Its reports must arrive in order.
+                return False
+            try:
+                fcntl.flock(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
+            except BlockingIOError:
+                busy_monitors.add(monitor)
+                return False
+            except OSError:
+                pass  # no file locks: risk a duplicate rather than lose the report
+            if os.fstat(file.fileno()).st_nlink == 0:
+                return False
+            delivered = deliver(monitor, report, self._is_foreign(name))
             if delivered:
                 self._remove_file(name)
         return delivered

@@ -10,7 +10,7 @@ from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
-from tocsin.client.resending import Refusal, Verdict
+from tocsin.client.resending import Refusal, Verdict, strip_refused_output
 from tocsin.domain.sources.names import monitor_name, source_tag
 from tocsin.standalone.connection import Connection, describe_error, parse_object
 from tocsin.standalone.runner.server import Refused, Unavailable
@@ -57,6 +57,8 @@ class SourceClient:
         body |= {"at": format_time(report.at), "monitor": {"tags": [source_tag(self._name)]}}
         path = f"monitors/{monitor_name(self._name, report.key)}/reports"
         response = self._call("POST", path, body)
+        if isinstance(response, Refusal) and (shorter := strip_refused_output(body, response)):
+            response = self._call("POST", path, shorter)
         return response if isinstance(response, Refusal) else None
 
     def _call(self, method: str, path: str, body: Mapping[str, Any]) -> dict[str, Any] | Refusal:
