@@ -91,7 +91,7 @@ def test_a_background_sender_stays_for_its_own_reports_only(api, keep):
     serve_teams(api, {})
     keep("red")
     client = ReportClient({"--server": api.url, "--key": "blue"})
-    spool = Spool(api.url, "", client.find_key)
+    spool = client.open_spool()
     spool.save("payroll", 2**42, {"status": "failed", "monitor": {}})
     send_until_delivered(client, spool)
     assert spool.count() == 2

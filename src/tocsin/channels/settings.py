@@ -22,7 +22,7 @@ MAX_ENTRIES: Final = 50
 """Maximum number of entries in a list or object."""
 
 _NAME_IN_BRACES = re.compile(r"\{\{ {0,9}([A-Za-z_]{1,20}) {0,9}\}\}")
-"""Matches what is meant as a placeholder, known or not. Other braces may be part of a token."""
+"""A placeholder in a URL, which needs no masking. Other braces may be part of a token."""
 
 _CONTROL = re.compile(r"[\x00-\x1f\x7f-\x9f\u2028\u2029\ud800-\udfff]")
 _HEADER = re.compile(r"[!#$%&'*+.^_`|~0-9A-Za-z-]{1,100}")

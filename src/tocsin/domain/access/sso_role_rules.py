@@ -70,7 +70,7 @@ class RoleRule:
     def applies_to(self, issuer: str, *, main: str) -> bool:
         """Whether the rule is for this issuer: the one that it names, or else the main one."""
         named = [condition for condition in self.conditions if condition.claim == "iss"]
-        return all(rule.accepts(issuer) for rule in named) if named else issuer == main
+        return all(condition.accepts(issuer) for condition in named) if named else issuer == main
 
     def matches(self, claim_sets: Sequence[Claims]) -> bool:
         """Whether each condition is met by one of a user's sets of claims."""

@@ -93,11 +93,9 @@ class RetryScheduler(ScopedService):
             execution for execution in finished if is_range_lost(execution, jobs[execution.job_id])
         ]
         if latest_only:
-            latest = {period.execution.job_id: period for period in periods}
-            periods, lost = (
-                [period for period in periods if period is latest[period.execution.job_id]],
-                [],
-            )
+            latest = {repeat.execution.job_id: repeat for repeat in periods}
+            periods = [repeat for repeat in periods if repeat is latest[repeat.execution.job_id]]
+            lost = []
         uncertain = sum(
             find_exclusion_reason(repeat.period, consent) is ExclusionReason.UNCERTAIN
             for repeat in periods
@@ -124,7 +122,7 @@ class RetryScheduler(ScopedService):
 
         The retries of a job that does not allow overlap queue. ``keyed`` is stored with the first.
         """
-        jobs, job_ids = selection.jobs, [period.execution.job_id for period in selection.periods]
+        jobs, job_ids = selection.jobs, [repeat.execution.job_id for repeat in selection.periods]
         fitting = await self._limit_to_queue_space(selection.periods, jobs)
         found = len(job_ids) + selection.unknown
         result = BulkRetryResult(

@@ -91,7 +91,7 @@ def _flush_needs_new_key(server: ReportClient, spool: Spool) -> bool:
 def _main() -> None:
     signal.pthread_sigmask(signal.SIG_SETMASK, ())  # The wrapper blocks those that it forwards.
     server = ReportClient({})
-    send_until_delivered(server, Spool(server.address, server.namespace, server.find_key))
+    send_until_delivered(server, server.open_spool())
 
 
 if __name__ == "__main__":

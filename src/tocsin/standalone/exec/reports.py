@@ -47,7 +47,7 @@ class RunReporter:
         self._monitor = options["--monitor"]
         self._run_id = os.urandom(8).hex()
         self._server = ReportClient(options)
-        self._spool = Spool(self._server.address, self._server.namespace, self._server.find_key)
+        self._spool = self._server.open_spool()
         self._on_done = on_done
         self._rejection: DeliveryError | None = None
         self._last_error: Exception | None = None
@@ -181,7 +181,7 @@ class RunReporter:
 def send_spooled(options: Mapping[str, str]) -> int:
     """Send the reports that earlier runs saved on disk, print counts and return an exit status."""
     server = ReportClient(options)
-    spool = Spool(server.address, server.namespace, server.find_key)
+    spool = server.open_spool()
     sent, errors = flush_spool(server, spool)
     _warn_about_losses(spool)
     for monitor, error in errors:

@@ -13,6 +13,7 @@ from urllib.parse import quote
 
 from tocsin.client.resending import Refusal, strip_refused_output
 from tocsin.standalone.connection import Connection, describe_error, normalize_address, parse_object
+from tocsin.standalone.exec.spool import Spool
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
@@ -50,7 +51,11 @@ class ReportClient:
                 return self._post(monitor, shorter)
             raise
 
-    def find_key(self) -> str:
+    def open_spool(self) -> Spool:
+        """Return the undelivered reports for this server, namespace and key."""
+        return Spool(self.address, self.namespace, self._find_key)
+
+    def _find_key(self) -> str:
         """Return the API key, or an empty string."""
         key = self._key or os.environ.get("TOCSIN_KEY")
         if not key:
@@ -84,7 +89,7 @@ class ReportClient:
 
     def _build_auth_headers(self) -> dict[str, str]:
         headers = {"Tocsin-Namespace": self.namespace} if self.namespace else {}
-        if key := self.find_key():
+        if key := self._find_key():
             headers["Authorization"] = f"Bearer {key}"
         for value in headers.values():
             if not (value.isascii() and value.isprintable()):
