@@ -136,6 +136,8 @@ class MonitorFields(ScheduleFields, total=False):
     misses: int
     resume_on_report: bool
     post_only: bool
+    accept_unproven: bool
+    any_host: bool
     shortest_run: Duration
     success_codes: Iterable[int]
     start_keywords: Iterable[str]

@@ -1,8 +1,15 @@
-import { TextInput } from "@mantine/core";
+import { Switch, TextInput } from "@mantine/core";
 import { Advanced } from "../forms";
 import { type MonitorEditor, NEW_MONITOR } from "./form";
 
-const CONDITIONS = ["longest_run", "stale_after", "failures", "misses"] as const;
+const CONDITIONS = [
+  "longest_run",
+  "stale_after",
+  "failures",
+  "misses",
+  "accept_unproven",
+  "any_host",
+] as const;
 
 /** The inputs that decide when a monitor is down; collapsed unless one is set. */
 export function AlertConditionFields({ editor }: { editor: MonitorEditor }) {
@@ -36,6 +43,16 @@ export function AlertConditionFields({ editor }: { editor: MonitorEditor }) {
           {...editor.input("misses")}
         />
       )}
+      <Switch
+        label="Accept unproven runs"
+        description="Unknown results and skips do not warn."
+        {...editor.toggle("accept_unproven", 6)}
+      />
+      <Switch
+        label="Allow several hosts"
+        description="No warning if they report the same runs."
+        {...editor.toggle("any_host", 6)}
+      />
     </Advanced>
   );
 }

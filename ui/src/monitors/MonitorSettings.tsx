@@ -87,6 +87,8 @@ function optionalSettings(monitor: MonitorOut) {
     ["No keyword", monitor.unmatched && UNMATCHED[monitor.unmatched]],
   ];
   const rows: Row[] = [
+    ["Unproven runs", monitor.accept_unproven && "Accepted, so only starts are checked"],
+    ["Hosts", monitor.any_host && "Several may report each run"],
     ["Minimum duration", monitor.shortest_run],
     ["Success codes", monitor.success_codes.join(", ")],
     ...(monitor.ignore_keywords ? [] : keywords),

@@ -57,6 +57,8 @@ const PLAIN_FIELDS = plainFields({
   unmatched: TEXT,
   ignore_keywords: FLAG,
   post_only: FLAG,
+  accept_unproven: FLAG,
+  any_host: FLAG,
   resume_on_report: FLAG,
   ...ADVANCED_SETTINGS,
 });

@@ -59,6 +59,8 @@ class MonitorOut(TypedDict):
     misses: int
     resume_on_report: bool
     post_only: bool
+    accept_unproven: bool
+    any_host: bool
     shortest_run: str | None
     success_codes: list[int]
     start_keywords: list[str]

@@ -118,6 +118,17 @@ def create(
     post_only: Annotated[
         bool | None, _expectation("--post-only/--any-method", help="Whether only POST pings count.")
     ] = None,
+    accept_unproven: Annotated[
+        bool | None,
+        _expectation(
+            "--accept-unproven/--require-proof",
+            help="Whether only starts are checked, so that unknown results and skips do not warn.",
+        ),
+    ] = None,
+    any_host: Annotated[
+        bool | None,
+        _expectation("--any-host/--one-host", help="Whether several hosts may report each run."),
+    ] = None,
     success_codes: Annotated[
         list[str] | None,
         _filter(help="Exit codes that count as success besides 0, such as 1,24.", metavar="CODES"),

@@ -28,6 +28,7 @@ HEALTH_STYLES = {
 _LABELS = {
     "post_only": "POST only",
     "resume_on_report": "Resume on report",
+    "any_host": "Any host",
     "owner": "Owner",
     "mention": "Mention",
     "parent": "Parent",
@@ -138,6 +139,8 @@ def _add_limit_rows(table: DetailView, monitor: Item) -> None:
 
 
 def _add_success_rule_rows(table: DetailView, monitor: Item) -> None:
+    if monitor.get("accept_unproven"):
+        table.add("Unproven runs", "accepted: only starts are checked; reported failures alert")
     if codes := monitor.get("success_codes"):
         table.add("Success codes", ", ".join(map(str, sorted({0, *codes}))))
     rules = [

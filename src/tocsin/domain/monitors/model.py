@@ -37,6 +37,13 @@ REPORTS_KEPT = 1_000
 SCHEDULER_LIMITS = ("max_wait", "max_duration")
 """The fields of ``MonitorSpec`` that only a source's inventory sets. Users cannot define them."""
 
+WAIVERS = ("accept_unproven", "any_host")
+"""The fields of ``MonitorSpec`` with which a user declines a warning.
+
+Setting one does not take the definition over from the program that sends it, and that program's
+later definitions keep it.
+"""
+
 
 class Health(StrEnum):
     """The health of a monitor."""
@@ -114,6 +121,10 @@ class MonitorSpec(Value, frozen=True, kw_only=True):
     """Whether a report ends a pause."""
     post_only: bool = False
     """Whether only POST pings count, so that link scanners cannot report."""
+    accept_unproven: bool = False
+    """Whether unknown results, and skips for any reason, count as proof that the work is done."""
+    any_host: bool = False
+    """Whether several hosts may report each run, without a warning that one hides another."""
     shortest_run: Duration | None = None
     """A successful run that is shorter than this counts as a failure."""
     success_codes: tuple[int, ...] = ()

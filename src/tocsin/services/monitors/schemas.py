@@ -122,6 +122,13 @@ class MonitorIn(TypedDict, total=False):
         bool | None,
         Field(description="Count only POST pings, so that link scanners cannot report."),
     ]
+    accept_unproven: Annotated[
+        bool | None,
+        Field(description="Check only that runs start: unknown results and skips do not warn."),
+    ]
+    any_host: Annotated[
+        bool | None, Field(description="Do not warn if several hosts report the same runs.")
+    ]
     shortest_run: Annotated[
         Duration, Field(description="A success of a run known to be shorter is a failure.")
     ]

@@ -10,7 +10,7 @@ from tocsin.domain.calendars.binding import bind_calendar
 from tocsin.domain.errors import Conflict, InvalidInput
 from tocsin.domain.instant import Millis
 from tocsin.domain.monitors.codec import monitor_spec_to_json
-from tocsin.domain.monitors.model import Monitor, MonitorOrigin
+from tocsin.domain.monitors.model import WAIVERS, Monitor, MonitorOrigin
 from tocsin.domain.monitors.pauses_and_edits import apply_edit, initial_state, pause
 from tocsin.domain.monitors.state import MonitorUpdate
 from tocsin.domain.schedule.open_days import OpenDays
@@ -116,7 +116,9 @@ class MonitorService(MonitorControls):
         def decide(current: MonitorWithState, now: Millis) -> tuple[Monitor, MonitorUpdate] | None:
             if current.monitor.origin is MonitorOrigin.PERSON:
                 return None
-            decided = self._plan_replacement(data, calendars, current, now)
+            waivers = {name: getattr(current.monitor.spec, name) for name in WAIVERS}
+            sent = waivers | require_object(data)
+            decided = self._plan_replacement(sent, calendars, current, now)
             creator = current.state.defined_by  # Version 0.1 did not record it.
             if creator == replaces:
                 creator = None
@@ -195,9 +197,10 @@ class MonitorService(MonitorControls):
         require_source_fields(monitor, after)
         if after == monitor:
             return None
-        after = replace(
-            after, version=monitor.version + 1, updated_at=now, origin=MonitorOrigin.PERSON
-        )
+        waivers = {name: getattr(monitor.spec, name) for name in WAIVERS}
+        if replace(after, spec=replace(spec, **waivers)) != monitor:
+            after = replace(after, origin=MonitorOrigin.PERSON)
+        after = replace(after, version=monitor.version + 1, updated_at=now)
         return after, apply_edit(after, monitor.spec, current.state, now)
 
     async def _add_monitor(
