@@ -23,6 +23,7 @@ from tocsin.node.tls import ServerTls
 from tocsin.services.backfills.problems import check_backfills
 from tocsin.services.calendars.problems import CalendarCheck
 from tocsin.services.hooks.problems import check_hooks
+from tocsin.services.jobs.misfires import MisfireCheck
 from tocsin.services.jobs.namespace_limits import LimitCache
 from tocsin.services.periods.problems import check_undone_work
 from tocsin.services.runners.problems import find_runner_problems
@@ -61,6 +62,7 @@ def add_checks(
         partial(check_hooks, store),
         partial(check_undone_work, store),
         partial(_check_batches, store),
+        MisfireCheck(store),
     ]
     refused_rules = check_role_rules(settings)
     watcher.node_checks += [

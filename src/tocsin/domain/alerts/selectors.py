@@ -6,7 +6,7 @@ from dataclasses import dataclass, field
 
 from tocsin.domain.alerts.incident import Subject, SubjectKind
 from tocsin.domain.alerts.name_patterns import list_literals, matches_any, required_literal
-from tocsin.domain.components.problem import job_of_component
+from tocsin.domain.components.problem import owner_of_component
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -27,15 +27,15 @@ class SubjectSelector:
     def matches(self, subject: Subject) -> bool:
         """Whether a subject matches this filter.
 
-        A component that belongs to a job, such as ``backfill/load``, also matches if the filter's
-        kinds and names select that job.
+        A component that belongs to a job or monitor, such as ``backfill/load``, also matches if the
+        filter's kinds and names select that job or monitor.
         """
         if self.tags and set(self.tags).isdisjoint(subject.tags):
             return False
         if self._accepts(subject.kind, subject.name):
             return True
-        job = job_of_component(subject.name) if subject.kind is SubjectKind.COMPONENT else None
-        return job is not None and self._accepts(SubjectKind.JOB, job)
+        owner = owner_of_component(subject.name) if subject.kind is SubjectKind.COMPONENT else None
+        return owner is not None and self._accepts(*owner)
 
     def _accepts(self, kind: SubjectKind, name: str) -> bool:
         if self.kinds and kind not in self.kinds:

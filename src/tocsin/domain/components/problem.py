@@ -2,6 +2,7 @@
 
 from uuid import UUID, uuid5
 
+from tocsin.domain.alerts.incident import SubjectKind
 from tocsin.domain.instant import MINUTE, Millis
 from tocsin.domain.value import Value
 
@@ -25,7 +26,9 @@ class Problem(Value, frozen=True, kw_only=True, omit_defaults=True):
     """``None`` if the component belongs to the whole installation."""
     host: str | None = None
     tags: tuple[str, ...] = ()
-    """The tags of the job that it concerns, for rules, silences and limited keys."""
+    """The tags of the job or monitor that it concerns, for rules, silences and limited keys."""
+    channels: tuple[str, ...] | None = None
+    """The channels of the monitor that it concerns, if that has its own."""
     since: Millis | None = None
     """When the problem began, if that was before a check first saw it."""
     dismissed: bool = False
@@ -35,6 +38,12 @@ class Problem(Value, frozen=True, kw_only=True, omit_defaults=True):
     def concerns_installation(self) -> bool:
         """Whether the operator must see it, whichever namespace it alerts."""
         return self.namespace is None or self.kind == NODE_SATURATED.name
+
+    @property
+    def grouping_key(self) -> str:
+        """The key that is equal for the problems that may share an incident."""
+        kind, key = PROBLEM_KINDS.get(self.kind), f"{SubjectKind.COMPONENT}:{self.kind}"
+        return f"{key}@{self.host}" if kind is not None and kind.by_host and self.host else key
 
     @property
     def id(self) -> str:
@@ -51,6 +60,8 @@ class ProblemKind(Value, frozen=True, kw_only=True):
     critical: bool = False
     after: Millis = 0
     """For how long a running node must see the problem before it opens."""
+    by_host: bool = False
+    """Whether its problems share an incident only if they have the same host."""
 
     def problem(
         self,
@@ -81,15 +92,23 @@ PROBLEM_KINDS: dict[str, ProblemKind] = {}
 """All kinds by name."""
 
 
-def job_of_component(name: str) -> str | None:
-    """Return the name of the job that a component such as ``backfill/load`` belongs to, if any."""
-    component, _, job = name.partition("/")
-    of_jobs = BACKFILL_FAILING, JOB_RETIRED, DELIVERY_REFUSED, PARENT_INCOMPLETE
-    return job if any(kind.component == component for kind in of_jobs) else None
+def owner_of_component(name: str) -> tuple[SubjectKind, str] | None:
+    """Return the job or monitor that a component such as ``backfill/load`` belongs to, if any."""
+    component, _, owner = name.partition("/")
+    if component == TWIN_HOSTS.component:
+        return SubjectKind.MONITOR, owner
+    of_jobs = BACKFILL_FAILING, JOB_RETIRED, DELIVERY_REFUSED, PARENT_INCOMPLETE, RUNS_DROPPED
+    return (
+        (SubjectKind.JOB, owner) if any(kind.component == component for kind in of_jobs) else None
+    )
 
 
-def _register(name: str, component: str, *, critical: bool, after: Millis = 0) -> ProblemKind:
-    kind = ProblemKind(name=name, component=component, critical=critical, after=after)
+def _register(
+    name: str, component: str, *, critical: bool, after: Millis = 0, by_host: bool = False
+) -> ProblemKind:
+    kind = ProblemKind(
+        name=name, component=component, critical=critical, after=after, by_host=by_host
+    )
     PROBLEM_KINDS[name] = kind
     return kind
 
@@ -124,3 +143,6 @@ BATCH_UNFINISHED = _register("batch_unfinished", "batch", critical=True, after=M
 BACKFILL_FAILING = _register("backfill_failing", "backfill", critical=True, after=MINUTE)
 WORK_DROPPED = _register("work_dropped", "undone", critical=False, after=MINUTE)
 PARENT_INCOMPLETE = _register("parent_incomplete", "dependency", critical=False)
+RUNS_DROPPED = _register("runs_dropped", "job", critical=False, by_host=True)
+TWIN_HOSTS = _register("twin_hosts", "monitor", critical=False)
+TWIN_HOST_GONE = _register("twin_host_gone", "monitor", critical=False)

@@ -72,6 +72,7 @@ class OpenProblem(Value, frozen=True, kw_only=True, omit_defaults=True):
             name=f"{problem.component}/{problem.name}",
             title=f"{problem.component} {problem.name}",
             tags=(problem.kind, *problem.tags),
+            channels=problem.channels,
         )
 
     def signal(self, now: Millis) -> Signal:
@@ -88,7 +89,7 @@ class OpenProblem(Value, frozen=True, kw_only=True, omit_defaults=True):
             error=problem.cause,
             hint=problem.remedy,
             host=shown.host,
-            cause=f"{SubjectKind.COMPONENT}:{problem.kind}",
+            cause=problem.grouping_key,
         )
 
 

@@ -12,7 +12,7 @@ from tocsin.domain.alerts.codec import silence_definition, silence_from_json
 from tocsin.domain.alerts.incident import Subject, SubjectKind
 from tocsin.domain.alerts.rules_and_silences import Silence
 from tocsin.domain.alerts.timeline import default_silence_reason
-from tocsin.domain.components.problem import job_of_component
+from tocsin.domain.components.problem import owner_of_component
 from tocsin.domain.errors import Conflict, Forbidden, InvalidInput, NotFound
 from tocsin.domain.instant import DAY, MINUTE, Millis, format_instant
 from tocsin.services.alerts.rules_and_silences import SilenceService
@@ -114,8 +114,8 @@ class QuickSilenceService(SilenceService[_Store]):
             view = await self._store.get_job(scope.namespace, name, now=self._now())
             return view is not None and scope.can_see(view.job)
         if kind is SubjectKind.COMPONENT:
-            job = job_of_component(name)
-            return job is not None and await self._is_visible(SubjectKind.JOB, job)
+            owner = owner_of_component(name)
+            return owner is not None and await self._is_visible(*owner)
         found = await self._store.find_monitor(scope.namespace, name)
         return found is not None and scope.grant.allows_tags(found.monitor.spec.tags)
 

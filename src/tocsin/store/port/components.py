@@ -1,9 +1,10 @@
 """The store contract for the problems of components."""
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Protocol
 
+from tocsin.domain.components.misfires import Drop
 from tocsin.domain.components.tracking import OpenProblem, ProblemChanges
 from tocsin.domain.instant import Millis
 
@@ -27,4 +28,13 @@ class ComponentStore(Protocol):
         """Store and delete problems, and update their incidents.
 
         Nodes may make the same change concurrently; it opens or closes an incident once.
+        """
+
+    async def list_drops(
+        self, job_ids: Collection[str], *, since: Millis, now: Millis
+    ) -> Mapping[str, Sequence[Drop]]:
+        """List the misfires with a scheduled time in ``[since, now)``, by job id and minute.
+
+        Besides the given jobs, the result has those of the newest 500 misfires, except jobs that
+        are down in an incident. Jobs without such a misfire are omitted.
         """

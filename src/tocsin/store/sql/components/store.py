@@ -9,10 +9,16 @@ from tocsin.store.port.components import ComponentStore, StoredProblems
 from tocsin.store.sql.alerts.rows import PROBLEM
 from tocsin.store.sql.alerts.signals import add_signals, lock_incidents
 from tocsin.store.sql.alerts.sweep import last_incident_end
-from tocsin.store.sql.common.base import StoreBase, engine_transaction, read_transaction
+from tocsin.store.sql.common.base import (
+    StoreBase,
+    engine_transaction,
+    read_method,
+    read_transaction,
+)
 from tocsin.store.sql.common.ids import sorted_chunks
 from tocsin.store.sql.common.transaction import Transaction
 from tocsin.store.sql.common.upsert import upsert_rows
+from tocsin.store.sql.components.misfires import list_drops
 from tocsin.store.sql.components.tables import component_problems
 
 _ALL = select(component_problems, last_incident_end(component_problems.c.id).label("left_at"))
@@ -20,6 +26,8 @@ _ALL = select(component_problems, last_incident_end(component_problems.c.id).lab
 
 class SqlComponents(StoreBase, ComponentStore):
     """The SQL implementation of ``ComponentStore``."""
+
+    list_drops = read_method(list_drops)
 
     @override
     @read_transaction

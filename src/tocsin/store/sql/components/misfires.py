@@ -1,0 +1,50 @@
+"""The search for jobs whose runs have lately been dropped as misfires."""
+
+from collections import defaultdict
+from collections.abc import Collection
+
+from sqlalchemy import Connection, bindparam, func, literal_column, select, text
+
+from tocsin.domain.components.misfires import Drop
+from tocsin.domain.instant import MINUTE, Millis
+from tocsin.store.sql.alerts.signals import find_alerting_subjects
+from tocsin.store.sql.common.id_lists import in_ids
+from tocsin.store.sql.common.ids import min_id_at_time, sorted_chunks
+from tocsin.store.sql.executions.tables import UNSUCCESSFUL, executions
+
+SAMPLE = 500
+"""How many of the newest misfires are read to find their jobs, which bounds the cost."""
+
+_run = executions.c
+_RECENT = (
+    text(f"{UNSUCCESSFUL} AND state = 'skipped' AND reason = 'misfire'"),
+    _run.id >= bindparam("first"),
+    _run.id < bindparam("before"),
+)
+_NEWEST = (
+    select(_run.job_id)
+    .where(*_RECENT)
+    .order_by(_run.id.desc())
+    .limit(SAMPLE)
+    .with_hint(executions, "INDEXED BY executions_notable", "sqlite")
+)
+_BY_MINUTE = (
+    select(_run.job_id, func.min(_run.fire_time), func.max(_run.finished_at))
+    .where(in_ids(_run.job_id), *_RECENT)
+    .group_by(_run.job_id, literal_column(f"finished_at / {MINUTE}"))
+    .with_hint(executions, "INDEXED BY executions_notable_job", "sqlite")
+)
+
+
+def list_drops(
+    conn: Connection, job_ids: Collection[str], *, since: Millis, now: Millis
+) -> dict[str, list[Drop]]:
+    """Implement ``ComponentStore.list_drops``."""
+    within = {"first": min_id_at_time(since), "before": min_id_at_time(now)}
+    sampled = set(conn.scalars(_NEWEST, within))
+    sampled -= find_alerting_subjects(conn, sampled)
+    found = defaultdict(list)
+    for part in sorted_chunks(sampled.union(job_ids)):
+        for job_id, fire_time, at in conn.execute(_BY_MINUTE, {"ids": part, **within}):
+            found[job_id].append(Drop(fire_time, at))
+    return dict(found)
