@@ -97,7 +97,14 @@ def owner_of_component(name: str) -> tuple[SubjectKind, str] | None:
     component, _, owner = name.partition("/")
     if component == TWIN_HOSTS.component:
         return SubjectKind.MONITOR, owner
-    of_jobs = BACKFILL_FAILING, JOB_RETIRED, DELIVERY_REFUSED, PARENT_INCOMPLETE, RUNS_DROPPED
+    of_jobs = (
+        BACKFILL_FAILING,
+        JOB_RETIRED,
+        DELIVERY_REFUSED,
+        PARENT_INCOMPLETE,
+        RUNS_DROPPED,
+        WORK_DROPPED,
+    )
     return (
         (SubjectKind.JOB, owner) if any(kind.component == component for kind in of_jobs) else None
     )
