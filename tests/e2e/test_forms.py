@@ -106,7 +106,8 @@ CASES = {
                 "when": SCOPE, "on": ["late", "failed"], "failures": 3, "late": "5m",
                 "longest_run": "1h", "severity": "info", "channels": ["chat"], "recovered": False,
                 "remind": "2h", "escalate": {"after": "30m", "channels": ["chat"]},
-                "skipped_percent": 50, "pause_after": 9, "position": 7, "enabled": False,
+                "skipped_percent": 50, "failed_percent": 30,
+                "pause_after": 9, "position": 7, "enabled": False,
             }
         ],
         "Escalate after", "escalate.after", ("10m", "20m", "40m"), SWITCH,

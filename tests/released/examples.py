@@ -118,6 +118,8 @@ EXAMPLES = {
     ("monitor", "success_keywords"): {"success_keywords": ["OK"]},
     ("monitor", "unmatched"): {"unmatched": "fail"},
     ("pool", "expire_after"): {"expire_after": "1h"},
+    ("rule", "failed_percent"): {"failed_percent": 50},
+    ("rule", "on=unproven"): {"on": ["unproven"]},
     ("rule", "skipped_percent"): {"skipped_percent": 50},
     ("rule", "when.kinds=component"): {"when": {"kinds": ["component"]}},
     ("silence", "when.kinds=component"): {"when": {"kinds": ["component"]}},

@@ -57,7 +57,7 @@ async def begin_upgrade(api):
 
 async def finish_upgrade(api):
     await api.store.leave("old")
-    assert await api.store.raise_format()
+    assert await api.store.raise_format(0)
 
 
 async def save(api, resource, fields, name="new"):

@@ -18,7 +18,7 @@ async def api(tmp_path):
     migrate(str(tmp_path / "tocsin.db"))
     store = SqliteStore(tmp_path / "tocsin.db")
     await store.open()
-    await store.raise_format()
+    await store.raise_format(0)
     async with serving(store) as api:
         api.clock.now = NOW + 30 * DAY
         yield api

@@ -137,7 +137,7 @@ def test_the_format_does_not_rise_past_an_old_node_that_is_registering(tmp_path)
 
     def try_to_raise():
         with make_engine(url).connect() as conn, transaction(conn, "BEGIN"):
-            return raise_format(conn)
+            return raise_format(conn, 0)
 
     with ThreadPoolExecutor() as threads, psycopg.connect(url) as registering:
         registering.execute(registration(FORMAT - 1))

@@ -52,6 +52,7 @@ _STATES: Mapping[AlertType, str] = {
     AlertType.STALE: "No heartbeat",
     AlertType.NEVER_REPORTED: "Never reported",
     AlertType.SILENT: "Silent",
+    AlertType.UNPROVEN: "No proven success",
     AlertType.UNAVAILABLE: "Needs action",
     AlertType.DEGRADED: "Needs attention",
 }
@@ -64,6 +65,7 @@ _FIRST_FAILURE: Mapping[AlertType, str] = {
     AlertType.STALE: "no heartbeat since {}",
     AlertType.NEVER_REPORTED: "never reported, expected since {}",
     AlertType.SILENT: "silent since {}, when Tocsin itself was down",
+    AlertType.UNPROVEN: "no proven success since {}",
     AlertType.UNAVAILABLE: "needs action since {}",
     AlertType.DEGRADED: "needs attention since {}",
 }
@@ -83,6 +85,8 @@ _CLOSED: Mapping[Closing, str] = {
     Closing.EXPIRED: "Closed, expired",
     Closing.RESCHEDULED: "Closed, schedule changed",
     Closing.CLOCK_RESET: "Closed, clock corrected",
+    Closing.ACCEPTED: "Closed, unproven results accepted",
+    Closing.SUPERSEDED: "Continued in a newer incident",
 }
 
 

@@ -100,7 +100,7 @@ async def test_a_new_placeholder_waits_for_format_7(api, settings):
     assert problem["field"] == f"settings.{next(iter(settings))}"
     assert problem["code"] == "upgrade_in_progress"
     await api.store.leave("old")
-    assert await api.store.raise_format()
+    assert await api.store.raise_format(0)
     await save(api, settings, 200)
     await begin_upgrade()
     await save(api, settings | {"method": "PUT"}, 200)

@@ -40,11 +40,11 @@ async def maintain(store, upgrade, now=NOW):
 async def test_the_format_rises_a_minute_after_the_last_old_node_has_left(upgrading):
     upgrade = FormatUpgrade(upgrading)
     assert await maintain(upgrading, upgrade) == (FORMAT - 1, "attention")
-    assert not await upgrading.raise_format()
+    assert not await upgrading.raise_format(0)
     await upgrading.leave(OLD.incarnation)
     assert await maintain(upgrading, upgrade, NOW + 59_000) == (FORMAT - 1, "skipped")
     assert await maintain(upgrading, upgrade, NOW + 60_000) == (FORMAT, "ok")
-    assert not await upgrading.raise_format()
+    assert not await upgrading.raise_format(0)
 
 
 async def test_an_old_node_cannot_register_afterwards(upgrading):

@@ -61,6 +61,13 @@ export function RuleFields({ editor }: { editor: Editor<RuleForm, RuleOut> }) {
           {...editor.input("failures", 4)}
         />
         <TextInput
+          label="Maximum failed (%)"
+          description="Of the last 20 runs."
+          placeholder={Number(form.failures) > 1 ? "40" : "Default"}
+          inputMode="numeric"
+          {...editor.input("failed_percent", 4)}
+        />
+        <TextInput
           label="Maximum delay"
           description="Jobs only, such as 5m."
           placeholder="No limit"

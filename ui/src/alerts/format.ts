@@ -32,6 +32,7 @@ export function alertTypeLabel(trouble: string): string {
     stale: "no heartbeat",
     never_reported: "never reported",
     silent: "no report after outage",
+    unproven: "no proven success",
     unavailable: "needs action",
     degraded: "needs attention",
   };
@@ -62,6 +63,7 @@ export function describeCondition(subject: SubjectCondition, zone: string, now: 
     stale: `no heartbeat since ${when}`,
     never_reported: `never reported, expected since ${when}`,
     silent: `no report since a Tocsin outage, ${when}`,
+    unproven: `no proven success since ${when}`,
     unavailable: `needs action since ${when}`,
     degraded: `needs attention since ${when}`,
   };
@@ -92,6 +94,8 @@ export function closeReasonLabel(closing: string | null, kind?: SubjectOut["kind
     expired: "expired",
     rescheduled: "closed on a schedule change",
     clock_reset: "closed on a clock correction",
+    accepted: "unproven results accepted",
+    superseded: "continued in a newer incident",
   };
   return labels[closing as Closing] ?? closing ?? "closed";
 }

@@ -11,6 +11,7 @@ export const ALERT_TYPES: Readonly<RuleOut["on"]> = [
   "stale",
   "never_reported",
   "silent",
+  "unproven",
 ];
 
 /** The state of the rule form. Numbers and durations stay text, which the server validates. */
@@ -22,6 +23,7 @@ export interface RuleForm {
   late: string;
   longest_run: string;
   skipped_percent: string;
+  failed_percent: string;
   severity: Severity | "";
   recipients: "default" | "these" | "nobody";
   channels: string[];
@@ -42,6 +44,7 @@ export const NEW_RULE: RuleForm = {
   late: "",
   longest_run: "",
   skipped_percent: "",
+  failed_percent: "",
   severity: "",
   recipients: "default",
   channels: [],
@@ -64,6 +67,7 @@ export function ruleFormOf(rule: RuleOut): RuleForm {
     late: rule.late ?? "",
     longest_run: rule.longest_run ?? "",
     skipped_percent: String(rule.skipped_percent ?? ""),
+    failed_percent: String(rule.failed_percent ?? ""),
     severity: rule.severity ?? "",
     recipients: channels === null ? "default" : channels.length ? "these" : "nobody",
     channels: channels ?? [],
@@ -87,6 +91,7 @@ export function ruleFrom(form: RuleForm): RuleIn {
     late: form.late.trim() || null,
     longest_run: form.longest_run.trim() || null,
     skipped_percent: number(form.skipped_percent),
+    failed_percent: number(form.failed_percent),
     severity: form.severity || null,
     channels:
       form.recipients === "default" ? null : form.recipients === "nobody" ? [] : form.channels,
@@ -140,6 +145,8 @@ export function describeRule(form: RuleForm): string[] {
     ...(form.skipped_percent ? [`skips more than ${form.skipped_percent}% of its runs`] : []),
   ];
   if (limits.length) sentences.push(`Also alerts when a job ${joinList(limits, "or")}.`);
+  const share = Number(form.failed_percent || (Number(form.failures) > 1 ? 40 : 100));
+  if (share < 100) sentences.push(`Warns when more than ${share}% of the last 20 runs fail.`);
   const escalationSteps = [
     ...(form.remind ? [`reminds every ${form.remind}`] : []),
     ...(form.escalate_to.length && form.escalate_after
@@ -164,6 +171,7 @@ function alertTypeVerb(trouble: Trouble): string {
     overrun: "runs too long",
     stale: "sends no heartbeat",
     silent: "has not reported since an outage",
+    unproven: "has no proven success",
   };
   return known[trouble] ?? alertTypeLabel(trouble);
 }

@@ -22,6 +22,7 @@ const rule = (name: string, overrides: Partial<RuleOut> = {}): RuleOut => ({
   late: null,
   longest_run: null,
   skipped_percent: null,
+  failed_percent: null,
   severity: null,
   channels: null,
   recovered: true,

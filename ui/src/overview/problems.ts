@@ -75,6 +75,7 @@ function verbOf({ kind, trouble }: DownSubject): string {
     stale: "stopped sending heartbeats",
     never_reported: "never reported",
     silent: "has not reported since an outage",
+    unproven: "has no proven success",
     unavailable: "needs action",
     degraded: "needs attention",
   };

@@ -27,7 +27,8 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
 
     async def render_rules(documents: Sequence[Document]) -> list[dict[str, Any]]:
         return [
-            document_json(rule) | {"skipped_percent": rule.data.get("skipped_percent")}
+            document_json(rule)
+            | {name: rule.data.get(name) for name in ("skipped_percent", "failed_percent")}
             for rule in documents
         ]
 

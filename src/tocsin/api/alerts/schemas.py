@@ -218,6 +218,7 @@ class RuleOut(DocumentOut):
     late: DurationText | None
     longest_run: DurationText | None
     skipped_percent: int | None
+    failed_percent: int | None
     severity: Severity | None
     channels: list[str] | None
     recovered: bool

@@ -138,8 +138,8 @@ def _format_rule_row(rule: Item) -> Cells:
         options.append(f"{rule['failures']} failures")
     fields = ("late", "longest_run", "severity", "remind", "pause_after")
     options += [f"{field.replace('_', ' ')} {rule[field]}" for field in fields if rule[field]]
-    if (percent := rule.get("skipped_percent")) is not None:
-        options.append(f"over {percent}% skipped")
+    shares = {result: rule.get(f"{result}_percent") for result in ("failed", "skipped")}
+    options += [f"over {share}% {result}" for result, share in shares.items() if share is not None]
     if not rule["recovered"]:
         options.append("no recoveries")
     return _format_scope(rule["when"]), recipients, ", ".join(options)

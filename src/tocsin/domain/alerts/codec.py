@@ -14,14 +14,14 @@ from tocsin.domain.schedule import schedule_from_json
 def rule_to_json(rule: Rule) -> dict[str, Any]:
     """Encode an alert rule as JSON, without its name."""
     # Omitted if unset, so that a rule that an earlier version stored is equal to its new encoding.
-    skipped = {} if rule.skipped_percent is None else {"skipped_percent": rule.skipped_percent}
+    shares = {"skipped_percent": rule.skipped_percent, "failed_percent": rule.failed_percent}
     return {
         "when": scope_to_json(rule.scope),
         "on": [str(trouble) for trouble in rule.alert_types],
         "failures": rule.failures,
         "late": _encode_duration(rule.late),
         "longest_run": _encode_duration(rule.longest),
-        **skipped,
+        **{name: percent for name, percent in shares.items() if percent is not None},
         "severity": None if rule.severity is None else str(rule.severity),
         "channels": None if rule.channels is None else list(rule.channels),
         "recovered": rule.recovered,
@@ -45,6 +45,7 @@ def rule_from_json(name: str, data: Mapping[str, Any]) -> Rule:
         late=_decode_duration(data["late"]),
         longest=_decode_duration(data["longest_run"]),
         skipped_percent=data.get("skipped_percent"),
+        failed_percent=data.get("failed_percent"),
         severity=None if severity is None else Severity(severity),
         channels=None if channels is None else tuple(channels),
         recovered=data["recovered"],

@@ -27,6 +27,12 @@ from tocsin.domain.alerts.rules_and_silences import (
     Rule,
     RunLimits,
 )
+from tocsin.domain.alerts.safety_net import (
+    find_share_limit,
+    is_net_cause,
+    is_net_warning,
+    is_share_too_high,
+)
 from tocsin.domain.alerts.signal import Signal, SignalKind
 from tocsin.domain.alerts.subjects import SubjectInfo, refresh_entry
 from tocsin.domain.instant import MINUTE, Millis
@@ -151,6 +157,9 @@ class _IncidentGrouper:
         current = self._find_open_incident(signal.id)
         if current is None and not info.is_expected(signal):
             return
+        if is_net_warning(signal):
+            self._warn(signal, info, policy.evaluate(subject, info.channels, self._now))
+            return
         self._request_pause(signal, info, rule)
         if signal.paused_by is not None:
             subject = subject if current is None else self._memberships[info.id][current.id]
@@ -161,6 +170,13 @@ class _IncidentGrouper:
         alert = policy.evaluate(subject, info.channels, self._now)
         if info.one_off:
             alert = replace(alert, rule=rule.for_one_off())
+        if current is not None and is_net_cause(current.cause):
+            # In a shared or acknowledged warning, a real failure would only be an edit.
+            if signal.joins_only or not alert.meets_rule:
+                return
+            leaving = replace(signal, sign=SignalKind.SET_ASIDE, dismissal=Closing.SUPERSEDED)
+            self.mark_resolved(leaving)
+            current = None
         if current is None:
             if (
                 alert.meets_rule
@@ -182,6 +198,8 @@ class _IncidentGrouper:
             subject = refresh_entry(subject, info, state.namespace)
             if (subject.paused_by_rule and not set_aside) or not signal.applies_to(subject):
                 return
+            if info is not None and self._fails_too_often(signal, info, subject, has_warned=True):
+                return
             subject = replace(subject, recovered_at=min(signal.at, self._now), set_aside=set_aside)
             state = replace(state, down=state.down - 1)
             if state.down <= 0:
@@ -193,6 +211,26 @@ class _IncidentGrouper:
                 state = replace(state, last_join_down=state.last_join_down or state.joined)
                 self.result.reviews.add(state.id)
             self._save_incident(state, subject)
+
+    def _warn(self, signal: Signal, info: SubjectInfo, alert: Alert) -> None:
+        """Open or update a warning of the safety net, unless the subject has another incident."""
+        if (current := self._find_open_incident(info.id)) is not None:
+            if self._memberships[info.id][current.id].trouble is signal.trouble:
+                self._record_repeat_failure(current, info, alert, succeeded=False)
+        elif alert.meets_rule and (
+            signal.failed_runs is None
+            or self._fails_too_often(signal, info, alert.subject, has_warned=False)
+        ):
+            self._assign_to_incident(info, alert, info.grouping_key(signal))
+
+    def _fails_too_often(
+        self, signal: Signal, info: SubjectInfo, subject: Subject, *, has_warned: bool
+    ) -> bool:
+        if signal.failed_runs is None:
+            return False
+        rule = self._stored.policies.get(info.namespace, AlertPolicy()).rule_for(subject)
+        limit = find_share_limit(rule.failed_percent, max(rule.failures, info.failures))
+        return is_share_too_high(signal.failed_runs, limit, has_warned=has_warned)
 
     def _find_open_incident(self, subject_id: str) -> IncidentState | None:
         """Return the open incident in which a job or monitor is down, if any."""
@@ -280,7 +318,9 @@ class _IncidentGrouper:
 
     def _assign_to_incident(self, info: SubjectInfo, alert: Alert, cause: str | None) -> None:
         """Add a newly failing job or monitor to a matching incident, or open a new incident."""
-        previous = self._find_recent_incident(info)
+        previous, is_warning = self._find_recent_incident(info), is_net_warning(alert.subject)
+        if previous is not None and is_net_cause(previous.cause) is not is_warning:
+            previous = None
         if previous is not None and not previous.open:
             before = self._memberships[info.id][previous.id]
             self._open_incident(record_relapse(previous, before, alert.subject), info, alert)
@@ -289,6 +329,7 @@ class _IncidentGrouper:
         if (
             info.parent is not None
             and (parent := self._find_open_incident(info.parent)) is not None
+            and not (is_warning or is_net_cause(parent.cause))
         ):
             candidates.append(parent)
             # If the monitor cannot join its parent's incident, this key puts it into one incident
@@ -326,10 +367,11 @@ class _IncidentGrouper:
 
     def _can_share_incident(self, state: IncidentState, info: SubjectInfo, alert: Alert) -> bool:
         """Whether an incident is recent and already has the alert's channels and rule settings."""
-        # Monitors that stay silent after an outage of Tocsin share one incident, whenever due.
-        after_outage = alert.subject.trouble is AlertType.SILENT
+        # Subjects that are silent after an outage of Tocsin, or that lack proof for one reason,
+        # share an incident whenever they are due.
+        at_any_time = alert.subject.trouble in {AlertType.SILENT, AlertType.UNPROVEN}
         return (
-            (after_outage or self._now - state.joined_at <= JOIN_WINDOW)
+            (at_any_time or self._now - state.joined_at <= JOIN_WINDOW)
             and (state.expires_at is not None) is info.one_off
             and set(alert.channels) <= set(state.route or ())
             and apply_rules(state, [alert.rule]) == state
@@ -399,6 +441,7 @@ def _can_join_incident(state: IncidentState, alert: Alert) -> bool:
     escalation = state.escalate_after, state.escalate_to
     return (
         state.open
+        and is_net_cause(state.cause) is is_net_warning(alert.subject)
         and state.acknowledged_at is None
         and state.silenced is alert.silenced
         and state.muted is alert.muted

@@ -33,10 +33,12 @@ class AlertType(StrEnum):
     """The first deadline passed without any report."""
     SILENT = "silent"
     """No report has arrived since an outage of Tocsin."""
+    UNPROVEN = "unproven"
+    """Scheduled times have passed without a proven success, for whatever reason."""
     UNAVAILABLE = "unavailable"
     """A component does not work, or fails to do some of its work."""
     DEGRADED = "degraded"
-    """A component works, but needs attention."""
+    """A component works but needs attention, or too many runs of a job or monitor fail."""
 
 
 class Severity(StrEnum):
@@ -63,10 +65,14 @@ class Closing(StrEnum):
     """After an edit of its schedule or calendar, a monitor no longer expects the missed run."""
     CLOCK_RESET = "clock_reset"
     """A monitor's deadline had passed only by a clock that was ahead."""
+    ACCEPTED = "accepted"
+    """A user has accepted a monitor's unproven results, or a skip or mark has made up for them."""
+    SUPERSEDED = "superseded"
+    """The subject has another kind of problem now, which has its own incident."""
 
     @property
     def sets_aside(self) -> bool:
-        """Whether a pause, deletion, edit or clock reset closed the incident, without recovery."""
+        """Whether a pause, an edit or the like closed the incident, without a recovery."""
         return self not in {Closing.RECOVERED, Closing.BY_HAND, Closing.EXPIRED}
 
 
@@ -126,7 +132,7 @@ class Subject:
     open_periods: int = 0
     """In a message about a job's recovery: its undone periods that no run or repair is doing."""
     last_success_at: Millis | None = None
-    """When the subject last succeeded. Set only in a message about a missed run."""
+    """When the subject last succeeded. Set only in a message about a missed or unproven run."""
     timezone: str | None = None
     """The time zone of its schedule; ``None`` for UTC, which is also a schedule's default."""
 

@@ -19,6 +19,7 @@ DEFAULT_SEVERITY: Mapping[AlertType, Severity] = {
     AlertType.LATE: Severity.WARNING,
     AlertType.NEVER_REPORTED: Severity.WARNING,
     AlertType.SILENT: Severity.WARNING,
+    AlertType.UNPROVEN: Severity.WARNING,
     AlertType.UNAVAILABLE: Severity.CRITICAL,
     AlertType.DEGRADED: Severity.WARNING,
 }
@@ -44,6 +45,8 @@ class Rule:
     """Alert if one attempt of a job takes longer than this."""
     skipped_percent: int | None = None
     """Alert if overlap skips or replaces more than this percentage of a job's last 20 runs."""
+    failed_percent: int | None = None
+    """Warn if more than this percentage of the last 20 results are failures."""
     severity: Severity | None = None
     """The severity of the incident; ``None`` uses the default of the alert type."""
     channels: tuple[str, ...] | None = None
@@ -65,9 +68,17 @@ class Rule:
             # A rule's `on` lists the problems of runs. It must not mute a component, whose problems
             # are of other types.
             return True
-        if self.alert_types and problem.trouble not in self.alert_types:
+        # A high share of failures concerns whoever wants to hear of failures.
+        trouble = AlertType.FAILED if problem.trouble is AlertType.DEGRADED else problem.trouble
+        if self.alert_types and trouble not in self.alert_types:
             return False
-        return problem.trouble is not AlertType.FAILED or problem.count >= self.failures
+        is_counted = problem.trouble in {AlertType.FAILED, AlertType.UNPROVEN}
+        return not is_counted or problem.count >= self.failures
+
+    @property
+    def may_ignore_failures(self) -> bool:
+        """Whether a failed run can go without an incident, so that the safety net must see it."""
+        return self.failures > 1 or bool(self.alert_types)
 
     def for_one_off(self) -> "Rule":
         """Return the rule with ``failures`` set to 1, for a subject that runs only once."""
@@ -222,6 +233,11 @@ class AlertPolicy:
     def _index(self) -> SelectorIndex:
         scopes = [rule.scope for rule in self.rules] + [silence.scope for silence in self.silences]
         return SelectorIndex(scopes)
+
+    @cached_property
+    def may_ignore_failures(self) -> bool:
+        """Whether any rule lets a failed run go without an incident."""
+        return any(rule.may_ignore_failures for rule in self.rules)
 
     def rule_for(self, subject: Subject) -> Rule:
         """Return the first rule that matches a job or monitor, or the default rule."""

@@ -47,6 +47,8 @@ class Signal:
     late: Millis | None = None
     lasted: Millis | None = None
     """The start delay and duration of a successful run, to compare with its alert rule's limits."""
+    failed_runs: int | None = None
+    """How many of the latest results are failures, to compare with the limit for their share."""
     after_success: bool = False
     """Whether the job has succeeded since it went down, so that only this problem remains."""
     paused_by: str | None = None
@@ -72,5 +74,9 @@ class Signal:
 
     def applies_to(self, subject: Subject) -> bool:
         """Whether a recovery concerns the problem with which its job or monitor is down."""
+        is_share = subject.trouble is AlertType.DEGRADED and self.kind is not SubjectKind.COMPONENT
+        if is_share and self.sign in {SignalKind.UP, SignalKind.DOWN}:
+            # One success says nothing about the share of failures.
+            return self.failed_runs is not None
         is_same_run = self.execution_id in {None, subject.execution_id}
         return not self.ends or (subject.trouble in self.ends and is_same_run)

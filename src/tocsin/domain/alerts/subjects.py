@@ -37,6 +37,8 @@ class SubjectInfo:
     description: str = ""
     timezone: str | None = None
     one_off: bool = False
+    failures: int = 1
+    """A monitor's own threshold of consecutive failures."""
     reopen_within: Millis = REOPEN_WITHIN
     reopen_quiet: Millis = REOPEN_QUIET
     edited_at: Millis | None = None
@@ -63,7 +65,7 @@ class SubjectInfo:
 
     def grouping_key(self, signal: Signal) -> str | None:
         """Return the key that groups jobs or monitors that fail for the same reason."""
-        any_host = signal.trouble in {AlertType.MISSED, AlertType.LATE}
+        any_host = signal.trouble in {AlertType.MISSED, AlertType.LATE, AlertType.UNPROVEN}
         host = (signal.host or self.host) if self.kind is SubjectKind.JOB else None
         if signal.cause is None or host is None or any_host:
             return signal.cause
@@ -147,6 +149,7 @@ def monitor_info(monitor: Monitor, parent: str | None) -> SubjectInfo:
         links=spec.links,
         channels=spec.channels,
         parent=parent,
+        failures=spec.failures,
         reopen_within=REOPEN_WITHIN if spec.reopen_within is None else spec.reopen_within,
         reopen_quiet=REOPEN_QUIET if spec.reopen_quiet is None else spec.reopen_quiet,
         timezone=_own_zone(spec.schedule),

@@ -5,6 +5,7 @@ from collections.abc import Set as AbstractSet
 
 from tocsin.domain.alerts.job_deadlines import needs_deadline
 from tocsin.domain.alerts.job_signals import is_miss
+from tocsin.domain.alerts.unproven_jobs import is_chosen_skip, lacks_proof
 from tocsin.domain.backfills.model import is_failed_repair
 from tocsin.domain.executions.missed_runs import is_excused
 from tocsin.domain.executions.model import Execution, Reason, State, TriggerKind
@@ -45,6 +46,10 @@ class Outcomes:
         """Calls that a newer run has aborted."""
         self.waited: list[Execution] = []
         """Other runs that ended after a wait for parents."""
+        self.chosen: list[Execution] = []
+        """Runs that were skipped on purpose, which counts as proof for the safety net."""
+        self.unproven: list[Execution] = []
+        """Scheduled runs without a result that are neither ``chosen`` nor ``lost``."""
         by_minute, results = self.counts, self.results
         for run in runs:
             if run.finished_at is None:
@@ -70,6 +75,10 @@ class Outcomes:
                 self._add_without_result(run)
 
     def _add_without_result(self, run: Execution) -> None:
+        if is_chosen_skip(run):
+            self.chosen.append(run)
+        elif lacks_proof(run) and not (is_miss(run) or needs_deadline(run)):
+            self.unproven.append(run)
         if run.reason is Reason.REPLACED and run.owner is not None:
             self.replaced[run.job_id] = run
         if run.reason is Reason.PURGED:

@@ -20,6 +20,7 @@ What must stay true:
 - Deadlines use the server's clock. A client's clock may be wrong, and serves only to order its
   reports and to measure its runs.
 - A repeated or outdated report does not end an alert, and does not count twice.
+- A run that is alive keeps its alert, whatever other runs report.
 - An outage of Tocsin raises no false alarm, but does not hide a program that stays silent
   afterwards.
 
@@ -31,6 +32,7 @@ The main modules are:
 - ``start_end_pairing``: matching of reports to runs
 - ``repeated_and_late_reports``: duplicate and out-of-order reports
 - ``apply_report``, ``deadlines``, ``pauses_and_edits``: the state after each of these
+- ``proof``: the scheduled times without a proven success, which the safety net warns of
 - ``transitions``: health changes and the resulting alert signals
 - ``diagnosis``: the error, output and hint that an alert shows
 """

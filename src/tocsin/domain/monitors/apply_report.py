@@ -3,35 +3,40 @@
 from msgspec.structs import replace
 
 from tocsin.domain.alerts.incident import AlertType
+from tocsin.domain.alerts.safety_net import Outcome, share_signal
 from tocsin.domain.alerts.signal import SignalKind
 from tocsin.domain.instant import MINUTE, Millis
 from tocsin.domain.monitors.diagnosis import describe_failure, detect_timezone_offsets
 from tocsin.domain.monitors.due_times import (
-    due_after_run,
-    due_not_before,
-    expect_from,
+    is_alive,
+    is_hanging,
     report_deadline,
-    review_overdue,
     run_time_limit,
     stale_at,
 )
+from tocsin.domain.monitors.ends_without_result import apply_end_without_result
 from tocsin.domain.monitors.model import Health, Monitor
 from tocsin.domain.monitors.pauses_and_edits import resume
+from tocsin.domain.monitors.proof import (
+    add_result,
+    count_unproven_run,
+    end_warning,
+    warn_if_alerting,
+)
 from tocsin.domain.monitors.repeated_and_late_reports import (
     is_duplicate,
     is_out_of_order,
     is_superseded,
-    update_client_times,
 )
 from tocsin.domain.monitors.report_filters import check_duration, classify_report
-from tocsin.domain.monitors.run_progress import end_part, postpone, record_obstacle
+from tocsin.domain.monitors.run_progress import end_part, postpone, record_naming, record_obstacle
+from tocsin.domain.monitors.run_records import record_last_seen, record_manual_run, record_run
 from tocsin.domain.monitors.start_end_pairing import (
     add_run,
     count_failure,
     end_run,
     find_continued_run,
     find_run,
-    is_delayed,
     measure_run_duration,
     replace_run,
 )
@@ -49,21 +54,18 @@ from tocsin.domain.monitors.transitions import (
     set_health,
     update_state_only,
 )
+from tocsin.domain.monitors.usual_duration import add_duration
 
 START_RETRY_WINDOW: Millis = 2 * MINUTE
 """A start repeated within this time counts as a retried request, not as a heartbeat."""
-
-BACKLOG_WAIT: Millis = MINUTE
-"""How long a new monitor counts no miss after a delayed report of a run from before it existed.
-
-Reports of the runs that followed that one may still be on their way.
-"""
 
 
 def apply_report(monitor: Monitor, state: MonitorState, report: Report) -> MonitorUpdate:
     """Apply a report to a monitor; return the new state, health changes and alert signals."""
     effective = classify_report(monitor.spec, report)
     update = apply_classified_report(monitor, state, effective)
+    update = end_warning(monitor, state, update, report.happened_at)
+    update = warn_if_alerting(monitor, update, report.at)
     return update if effective is report else replace(update, report=update.report or effective)
 
 
@@ -73,6 +75,7 @@ def apply_classified_report(monitor: Monitor, state: MonitorState, report: Repor
     if report.will_retry and not paused:
         return _apply_failed_attempt(monitor, state, report)
     if report.status is ReportStatus.LOG:
+        state = record_naming(state, report)
         if report.pending and not (
             paused or is_out_of_order(report, state.seen_at, state.pending_at)
         ):
@@ -93,28 +96,9 @@ def apply_classified_report(monitor: Monitor, state: MonitorState, report: Repor
     if report.status in RESULTS:
         return _apply_result(monitor, state, report)
     if report.status in NO_RESULTS:
-        return _apply_end_without_result(monitor, state, report)
+        return apply_end_without_result(monitor, state, report)
     handle = _apply_start if report.status is ReportStatus.STARTED else _apply_heartbeat
-    return handle(monitor, _record_last_seen(state, report), report)
-
-
-def _record_last_seen(state: MonitorState, report: Report) -> MonitorState:
-    """Copy a report's time, host and details to the monitor's state."""
-    if report.queued and is_out_of_order(report, state.seen_at, state.pending_at):
-        return replace(
-            state,
-            seen_at=max(state.seen_at or 0, report.happened_at),
-            details=state.details or report.details,
-        )
-    return replace(
-        state,
-        seen_at=max(state.seen_at or 0, report.happened_at),
-        host=report.host,
-        client_times=update_client_times(state, report),
-        details=report.details or state.details,
-        pending_at=None,
-        queue=report.source if report.queued else None,
-    )
+    return handle(monitor, record_last_seen(state, report), report)
 
 
 def _apply_start(monitor: Monitor, state: MonitorState, report: Report) -> MonitorUpdate:
@@ -141,7 +125,7 @@ def _record_run_start(
     monitor: Monitor, state: MonitorState, after: MonitorState, report: Report
 ) -> MonitorUpdate:
     at = report.happened_at
-    after = _record_run(monitor, after, report, at, at)
+    after = record_run(monitor, after, report, at, at)
     return _mark_alive(monitor, state, after, at)
 
 
@@ -208,50 +192,48 @@ def _apply_result(monitor: Monitor, state: MonitorState, received: Report) -> Mo
         # end.
         if previous := state.ends.get(report.run):
             began = max(began, min(previous.at, at))
-        after = replace(_record_last_seen(after, received), no_result=None)
+        after = replace(record_last_seen(after, received), no_result=None)
         if report.manual:
-            after = _record_manual_run(monitor, after, report)
+            after = record_manual_run(monitor, after, report)
         else:
-            after = _record_run(monitor, after, report, began, at)
+            after = record_run(monitor, after, report, began, at)
         if duration is not None:
             after = replace(after, duration=duration)
+        has_failures = state.failed_runs or report.status is ReportStatus.FAILED
+        if has_failures:
+            after = replace(after, failed_runs=add_result(state, report, began))
         if report.status is ReportStatus.FAILED:
             after = count_failure(spec, state, after, report, began)
-            update = _apply_failure(monitor, state, after, report)
+            update = _apply_failure(monitor, state, after, report, began)
         else:
+            if duration is not None:
+                after = replace(after, durations=add_duration(state.durations, duration, at))
             update = _apply_success(monitor, state, after, report, began)
+        if has_failures:
+            update = _add_share_signal(monitor, state, update, report)
     return update if report is received else replace(update, report=report)
 
 
-def _apply_end_without_result(
-    monitor: Monitor, state: MonitorState, report: Report
+def _add_share_signal(
+    monitor: Monitor, before: MonitorState, update: MonitorUpdate, result: Report
 ) -> MonitorUpdate:
-    """Apply an ``ended`` or ``skipped`` report, which counts as a run but has no result.
-
-    It can end an alert about a missing run, but never one about a failure.
-    """
-    at, is_skipped = report.happened_at, report.status is ReportStatus.SKIPPED
-    # Without a run id, `ended` means that the reporter could not see whether a run has started at
-    # all. It can only excuse a due time that has passed and has not alerted yet.
-    if not (report.run or is_skipped):
-        if state.alerting or state.due_at is None or state.due_at > at:
-            return MonitorUpdate(state=state, report=replace(report, ignored=True))
-        after, text = expect_from(monitor.spec, state, at), "may have run"
+    """Signal the share of failures after a failure, and after a success that has lowered it."""
+    at, failed = result.happened_at, update.state.failed_runs.bit_count()
+    if result.status is ReportStatus.FAILED:
+        signal = build_signal(monitor, SignalKind.DOWN, at, update.state)
+    elif failed < before.failed_runs.bit_count():
+        signal = build_signal(monitor, SignalKind.UP, at)
     else:
-        run, after = end_run(monitor.spec, _record_last_seen(state, report), report)
-        after = _record_run(monitor, after, report, at if run is None else run.last_start, at)
-        after, text = replace(after, misses=0, wait_until=None), "ran, result unknown"
-    is_overlong = state.trouble is AlertType.OVERRUN and any(run.expired for run in after.runs)
-    if state.trouble is AlertType.FAILED or (is_skipped and (is_overlong or not state.alerting)):
-        return update_state_only(monitor, state, after)
-    text = ": ".join(filter(None, ["skipped" if is_skipped else text, report.error]))
-    signals = (build_signal(monitor, SignalKind.UP, at),) if state.alerting else ()
-    after = replace(after, alerting=False, held_since=None, no_result=text)
-    return set_health(monitor, state, after, Health.UNKNOWN, at, detail=text, signals=signals)
+        return update
+    return replace(update, warnings=(*update.warnings, share_signal(signal, failed)))
 
 
 def _apply_success(
-    monitor: Monitor, state: MonitorState, after: MonitorState, report: Report, began: Millis
+    monitor: Monitor,
+    state: MonitorState,
+    after: MonitorState,
+    report: Report,
+    began: Millis,
 ) -> MonitorUpdate:
     spec, at = monitor.spec, report.happened_at
     off_schedule = state.alerting or state.misses or state.offsets or state.succeeded_at is None
@@ -259,74 +241,36 @@ def _apply_success(
         after,
         succeeded_at=max(at, state.succeeded_at or 0) if report.delay else at,
         offsets=detect_timezone_offsets(spec, state, began) if off_schedule else (),
+        unproven=None,
     )
     if state.alerting:
         overdue = after.due_at is not None and report_deadline(spec, after.due_at) < report.at
-        if overdue or began < (state.failed_at or 0):
+        if overdue or began < (state.failed_at or 0) or is_hanging(spec, after, at):
             return update_state_only(monitor, state, after)
         # Runs that went silent before this success began have probably died, and the alert that now
         # ends was about them too. Mark them as expired, or each would raise it again.
-        runs = (replace(run, expired=True) if run.seen_at < began else run for run in after.runs)
+        runs = (
+            run if run.seen_at >= began or is_alive(spec, run, at) else replace(run, expired=True)
+            for run in after.runs
+        )
         after = replace(after, runs=tuple(runs))
     return _mark_recovered(monitor, state, after, at)
 
 
 def _apply_failure(
-    monitor: Monitor, state: MonitorState, after: MonitorState, report: Report
+    monitor: Monitor, state: MonitorState, after: MonitorState, report: Report, began: Millis
 ) -> MonitorUpdate:
     spec, at = monitor.spec, report.happened_at
     error, output = describe_failure(report)
     failed_at = max(at, state.failed_at or 0) if report.delay else at
     after = replace(after, failed_at=failed_at, error=error, output=output)
+    if not report.manual:
+        after = count_unproven_run(spec, after, began, Outcome.FAILED, error)
     last_run = spec.schedule is not None and after.due_at is None
     if after.failures < spec.failures and not (state.alerting or last_run):
         return set_health(monitor, state, replace(after, wait_until=None), Health.UP, at)
     since = state.since if state.health is Health.DOWN else at
     return mark_down(monitor, state, after, AlertType.FAILED, at=at, since=since, detail=error)
-
-
-def _record_run(
-    monitor: Monitor, state: MonitorState, report: Report, began: Millis, ended: Millis
-) -> MonitorState:
-    """Record a run, and when the next is due. An older run moves no due time back."""
-    due, overdue = due_after_run(monitor.spec, began, ended), state.overdue
-    is_first = state.began_at is None and state.succeeded_at is None and state.failed_at is None
-    is_backlog = report.at <= state.backlog_until
-    if is_first and began < monitor.created_at and not (state.counted_from or state.misses):
-        # A new monitor counts its first due time from its creation. This run is from before that,
-        # so count from the run instead, even if that gives an earlier due time.
-        is_backlog = True
-        # The monitor has been edited, so its schedule may not have applied at the time of the run.
-        # Expect no run from before the edit.
-        if monitor.version > 1:
-            due = due_not_before(monitor.spec, due, min(monitor.updated_at, state.due_at or 0))
-    else:
-        due = None if due is None or state.due_at is None else max(due, state.due_at)
-    if overdue is not None and overdue.schedules:
-        earliest, overdue = review_overdue(monitor.spec, overdue, began, ended)
-        due = due_not_before(monitor.spec, due, earliest)
-    elif overdue is not None and (began >= overdue.since or due != state.due_at):
-        overdue = None
-    return replace(
-        state,
-        began_at=max(state.began_at or 0, began),
-        due_at=due,
-        overdue=overdue,
-        obstacle=None,
-        backlog_until=report.at + BACKLOG_WAIT if is_backlog and is_delayed(report) else 0,
-    )
-
-
-def _record_manual_run(monitor: Monitor, state: MonitorState, result: Report) -> MonitorState:
-    """Apply the result of a manually started run to the due time, which normally stays as it is.
-
-    If the monitor is alerting and the due time's deadline has passed, a success moves the due time
-    to the next one after the run.
-    """
-    due, at = state.due_at, result.happened_at
-    is_missed = state.alerting and due is not None and report_deadline(monitor.spec, due) <= at
-    is_repair = is_missed and result.status is ReportStatus.SUCCEEDED
-    return expect_from(monitor.spec, state, at) if is_repair else state
 
 
 def _mark_alive(

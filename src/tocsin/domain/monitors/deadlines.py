@@ -5,6 +5,7 @@ from collections.abc import Collection, Sequence
 from msgspec.structs import replace
 
 from tocsin.domain.alerts.incident import AlertType
+from tocsin.domain.alerts.safety_net import Outcome
 from tocsin.domain.alerts.signal import SignalKind
 from tocsin.domain.duration import format_duration
 from tocsin.domain.instant import MINUTE, Millis
@@ -13,7 +14,9 @@ from tocsin.domain.monitors.due_times import (
     earliest_report_time,
     expect_from,
     find_overdue,
+    find_warning_time,
     first_due_not_yet_missed,
+    is_alive,
     next_due_time,
     report_deadline,
     restart_deadline,
@@ -22,6 +25,12 @@ from tocsin.domain.monitors.due_times import (
 )
 from tocsin.domain.monitors.model import Health, Monitor, MonitorSpec
 from tocsin.domain.monitors.pauses_and_edits import resume
+from tocsin.domain.monitors.proof import (
+    count_unproven_run,
+    count_unproven_times,
+    warn,
+    warn_if_alerting,
+)
 from tocsin.domain.monitors.start_end_pairing import replace_run
 from tocsin.domain.monitors.state import MonitorState, MonitorUpdate, Outage, Run
 from tocsin.domain.monitors.transitions import (
@@ -48,7 +57,8 @@ def check_deadlines(
     update = MonitorUpdate(state=state)
     # Each iteration removes a deadline or moves it forward, so the loop ends.
     while update.state.check_at is not None and update.state.check_at <= now:
-        update = update.followed_by(_apply_next_deadline(monitor, update.state, now, outages))
+        step = _apply_next_deadline(monitor, update.state, now, outages)
+        update = update.followed_by(warn_if_alerting(monitor, step, now))
     return update
 
 
@@ -84,11 +94,18 @@ def _apply_next_deadline(
         )
     down = state.health is Health.DOWN
     due = first_due_not_yet_missed(monitor.spec, state) if down else state.due_at
-    if due is None or report_deadline(monitor.spec, due) > now:
-        # No deadline has passed, so another version of Tocsin computed `check_at` by other rules.
-        # Saving the state computes it again.
-        return update_state_only(monitor, state, state)
-    return (_count_misses if down else _record_miss)(monitor, state, due, now, outages)
+    is_expected = not (state.alerting and state.health is Health.NEW)
+    if due is not None and is_expected and report_deadline(monitor.spec, due) <= now:
+        return (_count_misses if down else _record_miss)(monitor, state, due, now, outages)
+    if state.unproven is not None and (find_warning_time(state) or now + 1) <= now:
+        if not _find_outage(outages, state.unproven.at, state.unproven.warn_at or now):
+            return warn(monitor, state, now)
+        # The proof may have been lost in the outage, so wait for the next scheduled time.
+        excused = replace(state.unproven, count=state.unproven.count - 1, warn_at=None)
+        return update_state_only(monitor, state, replace(state, unproven=excused))
+    # No deadline has passed, so another version of Tocsin computed `check_at` by other rules.
+    # Saving the state computes it again.
+    return update_state_only(monitor, state, state)
 
 
 def _is_running(state: MonitorState) -> bool:
@@ -112,6 +129,7 @@ def _record_miss(
             monitor, state, after, build_signal(monitor, SignalKind.DOWN, deadline, never)
         )
     after = replace(state, misses=state.misses + 1, overdue=find_overdue(spec, state, now))
+    after = count_unproven_times(spec, after, due, Outcome.MISSED)
     if after.misses < spec.misses and following is not None:
         return update_state_only(monitor, state, replace(after, due_at=following))
     after, detail = replace(after, missed_at=due), "no report arrived within the grace period"
@@ -133,6 +151,7 @@ def _count_misses(
     if _is_running(state) or _find_outage(outages, earliest_report_time(spec, due), now):
         return update_state_only(monitor, state, after)
     after = replace(after, misses=state.misses + count)
+    after = count_unproven_times(spec, after, due, Outcome.MISSED, count=count)
     if after.misses < spec.misses or _follows_from_overrun(monitor, state):
         return update_state_only(monitor, state, after)
     missed = replace(after, trouble=AlertType.MISSED, since=state.due_at or due)
@@ -166,7 +185,7 @@ def _expire_run(
     deadline, limit = run_deadline(monitor.spec, run), run_time_limit(monitor.spec, run)
     expired = replace(run, expired=True)
     after = replace_run(state, run, expired)
-    was_down = state.health is Health.DOWN
+    was_down, since = state.health is Health.DOWN, deadline
     if outage := _find_outage(outages, run.seen_at, deadline):
         return _handle_run_in_outage(monitor, after, run, outage, now)
     if deadline == restart_deadline(monitor.spec, run):
@@ -178,14 +197,19 @@ def _expire_run(
         trouble = AlertType.OVERRUN
         allowed = limit - run.started_at
         error = f"a run did not end within {format_duration(round(allowed, -3) or allowed)}"
-        error += f"; {state.obstacle}" if state.obstacle else ""
+        if state.obstacle:
+            error += f"; {state.obstacle}"
+        elif not (run.awaits_retry or run.parts or is_alive(monitor.spec, run, deadline)):
+            error += "; it shows no sign of life, and counts as lost"
+            since = run.started_at
     if not state.failures:
         after = replace_run(after, expired, replace(expired, is_counted=True))
     # Only the success of a run that began at or after `failed_at` ends the alert. Using this run's
     # start lets its own late success do that.
     after = replace(after, failed_at=max(run.started_at, state.failed_at or 0))
+    after = count_unproven_run(monitor.spec, after, run.last_start, Outcome.UNFINISHED, None)
     failed = replace(after, error=error, output=None, failures=max(1, state.failures))
-    update = mark_down(monitor, state, failed, trouble, at=deadline, since=deadline, detail=error)
+    update = mark_down(monitor, state, failed, trouble, at=deadline, since=since, detail=error)
     return update_state_only(monitor, state, after, *update.signals) if was_down else update
 
 

@@ -26,6 +26,9 @@ ONCE_GRACE: Millis = 10 * MINUTE
 
 MAX_REPLACED_SCHEDULES = 8
 
+NAMED_FOR: Millis = 3 * MINUTE
+"""How long a run counts as alive after a log report has named it."""
+
 
 def next_due_time(spec: MonitorSpec, since: Millis) -> Millis | None:
     """Return the first time after ``since`` at which a run of the monitor is due."""
@@ -164,7 +167,7 @@ def run_time_limit(spec: MonitorSpec, run: Run) -> Millis:
     if spec.longest_run is not None:
         return run.started_at + spec.longest_run
     since = max(run.started_at, run.resumes_at)
-    limit = since + LONGEST_RUN
+    limit = since + min(LONGEST_RUN, run.usual_limit or LONGEST_RUN)
     if (following := due_after_report(spec, since)) is not None:
         limit = min(limit, report_deadline(spec, following))
     # The source's scheduler ends a run after `max_duration`. Wait a little longer, so that its
@@ -191,6 +194,25 @@ def run_deadline(spec: MonitorSpec, run: Run) -> Millis:
     """Return the first of a run's time limit, heartbeat timeout and restart deadline."""
     limit = max(run_time_limit(spec, run), run.wait_until)
     return min(limit, stale_at(spec, run) or limit, restart_deadline(spec, run) or limit)
+
+
+def is_alive(spec: MonitorSpec, run: Run, at: Millis) -> bool:
+    """Whether a run still sends heartbeats, or its process keeps naming it."""
+    has_heartbeat = run.has_heartbeat and at < (stale_at(spec, run) or 0)
+    return has_heartbeat or at < run.named_at + NAMED_FOR
+
+
+def is_hanging(spec: MonitorSpec, state: MonitorState, at: Millis) -> bool:
+    """Whether a run is past its limit and still alive, so that no other run can end its alert."""
+    return any(run.expired and is_alive(spec, run, at) for run in state.runs)
+
+
+def find_warning_time(state: MonitorState) -> Millis | None:
+    """Return when to warn of missing proof; ``None`` also while a run may yet bring it in time."""
+    at = None if state.unproven is None else state.unproven.warn_at
+    if at is None or any(not run.expired and run.started_at <= at for run in state.runs):
+        return None
+    return at
 
 
 def _gap_to_next_due(schedule: Schedule, due: Millis) -> Millis | None:

@@ -3,6 +3,7 @@
 from dataclasses import replace
 
 from tocsin.domain.alerts.incident import AlertType, Closing
+from tocsin.domain.alerts.safety_net import Outcome
 from tocsin.domain.alerts.signal import SignalKind
 from tocsin.domain.instant import Millis
 from tocsin.domain.monitors.due_times import (
@@ -16,6 +17,7 @@ from tocsin.domain.monitors.due_times import (
     report_deadline,
 )
 from tocsin.domain.monitors.model import Health, Monitor, MonitorSpec
+from tocsin.domain.monitors.proof import end_warning
 from tocsin.domain.monitors.start_end_pairing import record_run_ends
 from tocsin.domain.monitors.state import MonitorState, MonitorUpdate, RunEnd, Transition
 from tocsin.domain.monitors.transitions import (
@@ -40,10 +42,14 @@ def pause(
     monitor: Monitor, state: MonitorState, now: Millis, *, until: Millis | None, by: str = ""
 ) -> MonitorUpdate:
     """Pause a monitor, optionally until an instant."""
-    after = replace(state, wait_until=until, due_at=None, runs=(), alerting=False)
-    signals = (build_signal(monitor, SignalKind.SET_ASIDE, now),) if state.alerting else ()
+    after = replace(
+        state, wait_until=until, due_at=None, runs=(), alerting=False, unproven=None, failed_runs=0
+    )
+    set_aside = (build_signal(monitor, SignalKind.SET_ASIDE, now),)
+    signals = set_aside if state.alerting else ()
     detail = PAUSED_BY + by if by else None
-    return set_health(monitor, state, after, Health.PAUSED, now, detail=detail, signals=signals)
+    update = set_health(monitor, state, after, Health.PAUSED, now, detail=detail, signals=signals)
+    return replace(update, warnings=set_aside) if state.has_warned or state.failed_runs else update
 
 
 def resume(monitor: Monitor, state: MonitorState, now: Millis) -> MonitorUpdate:
@@ -84,7 +90,8 @@ def apply_edit(
     monitor: Monitor, before: MonitorSpec, state: MonitorState, now: Millis
 ) -> MonitorUpdate:
     """Update a monitor's state after an edit of its definition."""
-    update = _apply_schedule(monitor, before, state, now)
+    update = _review_proof(monitor, state, now)
+    update = update.followed_by(_apply_schedule(monitor, before, update.state, now))
     spec, state = monitor.spec, update.state
     if state.alerting or state.health is Health.PAUSED:
         return update
@@ -99,6 +106,20 @@ def apply_edit(
     return update.followed_by(
         mark_down(monitor, state, state, trouble, at=now, since=now, detail=detail)
     )
+
+
+def _review_proof(monitor: Monitor, state: MonitorState, now: Millis) -> MonitorUpdate:
+    """Forget the times without proof if the monitor's new definition needs none."""
+    spec, unproven = monitor.spec, state.unproven
+    acceptable = {Outcome.UNKNOWN, Outcome.LOCKED, Outcome.SKIPPED}
+    if unproven is not None and spec.schedule is None:
+        dismissal = Closing.RESCHEDULED
+    elif unproven is not None and spec.accept_unproven and unproven.outcome in acceptable:
+        dismissal = Closing.ACCEPTED
+    else:
+        return MonitorUpdate(state=state)
+    update = update_state_only(monitor, state, replace(state, unproven=None))
+    return end_warning(monitor, state, update, now, dismissal)
 
 
 def _apply_schedule(
@@ -198,6 +219,8 @@ def apply_clock_reset(monitor: Monitor, state: MonitorState, now: Millis) -> Mon
         failed_at=_clamp_to_now(state.failed_at, now),
         missed_at=None,
         began_at=_clamp_to_now(state.began_at, now),
+        excused_run_at=min(state.excused_run_at, now),
+        unproven=state.unproven and replace(state.unproven, count=0, at=now, warn_at=None),
         runs=tuple(
             replace(
                 run,
@@ -205,6 +228,7 @@ def apply_clock_reset(monitor: Monitor, state: MonitorState, now: Millis) -> Mon
                 seen_at=min(run.seen_at, now),
                 restarted_at=_clamp_to_now(run.restarted_at, now),
                 wait_until=0,
+                named_at=min(run.named_at, now),
                 resumes_at=min(run.resumes_at, now),
                 blocked_at=_clamp_to_now(run.blocked_at, now),
             )

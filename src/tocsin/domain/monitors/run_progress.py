@@ -25,6 +25,13 @@ def postpone(run: Run, report: Report) -> Run:
     return replace(run, resumes_at=max(run.resumes_at, at))
 
 
+def record_naming(state: MonitorState, report: Report) -> MonitorState:
+    """Record that the process of a log report's run is alive."""
+    if not report.run or (run := find_run(state, report.run)) is None:
+        return state
+    return replace_run(state, run, replace(run, named_at=max(run.named_at, report.happened_at)))
+
+
 def record_obstacle(state: MonitorState, report: Report) -> MonitorState:
     """Record why a run cannot start or go on."""
     obstacle = describe_failure(report)[0]

@@ -14,6 +14,7 @@ from tocsin.domain.monitors.due_times import (
 )
 from tocsin.domain.monitors.model import LONGEST_RUN, MonitorSpec
 from tocsin.domain.monitors.state import MonitorState, Report, ReportStatus, Run, RunEnd
+from tocsin.domain.monitors.usual_duration import find_usual_limit
 
 NEGLIGIBLE_DELAY: Millis = 5 * SECOND
 """A report delayed by no more than this counts as prompt, since clients round timestamps."""
@@ -76,6 +77,7 @@ def add_run(state: MonitorState, report: Report) -> MonitorState:
         has_heartbeat=report.status is ReportStatus.HEARTBEAT,
         client_time=report.client_time,
         wait_until=report.at + min(report.delay, MINUTE) if report.delay else 0,
+        usual_limit=find_usual_limit(state.durations, report.happened_at),
     )
     expired = [open_run for open_run in state.runs if open_run.expired and open_run.id != run.id]
     live = [open_run for open_run in state.runs if not open_run.expired]

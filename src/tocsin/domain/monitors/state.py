@@ -7,6 +7,7 @@ from typing import Any
 from msgspec import field
 
 from tocsin.domain.alerts.incident import AlertType
+from tocsin.domain.alerts.safety_net import Outcome
 from tocsin.domain.alerts.signal import Signal
 from tocsin.domain.instant import Millis
 from tocsin.domain.monitors.model import OUTAGE_AFTER, Health, MonitorSpec
@@ -32,7 +33,17 @@ class ReportStatus(StrEnum):
     ENDED = "ended"
     """The run is over, and its result is unknown."""
     SKIPPED = "skipped"
-    """It started on time, and had nothing to do."""
+    """It started on time, and did no work. ``SkipReason`` says why."""
+
+
+class SkipReason(StrEnum):
+    """Why a run did no work. Only the first reason proves that no work is left undone."""
+
+    NOTHING_TO_DO = "nothing_to_do"
+    LOCKED = "locked"
+    """Another run held the job's lock."""
+    INFERRED = "inferred"
+    """A watcher has concluded from outside that the run was skipped."""
 
 
 RESULTS = frozenset({ReportStatus.SUCCEEDED, ReportStatus.FAILED})
@@ -73,6 +84,7 @@ class Report(Value, frozen=True, kw_only=True):
     """The id of the part of the run that the report is about; empty for the run's first part."""
     new_parts: tuple[str, ...] = ()
     """The ids of the parts that the reported part has started, which must succeed too."""
+    skip_reason: SkipReason | None = None
     manual: bool = False
     """Whether a person started the run, which therefore says nothing about the schedule."""
     ignored: bool = False
@@ -124,6 +136,10 @@ class Run(Value, frozen=True, kw_only=True, omit_defaults=True, rename=_STORED_K
     """The reported reason why the run is blocked."""
     parts: tuple[str, ...] = ()
     """The ids of the parts that must still succeed. Empty until the first part has succeeded."""
+    named_at: Millis = 0
+    """When a log report last named the run, which shows that its process is alive."""
+    usual_limit: Millis | None = None
+    """How long the run may take, judging by the monitor's earlier successes."""
 
     @property
     def last_start(self) -> Millis:
@@ -158,6 +174,29 @@ class Overdue(Value, frozen=True, kw_only=True, omit_defaults=True):
     """The monitor's count of missed runs before that time."""
     schedules: tuple[ReplacedSchedule, ...] = ()
     """The schedules replaced since then, oldest first, by which a delayed report is judged."""
+
+
+class Unproven(Value, frozen=True, kw_only=True, omit_defaults=True):
+    """The scheduled times that have passed since the last proven success."""
+
+    count: int
+    since: Millis
+    at: Millis
+    """The first and the last of them."""
+    outcome: Outcome
+    detail: str | None = None
+    """What happened at the last of them."""
+    warn_at: Millis | None = None
+    has_warned: bool = False
+
+
+class Durations(Value, frozen=True, kw_only=True, array_like=True):
+    """The longest successes of a month and of the month before, as ``usual_duration`` counts."""
+
+    successes: int
+    month: int
+    longest: Millis
+    longest_before: Millis | None
 
 
 class MonitorState(Value, frozen=True, kw_only=True, omit_defaults=True, rename=_STORED_KEYS):
@@ -242,6 +281,22 @@ class MonitorState(Value, frozen=True, kw_only=True, omit_defaults=True, rename=
     """The URL of the queue through which the last report came, if any."""
     no_result: str | None = None
     """Why the last run ended without a result, such as "skipped", which left the health unknown."""
+    unproven: Unproven | None = None
+    excused_run_at: Millis = 0
+    """When the last run ended that counts as proof although it is no success."""
+    failed_runs: int = 0
+    """A bit for each of the latest results, set for a failure. The lowest is for the newest."""
+    durations: Durations | None = None
+
+    @property
+    def has_warned(self) -> bool:
+        """Whether the safety net has raised its warning about missing proof."""
+        return self.unproven is not None and self.unproven.has_warned
+
+    @property
+    def unproven_at(self) -> Millis:
+        """The last scheduled time that has passed without proof, or 0."""
+        return 0 if self.unproven is None else self.unproven.at
 
     def health_at(self, now: Millis) -> Health:
         """Return the health to display, which is ``LATE`` if a healthy monitor is overdue."""
@@ -267,6 +322,8 @@ class MonitorUpdate(Value, frozen=True, kw_only=True):
     state: MonitorState
     transitions: tuple[Transition, ...] = ()
     signals: tuple[Signal, ...] = ()
+    warnings: tuple[Signal, ...] = ()
+    """The signals of the safety net. They come last, so that any other alert takes precedence."""
     report: Report | None = None
     """The report to store instead of the received one, if it was reclassified."""
 
@@ -276,6 +333,7 @@ class MonitorUpdate(Value, frozen=True, kw_only=True):
             state=following.state,
             transitions=(*self.transitions, *following.transitions),
             signals=(*self.signals, *following.signals),
+            warnings=(*self.warnings, *following.warnings),
             report=following.report,
         )
 

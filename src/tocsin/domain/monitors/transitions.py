@@ -6,7 +6,12 @@ from tocsin.domain.alerts.incident import AlertType, SubjectKind
 from tocsin.domain.alerts.signal import Signal, SignalKind
 from tocsin.domain.instant import HOUR, MINUTE, Millis
 from tocsin.domain.monitors.diagnosis import timezone_hint
-from tocsin.domain.monitors.due_times import first_due_not_yet_missed, report_deadline, run_deadline
+from tocsin.domain.monitors.due_times import (
+    find_warning_time,
+    first_due_not_yet_missed,
+    report_deadline,
+    run_deadline,
+)
 from tocsin.domain.monitors.model import Health, Monitor, MonitorSpec
 from tocsin.domain.monitors.state import MonitorState, MonitorUpdate, Transition
 
@@ -34,6 +39,9 @@ def set_health(
     signals: tuple[Signal, ...] = (),
 ) -> MonitorUpdate:
     """Set a monitor's health, and add an entry to its health history if the health changed."""
+    if health is Health.UP and after.has_warned:
+        # Green needs proof. A start, or a failure below the threshold, is none.
+        health = Health.UNKNOWN
     transitions = []
     was = before.health
     at = max(at, before.since + 1)
@@ -122,4 +130,6 @@ def next_check(spec: MonitorSpec, state: MonitorState) -> Millis | None:
         limits.append(max(report_deadline(spec, state.due_at), state.backlog_until))
     if state.wait_until is not None and not state.alerting:
         limits.append(state.wait_until)
+    if state.unproven is not None and (warn_at := find_warning_time(state)) is not None:
+        limits.append(max(warn_at, state.backlog_until))
     return min(limits, default=None)

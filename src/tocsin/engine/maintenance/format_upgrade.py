@@ -25,7 +25,7 @@ class FormatUpgrade:
         """Finish the upgrade, unless an old node is left or may be restarting."""
         if any(node.format < FORMAT for node in await self._store.nodes()):
             self._old_node_seen_at = now
-        elif (
-            abs(now - self._old_node_seen_at) >= RESTART_GRACE and await self._store.raise_format()
+        elif abs(now - self._old_node_seen_at) >= RESTART_GRACE and await self._store.raise_format(
+            now
         ):
             log.info("upgrade.finished", format=FORMAT)

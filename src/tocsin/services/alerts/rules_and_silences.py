@@ -55,6 +55,7 @@ class RuleService(DocumentService):
             late=read_optional_duration(fields, "late", SECOND, WEEK, problems),
             longest=read_optional_duration(fields, "longest_run", SECOND, WEEK, problems),
             skipped_percent=fields.get("skipped_percent"),
+            failed_percent=fields.get("failed_percent"),
             severity=None if severity is None else Severity(severity),
             channels=None if channels is None else tuple(dict.fromkeys(channels)),
             recovered=fields.get("recovered") is not False,

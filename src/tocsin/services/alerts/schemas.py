@@ -12,7 +12,7 @@ from tocsin.services.jobs.schemas import ScheduleIn
 
 SeverityName: TypeAlias = Literal["info", "warning", "critical"]
 AlertTypeName: TypeAlias = Literal[
-    "failed", "missed", "late", "overrun", "stale", "never_reported", "silent"
+    "failed", "missed", "late", "overrun", "stale", "never_reported", "silent", "unproven"
 ]
 Names: TypeAlias = list[Annotated[str, Field(min_length=1, max_length=100)]]
 Enabled: TypeAlias = Annotated[bool | None, Field(description="By default true.")]
@@ -69,6 +69,15 @@ class RuleIn(NameField, total=False):
             le=99,
             description="For jobs: alert if the overlap policy skipped or replaced more than this "
             "percentage of the last 20 runs; off by default.",
+        ),
+    ]
+    failed_percent: Annotated[
+        int | None,
+        Field(
+            ge=0,
+            le=100,
+            description="Warn if more than this percentage of the last 20 runs failed. By default "
+            "40 if `failures` is above 1; 100 turns it off.",
         ),
     ]
     severity: Annotated[SeverityName | None, Field(description="By default set by alert type.")]

@@ -68,7 +68,7 @@ class NodeStore(NodeReader, Protocol):
     async def register(self, node: Node) -> None:
         """Register a node and start its lease; raises ``StoreError`` if its format is too old."""
 
-    async def raise_format(self) -> bool:
+    async def raise_format(self, now: Millis) -> bool:
         """Store this version's format unless an older node is registered; return whether it rose.
 
         A node whose lease has expired counts until it is revoked, because it may yet renew it.

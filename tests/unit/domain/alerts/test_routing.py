@@ -90,7 +90,7 @@ def test_a_selector_needs_one_match_in_each_of_its_fields(fields, matches):
     ("severity", "troubles"),
     [
         ("critical", {"failed", "missed", "stale", "unavailable"}),
-        ("warning", {"overrun", "late", "never_reported", "silent", "degraded"}),
+        ("warning", {"overrun", "late", "never_reported", "silent", "degraded", "unproven"}),
     ],
 )
 def test_each_trouble_has_a_default_severity(severity, troubles):

@@ -37,7 +37,7 @@ def hourly(name, *after, **fields):
 
 async def start(store, *new):
     """Give an empty store the current format, a node and jobs."""
-    await store.raise_format()
+    await store.raise_format(0)
     await store.register(current_node())
     await add(store, *new)
 

@@ -6,6 +6,7 @@ from typing import Any
 
 from sqlalchemy import Connection, Row, bindparam, func, select, text
 
+from tocsin.domain.alerts.incident import Subject
 from tocsin.domain.alerts.job_deadlines import TimeBudget, next_fire_time
 from tocsin.domain.alerts.overdue_jobs import SKIP_WINDOW, JobActivity, prevents_recovery
 from tocsin.domain.alerts.rules_and_silences import DEFAULT_RULE, AlertPolicy, Rule
@@ -99,6 +100,12 @@ def load_recent_executions(conn: Connection, job_id: str) -> list[Execution]:
     return _decode(conn.execute(_RECENT, {"of": job_id}).all())
 
 
+def load_down_subjects(conn: Connection, ids: Collection[str]) -> list[Subject]:
+    """Load the entries of those jobs that are down in an incident."""
+    rows = (data for part in sorted_chunks(ids) for data in conn.scalars(_DOWN, {"ids": part}))
+    return SUBJECT.load_readable(rows)
+
+
 def find_unrecovered(
     conn: Connection, cache: JobCache, ids: Collection[str], now: Millis
 ) -> set[str]:
@@ -120,9 +127,7 @@ def load_activities(
     deadlines = {row.job_id: row for row in conn.execute(_DEADLINES, batch)}
     next_fires = {row.job_id: row for row in conn.execute(_TIMERS, batch)}
     failures = {row.job_id: max(1, row.failures) for row in conn.execute(_FAILURES, batch)}
-    subjects = {
-        subject.id: subject for subject in SUBJECT.load_readable(conn.scalars(_DOWN, batch))
-    }
+    subjects = {subject.id: subject for subject in load_down_subjects(conn, ids)}
     dismissed = {row[0]: row[1] for row in conn.execute(_DISMISSED, batch)}
     policies, pools = StoredPolicies(conn, cache.policies), PoolWaits(conn, now)
     found = []

@@ -45,6 +45,7 @@ from tocsin.store.sql.alerts.tables import (
     job_deadlines,
     notices,
 )
+from tocsin.store.sql.alerts.unproven_jobs import check_for_proof
 from tocsin.store.sql.backfills.tables import NO_BACKFILL
 from tocsin.store.sql.common.ids import sorted_chunks
 from tocsin.store.sql.common.json_fields import json_equals, json_has_array
@@ -250,8 +251,9 @@ def check_deadlines(tx: Transaction, ids: Sequence[str], now: Millis) -> None:
     done = [row.job_id for row in rows if not row.active]
     for activity in load_activities(conn, tx.cache, active, now) if active else ():
         check = check_job(activity, now)
-        if check.signal is not None:
-            add_signals(tx, [check.signal], now=now)
+        warning, warn_at = check_for_proof(conn, activity, now)
+        add_signals(tx, list(filter(None, [check.signal, warning])), now=now)
+        check = replace(check, check_at=min(filter(None, [check.check_at, warn_at]), default=None))
         if check.lost is None and check.check_at is None:
             done.append(activity.job_id)
         elif check.lost is None:

@@ -15,6 +15,7 @@ from tocsin.domain.executions.model import Execution, Reason
 from tocsin.domain.jobs.lifecycle import JobView, plan_skip
 from tocsin.domain.jobs.model import Job, JobStatus
 from tocsin.domain.monitors.model import Monitor
+from tocsin.domain.monitors.proof import apply_marked_time
 from tocsin.domain.periods import marking
 from tocsin.domain.periods.identity import PeriodKey
 from tocsin.domain.periods.marks import Mark, MarkKind
@@ -25,17 +26,21 @@ from tocsin.store.sql.alerts.recoveries import settle_lost_periods
 from tocsin.store.sql.alerts.signals import find_needed_lookups
 from tocsin.store.sql.backfills.rows import record_backfill_results
 from tocsin.store.sql.changes.jobs import NO_STORAGE_LIMITS, change_job
+from tocsin.store.sql.changes.monitors import LOCK_MONITORS, save_monitor_updates
 from tocsin.store.sql.common.transaction import Transaction
 from tocsin.store.sql.dependencies.work import note_changed_runs
 from tocsin.store.sql.executions.unfinished import write_cancellations
 from tocsin.store.sql.executions.waiting import lock_waiting_executions
 from tocsin.store.sql.jobs.streaming import load_jobs
 from tocsin.store.sql.jobs.tables import jobs, timers
+from tocsin.store.sql.monitors.rows import decode_monitor
+from tocsin.store.sql.monitors.tables import monitors
 from tocsin.store.sql.periods.marks import save_marks
 from tocsin.store.sql.periods.reader import read_periods_in
 from tocsin.store.sql.periods.since_windows import move_window_past
 from tocsin.store.sql.results.finished_runs import record_outcomes
 from tocsin.store.sql.results.job_health import update_job_health
+from tocsin.store.sql.results.safety_net import end_warnings
 
 
 def mark_periods(
@@ -47,6 +52,8 @@ def mark_periods(
     audit: Sequence[AuditEntry] = (),
 ) -> MarkResult:
     """Implement ``PeriodStore.mark_periods``."""
+    if monitor is not None:
+        _prove_monitor(tx, monitor, keys[monitor.id], mark)
     found = _lock_jobs(tx, sorted(keys.keys() - {monitor and monitor.id}))
     reader, result = read_periods_in(tx, mark.at), MarkResult([], [])
     marked = [(job, marking.select_for_mark(reader, job, keys[job.id], mark)) for job in found]
@@ -74,6 +81,16 @@ def mark_periods(
     if entries or monitor:
         write_audit(tx, audit, [subject.namespace for subject in (*found, monitor) if subject])
     return result
+
+
+def _prove_monitor(
+    tx: Transaction, monitor: Monitor, keys: Sequence[PeriodKey], mark: Mark
+) -> None:
+    row = tx.conn.execute(LOCK_MONITORS.where(monitors.c.id == monitor.id)).first()
+    if row is not None and keys:
+        state = decode_monitor(row).state
+        update = apply_marked_time(monitor, state, max(keys).time, mark.at)
+        save_monitor_updates(tx, [(monitor, state, update)], mark.at)
 
 
 def _lock_jobs(tx: Transaction, ids: Sequence[str]) -> list[Job]:
@@ -123,6 +140,7 @@ def _act_as_results(tx: Transaction, stand_ins: Sequence[Execution], mark: Mark)
     else:
         _note_for_children(tx, [(run.job_id, run.logical_time) for run in stand_ins], mark)
         settle_lost_periods(tx.conn, {run.job_id: run for run in past}, check_again=False)
+        end_warnings(tx, past)
 
 
 def _note_for_children(tx: Transaction, periods: Sequence[tuple[str, int]], mark: Mark) -> None:

@@ -117,7 +117,8 @@ def record_transitions(
             begin_pause(tx.conn, monitor.id, step.state.since, by_rule=False)
         elif before.health is not step.state.health and before.health is Health.PAUSED:
             end_pause(tx.conn, monitor.id, step.state.since)
-    add_signals(tx, [signal for _, _, step in steps for signal in step.signals], now=now)
+    found = [signal for _, _, step in steps for signal in (*step.signals, *step.warnings)]
+    add_signals(tx, found, now=now)
 
 
 def state_row(state: MonitorState) -> dict[str, Any]:

@@ -229,7 +229,7 @@ class SqlMonitors(StoreBase, MonitorStore):
                     note_report(
                         tx, current.monitor, current.state, step.state, step.report or report
                     )
-                if step.transitions or step.signals:
+                if step.transitions or step.signals or step.warnings:
                     steps.append((current.monitor, current.state, step))
                 current = MonitorWithState(
                     monitor=current.monitor, state=step.state, reports=current.reports + 1

@@ -7,7 +7,9 @@ check at its start, or that registers again after losing its lease.
 from sqlalchemy import Connection, Integer, Text, column, select, table, update
 
 from tocsin.domain.formats import FORMAT
+from tocsin.domain.instant import Millis
 from tocsin.store.port import Node
+from tocsin.store.sql.common.metadata_keys import get_metadata, swap_metadata
 from tocsin.store.sql.common.rows import node_from_row
 from tocsin.store.sql.nodes.tables import nodes
 
@@ -20,6 +22,8 @@ version = table(
 """Alembic's table, with one row."""
 
 STORED_FORMAT = select(version.c.format)
+
+_UPGRADE_TIME = "format_{}_since"
 
 
 def load_format(conn: Connection) -> int:
@@ -38,11 +42,22 @@ def list_nodes_before(conn: Connection, number: int) -> list[Node]:
     return [node for row in rows if (node := node_from_row(row._asdict())).format < number]
 
 
-def raise_format(conn: Connection) -> bool:
+def load_upgrade_time(conn: Connection, number: int) -> Millis | None:
+    """Return when the stored format rose to ``number``; 0 if it began there, ``None`` if not yet.
+
+    This is recorded from format 7 on.
+    """
+    if load_format(conn) < number:
+        return None
+    return int(get_metadata(conn, _UPGRADE_TIME.format(number)) or 0)
+
+
+def raise_format(conn: Connection, now: Millis) -> bool:
     """Implement ``NodeStore.raise_format``."""
     # The trigger shares this lock, so a node that is registering is either listed or refused.
     stored = conn.execute(STORED_FORMAT.with_for_update()).scalar_one()
     if stored >= FORMAT or list_nodes_before(conn, FORMAT):
         return False
     store_format(conn, FORMAT)
+    swap_metadata(conn, _UPGRADE_TIME.format(FORMAT), str(now))
     return True

@@ -63,8 +63,8 @@ class SqlNodes(StoreBase, NodeStore):
 
     @override
     @engine_transaction
-    def raise_format(self, tx: Transaction) -> bool:
-        return formats.raise_format(tx.conn)
+    def raise_format(self, tx: Transaction, now: Millis) -> bool:
+        return formats.raise_format(tx.conn, now)
 
     @override
     async def renew(

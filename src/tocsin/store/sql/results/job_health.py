@@ -38,6 +38,7 @@ from tocsin.store.sql.common.transaction import Transaction
 from tocsin.store.sql.jobs.deadlines import add_lost_periods
 from tocsin.store.sql.jobs.streaming import load_jobs
 from tocsin.store.sql.jobs.tables import health
+from tocsin.store.sql.results.safety_net import update_safety_net
 
 _STREAKS = select(health.c.job_id, health.c.since, health.c.failures).where(in_ids(health.c.job_id))
 
@@ -46,8 +47,9 @@ def update_job_health(
     tx: Transaction, ended: Outcomes, lookups: NeededLookups, limits: RunLimits, now: Millis
 ) -> None:
     """Store the jobs' health and deadlines, and signal failures, misses and recoveries."""
-    if results := omit_custom_successes(tx, ended.results):
-        add_signals(tx, _record_results(tx, results, lookups, limits, now), now=now)
+    results = omit_custom_successes(tx, ended.results)
+    signals = _record_results(tx, results, lookups, limits, now) if results else []
+    add_signals(tx, signals, now=now)
     # Purging a pool's queue also gives up the fire times that were skipped because the purged runs
     # were still waiting.
     if ended.purged:
@@ -61,6 +63,7 @@ def update_job_health(
         jobs = load_jobs(tx.conn, tx.cache, replaced)
         uncertain = [key for key in sorted(jobs) if has_unknown_outcome(jobs[key], replaced[key])]
         add_signals(tx, [miss_signal(replaced[job_id]) for job_id in uncertain])
+    update_safety_net(tx, ended, signals)
 
 
 def _record_results(

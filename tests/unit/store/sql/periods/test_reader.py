@@ -25,7 +25,7 @@ async def test_marks_are_read_with_their_note_from_both_ends_of_a_range(store):
     ("first", "last", "starts"), [(0, 11, [10]), (20, 31, [10, 30]), (21, 29, []), (60, 70, [50])]
 )
 async def test_each_pause_that_reaches_into_a_range_is_listed(store, first, last, starts):
-    await store.raise_format()
+    await store.raise_format(0)
     await add(store, of := job(), other := job())
     await pause(store, other)
     for offset, act in [(10, pause), (20, resume), (30, pause), (40, resume), (50, pause)]:

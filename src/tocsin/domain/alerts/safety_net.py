@@ -1,0 +1,157 @@
+"""The safety net: warnings about jobs and monitors that have raised no alert, but do not work.
+
+Other alerts name a failure. The net does not ask for one. It warns when scheduled times pass
+without *proof* that the work was done or not needed, and when too many runs fail between the
+successes. Its warnings have the lowest priority: a subject that is in an incident gets none, and a
+subject that fails in a way that has a name leaves its warning for an incident of its own.
+"""
+
+from dataclasses import replace
+from enum import StrEnum
+
+from tocsin.domain.alerts.incident import AlertType, Closing, Subject, SubjectKind
+from tocsin.domain.alerts.signal import Signal, SignalKind
+from tocsin.domain.instant import DAY, Millis
+
+UNPROVEN_TIMES = 3
+"""How many scheduled times in a row may pass without proof."""
+
+RARE_RUNS: Millis = 6 * DAY
+"""If the next run is at least this far away, one time without proof is too many."""
+
+SHARE_WINDOW = 20
+"""The share of failures is taken from this many results."""
+
+DEFAULT_FAILED_PERCENT = 40
+"""The limit for that share if a threshold keeps single failures from alerting."""
+
+_SHARE = "failed_share"
+
+
+class Outcome(StrEnum):
+    """What happened at a scheduled time in place of a proven success."""
+
+    UNKNOWN = "unknown"
+    LOCKED = "locked"
+    SKIPPED = "skipped"
+    FAILED = "failed"
+    MISSED = "missed"
+    UNFINISHED = "unfinished"
+
+
+_DESCRIPTIONS = {
+    Outcome.UNKNOWN: "ended with an unknown result",
+    Outcome.LOCKED: "found its lock taken",
+    Outcome.SKIPPED: "was skipped",
+    Outcome.FAILED: "failed",
+    Outcome.MISSED: "did not start",
+    Outcome.UNFINISHED: "did not end",
+}
+
+_ACCEPT = "If that is as intended, accept unproven results on the incident's page."
+_MONITOR_CURES = {
+    Outcome.UNKNOWN: "Tocsin sees the job start, but not whether it works. Have it report its "
+    f"result, for example with `tocsin exec`. {_ACCEPT}",
+    Outcome.LOCKED: "Find the process that holds the lock and end it, or remove a stale lock. "
+    + _ACCEPT,
+    Outcome.SKIPPED: f"Check the lock or condition that keeps the job from running. {_ACCEPT}",
+}
+_MONITOR_CURE = "The monitor's reports show what happened. One successful run ends this warning."
+_JOB_CURE = "The job's runs show what happened. A success or a mark ends this warning."
+
+
+def count_allowed_times(gap: Millis | None) -> int:
+    """Return after how many times without proof to warn, given the time to the next run, if any."""
+    return 1 if gap is None or gap >= RARE_RUNS else UNPROVEN_TIMES
+
+
+def unproven_signal(
+    kind: SubjectKind,
+    subject_id: str,
+    *,
+    at: Millis,
+    since: Millis,
+    count: int,
+    outcome: Outcome,
+    detail: str | None,
+) -> Signal:
+    """Build the warning that ``count`` scheduled times have passed without proof."""
+    times = "The last scheduled run" if count == 1 else f"Of {count:,} scheduled runs, the last"
+    cure = _JOB_CURE if kind is SubjectKind.JOB else _MONITOR_CURES.get(outcome, _MONITOR_CURE)
+    return Signal(
+        kind=kind,
+        id=subject_id,
+        sign=SignalKind.DOWN,
+        at=at,
+        trouble=AlertType.UNPROVEN,
+        since=since,
+        count=count,
+        error=": ".join(filter(None, [f"{times} {_DESCRIPTIONS[outcome]}", detail]))[:500],
+        hint=cure,
+        cause=f"{AlertType.UNPROVEN}:{kind}:{outcome}",
+    )
+
+
+def proof_signal(
+    kind: SubjectKind, subject_id: str, at: Millis, dismissal: Closing | None = None
+) -> Signal:
+    """Build the signal that ends a warning about missing proof, as a recovery by default."""
+    return Signal(
+        kind=kind,
+        id=subject_id,
+        sign=SignalKind.UP if dismissal is None else SignalKind.SET_ASIDE,
+        at=at,
+        ends=(AlertType.UNPROVEN,),
+        dismissal=dismissal,
+    )
+
+
+def share_signal(result: Signal, failed_runs: int) -> Signal:
+    """Build the signal with a subject's share of failures from that of its latest result.
+
+    Whether it opens or ends a warning depends on the subject's rule, which is applied later.
+    """
+    if result.sign is not SignalKind.DOWN:
+        return replace(result, ends=(AlertType.DEGRADED,), failed_runs=failed_runs)
+    share = f"{failed_runs} of the last {SHARE_WINDOW} runs failed"
+    return replace(
+        result,
+        trouble=AlertType.DEGRADED,
+        since=None,
+        count=failed_runs,
+        failed_runs=failed_runs,
+        error=": ".join(filter(None, [share, result.error]))[:500],
+        attempt=None,
+        execution_id=None,
+        cause=_SHARE if result.kind is SubjectKind.JOB else f"{_SHARE}:{result.id}",
+    )
+
+
+def find_share_limit(failed_percent: int | None, failures: int) -> int | None:
+    """Return the percentage of failed runs above which to warn, or ``None`` to never warn."""
+    if failed_percent is None:
+        return DEFAULT_FAILED_PERCENT if failures > 1 else None
+    return failed_percent if failed_percent < 100 else None
+
+
+def is_share_too_high(failed_runs: int, limit: int | None, *, has_warned: bool) -> bool:
+    """Whether a share of failures deserves a warning, which lasts down to half of the limit."""
+    return limit is not None and 100 * failed_runs * (1 + has_warned) > limit * SHARE_WINDOW
+
+
+def is_net_warning(problem: Subject | Signal) -> bool:
+    """Whether a problem is one that the safety net has found."""
+    is_of_runs = problem.kind is not SubjectKind.COMPONENT
+    return is_of_runs and problem.trouble in {AlertType.UNPROVEN, AlertType.DEGRADED}
+
+
+def is_net_cause(cause: str | None) -> bool:
+    """Whether an incident with this grouping key holds warnings of the safety net."""
+    return (cause or "").startswith((AlertType.UNPROVEN, _SHARE))
+
+
+def without_net(signal: Signal) -> Signal | None:
+    """Return a signal as it is while nodes of format 6 run, which cannot read the warnings."""
+    if signal.dismissal is Closing.SUPERSEDED:
+        return replace(signal, sign=SignalKind.UP, dismissal=None)
+    return None if is_net_warning(signal) else signal
