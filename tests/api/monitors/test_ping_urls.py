@@ -410,13 +410,33 @@ async def test_a_query_parameter_without_an_effect_gets_a_warning(keyed):
     by_uuid, by_slug = await make(keyed.api), f"/ping/{await ping_key(keyed)}/new"
     for path, status, warns in (
         (f"{by_uuid}?rid={RUN}", 200, False),
-        (f"{by_uuid}?status=down", 200, True),
+        (f"{by_uuid}?status=sideways", 200, True),
         (f"{by_uuid}?create=1", 200, True),
         (f"{by_slug}?create=true", 404, True),
         (f"{by_slug}?create=1&rid={RUN}", 201, False),
     ):
         response = await keyed.api.client.get(path)
         assert (response.status_code, "tocsin-warning" in response.headers) == (status, warns)
+
+
+@pytest.mark.parametrize(
+    ("query", "status", "warns"),
+    [
+        ("?status=down", "failed", False),
+        ("?status=error", "failed", False),
+        ("?state=fail&status=up", "failed", False),
+        ("?status=in_progress", "started", False),
+        ("?state=run", "started", False),
+        ("?status=up&msg=start", "started", False),  # borgmatic's hook for Uptime Kuma
+        ("?status=up&msg=finish", "succeeded", False),
+        ("/fail?status=up", "failed", True),
+        ("/0?state=run", "succeeded", True),
+    ],
+)
+async def test_a_ping_without_a_suffix_has_the_result_that_it_states(api, query, status, warns):
+    response = await api.client.get(await make(api, start_keywords=["start"]) + query)
+    (report,) = (await api.get(f"{MONITORS}/backup/reports"))["items"]
+    assert (report["status"], "tocsin-warning" in response.headers) == (status, warns)
 
 
 async def test_a_slug_may_be_the_name_of_another_monitor(keyed: Guarded) -> None:

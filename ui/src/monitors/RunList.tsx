@@ -39,6 +39,12 @@ const STATES: Record<MonitorRun["status"], { label: string; tone: Tone; icon: Re
   log: { label: "Log", tone: "quiet", icon: <IconNote {...size} /> },
 };
 
+const SKIP_REASONS = {
+  nothing_to_do: "nothing to do",
+  locked: "its lock was taken",
+  inferred: "inferred by a watcher",
+} as const;
+
 /** A monitor's runs and their output, newest first. */
 export function RunList({
   monitor,
@@ -130,6 +136,9 @@ function Run({
   const at = run.startedAt ?? run.endedAt;
   const bytes = run.outputs.reduce((sum, output) => sum + output.size, 0);
   const details = [
+    run.skipReason && SKIP_REASONS[run.skipReason],
+    // A ping's host is only its address, with which the source begins.
+    !run.source?.startsWith(`${run.host} `) && run.host && `on ${run.host}`,
     run.run && `run ${run.run}`,
     run.exitStatus ? `exit status ${run.exitStatus}` : "",
     run.heartbeats ? count(run.heartbeats, "heartbeat") : "",

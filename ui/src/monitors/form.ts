@@ -32,6 +32,7 @@ const MONITOR_READ_ONLY: Record<Exclude<keyof MonitorOut, keyof MonitorIn>, true
   source: true,
   entry: true,
   no_result: true,
+  unproven: true,
   warning: true,
 };
 

@@ -14,6 +14,8 @@ const said = (status: ReportOut["status"], minute: number, more: Partial<ReportO
   exit_status: null,
   duration_ms: null,
   error: null,
+  skip_reason: null,
+  host: null,
   source: null,
   size: 0,
   ...more,

@@ -13,6 +13,8 @@ export interface MonitorRun {
   heartbeats: number;
   exitStatus: number | null;
   error: string | null;
+  skipReason: ReportOut["skip_reason"];
+  host: string | null;
   source: string | null;
   /** The reports that have output, oldest first. */
   outputs: { id: string; size: number }[];
@@ -50,6 +52,8 @@ export function groupIntoRuns(
         heartbeats: 0,
         exitStatus: report.exit_status,
         error: report.error,
+        skipReason: report.skip_reason,
+        host: report.host,
         source: report.source,
         outputs: [],
       };

@@ -64,7 +64,7 @@ function MonitorForm({ editor, title }: { editor: MonitorEditor; title?: string 
         <p style={{ display: "flex", flexWrap: "wrap", alignItems: "center", gap: "4px 8px" }}>
           {form.scheduled
             ? "When the job runs, in its machine's time zone."
-            : "Only failures and runs that take too long raise an alert."}
+            : "This monitor cannot miss a run, so a job that stops raises no alert."}
           <Button
             variant="default"
             size="compact-xs"

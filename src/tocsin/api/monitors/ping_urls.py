@@ -46,6 +46,19 @@ _STATUS_BY_SUFFIX = {
     "fail": ReportStatus.FAILED,
     "log": ReportStatus.LOG,
 }
+_STATUS_BY_PARAMETER = {
+    "status": {  # Uptime Kuma and Sentry
+        **dict.fromkeys(("up", "ok"), ReportStatus.SUCCEEDED),
+        **dict.fromkeys(("down", "error"), ReportStatus.FAILED),
+        "in_progress": ReportStatus.STARTED,
+    },
+    "state": {  # Cronitor
+        **dict.fromkeys(("complete", "ok"), ReportStatus.SUCCEEDED),
+        "fail": ReportStatus.FAILED,
+        "run": ReportStatus.STARTED,
+    },
+}
+"""The results that clients of other products state in the query."""
 _METHODS = frozenset({"GET", "HEAD", "POST", "PUT", "OPTIONS"})
 _MAX_READ_BYTES = 10_000_000
 """Bytes of a body that are read; beyond them the connection is closed."""
@@ -91,7 +104,8 @@ _PREFLIGHT = _text_response(
 _NO_METHOD = _text_response(405, "method not allowed", headers=((b"allow", _ALLOWED),))
 _IGNORED_PARAMETER = (
     b"tocsin-warning",
-    b"a query parameter was ignored; valid parameters are rid and, with a slug, create=1",
+    b"a query parameter was ignored; valid are rid, msg, create=1 with a slug, and a known status "
+    b"or state without a suffix",
 )
 _UNAVAILABLE = _text_response(503, "try again", headers=((b"retry-after", b"2"),))
 
@@ -145,6 +159,8 @@ class PingMiddleware:
         run = query.get("rid", "")
         if run and _UUID.fullmatch(run) is None:
             return _text_response(400, "invalid uuid format")
+        status = _take_stated_status(query, address) if query else address.status
+        message = query.pop("msg", "").encode("utf-8", "replace")
         headers, client = dict(scope["headers"]), scope.get("client")
         has_body = headers.get(b"content-length", b"0") != b"0" or b"transfer-encoding" in headers
         ping = Ping(
@@ -152,7 +168,8 @@ class PingMiddleware:
             key=address.key,
             slug=address.slug,
             create=address.ping_id is None and query.get("create") == "1",
-            status=address.status,
+            status=status,
+            body=message or None,
             exit_status=address.exit_status,
             run=_canonical_uuid(run) if run else "",
             address=client[0] if client else "",
@@ -162,7 +179,8 @@ class PingMiddleware:
         try:
             if has_body:
                 scan = partial(self._create_scanner, ping)
-                ping = replace(ping, body=await _read_body(Request(scope, receive), scan))
+                body = await _read_body(Request(scope, receive), scan)
+                ping = replace(ping, body=body or ping.body)
             response = _RESPONSES[await self._call_with_retry(self._ingest, ping)]
         except ClientDisconnect:
             raise
@@ -246,6 +264,19 @@ def _parse_query(query: bytes) -> dict[str, str]:
         name, _, value = pair.partition("=")
         found.setdefault(unquote_plus(name), unquote_plus(value))
     return found
+
+
+def _take_stated_status(query: dict[str, str], path: _PingPath) -> ReportStatus:
+    """Return a ping's status, and remove the parameters that state it. A suffix overrides them."""
+    if path.status is not ReportStatus.SUCCEEDED or path.exit_status is not None:
+        return path.status
+    stated = set()
+    for name, statuses in _STATUS_BY_PARAMETER.items():
+        if status := statuses.get(query.get(name, "").lower()):
+            stated.add(status)
+            del query[name]
+    worst_first = (ReportStatus.FAILED, ReportStatus.STARTED)
+    return next((status for status in worst_first if status in stated), path.status)
 
 
 def _canonical_uuid(text: str) -> str:

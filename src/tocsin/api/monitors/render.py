@@ -37,6 +37,7 @@ def monitor_json(record: MonitorWithState, now: Millis, *, ping_base: str | None
         "reason": state.trouble,
         "error": state.error,
         "no_result": state.no_result if state.health is Health.UNKNOWN else None,
+        "unproven": state.has_warned and not spec.accept_unproven,
         "failures_in_a_row": state.failures,
         "due_at": format_optional(due),
         "deadline_at": None if due is None else format_instant(report_deadline(spec, due)),
@@ -88,6 +89,8 @@ def report_json(report: Report) -> dict[str, Any]:
         "exit_status": report.exit_status,
         "duration_ms": report.duration,
         "error": report.error,
+        "skip_reason": report.skip_reason,
+        "host": report.host,
         "source": report.source,
         "size": report.size,
     }

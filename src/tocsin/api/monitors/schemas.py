@@ -9,6 +9,7 @@ from tocsin.api.http.schemas import Instant, LinkOut, page_schema
 from tocsin.api.jobs.schemas import ScheduleOut
 from tocsin.domain.alerts.incident import AlertType
 from tocsin.domain.monitors.model import Health
+from tocsin.domain.monitors.state import SkipReason
 
 
 class RunOut(TypedDict):
@@ -84,6 +85,9 @@ class MonitorOut(TypedDict):
     reason: Annotated[AlertType | None, Field(description="Why it is down, or unknown.")]
     error: Annotated[str | None, Field(description="Of the last failure.")]
     no_result: Annotated[str | None, Field(description="Why the last run has left it `unknown`.")]
+    unproven: Annotated[
+        bool, Field(description="Whether it warns of runs that `accept_unproven` would accept.")
+    ]
     failures_in_a_row: int
     due_at: Annotated[Instant | None, Field(description="When the next report is due.")]
     deadline_at: Annotated[Instant | None, Field(description="The deadline for that report.")]
@@ -120,6 +124,8 @@ class ReportOut(TypedDict):
     exit_status: int | None
     duration_ms: int | None
     error: str | None
+    skip_reason: Annotated[SkipReason | None, Field(description="If the sender gave one.")]
+    host: Annotated[str | None, Field(description="The sender's name, or else its address.")]
     source: str | None
     size: Annotated[int, Field(description="Size in bytes of the body at `…/reports/{id}/body`.")]
 

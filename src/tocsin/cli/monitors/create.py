@@ -213,7 +213,7 @@ def create(
     server: Server = DEFAULT_SERVER,
     as_json: AsJson = False,
 ) -> None:
-    """Create a monitor. Without a schedule only failures and overruns count.
+    """Create a monitor. Without a schedule, it cannot notice a missed run.
 
     tocsin monitors create nightly-import --cron "0 2 * * *" --tz Europe/Berlin
     """
@@ -223,6 +223,9 @@ def create(
         _warn_unknown_references(client, definition)
         monitor = client.call("POST", "/monitors", body=definition)
     print_confirmation("created", monitor, as_json=as_json)
+    if "schedule" not in definition:
+        print_note("without a schedule it cannot miss a run, so a job that stops raises no alert")
+        print_note(f"add one with `tocsin monitors update {name} --every 1d`, or --cron")
 
 
 _CONVERTED_OPTIONS = {

@@ -9,7 +9,7 @@ from rich.text import Text
 from tocsin.cli.common.failure import CommandFailed, ExitCode
 from tocsin.cli.common.parameters import DEFAULT_SERVER, AsJson, Limit, Server, ShowAll
 from tocsin.cli.common.times import format_elapsed, format_relative_time
-from tocsin.cli.display.output import Cells, Item, ListTable
+from tocsin.cli.display.output import Cells, Item, ListTable, single_line
 from tocsin.cli.display.terminal import sanitize
 from tocsin.cli.monitors.details import format_health
 from tocsin.cli.monitors.parameters import MonitorRef
@@ -37,12 +37,13 @@ def reports(
             Text(status, style=_STYLES.get(status, "dim")),
             format_elapsed(report.get("duration_ms")),
             _format_size(report.get("size") or 0),
-            _format_failure_reason(report),
+            single_line(report.get("host") or ""),
+            _format_reason(report),
         )
 
     table = ListTable(
-        "AT", "", "REPORT", "TOOK", "OUTPUT", "ERROR",
-        flexible=("ERROR",), spare=("OUTPUT",), right=("TOOK", "OUTPUT"),
+        "AT", "", "REPORT", "TOOK", "OUTPUT", "HOST", "ERROR",
+        flexible=("ERROR", "HOST"), spare=("OUTPUT",), right=("TOOK", "OUTPUT"),
     )  # fmt: skip
     list_items(
         server, resource_path("monitors", monitor, "reports"), {}, table, format_row,
@@ -102,8 +103,10 @@ def transitions(
     )  # fmt: skip
 
 
-def _format_failure_reason(report: Item) -> str:
-    """Return a report's error message, or else its non-zero exit status, as text."""
+def _format_reason(report: Item) -> str:
+    """Return why a run was skipped, a report's error message, or else its non-zero exit status."""
+    if reason := report.get("skip_reason"):
+        return ": ".join(filter(None, [reason.replace("_", " "), report.get("error")]))
     if error := report.get("error"):
         return str(error)
     status = report.get("exit_status")

@@ -227,6 +227,13 @@ class ReportIn(TypedDict, total=False):
             "it, by more than 15 minutes."
         ),
     ]
+    skip_reason: Annotated[
+        Literal["nothing_to_do", "locked", "inferred"] | None,
+        Field(
+            description="With `skipped`. Only `nothing_to_do` proves that no work is left undone. "
+            "It is the default, except for a source's monitor, where the default is `inferred`."
+        ),
+    ]
     will_retry: Annotated[
         bool | None,
         Field(description="The failed attempt is no result: it is logged, and its run goes on."),
@@ -328,6 +335,7 @@ READ_ONLY: Final = frozenset(
         "error",
         "failures_in_a_row",
         "no_result",
+        "unproven",
         "paused_until",
         "ignored_fields",
         "source",

@@ -1,6 +1,5 @@
 """Monitor history: reports, their bodies and health transitions."""
 
-from collections import Counter
 from collections.abc import Mapping, Sequence
 from hashlib import blake2b
 from typing import Any
@@ -9,7 +8,7 @@ from sqlalchemy import Connection, Table, delete, select
 
 from tocsin.domain.instant import SECOND, Millis
 from tocsin.domain.monitors.model import REPORTS_KEPT
-from tocsin.domain.monitors.state import Report, Transition
+from tocsin.domain.monitors.state import Report, ReportStatus, Transition
 from tocsin.store.sql.common.ids import is_id, min_id_at_time, sorted_chunks
 from tocsin.store.sql.common.report_statements import ReportStatements
 from tocsin.store.sql.common.upsert import insert_new_rows
@@ -25,11 +24,12 @@ def add_reports(
 ) -> dict[str, int]:
     """Store (monitor id, report) pairs; return the new report total of each of these monitors.
 
-    ``counts`` has the previous totals, by monitor id.
+    ``counts`` has the previous totals, by monitor id. Reports that only name a run are left out.
     """
-    if not new:
-        return {}
-    statements.insert_reports(conn, [report_row(of, report) for of, report in new])
+    totals = {monitor_id: counts[monitor_id] for monitor_id, _ in new}
+    new = [(monitor_id, report) for monitor_id, report in new if not _only_names_run(report)]
+    if new:
+        statements.insert_reports(conn, [report_row(of, report) for of, report in new])
     bodies = [
         {"monitor_id": monitor_id, "id": report.id, "body": report.body}
         for monitor_id, report in new
@@ -37,8 +37,17 @@ def add_reports(
     ]
     if bodies:
         conn.execute(report_bodies.insert(), bodies)
-    added = Counter(monitor_id for monitor_id, _ in new)
-    return {key: counts[key] + more for key, more in added.items()}
+    for monitor_id, _ in new:
+        totals[monitor_id] += 1
+    return totals
+
+
+def _only_names_run(report: Report) -> bool:
+    """Whether a report says only that its run is alive. A long run sends one every minute."""
+    if report.status is not ReportStatus.LOG or not report.run:
+        return False
+    has_text = report.error or report.body or report.details
+    return not (has_text or report.will_retry or report.part or report.new_parts)
 
 
 def has_report(conn: Connection, monitor_id: str, report_id: str) -> bool:

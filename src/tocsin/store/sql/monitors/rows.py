@@ -13,7 +13,7 @@ from tocsin.domain.errors import StoreCorrupt
 from tocsin.domain.instant import Millis
 from tocsin.domain.monitors.codec import monitor_spec_from_json, monitor_spec_text
 from tocsin.domain.monitors.model import Monitor, MonitorOrigin, MonitorSpec, SourceEntry
-from tocsin.domain.monitors.state import MonitorState, Report, ReportStatus, Transition
+from tocsin.domain.monitors.state import MonitorState, Report, ReportStatus, SkipReason, Transition
 from tocsin.domain.schedule.zones import zone_offsets
 from tocsin.store.port.monitors import MonitorWithState
 from tocsin.store.sql.common.codecs import Codec, StructCodec
@@ -39,6 +39,8 @@ class _ReportData(msgspec.Struct, omit_defaults=True, rename={"client_time": "to
     details: str | None = None
     source: str | None = None
     ignored: bool = False
+    host: str | None = None
+    skip_reason: SkipReason | None = None
 
 
 _REPORT = StructCodec(_ReportData)
