@@ -22,6 +22,7 @@ from tocsin.services.alerts.incident_timeline import IncidentTimelineService
 from tocsin.services.alerts.incidents import IncidentService
 from tocsin.services.alerts.quick_silences import QuickSilenceService
 from tocsin.services.alerts.stats import AlertStatsService
+from tocsin.services.alerts.unproven_monitors import UnprovenMonitorService
 from tocsin.services.backfills.service import BackfillService
 from tocsin.services.common.ids import Uuid7
 from tocsin.services.common.scope import CallerScope
@@ -94,6 +95,7 @@ class Services(ResourceServices):
     incidents: IncidentService
     incident_retries: IncidentRetryService
     incident_timeline: IncidentTimelineService
+    unproven_monitors: UnprovenMonitorService
     search: SearchService
     pings: PingService
     quick_silences: QuickSilenceService
@@ -261,6 +263,7 @@ def make_services(
             store=store, incidents=incidents, scheduler=retry_scheduler
         ),
         incident_timeline=IncidentTimelineService(store=store, incidents=incidents),
+        unproven_monitors=UnprovenMonitorService(incidents=incidents, resources=stored),
         search=SearchService(store=store),
         quick_silences=QuickSilenceService(store=store, now=now, new_id=new_id),
         active_silences=ActiveSilenceService(store=store, now=now),

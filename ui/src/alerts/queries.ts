@@ -80,6 +80,8 @@ export const incidentMutations = {
         body: { note },
       }),
     ),
+  accept: (ref: string) =>
+    unwrap(api.POST("/api/v1/incidents/{ref}/accept", { params: { path: { ref } } })),
   close: (ref: string, note: string | null) =>
     unwrap(
       api.POST("/api/v1/incidents/{ref}/close", { params: { path: { ref } }, body: { note } }),

@@ -87,7 +87,7 @@ function optionalSettings(monitor: MonitorOut) {
     ["No keyword", monitor.unmatched && UNMATCHED[monitor.unmatched]],
   ];
   const rows: Row[] = [
-    ["Unproven runs", monitor.accept_unproven && "Accepted, so only starts are checked"],
+    ["Unproven runs", monitor.accept_unproven && "Accepted"],
     ["Hosts", monitor.any_host && "Several may report each run"],
     ["Minimum duration", monitor.shortest_run],
     ["Success codes", monitor.success_codes.join(", ")],

@@ -6,8 +6,10 @@ import { ClockTime, RelTime, useTicking } from "../components/Time";
 import { serverTime } from "../lib/clock";
 import { useZone } from "../lib/prefs";
 import { formatDuration, formatMillis } from "../lib/time";
+import { AcceptUnproven } from "./AcceptUnproven";
 import { HealthIcon } from "./HealthBadge";
 import { describeHealth, healthDisplay } from "./labels";
+import { monitorMutations } from "./queries";
 
 /** A monitor's health, error, links and key figures. */
 export function MonitorState({ monitor }: { monitor: MonitorOut }) {
@@ -29,6 +31,9 @@ export function MonitorState({ monitor }: { monitor: MonitorOut }) {
           </h2>
           {down && monitor.error && <div className="error-line">{monitor.error}</div>}
           {monitor.no_result && <div>{monitor.no_result.replace(/^[^:]*/, "Why")}</div>}
+          {monitor.accept_unproven && (
+            <div className="dim">Only starts are checked. A reported failure still alerts.</div>
+          )}
           {(monitor.links.length > 0 || monitor.owner) && (
             <div className="help">
               <Links links={monitor.links} />
@@ -40,6 +45,11 @@ export function MonitorState({ monitor }: { monitor: MonitorOut }) {
             </div>
           )}
         </div>
+        {monitor.unproven && (
+          <AcceptUnproven
+            accept={() => monitorMutations.acceptUnproven(monitor.id).then(() => 1)}
+          />
+        )}
         <OpenIncident subject={monitor.id} />
       </div>
       <div className="figures">

@@ -116,6 +116,13 @@ export const monitorMutations = {
         body: until ? { until, note } : { note },
       }),
     ),
+  acceptUnproven: (ref: string) =>
+    unwrap(
+      api.PATCH("/api/v1/monitors/{ref}", {
+        params: { path: { ref } },
+        body: { accept_unproven: true },
+      }),
+    ),
   resume: (ref: string) =>
     unwrap(api.POST("/api/v1/monitors/{ref}/resume", { params: { path: { ref } } })),
   cancel: (ref: string, note: string | null) =>

@@ -11,7 +11,7 @@ import {
   jobsToRepair,
   severityDisplay,
 } from "../alerts/format";
-import { incidentQuery } from "../alerts/queries";
+import { incidentMutations, incidentQuery } from "../alerts/queries";
 import { SeverityBadge } from "../alerts/Severity";
 import { SilenceNote } from "../alerts/Silenced";
 import { SilenceMenu } from "../alerts/SilenceMenu";
@@ -33,6 +33,7 @@ import { serverTime } from "../lib/clock";
 import { count } from "../lib/text";
 import { DAY } from "../lib/time";
 import { useTitle } from "../lib/useTitle";
+import { AcceptUnproven } from "../monitors/AcceptUnproven";
 import { UndoneWork } from "../work/UndoneWork";
 import { WorkButton } from "../work/WorkButton";
 import { NotFound } from "./NotFound";
@@ -146,6 +147,11 @@ function IncidentHeader({ incident }: { incident: IncidentOut }) {
             jobs={jobs}
             of={describeSelection(jobs, "job")}
             primary={Boolean(incident.acknowledged_at)}
+          />
+        )}
+        {open && down.some(({ kind, trouble }) => kind === "monitor" && trouble === "unproven") && (
+          <AcceptUnproven
+            accept={() => incidentMutations.accept(incident.id).then(({ accepted }) => accepted)}
           />
         )}
         {open && down.length > 0 && (

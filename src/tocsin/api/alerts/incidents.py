@@ -4,6 +4,7 @@ from typing import Annotated, TypeAlias
 
 from fastapi import FastAPI, Path, Query, Request, Response
 from pydantic import BaseModel, Field
+from typing_extensions import TypedDict
 
 from tocsin.api.alerts.render import alerting_json, delivery_json, incident_json, timeline_json
 from tocsin.api.alerts.schemas import (
@@ -24,6 +25,7 @@ from tocsin.api.http.openapi import request_docs, response_docs
 from tocsin.api.http.paging import DEFAULT_LIMIT, id_cursor, read_id_cursor
 from tocsin.api.http.parameters import CursorText, Limit
 from tocsin.api.http.responses import items_json, json_response
+from tocsin.api.http.warnings import quote_names, warn
 from tocsin.api.jobs.hidden_parents import concealed_response
 from tocsin.domain.access.permissions import Action
 from tocsin.domain.alerts.incident import Severity
@@ -53,6 +55,13 @@ class IncidentFilter(BaseModel):
     ] = None
     limit: Limit = DEFAULT_LIMIT
     cursor: CursorText = None
+
+
+class AcceptanceOut(TypedDict):
+    """The outcome of accepting an incident's unproven runs."""
+
+    accepted: Annotated[int, Field(description="How many monitors now have `accept_unproven`.")]
+    more: Annotated[bool, Field(description="Whether some remain; repeat the request.")]
 
 
 FilterQuery: TypeAlias = Annotated[IncidentFilter, Query()]
@@ -161,6 +170,29 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     async def close_incident(ref: IncidentRef, request: Request) -> Response:
         incidents = scoped(request).with_note(await read_note(request))
         return await incident_response(request, await incidents.close(ref))
+
+    @app.post(
+        f"{PREFIX}/{{ref}}/accept",
+        summary="Accept the unproven runs of an incident's monitors",
+        description="Sets `accept_unproven` on up to 10,000 monitors, so that only their starts "
+        "are checked. A key that is limited to tags edits only its own monitors.",
+        responses=response_docs(200, AcceptanceOut, "The number of monitors", 404, 409),
+        openapi_extra=note_docs(),
+    )
+    @requires(Action.DEFINE)
+    async def accept_incident(ref: IncidentRef, request: Request) -> Response:
+        unproven = context.services.unproven_monitors.with_scope(get_caller_scope(request))
+        result = await unproven.with_note(await read_note(request)).accept(ref)
+        if result.still_warning:
+            names = quote_names(result.still_warning)
+            warn(request, f"the warning stays for {names}, whose runs fail or are missed")
+        if result.owned:
+            warn(
+                request,
+                "the next apply undoes this change, unless you add accept_unproven: true to the "
+                f"files that define {quote_names(result.owned)}",
+            )
+        return json_response({"accepted": result.accepted, "more": result.more})
 
     @app.post(
         f"{PREFIX}/{{ref}}/retry",

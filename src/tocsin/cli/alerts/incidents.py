@@ -118,6 +118,16 @@ def close(ref: IncidentRef, note: Note = None, server: Server = DEFAULT_SERVER) 
             print_line(f"{subject['name']} stays paused until you resume it")
 
 
+@app.command("accept")
+def accept(ref: IncidentRef, note: Note = None, server: Server = DEFAULT_SERVER) -> None:
+    """Accept the unproven runs of an incident's monitors, so that only starts are checked."""
+    result = _post_action(server, ref, "accept", note_body(note))
+    monitors = "1 monitor" if result["accepted"] == 1 else f"{result['accepted']:,} monitors"
+    print_line(f"accepted the unproven runs of {monitors}; only starts are checked now")
+    if result["more"]:
+        print_line("more remain; run this again")
+
+
 @app.command("silence")
 def silence(
     ref: IncidentRef,

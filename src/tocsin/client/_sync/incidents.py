@@ -37,6 +37,13 @@ class Incidents:
         """Close an incident. Another failure opens a new one."""
         return Incident.of(self._post(ref, "close", note=note))
 
+    def accept(self, ref: int | str, *, note: str | None = None) -> int:
+        """Set ``accept_unproven`` on the monitors that an incident warns of; return how many.
+
+        Raises ``Conflict`` if the incident has no monitor with unproven runs.
+        """
+        return int((self._post(ref, "accept", note=note))["accepted"])
+
     def silence(
         self, ref: int | str, duration: Duration, *, note: str | None = None
     ) -> Sequence[str]:
