@@ -28,6 +28,7 @@ from tocsin.client import Refused as Refused
 from tocsin.client import Repair as Repair
 from tocsin.client import Repeated as Repeated
 from tocsin.client import Seen as Seen
+from tocsin.client import Skipped as Skipped
 from tocsin.client import TocsinError as TocsinError
 from tocsin.client import TryLater as TryLater
 from tocsin.client import Unauthorized as Unauthorized

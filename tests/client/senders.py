@@ -1,9 +1,11 @@
 """The four senders of reports behind one interface, and a proxy that refuses some reports."""
 
 import json
+import os
 import time
 from contextlib import contextmanager
 from http.server import BaseHTTPRequestHandler
+from pathlib import Path
 
 import httpx
 
@@ -30,10 +32,11 @@ class Proxy:
     def __init__(self, node):
         self.node, self.url = node, ""
         self.response, self.refusals_left, self.refusals = None, 0, 0
-        self.refused_text = b""
+        self.refused_text, self.bodies = b"", []
 
     def respond(self, method, path, headers, content):
         body = json.loads(content)
+        self.bodies.append(body)
         if self.refused_text and self.refused_text in content:
             return self.response
         if body.get("run") == "refused" and body["status"] != "log" and self.refusals_left:
@@ -114,14 +117,18 @@ class Kubernetes:
         client = stack.enter_context(reporter.WatcherClient(url))
         self._reporter = reporter.Reporter(client, source, kind="kubernetes", interval=1_000)
         self._reporter.set_entries([{"key": key} for key in KEYS])
-        self._clock = SkippingClock(monkeypatch, reporter)
+        self._clock, self._live = SkippingClock(monkeypatch, reporter), []
+
+    def hang(self, key):
+        self._reporter.add_reports([reporter.Report(key, "started", "hung", now_ms())])
+        self._live.append((key, "hung"))
 
     def fail(self, key, run, output=None):
         self._reporter.add_reports([reporter.Report(key, "failed", run, now_ms(), output=output)])
 
     def step(self):
         self._clock.sleep(1)
-        self._reporter.step()
+        self._reporter.step(self._live)
 
 
 class Host:
@@ -149,6 +156,13 @@ class Host:
 
     def fail(self, key, run, output=None):
         self._journal.append(Report(key, "failed", run, time.time(), message=output))
+
+    def hang(self, key):
+        self.step()
+        boot = Path("/proc/sys/kernel/random/boot_id").read_text().strip().replace("-", "")
+        message = {"_BOOT_ID": boot, "_PID": str(os.getpid()), "_UID": "0"}
+        message["__REALTIME_TIMESTAMP"] = str(now_ms() * 1_000)
+        self._watcher._read_message(message | {"MESSAGE": f"(root) CMD ([8] {key})"})
 
     def step(self):
         self._clock.sleep(watcher.INTERVAL)

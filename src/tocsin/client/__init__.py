@@ -34,6 +34,7 @@ __all__ = [
     "Repair",
     "Repeated",
     "Seen",
+    "Skipped",
     "TocsinError",
     "TryLater",
     "Unauthorized",
@@ -55,7 +56,7 @@ def __getattr__(name: str) -> object:
     if name == "__version__":
         return import_module("importlib.metadata").version(__name__.partition(".")[0])
     if name in __all__:
-        light = ("errors", "models", "receive", "period_models")
+        light = ("errors", "models", "receive", "period_models", "skipped")
         heavy = ("deferred", "_sync.client", "reporting", "sources", "_async.client")
         for submodule in (*light, *heavy):
             module = import_module(f".{submodule}", __name__)

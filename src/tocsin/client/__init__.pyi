@@ -34,6 +34,7 @@ from .receive import Received as Received
 from .receive import Seen as Seen
 from .receive import verify as verify
 from .reporting import monitored as monitored
+from .skipped import Skipped as Skipped
 from .sources import watch as watch
 
 __version__: str

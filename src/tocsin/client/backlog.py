@@ -24,7 +24,7 @@ from .resending import (
     describe_loss,
     describe_wait,
     explain_limit,
-    strip_refused_output,
+    strip_refused_fields,
 )
 
 MAX_REPORTS = 500
@@ -91,7 +91,7 @@ class Report:
             return None
         else:
             return None
-        if shorter := strip_refused_output({**self.details, "status": self.status}, refusal):
+        if shorter := strip_refused_fields({**self.details, "status": self.status}, refusal):
             del shorter["status"]
             if shorter != self.details:
                 return replace(self, details=shorter).deliver(client)
@@ -130,7 +130,7 @@ class Report:
         )
 
 
-def _without_retries(client: Client) -> Client:
+def without_retries(client: Client) -> Client:
     """Return a client that never waits out one monitor's rate limit, which would delay the rest."""
     client = copy(client)
     client.monitors = copy(client.monitors)
@@ -274,7 +274,7 @@ class Backlog:
         refusal = None
         try:
             with report.destination.connect() as client:
-                refusal = report.deliver(_without_retries(client))
+                refusal = report.deliver(without_retries(client))
         except Exception as error:  # noqa: BLE001  # the thread serves other reports too
             report.log_dropped(error)
         with self._changed:

@@ -11,6 +11,7 @@ from collections.abc import Awaitable, Callable, Mapping
 from concurrent.futures import Future, wait
 from contextlib import suppress
 from functools import partial, wraps
+from itertools import chain, repeat
 from typing import Any, ParamSpec, TypeVar, cast
 
 from typing_extensions import Unpack
@@ -21,6 +22,8 @@ from .celery_attempt import CeleryAttempt
 from .definitions import MonitorFields, monitor_of, sanitize_text
 from .found import find_server
 from .log import log, warn_once
+from .naming import FIRST_NAMING
+from .skipped import Skipped
 
 P = ParamSpec("P")
 R = TypeVar("R")
@@ -59,7 +62,8 @@ def monitored(
     The function starts without waiting for the server. Reporting errors are never raised, only
     logged as warnings to ``tocsin.client``. During an outage of the server, a thread retries the
     reports while the process lives. Coroutine functions are supported. In a Celery task, the
-    attempts are one run, and only the last has a result.
+    attempts are one run, and only the last has a result. A function that did no work can say so by
+    returning a member of ``Skipped``.
     """
     if callable(cast("object", name)):
         raise TypeError('name the monitor: @monitored("nightly-import")')
@@ -88,7 +92,7 @@ def monitored(
                 raise
             if inspect.iscoroutine(result):  # A plain decorator hides a coroutine function.
                 return cast("R", run.report_awaited(lambda: result))
-            run.end(generator_error(result))
+            run.end(generator_error(result), result)
             run.wait()
             return result
 
@@ -150,11 +154,10 @@ class _MonitoredRun:
         except RuntimeError as error:  # too many threads, or the interpreter is exiting
             self._give_up(error)
 
-    def end(self, error: BaseException | None) -> None:
+    def end(self, error: BaseException | None, result: object = None) -> None:
         took = round(time.monotonic() - self._began, 3)
-        self._end.set_result(
-            (time.time(), {"took": took, **_build_end_report(error, self._attempt)})
-        )
+        details = _build_end_report(error, result, self._attempt)
+        self._end.set_result((time.time(), {"took": took, **details}))
 
     async def report_awaited(self, function: Callable[[], Awaitable[R]]) -> R:
         """Await a function, and report its end."""
@@ -166,7 +169,7 @@ class _MonitoredRun:
             self.end(error)
             raise
         else:
-            self.end(generator_error(result))
+            self.end(generator_error(result), result)
             return result
         finally:
             with suppress(RuntimeError):  # no thread can start
@@ -208,10 +211,15 @@ class _MonitoredRun:
         start = build(status="started", at=self._began_at, details={})
         send(start)
         interval = heartbeat_interval(self._definition.get("stale_after"))
-        while not wait([self._end], interval).done:
+        signs = repeat(("heartbeat", interval))
+        # A naming shows that the run is alive until its first heartbeat, and sets no deadline.
+        first = [("log", FIRST_NAMING), ("heartbeat", interval - FIRST_NAMING)]
+        for status, delay in chain(first, signs) if interval > FIRST_NAMING else signs:
+            if wait([self._end], delay).done:
+                break
             if not backlog.has_reports(destination):
                 with suppress(Exception):  # The next heartbeat replaces a lost one.
-                    client.monitors.report(self._name, "heartbeat", run=self._id)
+                    client.monitors.report(self._name, status, run=self._id)
         at, details = self._end.result()
         end = build(status=details.pop("status"), at=at, details=details)
         backlog.remove(start)  # The end has the duration, and must not wait behind its own start.
@@ -220,7 +228,11 @@ class _MonitoredRun:
             log.warning(message, end.status, self._name, reason)
 
 
-def _build_end_report(error: BaseException | None, attempt: CeleryAttempt | None) -> dict[str, Any]:
+def _build_end_report(
+    error: BaseException | None, result: object, attempt: CeleryAttempt | None
+) -> dict[str, Any]:
+    if isinstance(result, Skipped):
+        return {"status": "skipped", "skip_reason": result.value}
     if (
         error is None
         or (isinstance(error, SystemExit) and not error.code)

@@ -138,12 +138,15 @@ class Round:
         return verdict
 
 
-def strip_refused_output(report: Mapping[str, object], refusal: Refusal) -> dict[str, object]:
-    """Return a failure without its output if a proxy may have refused that, or else nothing.
+def strip_refused_fields(report: Mapping[str, object], refusal: Refusal) -> dict[str, object]:
+    """Return a report without the fields that may have caused its refusal, or else nothing.
 
-    Firewalls refuse long bodies, SQL and tracebacks, and the alert matters more than the output. A
-    success keeps its output, in which the monitor's keywords may find a failure.
+    A server before 0.6.0 knows no ``skip_reason``. Firewalls refuse long bodies, SQL and
+    tracebacks, and a failure's alert matters more than its output. A success keeps its output, in
+    which the monitor's keywords may find a failure.
     """
+    if report.get("skip_reason") and refusal.code and refusal.status in _INVALID_STATUSES:
+        return {name: report[name] for name in report if name != "skip_reason"}
     is_from_proxy = not refusal.code and refusal.verdict is Verdict.HOLD_REPORT
     has_output = report.get("error") or report.get("message")
     if not (is_from_proxy and has_output and report.get("status") == "failed"):

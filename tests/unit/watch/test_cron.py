@@ -59,9 +59,9 @@ def test_a_line_keeps_its_key_through_edits():
         ("work >log 2>&1", [START, END], "succeeded"),
         ("work &>log", [START, END], "ended"),
         (LOCKED, [START, EXIT_1, END], "ended"),
-        (LOCKED, [EARLIER, START, EXIT_1, END], "skipped"),
+        (LOCKED, [EARLIER, START, EXIT_1, END], "locked"),
         (LOCKED, [START, "later", EXIT_1, END], "failed"),
-        (f"sleep 30; {LOCKED}", [EARLIER, START, "later", EXIT_1, END], "skipped"),
+        (f"sleep 30; {LOCKED}", [EARLIER, START, "later", EXIT_1, END], "locked"),
         (LOCKED, [EARLIER, START, "later", "(root) END ([5] {})", EXIT_1, END], "failed"),
         ("work # dump & prune", [START, END], "succeeded"),
         ("grep ERROR log", [START, "later", EXIT_1, END], "ended"),
@@ -80,5 +80,5 @@ def test_a_success_needs_evidence(command, events, status):
             runs.note_gap()
         fields |= changes.get(event, {})
         reports = runs.read(fields | {"MESSAGE": event.format(command)})
-        statuses += [report.status for report in reports]
+        statuses += [report.skip_reason or report.status for report in reports]
     assert statuses[-1] == status

@@ -18,6 +18,7 @@ _SOURCES = (
     "__init__.py",
     "client/__init__.py",
     "client/logins.py",
+    "client/naming.py",
     "client/resending.py",
     "client/state.py",
     "client/tls.py",

@@ -228,11 +228,13 @@ class AsyncMonitors:
         message: str | None = None,
         monitor: Mapping[str, Any] | None = None,
         will_retry: bool = False,
+        skip_reason: str | None = None,
     ) -> Monitor:
-        """Send a report: ``started``, ``succeeded``, ``failed``, ``heartbeat`` or ``log``.
+        """Send a report, such as ``started``, ``succeeded``, ``failed`` or ``skipped``.
 
         A ``monitor`` definition creates the monitor if it is missing. With ``will_retry``, a
-        failure is only logged, and its run goes on.
+        failure is only logged, and its run goes on. A skip's reason is ``nothing_to_do``,
+        ``locked`` or ``inferred``.
         """
         body = given(
             {
@@ -245,6 +247,7 @@ class AsyncMonitors:
                 "message": message,
                 "monitor": monitor,
                 "will_retry": will_retry or None,
+                "skip_reason": skip_reason,
             }
         )
         return await self._send_report(name, body)

@@ -2,6 +2,7 @@
 
 import atexit
 import math
+import os
 import threading
 import time
 from collections import deque
@@ -23,6 +24,7 @@ from apscheduler.events import (
 from apscheduler.executors.base import MaxInstancesReachedError
 from apscheduler.schedulers.base import STATE_RUNNING
 
+from ..skipped import Skipped
 from .apscheduler_entries import assign_keys, build_job_entry, has_generated_id, is_one_off
 from .apscheduler_stores import StoreReader
 from .inventory import Inventory, start_thread
@@ -163,7 +165,7 @@ class APSchedulerHooks:
                     for run_key, run in runs.items():
                         del self._runs[run_key]
                         if isinstance(error, MaxInstancesReachedError):
-                            run.explain_wait("The next run was skipped because of max_instances")
+                            run.skip(Skipped.LOCKED, "The job has reached its max_instances")
                         elif self._scheduler.running:
                             run.fail(error)
                 raise
@@ -199,7 +201,10 @@ class APSchedulerHooks:
     def _create_run(self, key: str, moment: datetime) -> Run | None:
         if not self._source.includes(key):
             return None
-        return self._source.run(key, moment.isoformat(), self._environment)
+        # Each process of an application may run the job for this time. With a shared id, the end
+        # of one of these runs would end the others too.
+        run_id = f"{moment.isoformat()}-{os.urandom(4).hex()}"
+        return self._source.run(key, run_id, self._environment)
 
     def _on_end(self, event: Any) -> None:
         run = self._runs.pop(
@@ -209,6 +214,8 @@ class APSchedulerHooks:
             return
         if iscoroutine(event.retval):
             run.fail(NEVER_AWAITED)
+        elif isinstance(event.retval, Skipped):
+            run.skip(event.retval)
         elif event.code == EVENT_JOB_EXECUTED:
             run.succeed()
         elif event.code == EVENT_JOB_MISSED:

@@ -10,7 +10,9 @@ from typing import Any
 
 from celery import signals
 from celery.exceptions import Ignore, Reject, Retry, Terminated, TimeLimitExceeded, WorkerLostError
+from celery.result import EagerResult
 
+from ..skipped import Skipped
 from . import celery_tracing
 from .celery_entries import BeatReader, entry_key, is_one_off
 from .celery_marks import ENTRY_HEADER, Mark
@@ -87,16 +89,26 @@ class CeleryHooks:
                 return apply_async(entry, *args, **kwargs)
             token = _sending.set(entry)
             try:
-                return apply_async(entry, *args, **kwargs)
+                result = apply_async(entry, *args, **kwargs)
             except Exception as error:
-                with errors_logged():
-                    self._source.run(key, str(uuid.uuid4()), self._environment).fail(error)
+                self._report_unsent(key, error)
                 raise
             finally:
                 _sending.reset(token)
+            self._report_unsent(key, result)
+            return result
 
         scheduler.tick, scheduler.apply_async = tick_and_send, apply_marked
         signals.before_task_publish.connect(self._on_publish, weak=False)
+
+    def _report_unsent(self, key: str, outcome: object) -> None:
+        """Report a run if beat's result or error shows that no worker will get its task."""
+        with errors_logged():
+            run = self._source.run(key, str(uuid.uuid4()), self._environment)
+            if _is_refused_by_celery_once(outcome):
+                run.skip(Skipped.LOCKED, "celery-once holds the task's lock")
+            elif isinstance(outcome, Exception):
+                run.fail(outcome)
 
     def _on_publish(self, sender: str, headers: Any, routing_key: str, **_: Any) -> None:
         # The entry's own options are no place for the header, because schedulers store them.
@@ -174,15 +186,20 @@ class CeleryHooks:
                 await_retry("The task requested a retry")
             elif effects.has_returned_coroutine:
                 fail(NEVER_AWAITED)
+            elif mark.awaits and effects.skipped and _skips_run(mark, effects.skipped):
+                run.skip(effects.skipped)
             elif mark.awaits:
                 run.succeed(effects.new_parts, effects.parts_delay)
 
         def on_accepted(*_: Any, **__: Any) -> None:
             if not mark.part:
                 run.start()
+            elif mark.awaits:
+                run.keep_naming()
 
         def on_success(result: Any, **_: Any) -> None:
             nonlocal effects
+            run.stop_naming()
             if hasattr(result, "exception"):  # `sys.exit` in a thread, on which Celery fails too.
                 fail(describe_error(_unwrap(result)), result.traceback or "")
                 return
@@ -193,9 +210,11 @@ class CeleryHooks:
 
         def on_timeout(soft: bool, timeout: float) -> None:
             if not soft:
+                run.stop_naming()
                 fail(f"The task exceeded its time limit of {timeout:g} s")
 
         def on_failure(exc_info: Any, *_: Any, return_ok: bool = False, **__: Any) -> None:
+            run.stop_naming()
             error, traceback = _unwrap(exc_info), exc_info.traceback or ""
             if isinstance(error, TimeLimitExceeded) and not return_ok:
                 return  # The pool raised it, and calls `on_timeout` next.
@@ -213,6 +232,19 @@ class CeleryHooks:
             if hook is on_success:
                 original = partial(_call_without_effects, original)
             setattr(request, hook.__name__, partial(_call_both, hook, original))
+
+
+def _is_refused_by_celery_once(outcome: object) -> bool:
+    """Whether beat got ``AlreadyQueued``, or the result that replaces it with ``graceful``."""
+    if isinstance(outcome, Exception):
+        cause = type(outcome.__context__)
+        return cause.__name__ == "AlreadyQueued" and cause.__module__.startswith("celery_once")
+    return isinstance(outcome, EagerResult) and outcome.id is None and outcome.state == "REJECTED"
+
+
+def _skips_run(mark: Mark, reason: Skipped) -> bool:
+    """Whether a task's skip is that of its run. A later part with nothing to do has succeeded."""
+    return not mark.part or reason is Skipped.LOCKED
 
 
 def _unwrap(exc_info: Any) -> Any:

@@ -13,6 +13,7 @@ from functools import wraps
 from inspect import iscoroutine
 from typing import Any
 
+from ..skipped import Skipped
 from .celery_marks import ENTRY_HEADER, RUN_HEADER, Mark
 from .runs import errors_logged
 
@@ -26,6 +27,7 @@ class Effects:
     retry_delay: float | None = None
     has_retry_limit: bool = False
     has_returned_coroutine: bool = False
+    skipped: Skipped | None = None
     failure: str | None = None
     """The cause, if the task has set its own state to ``FAILURE``."""
 
@@ -100,6 +102,8 @@ def trace(task: Any) -> None:
             _attempt.reset(token)
         with errors_logged():
             attempt.effects.has_returned_coroutine = iscoroutine(result.retval)
+            if isinstance(result.retval, Skipped):
+                attempt.effects.skipped = result.retval
             runtime = Runtime(result.runtime or 0)
             runtime.effects = attempt.effects
             result = result._replace(runtime=runtime)

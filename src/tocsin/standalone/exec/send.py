@@ -11,7 +11,7 @@ import socket
 import time
 from urllib.parse import quote
 
-from tocsin.client.resending import Refusal, strip_refused_output
+from tocsin.client.resending import Refusal, strip_refused_fields
 from tocsin.standalone.connection import Connection, describe_error, normalize_address, parse_object
 from tocsin.standalone.exec.spool import Spool
 
@@ -47,7 +47,7 @@ class ReportClient:
         try:
             return self._post(monitor, report)
         except DeliveryError as error:
-            if shorter := strip_refused_output(report, error.refusal):
+            if shorter := strip_refused_fields(report, error.refusal):
                 return self._post(monitor, shorter)
             raise
 

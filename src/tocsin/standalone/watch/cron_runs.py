@@ -74,6 +74,11 @@ class CronRuns:
                 self.running.get(run_id, {})[cause[1] or "status"] = int(cause[2] or 1)
             yield from self._finish(run_id, at)
 
+    def list_live(self) -> list[tuple[str, str]]:
+        """Return the entry's key and the run id of each run whose process still exists."""
+        runs = self.running.items()
+        return [(key, run_id) for run_id, run in runs if not run.get("gone") for key in run["keys"]]
+
     def note_gap(self) -> None:
         """Record that the errors of the unfinished runs may have been lost."""
         for run in self.running.values():
@@ -107,7 +112,9 @@ class CronRuns:
         if run := self.running.pop(run_id, None):
             status, error = _judge(run, at, is_still_locked=run["locked"] in self.running)
             code = run.get("status") if status == "failed" else None
-            yield from (Report(key, status, run_id, at, error, code) for key in run["keys"])
+            reason = "locked" if status == "skipped" else None
+            for key in run["keys"]:
+                yield Report(key, status, run_id, at, error, code, skip_reason=reason)
 
 
 def _judge(run: dict[str, Any], at: float, *, is_still_locked: bool) -> tuple[str, str | None]:

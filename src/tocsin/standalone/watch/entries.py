@@ -35,3 +35,4 @@ class Report(NamedTuple):
     error: str | None = None
     exit_status: int | None = None
     message: str | None = None
+    skip_reason: str | None = None

@@ -10,7 +10,7 @@ from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
-from tocsin.client.resending import Refusal, Verdict, strip_refused_output
+from tocsin.client.resending import Refusal, Verdict, strip_refused_fields
 from tocsin.domain.sources.names import monitor_name, source_tag
 from tocsin.standalone.connection import Connection, describe_error, parse_object
 from tocsin.standalone.runner.server import Refused, Unavailable
@@ -55,11 +55,19 @@ class SourceClient:
         """Send a report, which creates its monitor if the inventory has not done so yet."""
         body = {name: value for name, value in report._asdict().items() if value and name != "key"}
         body |= {"at": format_time(report.at), "monitor": {"tags": [source_tag(self._name)]}}
-        path = f"monitors/{monitor_name(self._name, report.key)}/reports"
+        path = self._reports_path(report.key)
         response = self._call("POST", path, body)
-        if isinstance(response, Refusal) and (shorter := strip_refused_output(body, response)):
+        if isinstance(response, Refusal) and (shorter := strip_refused_fields(body, response)):
             response = self._call("POST", path, shorter)
         return response if isinstance(response, Refusal) else None
+
+    def name_run(self, run: tuple[str, str]) -> dict[str, Any] | Refusal:
+        """Say that a run, given by its entry's key and its id, is still in progress."""
+        key, run_id = run
+        return self._call("POST", self._reports_path(key), {"status": "log", "run": run_id})
+
+    def _reports_path(self, key: str) -> str:
+        return f"monitors/{monitor_name(self._name, key)}/reports"
 
     def _call(self, method: str, path: str, body: Mapping[str, Any]) -> dict[str, Any] | Refusal:
         """Try the nodes in turn, until one responds as every other would."""

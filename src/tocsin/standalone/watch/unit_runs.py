@@ -41,6 +41,11 @@ class UnitRuns:
         """Return the services whose state ``settle`` needs."""
         return self._quiet | {name for name, run in self._runs.items() if run.get("open")}
 
+    def list_live(self) -> list[tuple[str, str]]:
+        """Return the entry's key and the run id of each run that has not ended."""
+        live = {name: run for name, run in self._runs.items() if run.get("open")}
+        return [(key, run["id"]) for name, run in live.items() for key in self._keys[name]]
+
     def read(self, message: Message) -> Iterator[Report]:
         """Yield the reports for a message of systemd."""
         if (name := message.get("UNIT", "")) not in self._keys:
@@ -104,5 +109,6 @@ class UnitRuns:
             status, error = logged
         else:
             status, error = run.get("shown") or logged or ("ended", "its end is not in the journal")
+        at, reason = run.get("ended_at", at), "inferred" if status == "skipped" else None
         for key in self._keys[name]:
-            yield Report(key, status, run["id"], run.get("ended_at", at), error)
+            yield Report(key, status, run["id"], at, error, skip_reason=reason)

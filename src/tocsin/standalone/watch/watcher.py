@@ -11,6 +11,7 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
+from tocsin.client.naming import Namings
 from tocsin.client.resending import LOSS_SHOWN_FOR
 from tocsin.files import write_private_file
 from tocsin.standalone.runner.failure import Failed, run_program
@@ -45,6 +46,7 @@ class Watcher:
         self._units = UnitRuns(state.setdefault("units", {}))
         held = ((Report(*fields), since) for fields, since in state.get("held", ()))
         self._reports = ReportQueue(settings.name, self._client.send_report, self._note_loss, held)
+        self._namings = Namings(self._client.name_run)
         self._lines: list[Entry] = []
         self._timers: list[Entry] = []
         self._last_runs: dict[str, dict[str, Any]] = {}
@@ -89,6 +91,7 @@ class Watcher:
         if self._reports.is_catching_up:
             self._log(self._reports.problem)
             return
+        self._namings.step([*self._cron.list_live(), *self._units.list_live()], time.monotonic())
         problems += filter(None, [self._reports.problem])
         problems += [self._trouble] * (time.monotonic() < self._trouble_until)
         inventory = [

@@ -12,7 +12,7 @@ from apscheduler.schedulers.asyncio import AsyncIOScheduler
 from apscheduler.schedulers.background import BackgroundScheduler
 from apscheduler.schedulers.blocking import BlockingScheduler
 from apscheduler.triggers.cron import CronTrigger
-from shop_tasks import ENTRIES, EVERY, WATCH, fails, hang_on_request, healthy, killed
+from shop_tasks import ENTRIES, EVERY, SKIPPING, WATCH, fails, hang_on_request, healthy, killed
 
 from tocsin.client import watch
 
@@ -31,6 +31,7 @@ JOBS = {
     "unserved": {"func": healthy, "executor": "full"},
     "lost": {"func": healthy, "jobstore": "lossy"},
     "disabled": {"func": healthy, "next_run_time": None},
+    **{function.__name__: {"func": function} for function in SKIPPING},
 }
 
 
@@ -52,6 +53,8 @@ def build(scheduler_class):
             scheduler.add_job(healthy, "cron", month=2, day=29, hour=3, id=name)
         elif name == "moonrise":
             scheduler.add_job(healthy, Moonrise(month=2, day=29), id=name)
+        elif os.environ.get("TRIGGER") == "cron":
+            scheduler.add_job(trigger="cron", second=f"*/{EVERY}", id=name, **JOBS[name])
         else:
             scheduler.add_job(trigger="interval", seconds=EVERY, **{"id": name, **JOBS[name]})
     return scheduler

@@ -9,6 +9,7 @@ import shop_tasks
 from celery import Celery, chord, signals
 from celery.exceptions import Ignore, Reject
 from celery.schedules import crontab, schedule
+from celery_once import QueueOnce
 from shop_tasks import ENTRIES, EVERY, WATCH, record
 
 if os.environ.get("TRACER"):  # An environment that has only the client.
@@ -26,6 +27,12 @@ watch(app, "shop", **WATCH)
 for function in (shop_tasks.healthy, shop_tasks.fails, shop_tasks.killed, shop_tasks.hangs):
     app.task(function, name=function.__name__)
 app.task(shop_tasks.hangs, name="overlong", time_limit=1)
+for function in shop_tasks.SKIPPING:
+    app.task(function, name=function.__name__)
+app.task(shop_tasks.outlasts_interval, name="once", base=QueueOnce)
+app.task(
+    shop_tasks.outlasts_interval, name="once_graceful", base=QueueOnce, once={"graceful": True}
+)
 
 
 @app.task(name="retries", bind=True, autoretry_for=(OSError,), default_retry_delay=0.1)

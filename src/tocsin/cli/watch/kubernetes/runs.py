@@ -217,6 +217,14 @@ class RunTracker:
             reports += self._unseen_successes()
         return reports
 
+    def list_live(self) -> list[tuple[str, str]]:
+        """Return the entry's key and the run id of each started run that has no result yet."""
+        return [
+            (run.job.key, run.job.run)
+            for run in self._runs.values()
+            if run.is_start_reported and run.report_at is None and not run.is_stranding_reported
+        ]
+
     @property
     def is_settling(self) -> bool:
         """Whether results have been seen but not yet returned."""

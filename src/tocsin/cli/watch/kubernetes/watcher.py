@@ -64,6 +64,7 @@ def watch(
             reports += runs.take_reports(now)
             reports += manager.take_reports(now) if entries else ()
             has_controller, is_settling = manager.is_visible, runs.is_settling
+            live = runs.list_live()
         if changed is not None or has_controller != had_controller:
             parent = monitor_name(reporter.name, controller.KEY)
             reporter.set_entries(
@@ -75,7 +76,7 @@ def watch(
         if not (is_settling and now < replay_until):
             reporter.add_reports(reports)
             reports.clear()
-            reporter.step()
+            reporter.step(live)
 
 
 def _create_streams(
