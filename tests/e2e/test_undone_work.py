@@ -245,7 +245,7 @@ def test_the_editor_skips_a_repeat_for_the_whole_chain(look, node, done):
 def test_the_warning_of_an_outage_leads_to_the_list_and_its_expired_count(look, node):
     def find_warning():
         incidents = node.get("/incidents")["items"]
-        return [found for found in incidents if found["subjects"][0]["name"] == "undone/work"]
+        return [found for found in incidents if found["subjects"][0]["name"].startswith("undone/")]
 
     (incident,) = wait_until(find_warning, "it warns", timeout=180)
     with closing(sqlite3.connect(node.database)) as database, database:

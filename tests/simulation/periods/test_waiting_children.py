@@ -42,7 +42,7 @@ async def _block_payroll(site, cause):
     await site.visit("01-25T05:00")
     await cause(site)
     await asyncio.sleep(ALERT - STEP)
-    warned = {"undone/work": "degraded"} if cause is _outage else {}
+    warned = {"undone/sync": "degraded"} if cause is _outage else {}
     assert await site.down() == {"payroll": "late", **warned}
     await site.visit("01-25T07:00", "01-25T08:00")
     assert site.successes("sync")[-1] == "01-25T08:00"
@@ -61,7 +61,7 @@ async def test_a_monthly_child_alerts_when_its_hourly_parent_drops_the_period(si
         await site.select("sync", MISSED_HOUR)
     assert site.successes("sync")[-1] == MISSED_HOUR
     assert site.successes("payroll") == [PAYDAY]
-    assert (await site.down()).keys() <= {"undone/work"}
+    assert (await site.down()).keys() <= {"undone/sync"}
 
 
 @story

@@ -5,23 +5,54 @@ from collections.abc import Sequence
 from msgspec.structs import replace
 
 from tocsin.domain.components.problem import PARENT_INCOMPLETE, WORK_DROPPED, Problem
-from tocsin.domain.instant import Millis
+from tocsin.domain.executions.model import Reason, TriggerKind
+from tocsin.domain.instant import DAY, Millis
 from tocsin.domain.jobs.model import Job
+from tocsin.domain.periods.descriptions import describe_period
+from tocsin.domain.periods.state import Period
 from tocsin.domain.schedule.zones import format_local_time
 
 _WHERE = "under Undone work on the overview, or with `tocsin undone`"
 
+SAME_CAUSE_WITHIN: Millis = DAY
+"""An entry continues those that were listed for the same reason within this time."""
 
-def dropped_work_problem(namespace: str, now: Millis) -> Problem:
-    """Describe an outage that has put periods of a namespace on the list."""
-    return WORK_DROPPED.problem(
-        "work",
-        namespace=namespace,
-        cause="Some scheduled runs did not start, because Tocsin was down, overloaded or restored "
-        "from a backup",
-        remedy=f"Find them {_WHERE}. Repair those whose work is still needed, and mark the others.",
+
+def select_news(added: Sequence[Period], earlier: Sequence[Period]) -> list[Period]:
+    """Of the periods that were just put on a job's list, return those that deserve a warning.
+
+    ``earlier`` has the entries that they may continue: those of ``SAME_CAUSE_WITHIN``, and the
+    scheduled time before them. So a pause warns once, however many times it costs. A backfill has
+    an incident of its own for its runs.
+    """
+    known = {period.reason for period in earlier}
+    return [
+        period
+        for period in added
+        if period.reason not in known
+        and not (period.runs and period.runs[0].trigger is TriggerKind.BACKFILL)
+    ]
+
+
+def dropped_work_problem(job: Job, periods: Sequence[Period], now: Millis) -> Problem:
+    """Describe periods that got on the list of undone work while their job had no incident."""
+    first = format_local_time(periods[0].key.time, job.spec.schedule.timezone)
+    more = f" and {len(periods) - 1:,} more" if len(periods) > 1 else ""
+    problem = WORK_DROPPED.problem(
+        job.name,
+        namespace=job.namespace,
+        cause=f"The work of {first}{more} may not be done. {_explain(periods[0])}",
+        remedy=f"Find it {_WHERE}. Repair what is still needed, and mark the rest.",
         since=now,
     )
+    return replace(problem, tags=job.spec.tags)
+
+
+def _explain(period: Period) -> str:
+    # The usual description names the parents, which a key that is limited to tags may not see.
+    if period.reason is Reason.UPSTREAM:
+        return "Its run gave up waiting for its parents."
+    return describe_period(period)
 
 
 def incomplete_parent_problem(child: Job, times: Sequence[Millis], now: Millis) -> Problem:

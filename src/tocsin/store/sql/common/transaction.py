@@ -13,6 +13,7 @@ from sqlalchemy import Connection
 
 from tocsin.domain.alerts.rules_and_silences import FOREVER
 from tocsin.domain.alerts.signal import Signal
+from tocsin.domain.components.problem import Problem
 from tocsin.domain.dependencies.pairing import ParentResult
 from tocsin.domain.executions.model import Execution
 from tocsin.domain.instant import Millis
@@ -121,6 +122,8 @@ class PeriodWork:
     changed: dict[str, set[PeriodKey]] = field(default_factory=dict)
     released: list[tuple[Job, Execution]] = field(default_factory=list)
     """The scheduled runs whose wait for their parents is over."""
+    warnings: dict[str, Problem] = field(default_factory=dict)
+    """By job id, the warning about new entries, to be sent unless the job is in an incident."""
 
     def note(self, job_id: str, keys: Iterable[PeriodKey], now: Millis) -> None:
         """Note periods whose state has changed. Without any, note the deletion of their job."""

@@ -61,6 +61,13 @@ def list_entry_keys(conn: Connection, job_id: str) -> list[PeriodKey]:
     return [PeriodKey(*row) for row in conn.execute(_KEYS, {"of": job_id})]
 
 
+def list_recent_keys(conn: Connection, job_id: str, since: Millis) -> list[PeriodKey]:
+    """Return the last few of a job's periods that got on the list since an instant."""
+    recent = select(*_KEY).where(_OF_JOB, entry.listed_at >= since)
+    rows = conn.execute(recent.order_by(*(part.desc() for part in _KEY)).limit(10), {"of": job_id})
+    return [PeriodKey(*row) for row in rows]
+
+
 def find_jobs_with_entries(conn: Connection, ids: Iterable[str]) -> set[str]:
     """Return those of the job ids that have periods on the list."""
     return {
@@ -120,6 +127,16 @@ def count_entries(conn: Connection, query: UndoneQuery) -> UndoneCount:
     listed = conn.scalar(select(func.count()).where(*_match(undone_periods, query)))
     expired = conn.scalar(select(func.sum(table.c.periods)).where(*_match(table, query)))
     return UndoneCount(listed or 0, int(expired or 0))
+
+
+def count_by_job(
+    conn: Connection, query: UndoneQuery
+) -> dict[str, tuple[int, tuple[Millis, Millis]]]:
+    """Count each job's entries, and give the times at which the first and the last were listed."""
+    listed = func.min(entry.listed_at), func.max(entry.listed_at)
+    counted = select(entry.job_id, func.count(), *listed).where(*_match(undone_periods, query))
+    rows = conn.execute(counted.group_by(entry.job_id))
+    return {job_id: (count, (first, last)) for job_id, count, first, last in rows}
 
 
 def count_by_namespace(conn: Connection) -> dict[str, int]:

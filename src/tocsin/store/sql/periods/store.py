@@ -23,6 +23,7 @@ from tocsin.store.sql.common.base import (
     write_method,
     write_transaction,
 )
+from tocsin.store.sql.common.ids import sorted_chunks
 from tocsin.store.sql.common.transaction import Transaction
 from tocsin.store.sql.jobs.streaming import load_jobs
 from tocsin.store.sql.periods import entries
@@ -82,5 +83,5 @@ class SqlPeriods(StoreBase, PeriodStore):
     @write_transaction
     def delete_undone_warnings(self, tx: Transaction, reported: Sequence[Problem]) -> None:
         lock_incidents(tx.conn)
-        texts = map(WARNING.dump, reported)
-        tx.conn.execute(delete(undone_warnings).where(undone_warnings.c.problem.in_(list(texts))))
+        for texts in sorted_chunks(map(WARNING.dump, reported)):
+            tx.conn.execute(delete(undone_warnings).where(undone_warnings.c.problem.in_(texts)))

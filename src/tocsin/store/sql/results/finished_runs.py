@@ -30,7 +30,11 @@ from tocsin.store.sql.periods.since_windows import advance_windows
 from tocsin.store.sql.reliability.journal import append_results
 from tocsin.store.sql.results.extra_runs import flag_latest_periods_for_check
 from tocsin.store.sql.results.job_health import update_job_health
-from tocsin.store.sql.results.undone_work import update_list, warn_of_incomplete_parents
+from tocsin.store.sql.results.undone_work import (
+    update_list,
+    warn_of_incomplete_parents,
+    warn_of_new_entries,
+)
 from tocsin.store.sql.stats.counters import EXCUSED, namespaced_name
 
 NO_NODE = ""
@@ -86,6 +90,7 @@ def finish_transaction(
     if tx.periods.released:
         warn_of_incomplete_parents(tx)
     update_incidents(tx)
+    warn_of_new_entries(tx)
     if tx.alerts.ended:
         queue_output_messages(tx, tx.alerts.ended)
     schedule_reviews(tx)

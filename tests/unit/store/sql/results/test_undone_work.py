@@ -126,11 +126,30 @@ async def test_a_full_list_keeps_the_newest_entries(store, monkeypatch):
     assert (await listed(store), await store.count_undone(ALL)) == (["a2", "a3"], (2, 2))
 
 
-@pytest.mark.parametrize(("reason", "warnings"), [(Reason.MISFIRE, 1), (Reason.EXPIRED, 0)])
-async def test_one_period_that_an_outage_dropped_raises_a_warning(store, reason, warnings):
-    await start(store, a := tracked("a"))
+async def purge(store, job, *hours):
+    await add_runs(
+        store, job, *(result(job, hour, State.SKIPPED, reason=Reason.PURGED) for hour in hours)
+    )
 
-    await add_runs(store, a, result(a, 0, State.FAILED), result(a, 1, State.SKIPPED, reason=reason))
+
+async def test_an_entry_warns_only_if_its_job_has_no_incident_and_until_it_is_settled(store):
+    await start(store, a := tracked("a"), b := tracked("b"))
+
+    await add_runs(store, a, result(a, 0, State.FAILED))
+    await purge(store, b, 0)
+
+    assert [warning.name for warning in await store.list_undone_warnings()] == ["b"]
+    await store.mark_periods({b.id: [PeriodKey(NOW)]}, Mark(kind=MarkKind.DONE, at=NOW + HOUR))
+    assert not await store.list_undone_warnings()
+
+
+@pytest.mark.parametrize(("hour", "warnings"), [(1, 0), (20, 0), (30, 1)])
+async def test_the_same_reason_warns_again_only_after_a_day_without_it(store, hour, warnings):
+    await start(store, a := tracked("a"))
+    await purge(store, a, 0)
+    await store.delete_undone_warnings(await store.list_undone_warnings())
+
+    await purge(store, a, hour)
 
     assert len(await store.list_undone_warnings()) == warnings
 
@@ -138,8 +157,8 @@ async def test_one_period_that_an_outage_dropped_raises_a_warning(store, reason,
 async def test_a_warning_that_replaced_the_reported_one_is_not_deleted(store):
     await start(store, a := tracked("a"))
     warnings = []
-    for hour in (0, 1):
-        await add_runs(store, a, result(a, hour, State.SKIPPED, reason=Reason.MISFIRE))
+    for hour in (0, 30):
+        await purge(store, a, hour)
         warnings += await store.list_undone_warnings()
 
     await store.delete_undone_warnings(warnings[:1])
