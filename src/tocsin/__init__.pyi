@@ -2,6 +2,7 @@
 
 from tocsin.client import AsyncClient as AsyncClient
 from tocsin.client import Attempt as Attempt
+from tocsin.client import AttentionItem as AttentionItem
 from tocsin.client import Backfill as Backfill
 from tocsin.client import BackfillPreview as BackfillPreview
 from tocsin.client import BadSignature as BadSignature

@@ -8,9 +8,12 @@ import pytest
 from tests.support.alerts import NOW, incident, notice, subject
 from tests.support.mail import receiving
 from tests.support.service import Answer, answering
+from tocsin.channels.on_call import PagerChannel
 from tocsin.channels.port import NotificationError
 from tocsin.channels.registry import all_kinds
 from tocsin.channels.settings import SettingType
+from tocsin.domain.alerts.attention import channel_item
+from tocsin.domain.alerts.daily_summary import SETTING, build_daily_summary, gets_daily_summary
 from tocsin.domain.alerts.incident import AlertType, Link, Severity, SubjectKind
 from tocsin.domain.alerts.notification import (
     NotificationType,
@@ -137,6 +140,26 @@ async def test_a_reliability_digest_arrives_and_pages_nobody(recipient):
     else:
         texts = await recipient.receives(digest)
         assert_mentions(texts, "Reliability report", "billing", "99%", "nightly", "t.example/r")
+
+
+async def test_the_daily_summary_is_on_where_people_read_and_refused_where_it_would_page(recipient):
+    kind, settings = recipient.kind, recipient.settings
+    refused = kind.validate(settings | {"daily_summary": True})
+    by_default = gets_daily_summary({"kind": kind.name, "settings": settings})
+    assert bool(refused) is isinstance(recipient.channel, PagerChannel)
+    assert by_default is not (bool(refused) or kind.name in {"webhook", "apprise"})
+    if not refused:
+        assert {setting.name: setting.default for setting in kind.settings}[SETTING] is by_default
+        items = [channel_item(f"{n}-" + "x" * 97, f"error {n} " * 99, NOW) for n in range(200)]
+        empty = make_test_notification("billing", NOW, "key", timezone="UTC")
+        summary = build_daily_summary(items, "UTC")
+        message = replace(empty, notification_type=NotificationType.DIGEST, summary=summary)
+        assert_mentions(await recipient.receives(message), "and 199 more", "billing", "error 4")
+
+
+def test_apprise_refuses_the_daily_summary_for_an_on_call_service():
+    settings = {"url": "pagerduty://key@token", "daily_summary": True}
+    assert [problem.field for problem in KINDS["apprise"].validate(settings)] == [SETTING]
 
 
 async def test_the_output_of_a_run_arrives_and_pages_nobody(recipient):

@@ -52,7 +52,8 @@ def test_the_manual_explains_every_setting(kind: ChannelKind) -> None:
     (section,) = (one for one in sections[1:] if f'"kind": "{kind.name}"' in one)
     table = "".join(line for line in section.splitlines() if line.startswith("| `"))
     left_out = {one.name for one in kind.settings if f"`{one.name}`" not in table}
-    assert left_out <= {"api_url"}
+    shared = set(re.findall(r"has the setting `(\w+)`", sections[0]))
+    assert left_out <= {"api_url", *shared}
 
 
 def test_the_manual_shows_the_body_that_webhooks_get() -> None:

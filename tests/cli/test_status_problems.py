@@ -2,8 +2,10 @@
 
 import pytest
 
-from tocsin.cli.alerts.status import add_problem_rows
+from tocsin.cli.alerts.status import add_problem_rows, print_attention
 from tocsin.cli.display.output import DetailView
+from tocsin.domain.alerts.attention import channel_item
+from tocsin.domain.alerts.daily_summary import item_json
 from tocsin.domain.components.saturation import Usage, describe_saturation
 
 FIELDS = ("kind", "component", "name", "critical", "cause", "remedy")
@@ -19,3 +21,11 @@ def test_a_saturated_node_has_a_remedy_for_the_operator_and_one_for_the_teams(ca
     shown = capsys.readouterr().out
     assert shown.count("Remedy: Raise TOCSIN_MAX_IN_FLIGHT") == 1
     assert shown.count("Remedy: Run its jobs less often") == 1
+
+
+def test_what_needs_attention_is_listed_with_its_errors_and_the_rest_is_counted(capsys):
+    print_attention({})  # An old server has no such list.
+    print_attention({"items": [item_json(channel_item("ops", "no such host", 0))], "total": 3})
+    shown = capsys.readouterr().out
+    assert shown.count("NEEDS ATTENTION") == 1
+    assert all(text in shown for text in ("channel ops", "failing", "no such host", "and 2 more"))

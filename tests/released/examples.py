@@ -73,6 +73,7 @@ EXAMPLES = {
         }
         for name, value in (("method", "PUT"), ("content_type", "text/json"), ("body", "{}"))
     },
+    ("channel", "settings.daily_summary"): {"settings": EMAIL | {"daily_summary": False}},
     ("channel", "settings.ehlo_name"): {"settings": EMAIL | {"ehlo_name": "example.com"}},
     ("job", "target.arguments"): {"target": {"function": "shop/remind", "arguments": {"user": 6}}},
     ("job", "after"): {"after": ["load"]},

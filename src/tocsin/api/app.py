@@ -15,7 +15,7 @@ from tocsin.api.access import (
     sso,
     user_sessions,
 )
-from tocsin.api.alerts import channels, incidents, pause_notes, quick_silences
+from tocsin.api.alerts import attention, channels, incidents, pause_notes, quick_silences
 from tocsin.api.alerts import rules_silences_boards as alert_settings
 from tocsin.api.auth.default_key import DefaultKeyMiddleware
 from tocsin.api.auth.rate_limit_middleware import RateLimitMiddleware
@@ -108,6 +108,7 @@ RESOURCES = {
     sources: "monitors",
     self_registration: "monitors",
     healthchecks_api: "monitors",
+    attention: "alerts",
     incidents: "alerts",
     quick_silences: "alerts",
     pause_notes: "alerts",

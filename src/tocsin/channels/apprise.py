@@ -13,8 +13,9 @@ from typing import Final
 from tocsin.channels import texts
 from tocsin.channels.links import format_links
 from tocsin.channels.port import ChannelKind, NotificationError, Transport
-from tocsin.channels.settings import Setting, SettingValues
+from tocsin.channels.settings import Setting, SettingValues, daily_summary_setting
 from tocsin.channels.style import MessageStyle, choose_style
+from tocsin.domain.alerts.daily_summary import SETTING
 from tocsin.domain.alerts.notification import Notification
 from tocsin.domain.errors import FieldProblem
 from tocsin.domain.extras import describe_missing, is_installed
@@ -27,6 +28,9 @@ TIMEOUT: Final = 30
 _URL = re.compile(r"[A-Za-z][A-Za-z0-9+.-]*://\S+")
 _SECRETS = re.compile(r"[^/:@?&=,\s]{6,}")
 """Possible credentials in an Apprise URL; their position differs between services."""
+
+_ON_CALL = re.compile(r"(?i)\s*(jira|opsgenie|pagerduty|pagertree|signl4|spike|splunk|victorops):")
+"""The on-call services among the schemes. Others can page too, so the summary is off by default."""
 
 _KINDS: Mapping[MessageStyle, str] = {
     MessageStyle.CRITICAL: "failure",
@@ -51,6 +55,7 @@ class Apprise(ChannelKind):
             secret=True,
             example="ntfys://ntfy.example.com/alerts",
         ),
+        daily_summary_setting(name),
     )
 
     def __init__(self, *, enabled: bool) -> None:
@@ -68,6 +73,9 @@ class Apprise(ChannelKind):
         if not found and not _URL.fullmatch(str(settings.get("url")).strip()):
             message = "must be an Apprise URL, such as ntfys://ntfy.example.com/alerts"
             found.append(FieldProblem(field="url", message=message))
+        if not found and settings.get(SETTING) and _ON_CALL.match(str(settings["url"])):
+            message = "must be off for an on-call service, which would page somebody each morning"
+            found.append(FieldProblem(field=SETTING, message=message))
         return found
 
     def make(self, settings: Mapping[str, Json], transport: Transport) -> "AppriseChannel":  # noqa: ARG002

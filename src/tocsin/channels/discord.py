@@ -12,7 +12,7 @@ from tocsin.channels import texts
 from tocsin.channels.json_client import JsonClient, ResponseError
 from tocsin.channels.links import collect_links
 from tocsin.channels.port import ChannelKind, NotificationError, Transport
-from tocsin.channels.settings import Setting, SettingType, SettingValues
+from tocsin.channels.settings import Setting, SettingType, SettingValues, daily_summary_setting
 from tocsin.channels.style import COLOURS, choose_style, get_status_emoji, needs_attention
 from tocsin.domain.alerts.incident import Link
 from tocsin.domain.alerts.notification import Notification, NotificationType
@@ -133,6 +133,7 @@ class Discord(ChannelKind):
             secret=True,
             example="https://discord.com/api/webhooks/…",
         ),
+        daily_summary_setting(name),
     )
 
 

@@ -23,7 +23,7 @@ from tocsin.channels.email_smtp import (
     is_permanent_failure,
 )
 from tocsin.channels.port import ChannelKind, ConnectionProbe, NotificationError, Transport
-from tocsin.channels.settings import Setting, SettingType, SettingValues
+from tocsin.channels.settings import Setting, SettingType, SettingValues, daily_summary_setting
 from tocsin.client.tls import create_context
 from tocsin.delivery.http import CallFailed
 from tocsin.delivery.http.url import parse_url
@@ -87,6 +87,7 @@ class Email(ChannelKind):
             section="Greeting",
         ),
         *OAUTH_SETTINGS,
+        daily_summary_setting(name),
     )
 
     def __init__(self, tls: ssl.SSLContext | None = None) -> None:

@@ -9,6 +9,7 @@ from urllib.parse import unquote
 
 from tocsin.delivery.http import RESERVED, CallFailed
 from tocsin.delivery.http.url import parse_url
+from tocsin.domain.alerts.daily_summary import ON_BY_DEFAULT, SETTING
 from tocsin.domain.calls.placeholders import SECRET_REFERENCE
 from tocsin.domain.errors import FieldProblem
 from tocsin.domain.jobs.model import Json
@@ -70,6 +71,16 @@ class Setting:
     example: str = ""
     section: str | None = None
     """The title under which forms collapse a setting that few need."""
+
+
+def daily_summary_setting(kind: str) -> Setting:
+    """Declare the switch of the daily summary, for a kind of channel that need not page anybody."""
+    return Setting(
+        name=SETTING,
+        description="Repeat each morning what still needs attention, if anything does.",
+        form=SettingType.SWITCH,
+        default=kind in ON_BY_DEFAULT,
+    )
 
 
 def validate_settings(

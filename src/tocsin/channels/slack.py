@@ -12,7 +12,7 @@ import msgspec
 from msgspec.structs import replace
 
 from tocsin.channels.port import NotificationError, Transport
-from tocsin.channels.settings import SettingValues
+from tocsin.channels.settings import SettingValues, daily_summary_setting
 from tocsin.channels.slack_api import MESSAGE_GONE, MessageRef, SlackApi, slack_timestamp
 from tocsin.channels.slack_errors import SlackError
 from tocsin.channels.slack_message import (
@@ -195,7 +195,7 @@ class Slack(SlackKind):
     name = "slack"
     title = "Slack"
     channel_class = SlackChannel
-    settings = (TOKEN, CHANNEL, MENTION, API_URL)
+    settings = (TOKEN, CHANNEL, MENTION, API_URL, daily_summary_setting(name))
 
 
 def _mark_sent(thread: ThreadState, notice: Notification) -> ThreadState:

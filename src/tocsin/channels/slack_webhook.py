@@ -8,7 +8,7 @@ import re
 
 from tocsin.channels.json_client import encode_json
 from tocsin.channels.port import NotificationError, Transport
-from tocsin.channels.settings import SettingValues
+from tocsin.channels.settings import SettingValues, daily_summary_setting
 from tocsin.channels.slack_api import BAD_BLOCKS, JSON_CONTENT_TYPE, TIMEOUT
 from tocsin.channels.slack_errors import SlackError, transport_error
 from tocsin.channels.slack_message import follow_up_message, incident_message
@@ -80,4 +80,4 @@ class SlackWebhook(SlackKind):
     name = "slack_webhook"
     title = "Slack (incoming webhook)"
     channel_class = SlackWebhookChannel
-    settings = (WEBHOOK_URL, MENTION)
+    settings = (WEBHOOK_URL, MENTION, daily_summary_setting(name))

@@ -43,6 +43,8 @@ COLOURS: Final[Mapping[MessageStyle, int]] = {
 def choose_style(notice: Notification) -> MessageStyle:
     """Choose a notification's visual style from its incident's severity and state."""
     incident = notice.incident
+    if notice.summary is not None:
+        return MessageStyle(notice.summary.severity)
     if notice.is_test_or_report:
         return MessageStyle.INFO if notice.is_report else MessageStyle.TEST
     if incident.open:

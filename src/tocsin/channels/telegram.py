@@ -12,7 +12,7 @@ from tocsin.channels import texts
 from tocsin.channels.json_client import JsonClient, ResponseError
 from tocsin.channels.links import collect_links
 from tocsin.channels.port import ChannelKind, NotificationError, Transport
-from tocsin.channels.settings import Setting, SettingType, SettingValues
+from tocsin.channels.settings import Setting, SettingType, SettingValues, daily_summary_setting
 from tocsin.channels.style import get_status_emoji, needs_attention
 from tocsin.domain.alerts.notification import Notification, NotificationType
 from tocsin.domain.jobs.model import Json
@@ -164,6 +164,7 @@ class Telegram(ChannelKind):
             form=SettingType.URL,
             default="https://api.telegram.org",
         ),
+        daily_summary_setting(name),
     )
 
 

@@ -6,7 +6,7 @@ from typing import Final
 from tocsin.channels.json_client import JsonClient, encode_json
 from tocsin.channels.links import execution_url
 from tocsin.channels.port import ChannelKind, Transport
-from tocsin.channels.settings import Setting, SettingType, SettingValues
+from tocsin.channels.settings import Setting, SettingType, SettingValues, daily_summary_setting
 from tocsin.channels.texts import format_headline, mask_credentials_cached
 from tocsin.channels.webhook_template import (
     LineTemplate,
@@ -129,6 +129,7 @@ class Webhook(ChannelKind):
             example='{"text": "{{ title }} {{ url }}"}',
             section=_CUSTOM,
         ),
+        daily_summary_setting(name),
     )
 
     def validate(self, settings: Mapping[str, Json]) -> list[FieldProblem]:

@@ -26,7 +26,7 @@ _TEMPLATE_NAME = re.compile(r"[.$]?[A-Za-z_][A-Za-z_.]*\s*(\|.*)?")
 def event_type(notice: Notification) -> str:
     """Return the ``type`` of a webhook's event."""
     if notice.summary is not None:
-        return "reliability.digest"
+        return notice.summary.event
     if notice.output is not None:
         return "execution.output"
     event = notice.notification_type

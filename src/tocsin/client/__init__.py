@@ -8,6 +8,7 @@ uses relative imports.
 __all__ = [
     "AsyncClient",
     "Attempt",
+    "AttentionItem",
     "Backfill",
     "BackfillPreview",
     "BadSignature",

@@ -16,6 +16,7 @@ from .errors import TryLater as TryLater
 from .errors import Unauthorized as Unauthorized
 from .errors import Unreachable as Unreachable
 from .models import Attempt as Attempt
+from .models import AttentionItem as AttentionItem
 from .models import Backfill as Backfill
 from .models import BackfillPreview as BackfillPreview
 from .models import Calendar as Calendar

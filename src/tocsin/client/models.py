@@ -346,6 +346,37 @@ class Incident:
 
 
 @dataclass(frozen=True, kw_only=True)
+class AttentionItem:
+    """An open incident, the undone work of one job, or a channel that fails."""
+
+    kind: str
+    """``incident``, ``undone`` or ``channel``."""
+    severity: str
+    incident: int | None
+    """The incident's number."""
+    names: Sequence[str]
+    """Up to three jobs, monitors or components, or the channel."""
+    problem: str
+    error: str | None
+    since: datetime
+    data: Mapping[str, Any] = field(repr=False, compare=False)
+
+    @classmethod
+    def of(cls, data: Mapping[str, Any]) -> "AttentionItem":
+        """Build an item from its JSON object in an API response."""
+        return cls(
+            kind=data["kind"],
+            severity=data["severity"],
+            incident=data["incident"],
+            names=tuple(data["names"]),
+            problem=data["problem"],
+            error=data["error"],
+            since=parse_instant(data["since"]),
+            data=data,
+        )
+
+
+@dataclass(frozen=True, kw_only=True)
 class IncidentEvent:
     """An entry of an incident's timeline."""
 

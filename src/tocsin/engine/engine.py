@@ -201,7 +201,7 @@ class Engine:
             monitor_keep=options.monitor_retention,
             trusts=trusts,
         )
-        self.digests = DigestScheduler(store=store, clock=clock)
+        self.digests = DigestScheduler(store=store, clock=clock, timezone=options.timezone)
         self.audit_retention = AuditRetention(
             store=store, keep=options.audit_retention, new_id=new_entry_id, trusts=trusts
         )

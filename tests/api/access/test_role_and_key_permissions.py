@@ -68,6 +68,7 @@ NEEDS = {
     ("POST", "/api/v1/jobs/{ref}/backfills:preview"): "read",
     ("POST", "/api/v1/jobs/{ref}/backfills:cancel"): "cancel",
     ("GET", "/api/v1/jobs/{ref}/periods:summary"): "read",
+    ("GET", "/api/v1/attention"): "read",
     ("GET", "/api/v1/undone"): "read",
     ("POST", "/api/v1/undone:dismiss"): "trigger",
     ("POST", "/api/v1/jobs/{ref}/edits:preview"): "define",
@@ -152,6 +153,7 @@ NEEDS = {
     },
     ("POST", "/api/v1/incidents/{ref}/acknowledge"): "acknowledge",
     ("POST", "/api/v1/incidents/{ref}/close"): "acknowledge",
+    ("POST", "/api/v1/incidents/{ref}/accept"): "define",
     ("POST", "/api/v1/incidents/{ref}/retry"): "retry",
     **{
         ("POST", f"/api/v1/{kind}/{{ref}}/silence"): "acknowledge"

@@ -1,4 +1,4 @@
-"""Descriptions of the problems that ``GET /alerting`` reports."""
+"""Descriptions of the problems that ``GET /alerting`` and ``GET /attention`` report."""
 
 from collections.abc import Mapping
 from itertools import groupby
@@ -6,9 +6,13 @@ from typing import Any
 
 from rich.text import Text
 
-from tocsin.cli.display.output import DetailView, single_line
+from tocsin.cli.common.times import format_relative_time, now_ms
+from tocsin.cli.display.output import DetailView, ListTable, console, print_note, single_line
 
 LISTED_PER_KIND = 3
+LISTED_ITEMS = 20
+
+_STYLES = {"critical": "red", "warning": "yellow"}
 
 
 def describe_delivery_problems(alerting: Mapping[str, Any]) -> list[str]:
@@ -46,3 +50,31 @@ def add_problem_rows(table: DetailView, alerting: Mapping[str, Any]) -> None:
         shown += len(listed)
     if more := alerting.get("problem_count", 0) - shown:
         table.add("", f"and {more:,} more; see `tocsin incidents list`")
+
+
+def print_attention(attention: Mapping[str, Any]) -> None:
+    """Print the items of a ``GET /attention`` response, if it has any."""
+    if not (items := attention.get("items")):
+        return
+    columns = "NEEDS ATTENTION", "PROBLEM", "SINCE", "INCIDENT", "ERROR"
+    table = ListTable(*columns, flexible=columns[:1], right=("INCIDENT",), below="ERROR")
+    now = now_ms()
+    for item in items:
+        others = len(item["names"]) + item["more"] - 1
+        name = "channel " * (item["kind"] == "channel") + "".join(item["names"][:1])
+        problem = item["problem"].replace("_", " ")
+        if item["kind"] == "undone" or (item["count"] > 1 and not others):
+            problem += f" ({item['count']:,})"
+        handled = [state for state in ("acknowledged", "silenced", "muted") if item[state]]
+        style = "dim" if handled else _STYLES.get(item["severity"], "")
+        table.add(
+            single_line(name + f" and {others:,} more" * (others > 0)),
+            Text(", ".join([problem, *handled[:1]]), style=style),
+            format_relative_time(item["since"], now),
+            str(item["incident"] or ""),
+            single_line(item["error"] or ""),
+        )
+    console().print()
+    table.print()
+    if more := attention["total"] - len(items):
+        print_note(f"and {more:,} more; see `tocsin incidents list` and `tocsin undone`")

@@ -3,7 +3,12 @@
 import typer
 from rich.text import Text
 
-from tocsin.cli.alerts.status import add_problem_rows, describe_delivery_problems
+from tocsin.cli.alerts.status import (
+    LISTED_ITEMS,
+    add_problem_rows,
+    describe_delivery_problems,
+    print_attention,
+)
 from tocsin.cli.common.failure import ExitCode
 from tocsin.cli.common.parameters import DEFAULT_SERVER, AsJson, Server
 from tocsin.cli.common.times import format_elapsed, format_relative_time, now_ms
@@ -21,7 +26,7 @@ from tocsin.cli.remote.api import connect
 
 
 def status(server: Server = DEFAULT_SERVER, as_json: AsJson = False) -> None:
-    """Show the server's readiness, problems and next runs. Fails if it is not ready."""
+    """Show what needs attention, and the next runs. Fails if the server is not ready."""
     with connect(server) as client:
         response = client.get_health("/readyz")
         try:
@@ -37,6 +42,7 @@ def status(server: Server = DEFAULT_SERVER, as_json: AsJson = False) -> None:
             "cluster": client.get_optional("/cluster") or {},
             "alerting": client.get_optional("/alerting") or {},
             "undone": (client.get_optional("/undone", limit=1) or {}).get("total"),
+            "attention": client.get_optional("/attention", limit=LISTED_ITEMS) or {},
         }
     if as_json:
         print_json(report)
@@ -84,6 +90,7 @@ def _print_status(report: Item) -> None:
         style = "green" if ratio == 1 else "yellow"
         table.add("Success", Text(f"{100 * ratio:.4g} %", style=style))
     table.print()
+    print_attention(report["attention"])
     fires = stats.get("next_fires") or []
     if fires:
         now = now_ms()

@@ -1,11 +1,11 @@
 """The top-level API client, which gives access to jobs, executions, monitors and events."""
 
-from collections.abc import AsyncIterator
+from collections.abc import AsyncIterator, Sequence
 from typing import Any
 
 import httpx
 
-from ..models import Event
+from ..models import AttentionItem, Event
 from .backfills import AsyncBackfills
 from .calendars import AsyncCalendars
 from .incidents import AsyncIncidents
@@ -53,6 +53,11 @@ class AsyncClient:
         await self._transport.aclose()
 
     close = aclose
+
+    async def attention(self, *, limit: int = 100) -> Sequence[AttentionItem]:
+        """Return the open incidents, undone work and failing channels, most urgent first."""
+        found = await self.request("GET", "/attention", limit=limit)
+        return [AttentionItem.of(item) for item in found["items"]]
 
     async def events(self, *types: str, since: str | None = None) -> AsyncIterator[Event]:
         """Yield events indefinitely, from now or after the event id ``since``."""

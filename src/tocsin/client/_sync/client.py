@@ -1,11 +1,11 @@
 """The top-level API client, which gives access to jobs, executions, monitors and events."""
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from typing import Any
 
 import httpx
 
-from ..models import Event
+from ..models import AttentionItem, Event
 from .backfills import Backfills
 from .calendars import Calendars
 from .incidents import Incidents
@@ -51,6 +51,11 @@ class Client:
     def close(self) -> None:
         """Close the connections."""
         self._transport.close()
+
+    def attention(self, *, limit: int = 100) -> Sequence[AttentionItem]:
+        """Return the open incidents, undone work and failing channels, most urgent first."""
+        found = self.request("GET", "/attention", limit=limit)
+        return [AttentionItem.of(item) for item in found["items"]]
 
     def events(self, *types: str, since: str | None = None) -> Iterator[Event]:
         """Yield events indefinitely, from now or after the event id ``since``."""

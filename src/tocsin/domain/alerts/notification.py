@@ -26,20 +26,25 @@ class NotificationType(StrEnum):
     BOARD = "board"
     """A history entry of a channel: status board updates failed, or work again."""
     DIGEST = "digest"
-    """A periodic reliability report, which belongs to no incident."""
+    """A reliability report or a daily summary, which belongs to no incident."""
     OUTPUT = "output"
     """The output of a run, which belongs to no incident."""
 
 
 class ReportSummary(Value, frozen=True, kw_only=True):
-    """The content of a periodic reliability report that is sent to a channel."""
+    """The content of a reliability report or a daily summary that is sent to a channel."""
 
     title: str
     lines: tuple[str, ...]
     path: str
     """The URL path of the full report."""
     data: dict[str, Any]
-    """The report's statistics as JSON, for webhooks."""
+    """The content as JSON, for webhooks."""
+    event: str = "reliability.digest"
+    """The ``type`` of the webhook's event."""
+    severity: Severity = Severity.INFO
+    timezone: str = "UTC"
+    """The time zone of the times in ``lines``."""
 
 
 class RunOutput(Value, frozen=True, kw_only=True):
@@ -88,13 +93,13 @@ class Notification:
     ends_digest: bool = False
     """Whether this only closes the alert that a digest opened. Only paging services need that."""
     summary: ReportSummary | None = None
-    """The content, if this message is a periodic reliability report."""
+    """The content, if this message is a reliability report or a daily summary."""
     output: RunOutput | None = None
     """The content, if this message is the output of a run."""
 
     @property
     def is_report(self) -> bool:
-        """Whether this is a reliability report or the output of a run, which pages nobody."""
+        """Whether this is a report, a summary or the output of a run, which pages nobody."""
         return self.summary is not None or self.output is not None
 
     @property

@@ -128,7 +128,7 @@ class Outbox:
         elif isinstance(message.summary, QueuedOutput):
             notification = self._build_output_notification(message, message.summary)
         elif message.summary is not None:
-            notification = self._build_reliability_digest(message.namespace, message.summary)
+            notification = self._build_scheduled_message(message.namespace, message.summary)
         else:
             notification = self._build_incident_digest(message)
         incident = await self._add_open_periods(notification.incident)
@@ -191,8 +191,9 @@ class Outbox:
         return replace(incident, subjects=tuple(subjects))
 
     async def _add_last_successes(self, incident: Incident) -> Incident:
-        """Find when missed subjects last succeeded. The message is sent even if that fails."""
-        missed = [subject for subject in incident.down if subject.trouble is AlertType.MISSED]
+        """Add the last successes of missed and unproven subjects, if they can be loaded."""
+        types = {AlertType.MISSED, AlertType.UNPROVEN}
+        missed = [subject for subject in incident.down if subject.trouble in types]
         found: dict[str, Millis | None] = {}
         try:
             for subject in missed[:MAX_LAST_SUCCESSES]:
@@ -279,10 +280,11 @@ class Outbox:
             ends_digest=not parts,
         )
 
-    def _build_reliability_digest(self, namespace: str, queued: QueuedSummary) -> Notification:
+    def _build_scheduled_message(self, namespace: str, queued: QueuedSummary) -> Notification:
         key = f"digest.{namespace}.{queued.name}.{queued.period_end}"
+        timezone = queued.summary.timezone
         return replace(
-            make_test_notification(namespace, self._clock.now(), key, timezone="UTC"),
+            make_test_notification(namespace, self._clock.now(), key, timezone=timezone),
             notification_type=NotificationType.DIGEST,
             url=page_url(self._public_url, namespace, queued.summary.path),
             repeated=queued.tries > 0,

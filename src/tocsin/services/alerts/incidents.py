@@ -6,6 +6,7 @@ from functools import partial
 from typing import Protocol
 
 from tocsin.domain.access.audit import AuditEntry, AuditSubject
+from tocsin.domain.alerts.attention import AttentionList
 from tocsin.domain.alerts.incident import Severity, Subject, SubjectKind
 from tocsin.domain.alerts.incident_lifecycle import acknowledge_incident, close_manually
 from tocsin.domain.alerts.incident_state import IncidentState
@@ -16,6 +17,7 @@ from tocsin.domain.instant import Millis
 from tocsin.services.common.scope import AuditedService, CallerScope
 from tocsin.store.port import (
     AlertStore,
+    AttentionStore,
     AuditStore,
     ComponentStore,
     DocumentStore,
@@ -31,6 +33,7 @@ from tocsin.store.port.documents import DocumentKind
 
 class _Store(
     AlertStore,
+    AttentionStore,
     AuditStore,
     ComponentStore,
     DocumentStore,
@@ -137,6 +140,12 @@ class IncidentService(AuditedService[_Store]):
                     updated_at=monitor.monitor.updated_at,
                 )
         return found
+
+    async def list_attention(self, limit: int) -> AttentionList:
+        """List the most urgent of what needs attention, as far as the caller may see it."""
+        return await self._store.list_attention(
+            self._scope.namespace, now=self._now(), any_tags=self._scope.any_tags, limit=limit
+        )
 
     async def count_open(self) -> int:
         """Count all open incidents of the namespace, regardless of the caller's tags."""

@@ -105,6 +105,8 @@ def _conceal(value: Any, parents: _Parents) -> Any:
         record["description"] = _conceal_text(text, _AWAITED, parents)
     elif record.get("caused_by") and record["kind"] == JOB and record["error"]:  # In an incident.
         record["error"] = _conceal_text(value["error"], _AWAITED, parents)
+    elif record.get("waits_for_parent") and record["error"]:  # In what needs attention.
+        record["error"] = _conceal_text(record["error"], _AWAITED, parents)
     elif INHERITED_SCHEDULE in record and record["after"][0] != value["after"][0]:
         schedule = record["schedule"]
         if "description" in schedule:

@@ -16,6 +16,7 @@ from typing import Protocol
 from tocsin.domain.jobs.lifecycle import JobView, NewJob
 from tocsin.store.port.access import AccessStore, AuditQuery, AuditStore, KeyCount, KeyReader
 from tocsin.store.port.alerts import AlertStore, DeliveryStore, JobAlertStore
+from tocsin.store.port.attention import AttentionStore
 from tocsin.store.port.backfills import BackfillReader, BackfillStore
 from tocsin.store.port.claims import (
     OVERDUE_AFTER,
@@ -75,6 +76,7 @@ __all__ = [
     "AccessStore",
     "AdmissionCheck",
     "AlertStore",
+    "AttentionStore",
     "AuditQuery",
     "AuditStore",
     "BackfillReader",
@@ -156,6 +158,7 @@ class Store(
     MonitorStore,
     SourceStore,
     AlertStore,
+    AttentionStore,
     ComponentStore,
     OutboxStore,
     DocumentStore,

@@ -24,7 +24,7 @@ class MessagePart:
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class QueuedSummary:
-    """A scheduled reliability report that is queued for sending to a channel."""
+    """A reliability report or a daily summary that is queued for sending to a channel."""
 
     name: str
     period_end: Day
@@ -58,7 +58,7 @@ class Message:
     """Empty for the end of a digest."""
     digest: str | None
     summary: QueuedSummary | QueuedOutput | None = None
-    """Set instead of ``parts`` for a reliability digest or the output of a run."""
+    """Set instead of ``parts`` for a report, a daily summary or the output of a run."""
 
 
 class OutboxStore(Protocol):

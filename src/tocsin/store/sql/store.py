@@ -14,6 +14,7 @@ from tocsin.store.port.dependencies import DependencyChanges
 from tocsin.store.port.jobs import UnfinishedBatch
 from tocsin.store.sql.access.people import SqlPeople
 from tocsin.store.sql.access.store import SqlAccess
+from tocsin.store.sql.alerts.attention import SqlAttention
 from tocsin.store.sql.alerts.outbox import SqlOutbox
 from tocsin.store.sql.alerts.store import SqlAlerts
 from tocsin.store.sql.backfills.store import SqlBackfills
@@ -67,6 +68,7 @@ class SqlStore(
     SqlMonitors,
     SqlSources,
     SqlAlerts,
+    SqlAttention,
     SqlComponents,
     SqlOutbox,
     SqlDocuments,

@@ -1,14 +1,18 @@
-"""The outbox entries of reliability digests, which send a report to a channel on a schedule.
+"""The outbox entries of scheduled messages: reliability digests and daily summaries.
 
 They are unrelated to the digests that combine incidents. Every write holds the incident lock.
 """
 
+from collections.abc import Mapping
+
 from sqlalchemy import ColumnElement, Connection, bindparam, delete, select, update
 
+from tocsin.domain.alerts.daily_summary import is_summarized
 from tocsin.domain.alerts.due_notifications import retry_delay
 from tocsin.domain.alerts.notification import ReportSummary
 from tocsin.domain.instant import Millis
 from tocsin.domain.reliability.period import Day
+from tocsin.store.port.attention import LastSummary
 from tocsin.store.port.documents import Document, DocumentKind
 from tocsin.store.port.outbox import QueuedSummary
 from tocsin.store.sql.alerts.outbox_rows import load_channels, schedule_channel_check
@@ -20,6 +24,8 @@ from tocsin.store.sql.reliability.tables import reliability_digests as digests
 from tocsin.store.sql.resources.lookup import load_documents
 
 _SUMMARY = StructCodec(ReportSummary)
+_DAILY = "daily:"
+"""Precedes a channel's name in the row of its daily summary. No digest has a colon in its name."""
 _PENDING = digests.c.due_at.is_not(None)
 _NEXT = (
     select(digests)
@@ -49,17 +55,61 @@ def queue_digest_message(
     """
     conn = tx.conn
     lock_incidents(conn)
-    namespace, channel = digest.namespace, str(digest.data["channel"])
-    current = digest in load_documents(conn, namespace, DocumentKind.DIGEST)
+    current = digest in load_documents(conn, digest.namespace, DocumentKind.DIGEST)
     if not current or last_queued_period(conn, digest) >= period_end:
         return False
-    row = {"namespace": namespace, "name": digest.name, "channel": channel, "tries": 0}
-    message = {"period_end": period_end, "due_at": now, "data": _SUMMARY.dump(summary)}
-    upsert_rows(conn, digests, [row | message])
-    state = load_channels(conn, namespace).get(channel)
-    schedule_channel_check(conn, namespace, channel, state, now)
-    tx.alerts.wake = True
+    row = {"name": digest.name, "period_end": period_end}
+    _save_message(tx, digest.namespace, str(digest.data["channel"]), row, summary, now=now)
     return True
+
+
+def daily_summary_name(channel: str) -> str:
+    """Return the name under which a channel's daily summary is queued."""
+    return _DAILY + channel
+
+
+def load_last_summaries(conn: Connection) -> Mapping[tuple[str, str], LastSummary]:
+    """Return the last daily summary of each channel, by namespace and name."""
+    query = select(*digests.c["namespace", "channel", "period_end", "due_at"])
+    return {
+        (row.namespace, row.channel): LastSummary(row.period_end, row.due_at is not None)
+        for row in conn.execute(query.where(digests.c.name.startswith(_DAILY)))
+    }
+
+
+def queue_daily_summary(
+    tx: Transaction, channel: Document, summary: ReportSummary | None, *, day: Day, now: Millis
+) -> bool:
+    """Queue a channel's summary of a day, or record that it has none; see ``AttentionStore``."""
+    conn, namespace, name = tx.conn, channel.namespace, daily_summary_name(channel.name)
+    lock_incidents(conn)
+    last = conn.scalar(select(digests.c.period_end).where(*_key_conditions(namespace, name)))
+    current = channel in load_documents(conn, namespace, DocumentKind.CHANNEL)
+    if not current or is_summarized(day, last):
+        return False
+    row = {"name": name, "period_end": day}
+    _save_message(tx, namespace, channel.name, row, summary, now=now)
+    return True
+
+
+def _save_message(
+    tx: Transaction,
+    namespace: str,
+    channel: str,
+    key: Mapping[str, object],
+    summary: ReportSummary | None,
+    *,
+    now: Millis,
+) -> None:
+    """Replace the row that ``key`` names. Without a ``summary``, it has nothing to send."""
+    row = {"namespace": namespace, "channel": channel, "tries": 0, **key}
+    if summary is None:
+        upsert_rows(tx.conn, digests, [row | {"due_at": None, "data": ""}])
+        return
+    upsert_rows(tx.conn, digests, [row | {"due_at": now, "data": _SUMMARY.dump(summary)}])
+    state = load_channels(tx.conn, namespace).get(channel)
+    schedule_channel_check(tx.conn, namespace, channel, state, now)
+    tx.alerts.wake = True
 
 
 def next_digest_message(conn: Connection, namespace: str, channel: str) -> QueuedSummary | None:
@@ -101,6 +151,6 @@ def end_attempt(
 
 
 def discard_digest_message(conn: Connection, namespace: str, name: str, *, deleted: bool) -> None:
-    """Discard a scheduled report's unsent message after an edit, or its row after deletion."""
+    """Discard a scheduled message after an edit, or its row after deletion."""
     entry = delete(digests).where(*_key_conditions(namespace, name))
     conn.execute(entry if deleted else entry.where(_PENDING))

@@ -121,7 +121,7 @@ def _incident_conditions(query: IncidentQuery) -> list[Any]:
         same = subjects.subject_id == query.subject if is_id(query.subject) else named
         conditions.append(_has_subject(same))
     if query.any_tags is not None:
-        conditions.append(_has_subject(_any_tag_condition(query.any_tags)))
+        conditions.append(_has_subject(any_tag_condition(query.any_tags)))
     return conditions
 
 
@@ -132,7 +132,7 @@ def _has_subject(condition: ColumnElement[bool]) -> ColumnElement[bool]:
     return found.limit(1).correlate(incidents).scalar_subquery().is_not(None)
 
 
-def _any_tag_condition(tags: Sequence[str]) -> ColumnElement[bool]:
+def any_tag_condition(tags: Sequence[str]) -> ColumnElement[bool]:
     """Build a coarse SQL filter for incident members whose JSON contains any of the tags."""
     data = incident_subjects.c.data
     return or_(false(), *(data.contains(dump_json(tag), autoescape=True) for tag in tags))
@@ -146,7 +146,7 @@ def _load_view_filtered_by_tags(
     Returns ``None`` if none match, or if ``required`` (an id or name) is not among the matches.
     """
     rows = select(incident_subjects.c.data).where(
-        incident_subjects.c.incident_id == incident.id, _any_tag_condition(tags)
+        incident_subjects.c.incident_id == incident.id, any_tag_condition(tags)
     )
     visible = [
         member

@@ -105,6 +105,19 @@ def entry_row(entry: OutboxEntry, namespace: str) -> dict[str, object]:
     }
 
 
+def load_alert_times(
+    conn: Connection, incident_ids: Collection[str], channel: str
+) -> dict[str, Millis]:
+    """Return when a channel last got an alert or a reminder of each of these incidents."""
+    query = select(notices.c.data).where(notices.c.channel == channel, notices.c.data.is_not(None))
+    rows = (
+        data
+        for part in sorted_chunks(incident_ids)
+        for data in conn.scalars(query.where(notices.c.incident_id.in_(part)))
+    )
+    return {entry.incident_id: entry.alerted_at for entry in _ENTRY.load_readable(rows)}
+
+
 def load_channels(conn: Connection, namespace: str) -> dict[str, ChannelState]:
     """Load the stored sending states of a namespace's alert channels, by channel name."""
     rows = conn.execute(_CHANNELS, {"of": namespace})

@@ -47,14 +47,15 @@ reliability_incidents = Table(
     sqlite_with_rowid=False,
 )
 
-# The outbox entry of each digest: its newest message, pending unless `due_at` is NULL.
+# The outbox entry of each digest, and of each channel's daily summary: its newest message, pending
+# unless `due_at` is NULL.
 reliability_digests = Table(
     "reliability_digests",
     metadata,
     Column("namespace", Name, primary_key=True),
     Column("name", Name, primary_key=True),
     Column("channel", Name, nullable=False),
-    # The day after the period that the message covers.
+    # The day after the period that the message covers; for a daily summary, its own day.
     Column("period_end", Integer, nullable=False),
     Column("due_at", BigInteger),
     Column("tries", Integer, nullable=False),

@@ -6,6 +6,7 @@ from sqlalchemy import Connection, delete
 from typing_extensions import override
 
 from tocsin.domain.access.audit import AuditEntry
+from tocsin.domain.alerts.daily_summary import SETTING, gets_daily_summary
 from tocsin.domain.schedule import schedule_from_json
 from tocsin.store.port.documents import (
     Document,
@@ -14,7 +15,7 @@ from tocsin.store.port.documents import (
     ResourceUser,
 )
 from tocsin.store.sql.access.audit import write_audit
-from tocsin.store.sql.alerts.digest_messages import discard_digest_message
+from tocsin.store.sql.alerts.digest_messages import daily_summary_name, discard_digest_message
 from tocsin.store.sql.alerts.incidents import request_incident_review
 from tocsin.store.sql.alerts.outbox import delete_channel_state, resend_open_incidents
 from tocsin.store.sql.alerts.outbox_rows import retry_failed_messages
@@ -93,6 +94,9 @@ class SqlDocuments(SqlCalendarEdits, DocumentStore):
             request_incident_review(tx, document.namespace)
             if document.kind is DocumentKind.DIGEST:
                 discard_digest_message(conn, document.namespace, document.name, deleted=False)
+            if is_channel and not (document.enabled and gets_daily_summary(document.data)):
+                name = daily_summary_name(document.name)
+                discard_digest_message(conn, document.namespace, name, deleted=False)
             if moved:
                 resend_open_incidents(tx, document.namespace, document.name, document.updated_at)
             if is_channel:
@@ -115,6 +119,7 @@ class SqlDocuments(SqlCalendarEdits, DocumentStore):
             request_incident_review(tx, namespace)
             if kind is DocumentKind.CHANNEL:
                 delete_channel_state(conn, namespace, name)
+                discard_digest_message(conn, namespace, daily_summary_name(name), deleted=True)
             if kind is DocumentKind.OWNER:
                 delete_record(conn, namespace, name)
             if kind is DocumentKind.POOL:
@@ -131,6 +136,13 @@ def _destination_changed(conn: Connection, channel: Document) -> bool:
     for old in load_documents(conn, channel.namespace, DocumentKind.CHANNEL):
         # Re-encrypting the credentials keeps `updated_at`.
         if old.name == channel.name and old.updated_at != channel.updated_at:
-            edited = any(old.data.get(key) != channel.data.get(key) for key in ("kind", "settings"))
-            return edited or old.sealed != channel.sealed
+            return _get_destination(old) != _get_destination(channel)
     return False
+
+
+def _get_destination(channel: Document) -> tuple[object, ...]:
+    """Return what decides where a channel's alerts go, which the daily summary does not."""
+    settings = channel.data.get("settings")
+    if isinstance(settings, dict):
+        settings = {name: value for name, value in settings.items() if name != SETTING}
+    return channel.data.get("kind"), settings, channel.sealed

@@ -1,0 +1,175 @@
+"""The list of what needs attention: open incidents, undone work, and channels that fail.
+
+The API, ``tocsin status`` and the daily summary all show this list, in the order of ``urgency``.
+"""
+
+from collections.abc import Sequence
+from dataclasses import dataclass, replace
+from enum import StrEnum
+from typing import NamedTuple
+
+from tocsin.domain.alerts.incident import AlertType, Severity, SubjectKind
+from tocsin.domain.alerts.incident_lifecycle import ACKNOWLEDGED_FOR
+from tocsin.domain.alerts.incident_state import IncidentState
+from tocsin.domain.alerts.rules_and_silences import SEVERITY_RANK, Alert, AlertPolicy
+from tocsin.domain.alerts.subjects import as_subject
+from tocsin.domain.instant import Millis
+from tocsin.domain.jobs.model import Job
+from tocsin.domain.periods.descriptions import describe_period
+from tocsin.domain.periods.state import Period
+from tocsin.domain.targets.description import one_line_cause
+
+MAX_NAMES = 3
+
+
+class AttentionKind(StrEnum):
+    """What an item of the list is about. Among equally severe items, they come in this order."""
+
+    CHANNEL = "channel"
+    INCIDENT = "incident"
+    UNDONE = "undone"
+
+
+_KIND_RANK = {kind: rank for rank, kind in enumerate(AttentionKind)}
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class AttentionItem:
+    """An open incident, the undone work of one job, or a channel whose last message failed."""
+
+    kind: AttentionKind
+    id: str
+    """The id of the incident or job, or the name of the channel."""
+    severity: Severity
+    names: tuple[str, ...] = ()
+    """The first jobs, monitors or components that it concerns, or the channel."""
+    more: int = 0
+    """How many others it concerns."""
+    problem: str = ""
+    """An ``AlertType`` for an incident, ``undone`` for undone work, ``failing`` for a channel."""
+    count: int = 1
+    """The first subject's failures in a row, or the job's entries on the list of undone work."""
+    error: str | None = None
+    """The latest error, on one line and with credentials masked."""
+    waits_for_parent: bool = False
+    """Whether ``error`` is about a wait for parents, which a limited key may not see."""
+    since: Millis
+    """When it began; for a channel, when its last message failed."""
+    changed_at: Millis = 0
+    """When it last changed or failed again. Unproven results never change, and have 0."""
+    incident: int | None = None
+    """The incident's number."""
+    acknowledged: bool = False
+    """Whether somebody has acknowledged it within the last 24 hours."""
+    silenced: bool = False
+    muted: bool = False
+    channels: tuple[str, ...] = ()
+    """The channels to which it is routed; empty for a failing channel."""
+    covers: frozenset[str] = frozenset()
+    """The ids of the jobs, and the names of the failing channels, that its alerts mention."""
+
+    @property
+    def urgency(self) -> tuple[bool, int, int, int, str]:
+        """The sort key: what nobody has dealt with first, then by severity, kind and newest."""
+        return (
+            self.acknowledged or self.silenced or self.muted,
+            -SEVERITY_RANK[self.severity],
+            _KIND_RANK[self.kind],
+            -(self.incident or self.since),
+            self.id,
+        )
+
+
+class AttentionList(NamedTuple):
+    """The most urgent items, and the number of all."""
+
+    items: Sequence[AttentionItem]
+    total: int
+
+
+def incident_item(state: IncidentState, now: Millis) -> AttentionItem:
+    """Build the item of an open incident, without its subjects. That suffices to sort it."""
+    acknowledged_at = state.acknowledged_at
+    return AttentionItem(
+        kind=AttentionKind.INCIDENT,
+        id=state.id,
+        severity=state.severity,
+        since=state.opened_at,
+        incident=state.number,
+        acknowledged=acknowledged_at is not None and now - acknowledged_at < ACKNOWLEDGED_FOR,
+        silenced=state.silenced,
+        muted=state.muted,
+        channels=state.channels,
+        covers=frozenset(name for name, _ in state.unreached),
+    )
+
+
+def add_subjects(item: AttentionItem, alerts: Sequence[Alert], down: int) -> AttentionItem:
+    """Complete an incident's item from the alerts of some of its ``down`` subjects, causes first.
+
+    Silenced and muted subjects are left out, unless there are no others.
+    """
+    if not alerts:
+        return item
+    audible = [alert for alert in alerts if not (alert.silenced or alert.muted)] or alerts
+    subjects = [alert.subject for alert in audible]
+    first, named = subjects[0], subjects[:MAX_NAMES]
+    changes = (subject.last_at for subject in subjects if subject.trouble is not AlertType.UNPROVEN)
+    return replace(
+        item,
+        names=tuple(subject.name for subject in named),
+        more=max(0, down - (len(alerts) - len(audible)) - len(named)),
+        problem=first.trouble.value,
+        count=first.count,
+        error=one_line_cause(first.error),
+        waits_for_parent=first.kind is SubjectKind.JOB and bool(first.caused_by),
+        since=min(subject.since for subject in subjects),
+        changed_at=max(changes, default=0),
+        covers=item.covers.union(subject.id for subject in subjects),
+    )
+
+
+def undone_item(
+    job: Job, count: int, listed: tuple[Millis, Millis], policy: AlertPolicy, now: Millis
+) -> AttentionItem:
+    """Build the item of a job's undone work, which is routed like a warning about the job.
+
+    ``listed`` has the times at which its first and its last entry got on the list.
+    """
+    alert = policy.evaluate(replace(as_subject(job), trouble=AlertType.DEGRADED), None, now)
+    return AttentionItem(
+        kind=AttentionKind.UNDONE,
+        id=job.id,
+        severity=alert.severity,
+        names=(job.name,),
+        problem="undone",
+        count=count,
+        since=listed[0],
+        changed_at=listed[1],
+        silenced=alert.silenced,
+        muted=alert.muted,
+        channels=alert.channels,
+    )
+
+
+def add_latest_period(item: AttentionItem, period: Period) -> AttentionItem:
+    """Complete the item of a job's undone work with the reason for its newest entry."""
+    return replace(
+        item,
+        error=one_line_cause(describe_period(period)),
+        waits_for_parent=bool(period.needs),
+    )
+
+
+def channel_item(name: str, error: str, failed_at: Millis) -> AttentionItem:
+    """Build the item of a channel whose last message failed. It is critical: alerts get lost."""
+    return AttentionItem(
+        kind=AttentionKind.CHANNEL,
+        id=name,
+        severity=Severity.CRITICAL,
+        names=(name,),
+        problem="failing",
+        error=one_line_cause(error),
+        since=failed_at,
+        changed_at=failed_at,
+    )

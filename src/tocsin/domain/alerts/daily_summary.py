@@ -1,0 +1,163 @@
+"""The daily summary: a message that repeats to a channel its part of what needs attention.
+
+An alert is sent once, and is easily overlooked. The summary says it again each morning, for as long
+as it lasts. If nothing needs attention, no message is sent.
+"""
+
+from collections.abc import Iterator, Mapping, Sequence
+from datetime import date, datetime, time, timedelta
+from typing import Any, assert_never
+
+from tocsin.domain.alerts.attention import AttentionItem, AttentionKind
+from tocsin.domain.alerts.incident import AlertType
+from tocsin.domain.alerts.notification import ReportSummary
+from tocsin.domain.instant import DAY, SECOND, Millis, format_instant
+from tocsin.domain.reliability.period import Day
+from tocsin.domain.schedule.zones import to_local_datetime
+
+SETTING = "daily_summary"
+"""The name of the channel setting that turns the summary on or off."""
+
+ON_BY_DEFAULT = frozenset({"email", "slack", "slack_webhook", "teams", "discord", "telegram"})
+"""The kinds of channel that people read. The others may feed a program, or page somebody."""
+
+SEND_AT = time(8)
+"""The local time of day at which the summary is due."""
+
+STALE_AFTER: Millis = 7 * DAY
+"""What has not changed for this long is repeated only in the first summary of each week."""
+
+MAX_LINES = 10
+MAX_ITEMS = 100
+"""How many items the text of a summary lists, and how many its JSON for webhooks."""
+
+_MAX_ERROR = 200
+_EPOCH = date(1970, 1, 1)
+_IN_A_ROW = frozenset({AlertType.FAILED, AlertType.MISSED})
+
+
+def gets_daily_summary(channel: Mapping[str, Any]) -> bool:
+    """Whether a channel, given as its stored definition, is to get the daily summary."""
+    chosen = (channel.get("settings") or {}).get(SETTING)
+    return chosen if isinstance(chosen, bool) else channel.get("kind") in ON_BY_DEFAULT
+
+
+def local_day_of(now: Millis, timezone: str) -> Day:
+    """Return the local date of an instant, in days since 1970."""
+    return (to_local_datetime(now, timezone).date() - _EPOCH).days
+
+
+def summary_time(day: Day, timezone: str) -> Millis:
+    """Return when the summary of a local date is due."""
+    zone = to_local_datetime(day * DAY, timezone).tzinfo
+    return round(datetime.combine(_EPOCH + timedelta(day), SEND_AT, zone).timestamp()) * SECOND
+
+
+def is_summarized(day: Day, last: Day | None) -> bool:
+    """Whether a day needs no further summary, given the ``last`` day that had one.
+
+    Another node's time zone can be a day ahead. A later day comes from a clock that was wrong, and
+    must not stop the summaries until then.
+    """
+    return last is not None and day <= last <= day + 1
+
+
+def starts_week(day: Day, last: Day | None) -> bool:
+    """Whether a day's summary is the first of its week, which begins on Monday."""
+    return last is None or (day + 3) // 7 != (last + 3) // 7
+
+
+def select_items(
+    items: Sequence[AttentionItem],
+    channel: str,
+    alerted: Mapping[str, Millis],
+    now: Millis,
+    *,
+    weekly: bool,
+) -> list[AttentionItem]:
+    """Return the items to repeat to a channel today.
+
+    ``alerted`` gives, by incident id, when the channel last got an alert or a reminder.
+    """
+    own = [
+        item
+        for item in items
+        if (item.id != channel if item.kind is AttentionKind.CHANNEL else channel in item.channels)
+    ]
+
+    def is_known(item: AttentionItem) -> bool:
+        if item.kind is AttentionKind.CHANNEL:
+            return False
+        # A job's first entry of undone work came with an incident or a warning.
+        return item.acknowledged or now - (alerted.get(item.id) or item.since) < DAY
+
+    # An alert or an acknowledgement also stands for the undone work of the incident's jobs, and
+    # for the failing channels that the alert has named.
+    known = {key for item in own if is_known(item) for key in (item.id, *item.covers)}
+    return [
+        item
+        for item in own
+        if not (item.silenced or item.muted or item.id in known)
+        and (weekly or now - item.changed_at < STALE_AFTER)
+    ]
+
+
+def build_daily_summary(items: Sequence[AttentionItem], timezone: str) -> ReportSummary:
+    """Build the message for a channel's items, which are in order and not empty."""
+    others = sum(len(item.names) + item.more for item in items) - 1
+    lines = [line for item in items[:MAX_LINES] for line in _describe(item, timezone)]
+    if len(items) > MAX_LINES:
+        lines.append(f"and {len(items) - MAX_LINES:,} more")
+    names = {name for item in items for name in item.names}
+    others -= sum(len(item.names) for item in items) - len(names)
+    return ReportSummary(
+        title=f"Still needs attention: {_join_names(items[0].names[:1], others)}",
+        lines=tuple(lines),
+        path="/incidents" if all(item.incident for item in items) else "/",
+        data={"total": len(items), "items": [item_json(item) for item in items[:MAX_ITEMS]]},
+        event="attention.summary",
+        severity=items[0].severity,
+        timezone=timezone,
+    )
+
+
+def item_json(item: AttentionItem) -> dict[str, Any]:
+    """Render an item for the API and for webhooks."""
+    return {
+        "kind": item.kind.value,
+        "severity": item.severity.value,
+        "incident": item.incident,
+        "names": list(item.names),
+        "more": item.more,
+        "problem": item.problem,
+        "count": item.count,
+        "error": item.error,
+        "waits_for_parent": item.waits_for_parent,
+        "since": format_instant(item.since),
+        "acknowledged": item.acknowledged,
+        "silenced": item.silenced,
+        "muted": item.muted,
+    }
+
+
+def _describe(item: AttentionItem, timezone: str) -> Iterator[str]:
+    local = to_local_datetime(item.since, timezone)
+    names, since = _join_names(item.names, item.more), f"{local:%a} {local.day} {local:%b %H:%M}"
+    match item.kind:
+        case AttentionKind.INCIDENT:
+            repeated = item.count > 1 and item.problem in _IN_A_ROW and len(item.names) == 1
+            state = item.problem.replace("_", " ") + f" {item.count:,} runs in a row" * repeated
+            yield f"• {names}: {state} since {since} (incident {item.incident})"
+        case AttentionKind.UNDONE:
+            runs = f"{item.count:,} run{'s' * (item.count > 1)}"
+            yield f"• {names}: {runs} listed as undone work since {since}"
+        case AttentionKind.CHANNEL:
+            yield f"• The channel {names} could not be notified on {since}"
+        case _:
+            assert_never(item.kind)
+    if error := item.error:
+        yield error if len(error) <= _MAX_ERROR else f"{error[: _MAX_ERROR - 1]}…"
+
+
+def _join_names(names: Sequence[str], more: int) -> str:
+    return ", ".join(names) + f" and {more:,} more" * (more > 0)

@@ -1,0 +1,80 @@
+"""Queues the daily summary of each channel that gets one."""
+
+from collections import defaultdict
+from collections.abc import Mapping, Sequence
+from typing import Protocol
+
+import structlog
+
+from tocsin.domain.alerts.daily_summary import (
+    build_daily_summary,
+    gets_daily_summary,
+    is_summarized,
+    local_day_of,
+    select_items,
+    starts_week,
+    summary_time,
+)
+from tocsin.domain.errors import StoreUnavailable
+from tocsin.domain.instant import MINUTE, Millis
+from tocsin.store.port import AttentionStore, DocumentStore
+from tocsin.store.port.attention import LastSummary
+from tocsin.store.port.documents import Document, DocumentKind
+
+log = structlog.stdlib.get_logger("tocsin.alerts")
+
+
+class SummaryStore(AttentionStore, DocumentStore, Protocol):
+    """What ``queue_daily_summaries`` reads and writes."""
+
+
+async def queue_daily_summaries(store: SummaryStore, timezone: str, now: Millis) -> Millis:
+    """Queue today's summaries if they are due, and return when to call again.
+
+    After an outage, only today's is sent. A channel gets its first on the morning after its
+    creation.
+    """
+    day = local_day_of(now, timezone)
+    if now < (due_at := summary_time(day, timezone)):
+        return due_at
+    channels = [
+        channel
+        for channel in await store.list_documents(None, DocumentKind.CHANNEL)
+        if channel.enabled and channel.created_at < due_at and gets_daily_summary(channel.data)
+    ]
+    last = await store.last_summaries() if channels else {}
+    waiting = defaultdict(list)
+    for channel in channels:
+        before = last.get((channel.namespace, channel.name))
+        if not is_summarized(day, None if before is None else before.day):
+            waiting[channel.namespace].append(channel)
+    again_at = summary_time(day + 1, timezone)
+    for namespace, own in waiting.items():
+        try:
+            await _queue_for_namespace(store, own, last, timezone, now)
+        except StoreUnavailable:
+            raise
+        except Exception:
+            # A fault in one namespace's data must not keep the others from their summaries.
+            log.exception("alert.summary_failed", namespace=namespace)
+            again_at = now + MINUTE
+    return again_at
+
+
+async def _queue_for_namespace(
+    store: SummaryStore,
+    channels: Sequence[Document],
+    last: Mapping[tuple[str, str], LastSummary],
+    timezone: str,
+    now: Millis,
+) -> None:
+    namespace, day = channels[0].namespace, local_day_of(now, timezone)
+    items = (await store.list_attention(namespace, now=now)).items
+    for channel in channels:
+        before = last.get((namespace, channel.name))
+        # Today's summary replaces an unsent one, which may have been the weekly one.
+        weekly = starts_week(day, None if before is None or before.unsent else before.day)
+        alerted = await store.list_alert_times(namespace, channel.name) if items else {}
+        own = select_items(items, channel.name, alerted, now, weekly=weekly)
+        summary = build_daily_summary(own, timezone) if own else None
+        await store.queue_daily_summary(channel, summary, day=day, now=now)

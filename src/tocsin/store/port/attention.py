@@ -1,0 +1,49 @@
+"""The store contract for the list of what needs attention, and for its daily summaries."""
+
+from collections.abc import Mapping, Sequence
+from typing import NamedTuple, Protocol
+
+from tocsin.domain.alerts.attention import AttentionList
+from tocsin.domain.alerts.notification import ReportSummary
+from tocsin.domain.instant import Millis
+from tocsin.domain.reliability.period import Day
+from tocsin.store.port.documents import Document
+
+
+class LastSummary(NamedTuple):
+    """The last day for which a channel's daily summary was queued, or found to be empty."""
+
+    day: Day
+    unsent: bool
+
+
+class AttentionStore(Protocol):
+    """Reads what needs attention, and queues the messages that repeat it."""
+
+    async def list_attention(
+        self,
+        namespace: str,
+        *,
+        now: Millis,
+        any_tags: Sequence[str] | None = None,
+        limit: int | None = None,
+    ) -> AttentionList:
+        """Return a namespace's ``limit`` most urgent items, or all, from one snapshot.
+
+        With ``any_tags``, only the subjects and jobs that have one of them count, and no channel.
+        """
+
+    async def list_alert_times(self, namespace: str, channel: str) -> Mapping[str, Millis]:
+        """Return, by id, when a channel last got an alert or reminder of each open incident."""
+
+    async def last_summaries(self) -> Mapping[tuple[str, str], LastSummary]:
+        """Return the last daily summary of each channel that had one, by namespace and name."""
+
+    async def queue_daily_summary(
+        self, channel: Document, summary: ReportSummary | None, *, day: Day, now: Millis
+    ) -> bool:
+        """Queue a channel's summary of a day, or with ``None`` record that it needs none.
+
+        Either replaces an older summary that is unsent. Returns ``False``, and changes nothing, if
+        the day already has its summary or the channel has been edited since it was read.
+        """

@@ -1,0 +1,51 @@
+"""The list of what needs attention."""
+
+from tests.api.access.callers import guarded
+from tests.api.alerts.incidents import fail
+from tests.api.job_runs import fail as fail_together
+from tests.support.stores import InMemory
+
+ATTENTION = "/api/v1/attention"
+
+
+def summarize(listed):
+    return [(item["kind"], *item["names"], item["problem"]) for item in listed["items"]]
+
+
+async def test_the_most_urgent_comes_first_and_the_total_counts_the_rest(store):
+    async with guarded(store) as server:
+        api = server.api
+        rule = {"when": {"names": ["minor"]}, "severity": "warning"}
+        await api.ask("PUT", "/api/v1/rules/minor", json=rule, status=201)
+        await fail(api, "seen")
+        await fail(api, "bill", schedule={"on_demand": True}, track="every")
+        await fail(api, "minor")
+        await api.ask("POST", "/api/v1/incidents/1/acknowledge")
+
+        assert summarize(await api.get(ATTENTION)) == [
+            ("incident", "bill", "failed"),
+            ("incident", "minor", "failed"),
+            ("undone", "bill", "undone"),
+            ("incident", "seen", "failed"),
+        ]
+        first = await api.get(ATTENTION, limit=1)
+        assert (summarize(first), first["total"]) == ([("incident", "bill", "failed")], 4)
+
+
+async def test_a_key_sees_only_its_own_tags_and_namespace():
+    async with guarded(InMemory()) as server:
+        await fail_together(server.api, "payroll", "finance")
+        await fail_together(server.api, "cleanup", "ops")
+        await fail(
+            server.api, "bill", tags=["finance"], schedule={"on_demand": True}, track="every"
+        )
+
+        own = (await (await server.of(tags=["ops"])).get(ATTENTION)).json()
+        assert (summarize(own), own["total"]) == ([("incident", "cleanup", "failed")], 1)
+        assert own["items"][0]["more"] == 0
+        for name, limits in {
+            "stranger": {"tags": ["cleanup"]},
+            "team": {"namespace": "b"},
+        }.items():
+            client = await server.of(name=name, **limits)
+            assert (await client.get(ATTENTION)).json() == {"items": [], "total": 0}

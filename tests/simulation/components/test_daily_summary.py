@@ -1,0 +1,278 @@
+"""What a channel hears, day after day, of things that stay wrong. The first day is a Tuesday."""
+
+import asyncio
+import json
+
+import pytest
+
+from tests.simulation.alerts.clock import DAY, EPOCH, HOUR
+from tests.simulation.components.installation import STORES, Installation, simulate
+
+SUMMARY = "Still needs attention"
+FIRST_MONDAY = 6
+
+
+class Office(Installation):
+    """An installation whose default channel, ``chat``, is read by people."""
+
+    def __init__(self, store="sqlite"):
+        super().__init__(store)
+        self.status = 200
+        self.hosts["app.example.com"] = self._respond
+        self.heard = []
+        """The day, channel and text of each message to a chat."""
+
+    async def _respond(self):
+        return self.status, None
+
+    async def _receive(self, url, headers, body):
+        if url.startswith("https://chat."):
+            message = json.loads(body)
+            self.heard.append((int(self.time // DAY), url.rpartition("/")[2], message["text"]))
+            return 200, None, "ok"
+        return await super()._receive(url, headers, body)
+
+    @property
+    def time(self):
+        return self.deployment.clock.now() / 1_000 - EPOCH
+
+    async def go(self, day, hour, stay=20):
+        await self.deployment.skip(day * DAY + hour * HOUR - self.time - 1)
+        await asyncio.sleep(stay)
+
+    async def add_chat(self, name="chat", *, default=True, **settings):
+        settings = {"url": f"https://chat.example.com/{name}", **settings}
+        body = {"kind": "slack_webhook", "default": default, "settings": settings}
+        await self.api("PUT", f"/channels/{name}", body)
+
+    async def add_job(self, name, cron="0 2 * * *", **fields):
+        body = {
+            "name": name,
+            "schedule": {"cron": cron},
+            "target": {"url": "https://app.example.com/"},
+            "retry": {"max_attempts": 1},
+        }
+        await self.api("POST", "/jobs", body | fields)
+
+    async def fail(self, monitor, error="disk full", **fields):
+        """Report a failure of a monitor without a schedule, which is created if need be."""
+        await self.deployment.request("POST", "/api/v1/monitors", {"name": monitor, **fields})
+        await self.api("POST", f"/monitors/{monitor}/reports", {"status": "failed", "error": error})
+        await asyncio.sleep(2)
+
+    async def mornings(self, *days):
+        for day in days:
+            await self.go(day, 8, stay=5)
+
+    def summaries(self, channel="chat"):
+        found = [(day, text) for day, to, text in self.heard if to == channel and SUMMARY in text]
+        assert len(dict(found)) == len(found), "two summaries on one day"
+        return dict(found)
+
+    def alerts(self, channel="chat"):
+        return [text for _, to, text in self.heard if to == channel and SUMMARY not in text]
+
+
+def run(story, store="sqlite", **settings):
+    async def main(site):
+        await site.add_chat()
+        await story(site)
+
+    simulate(main, site=Office(store), channel=False, **settings)
+
+
+@pytest.mark.parametrize("store", STORES)
+def test_a_backup_that_fails_six_nights_running_is_repeated_with_its_latest_error(store):
+    async def story(site):
+        await site.add_channel("program")
+        for night in range(6):
+            await site.go(night, 2, stay=2)
+            await site.fail("backup", f"error of night {night}")
+            await site.mornings(night)
+        await site.go(6, 2, stay=2)
+        await site.api("POST", "/monitors/backup/reports", {"status": "succeeded"})
+        await asyncio.sleep(2)
+        await site.mornings(6, 7)
+
+        assert list(site.summaries()) == [1, 2, 3, 4, 5]
+        for night, text in site.summaries().items():
+            assert f"backup: failed {night + 1} runs in a row since Tue 12 Jan 02:00" in text
+            assert f"error of night {night}" in text
+        assert len(site.alerts()) == 2
+        assert site.events("program") == ["opened", "closed"]
+
+    run(story, store)
+
+
+def test_a_healthy_month_sends_nothing():
+    async def story(site):
+        await site.add_job("bill", "0 8 * * 1,4", track="every")
+        for day in range(31):
+            await site.go(day, 8, stay=20 if day % 7 in {2, FIRST_MONDAY} else 3)
+        assert len((await site.api("GET", "/executions?state=succeeded"))["items"]) == 9
+        assert site.heard == []
+        assert await site.api("GET", "/attention") == {"items": [], "total": 0}
+
+    run(story)
+
+
+def test_what_has_not_changed_for_a_week_is_repeated_on_mondays_until_it_fails_again():
+    async def story(site):
+        await site.fail("backup")
+        await site.mornings(*range(1, 15))
+        await site.fail("backup")
+        await site.mornings(15)
+        assert list(site.summaries()) == [1, 2, 3, 4, 5, FIRST_MONDAY, FIRST_MONDAY + 7, 15]
+
+    run(story)
+
+
+def test_a_week_whose_monday_tocsin_was_down_gets_its_summary_later():
+    async def story(site):
+        await site.fail("backup")
+        await site.mornings(9)
+        await site.kill("node-1")
+        await site.go(14, 3)
+        await site.start("node-1")
+        await asyncio.sleep(5)
+        assert list(site.summaries()) == [9]
+        await site.mornings(14, 15)
+        assert list(site.summaries()) == [9, 14]
+
+    run(story)
+
+
+@pytest.mark.parametrize("store", STORES)
+def test_two_nodes_a_restart_and_an_edit_give_one_summary_at_eight_local_time(store):
+    async def story(site):
+        await site.start("node-2")
+        await site.fail("backup")
+        await site.go(1, 12.9)
+        assert not site.summaries()
+        await site.go(1, 13)
+        await site.kill("node-1")
+        await site.start("node-1")
+        await site.add_channel("program")
+        await site.go(1, 20)
+        assert list(site.summaries()) == [1]
+        assert "since Mon 11 Jan 19:00" in site.summaries()[1]
+
+    run(story, store, alert_timezone="America/New_York")
+
+
+def test_silenced_muted_acknowledged_and_reminded_incidents_are_left_out():
+    async def story(site):
+        await site.api("PUT", "/rules/nag", {"when": {"names": ["reminded"]}, "remind": "12h"})
+        await site.fail("muted", "a", channels=[])
+        for name in ("silenced", "acknowledged", "reminded", "ignored"):
+            await site.fail(name, f"the cause is {name}")
+        await site.api("PUT", "/silences/quiet", {"when": {"names": ["silenced"]}})
+        await site.go(0, 23)
+        await site.api("POST", "/incidents/3/acknowledge")
+        await site.mornings(1)
+        listed = (await site.api("GET", "/attention"))["items"]
+        assert [item["names"][0] for item in listed] == [
+            *("ignored", "reminded", "acknowledged", "silenced", "muted")
+        ]
+        await site.go(1, 23)
+        await site.mornings(2)
+
+        def named(day):
+            return [
+                item["names"][0]
+                for item in listed
+                if f"{item['names'][0]}:" in site.summaries()[day]
+            ]
+
+        assert (named(1), named(2)) == (["ignored"], ["ignored", "acknowledged"])
+
+    run(story)
+
+
+def test_the_switch_decides_who_gets_it_and_sends_no_alert_again():
+    async def story(site):
+        await site.add_channel("program")
+        await site.fail("backup")
+        await site.add_chat(daily_summary=False)
+        settings = {"url": "https://hooks.example.com/program", "daily_summary": True}
+        await site.api("PUT", "/channels/program", {"kind": "webhook", "settings": settings})
+        await site.mornings(1)
+        assert (site.summaries(), len(site.alerts())) == ({}, 1)
+        assert site.events("program") == ["opened", "attention.summary"]
+        sent = site.messages["program"][-1]["data"]
+        assert sent["items"] == (await site.api("GET", "/attention"))["items"]
+
+    run(story)
+
+
+def test_a_channel_that_fails_is_named_to_the_others():
+    async def story(site):
+        async def refuse():
+            return 404, None
+
+        site.hosts["hooks.example.com"] = refuse
+        await site.add_channel("broken", default=False)
+        await site.deployment.request("POST", "/api/v1/channels/broken/test")
+        await site.mornings(0)
+        assert "The channel broken could not be notified" in site.summaries()[0]
+
+    run(story)
+
+
+@pytest.mark.parametrize("store", STORES)
+def test_work_that_an_edit_loses_warns_once_and_follows_its_jobs_routing(store):
+    async def story(site):
+        await site.add_chat("finance", default=False)
+        for name, channels in (("pay", ["finance"]), ("muted", [])):
+            rule = {"when": {"kinds": ["job"], "names": [f"{name}*"]}, "channels": channels}
+            await site.api("PUT", f"/rules/{name}", rule)
+        await site.api("PUT", "/silences/quiet", {"when": {"names": ["silenced"]}})
+        jobs = "payroll", "payments", "muted", "silenced"
+        for job in jobs:
+            await site.add_job(job, "0 2 25 * *")
+        await site.go(1, 12)
+        for job in jobs:
+            await site.api("PATCH", f"/jobs/{job}", {"schedule": {"cron": "0 2 13 * *"}})
+        await asyncio.sleep(100)
+        await site.go(1, 14)
+        await site.mornings(2, 3)
+
+        (warning,) = site.alerts("finance")
+        assert all(text in warning for text in ("payroll", "payments", "An edit moved the run"))
+        assert list(site.summaries("finance")) == [3]
+        assert "payroll: 1 run listed as undone work" in site.summaries("finance")[3]
+        assert (site.alerts(), site.summaries()) == ([], {})
+
+    run(story, store)
+
+
+def test_a_job_that_adds_an_entry_each_night_without_an_incident_warns_once():
+    async def story(site):
+        await site.api("PUT", "/rules/tolerant", {"failures": 10})
+        await site.add_job("bill", "0 2 */2 * *", track="every")
+        site.status = 500
+        for day in (1, 3, 5):
+            await site.go(day, 2, stay=100)
+            await site.go(day, 4)
+        (warning,) = site.alerts()
+        assert "bill" in warning
+        assert (await site.api("GET", "/undone"))["total"] == 3
+
+    run(story)
+
+
+def test_a_failure_with_an_incident_adds_no_warning_and_outlasts_it_in_the_summary():
+    async def story(site):
+        await site.add_job("bill", track="every")
+        site.status = 500
+        await site.go(0, 2, stay=100)
+        site.status = 200
+        await site.go(1, 2)
+        await site.mornings(1)
+        assert [text.split(":")[0].split()[-1].strip("*") for text in site.alerts()] == [
+            *("Failed", "Recovered")
+        ]
+        assert "bill: 1 run listed as undone work" in site.summaries()[1]
+        assert "500" in site.summaries()[1]
+
+    run(story)
