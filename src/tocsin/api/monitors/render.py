@@ -7,6 +7,7 @@ from tocsin.domain.instant import Millis, format_instant, format_optional
 from tocsin.domain.monitors.codec import monitor_spec_to_json, scheduler_limits_to_json
 from tocsin.domain.monitors.due_times import report_deadline
 from tocsin.domain.monitors.model import Health, MonitorSpec, SourceEntry
+from tocsin.domain.monitors.proof import is_acceptable
 from tocsin.domain.monitors.state import Report, Transition
 from tocsin.services.monitors.self_registration import RegisteredProgram, read_details, status_name
 from tocsin.store.port.monitors import HealthCount, MonitorWithState
@@ -37,7 +38,7 @@ def monitor_json(record: MonitorWithState, now: Millis, *, ping_base: str | None
         "reason": state.trouble,
         "error": state.error,
         "no_result": state.no_result if state.health is Health.UNKNOWN else None,
-        "unproven": state.has_warned and not spec.accept_unproven,
+        "unproven": state.has_warned and is_acceptable(state),
         "failures_in_a_row": state.failures,
         "due_at": format_optional(due),
         "deadline_at": None if due is None else format_instant(report_deadline(spec, due)),

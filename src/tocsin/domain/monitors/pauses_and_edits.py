@@ -3,7 +3,6 @@
 from dataclasses import replace
 
 from tocsin.domain.alerts.incident import AlertType, Closing
-from tocsin.domain.alerts.safety_net import Outcome
 from tocsin.domain.alerts.signal import SignalKind
 from tocsin.domain.instant import Millis
 from tocsin.domain.monitors.due_times import (
@@ -17,7 +16,7 @@ from tocsin.domain.monitors.due_times import (
     report_deadline,
 )
 from tocsin.domain.monitors.model import Health, Monitor, MonitorSpec
-from tocsin.domain.monitors.proof import end_warning
+from tocsin.domain.monitors.proof import end_warning, is_acceptable
 from tocsin.domain.monitors.start_end_pairing import record_run_ends
 from tocsin.domain.monitors.state import MonitorState, MonitorUpdate, RunEnd, Transition
 from tocsin.domain.monitors.transitions import (
@@ -111,10 +110,9 @@ def apply_edit(
 def _review_proof(monitor: Monitor, state: MonitorState, now: Millis) -> MonitorUpdate:
     """Forget the times without proof if the monitor's new definition needs none."""
     spec, unproven = monitor.spec, state.unproven
-    acceptable = {Outcome.UNKNOWN, Outcome.LOCKED, Outcome.SKIPPED}
     if unproven is not None and spec.schedule is None:
         dismissal = Closing.RESCHEDULED
-    elif unproven is not None and spec.accept_unproven and unproven.outcome in acceptable:
+    elif spec.accept_unproven and is_acceptable(state):
         dismissal = Closing.ACCEPTED
     else:
         return MonitorUpdate(state=state)

@@ -49,6 +49,12 @@ def find_outcome(monitor: Monitor, report: Report) -> Outcome | None:
     return _OUTCOMES.get(report.skip_reason or default)
 
 
+def is_acceptable(state: MonitorState) -> bool:
+    """Whether the last run lacks proof in a way that ``accept_unproven`` accepts."""
+    acceptable = {Outcome.UNKNOWN, *_OUTCOMES.values()}
+    return state.unproven is not None and state.unproven.outcome in acceptable
+
+
 def count_unproven_run(
     spec: MonitorSpec, state: MonitorState, began: Millis, outcome: Outcome, detail: str | None
 ) -> MonitorState:
