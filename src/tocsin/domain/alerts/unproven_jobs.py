@@ -9,7 +9,7 @@ from dataclasses import dataclass
 from typing import NamedTuple
 
 from tocsin.domain.alerts.incident import SubjectKind
-from tocsin.domain.alerts.job_deadlines import LostPeriods, next_fire_time
+from tocsin.domain.alerts.job_deadlines import GRACE, LostPeriods, needs_deadline, next_fire_time
 from tocsin.domain.alerts.job_signals import EXPLANATIONS
 from tocsin.domain.alerts.overdue_jobs import JobActivity
 from tocsin.domain.alerts.safety_net import Outcome, count_allowed_times, unproven_signal
@@ -128,8 +128,9 @@ def _list_times(
         if run.state is State.FAILED:
             yield _Time(ended, run)
         elif ended < held_from and not _is_due_to_outage(run, history.outages):
-            lost = LostPeriods(due=run.due, ended_at=ended)
-            yield _Time(budget.loss_deadline(lost, running=False), run)
+            # The job's own alert for a lost period says more, so wait for that one's deadline.
+            lost = budget.loss_deadline(LostPeriods(due=run.due, ended_at=ended), running=False)
+            yield _Time(lost if needs_deadline(run) else ended + GRACE, run)
 
 
 def _is_usual(success: Execution) -> bool:

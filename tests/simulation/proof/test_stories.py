@@ -1,0 +1,265 @@
+"""What the safety net says, when it stays quiet, and how its warnings end."""
+
+import asyncio
+
+import pytest
+
+from tests.simulation.alerts.clock import DAY, HOUR, MINUTE
+from tests.simulation.components.installation import STORES
+from tests.simulation.proof.site import run
+from tests.simulation.proof.ways import JOB_WAYS
+from tocsin.engine.maintenance.format_upgrade import FormatUpgrade
+
+HOURLY = "0 * * * *"
+
+
+async def report_hourly(site, names, results, **fields):
+    """Report a result in each of the next hours, and wait past its deadline."""
+    for result in results:
+        hour = (site.time // HOUR + 1) * HOUR
+        await site.jump(hour, stay=0)
+        for name in names:
+            await site.work(name, result, seconds=0, **fields)
+        await site.jump(hour + 7 * MINUTE)
+
+
+def headlines(site):
+    return [subject.partition(", after")[0] for subject in site.subjects()]
+
+
+@pytest.mark.parametrize("store", STORES)
+def test_the_third_unknown_result_warns_once_until_a_success(store):
+    async def story(site):
+        await site.add_monitor("backup", HOURLY)
+        await report_hourly(site, ["backup"], ["succeeded", "ended", "ended"], error="no status")
+        assert site.inbox == []
+        await report_hourly(site, ["backup"], ["ended"] * 2, error="no status")
+        ((_, subject, text),) = site.inbox
+        assert subject == "No proven success: backup"
+        assert "Last success: Tue 01:00" in text
+        assert "ended with an unknown result: no status" in text
+        assert "accept unproven results" in text
+        assert (await site.incidents())[0]["severity"] == "warning"
+        await report_hourly(site, ["backup"], ["succeeded"])
+        assert headlines(site)[1:] == ["Recovered: backup"]
+        assert await site.health("backup") == "up"
+
+    run(story, store)
+
+
+def test_a_weekly_monitor_warns_at_the_first_deadline_and_is_not_up_after_a_start():
+    async def story(site):
+        await site.add_monitor("backup", "0 1 * * 2")
+        await report_hourly(site, ["backup"], ["skipped"], skip_reason="locked")
+        assert site.inbox == []
+        await site.jump(2 * HOUR + 10)
+        assert site.subjects() == ["No proven success: backup"]
+        await site.report("backup", "started")
+        assert await site.health("backup") == "unknown"
+
+    run(story)
+
+
+def test_monitors_with_one_reason_share_a_warning_and_leave_it_when_they_fail():
+    async def story(site):
+        await site.add_monitor("early", HOURLY)
+        await report_hourly(site, ["early"], ["ended"] * 2)
+        await site.add_monitor("late", HOURLY)
+        await report_hourly(site, ["early", "late"], ["ended"] * 3)
+        (warning,) = await site.incidents()
+        assert {subject["name"] for subject in warning["subjects"]} == {"early", "late"}
+        await site.api("POST", f"/incidents/{warning['id']}/acknowledge")
+        await site.work("late", "failed")
+        await asyncio.sleep(5)
+        assert site.subjects()[-1] == "Failed: late"
+        assert sorted(one["severity"] for one in await site.open_incidents()) == [
+            "critical",
+            "warning",
+        ]
+
+    run(story)
+
+
+@pytest.mark.parametrize("action", ["accept", "pause", "mark", "delete"])
+def test_a_person_ends_the_warning_without_a_recovery(action):
+    async def story(site):
+        await site.add_monitor("backup", HOURLY)
+        await report_hourly(site, ["backup"], ["ended"] * 3)
+        assert await site.open_incidents()
+        mark = {"status": "done", "periods": ["2027-01-12T03:00:00Z"]}
+        requests = {
+            "accept": ("PATCH", "/monitors/backup", {"accept_unproven": True}),
+            "pause": ("POST", "/monitors/backup/pause"),
+            "mark": ("POST", "/monitors/backup/marks", mark),
+            "delete": ("DELETE", "/monitors/backup"),
+        }
+        await site.api(*requests[action])
+        await asyncio.sleep(3)
+        assert await site.open_incidents() == []
+        assert len(site.inbox) == 1
+
+    run(story)
+
+
+@pytest.mark.parametrize(
+    ("path", "body", "quiet_for"),
+    [
+        ("/rules/r", {"on": ["failed", "missed"]}, 5),
+        ("/rules/r", {"channels": []}, 5),
+        ("/rules/r", {"failures": 4}, 3),
+        ("/monitors/backup", {"schedule": {"cron": HOURLY}, "misses": 4}, 3),
+        ("/silences/s", {"ends_at": "2027-01-12T04:30:00Z"}, 4),
+    ],
+)
+def test_rules_thresholds_and_silences_are_respected(path, body, quiet_for):
+    async def story(site):
+        await site.add_monitor("backup", HOURLY)
+        await site.api("PUT", path, body)
+        await report_hourly(site, ["backup"], ["ended"] * quiet_for)
+        assert site.inbox == []
+        if quiet_for < 5:
+            await report_hourly(site, ["backup"], ["ended"])
+            assert site.subjects() == ["No proven success: backup"]
+
+    run(story)
+
+
+def test_lock_skips_count_only_when_no_run_is_within_its_limit():
+    async def story(site):
+        await site.add_monitor("index", HOURLY, longest_run="6h")
+        await site.jump(HOUR)
+        await site.report("index", "started", run="long")
+        await report_hourly(site, ["index"], ["skipped"] * 4, skip_reason="locked")
+        await site.report("index", "succeeded", run="long")
+        await report_hourly(site, ["index"], ["skipped"] * 2, skip_reason="locked")
+        assert site.inbox == []
+        await report_hourly(site, ["index"], ["skipped"], skip_reason="locked")
+        assert "found its lock taken" in site.inbox[0][2]
+
+    run(story)
+
+
+def test_no_warning_opens_before_the_upgrade_and_a_jobs_times_count_from_then(monkeypatch):
+    async def story(site):
+        site.execute("UPDATE tocsin_version SET format = 6")
+        await site.add_monitor("backup", HOURLY, channels=[])
+        await site.add_job("bill", HOURLY)
+        await JOB_WAYS["failure"](site, "bill")
+        await site.api("PUT", "/rules/r", {"when": {"kinds": ["job"]}, "failures": 3})
+        for hour in range(1, 7):
+            await site.jump(hour * HOUR, stay=20)
+            await site.work("backup", "ended")
+            for incident in await site.open_incidents():
+                if incident["severity"] == "critical":
+                    await site.api("POST", f"/incidents/{incident['id']}/close")
+            await site.jump(hour * HOUR + 7 * MINUTE, stay=40)
+            found = {one["subjects"][0]["name"] for one in await site.open_incidents()}
+            assert found == ({"backup"} if hour > 3 else set()) | ({"bill"} if hour > 5 else set())
+            if hour == 3:
+                await site.node()._store.raise_format(site.deployment.clock.now())
+                await site.api("PUT", "/rules/r", {"on": ["unproven"]})
+
+    monkeypatch.setattr(FormatUpgrade, "has_work", lambda *_: False)
+    run(story)
+
+
+@pytest.mark.parametrize("sign", ["heartbeat", "log"])
+def test_a_run_that_is_alive_keeps_its_alert_until_it_is_lost(sign):
+    async def story(site):
+        await site.add_monitor("sync", "* * * * *")
+        await site.report("sync", "started", run="hung")
+        for minute in range(1, 19):
+            await site.until(minute * MINUTE)
+            if minute < 7:
+                await site.report("sync", sign, run="hung")
+            await site.work("sync")
+            if minute == 8:
+                assert headlines(site) == ["Running too long: sync"]
+        assert headlines(site)[1:] == ["Recovered: sync"]
+
+    run(story)
+
+
+def test_a_killed_nightly_run_is_named_as_lost_on_its_own_day():
+    async def story(site):
+        await site.add_monitor("etl", "0 5 * * *")
+        for day in range(5):
+            await site.jump(day * DAY + 5 * HOUR, stay=0)
+            await site.report("etl", "succeeded", duration="10m" if day == 1 else "20s")
+        await site.jump(5 * DAY + 5 * HOUR, stay=0)
+        await site.report("etl", "started")
+        await site.jump(5 * DAY + 6.49 * HOUR)
+        assert site.inbox == []
+        await site.jump(5 * DAY + 6.5 * HOUR)
+        ((_, _, text),) = site.inbox
+        assert "since Sun 05:00" in text
+        assert "counts as lost" in text
+
+    run(story)
+
+
+@pytest.mark.parametrize(
+    ("rule", "results", "warns"),
+    [
+        ({}, "FFS" * 6, True),
+        ({}, "FSSSSSSSSS" * 2, False),
+        ({"failed_percent": 100}, "FFS" * 6, False),
+        ({"failed_percent": 5}, "FSSF", True),
+    ],
+)
+@pytest.mark.parametrize("kind", ["monitor", "job"])
+def test_a_high_share_of_failures_warns_once_and_ends_at_half(kind, rule, results, warns):
+    async def story(site):
+        async def end_runs(letters):
+            for letter in letters:
+                if kind == "monitor":
+                    await site.report("sync", {"F": "failed", "S": "succeeded"}[letter])
+                else:
+                    site.receivers.clear()
+                    if letter == "F":
+                        await JOB_WAYS["failure"](site, "sync")
+                    await site.api("POST", "/jobs/sync/trigger")
+                await asyncio.sleep(2)
+
+        if kind == "job":
+            await site.add_job("sync", "0 0 1 1 *")
+        else:
+            await site.api("PUT", "/monitors/sync", {"failures": 3})
+        await site.api("PUT", "/rules/r", rule | {"failures": 3} if kind == "job" else rule)
+        await end_runs(results)
+        assert site.subjects() == ["Needs attention: sync"] * warns
+        if warns and not rule:
+            assert "9 of the last 20 runs failed" in site.inbox[0][2]
+            await end_runs("S" * 12)
+            assert len(site.inbox) == 1
+            await end_runs("S")
+            assert headlines(site)[1:] == ["Recovered: sync"]
+
+    run(story)
+
+
+@pytest.mark.parametrize("store", STORES)
+@pytest.mark.parametrize("proof", ["success", "skip", "mark"])
+def test_a_job_that_no_alert_covers_is_warned_of_until_there_is_proof(proof, store):
+    async def story(site):
+        await site.add_job("bill", HOURLY)
+        await site.api("PUT", "/rules/r", {"on": ["unproven"]})
+        for hour in range(1, 5):
+            assert site.inbox == []
+            await site.jump(hour * HOUR, stay=20)
+            await JOB_WAYS["failure"](site, "bill")
+            await site.jump(hour * HOUR + 5 * MINUTE, stay=40)
+        ((_, subject, text),) = site.inbox
+        assert subject == "No proven success: bill"
+        assert "Last success: Tue 01:00" in text
+        site.receivers.clear()
+        if proof == "mark":
+            mark = {"status": "skipped", "periods": ["2027-01-12T04:00:00Z"]}
+            await site.api("POST", "/jobs/bill/marks", mark)
+        else:
+            if proof == "skip":
+                await site.api("POST", "/jobs/bill/skip")
+            await site.jump(5 * HOUR, stay=20)
+        assert await site.open_incidents() == []
+
+    run(story, store)
