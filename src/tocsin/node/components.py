@@ -25,6 +25,7 @@ from tocsin.services.calendars.problems import CalendarCheck
 from tocsin.services.hooks.problems import check_hooks
 from tocsin.services.jobs.misfires import MisfireCheck
 from tocsin.services.jobs.namespace_limits import LimitCache
+from tocsin.services.monitors.twin_hosts import check_twin_hosts
 from tocsin.services.periods.problems import check_undone_work
 from tocsin.services.runners.problems import find_runner_problems
 from tocsin.services.secrets.external import ExternalSecrets, SecretKey
@@ -63,6 +64,7 @@ def add_checks(
         partial(check_undone_work, store),
         partial(_check_batches, store),
         MisfireCheck(store),
+        partial(check_twin_hosts, store),
     ]
     refused_rules = check_role_rules(settings)
     watcher.node_checks += [

@@ -1,5 +1,7 @@
 """A problem of a component, and the registry of its kinds."""
 
+from collections import defaultdict
+from collections.abc import Iterable
 from uuid import UUID, uuid5
 
 from tocsin.domain.alerts.incident import SubjectKind
@@ -108,6 +110,17 @@ def owner_of_component(name: str) -> tuple[SubjectKind, str] | None:
     return (
         (SubjectKind.JOB, owner) if any(kind.component == component for kind in of_jobs) else None
     )
+
+
+def group_by_namespace(
+    problems: Iterable[Problem], *kinds: ProblemKind
+) -> dict[str, list[Problem]]:
+    """Return the problems of some kinds, all of which belong to a namespace."""
+    names, found = {kind.name for kind in kinds}, defaultdict(list)
+    for problem in problems:
+        if problem.kind in names:
+            found[problem.namespace or ""].append(problem)
+    return found
 
 
 def _register(

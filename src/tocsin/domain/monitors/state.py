@@ -11,6 +11,7 @@ from tocsin.domain.alerts.safety_net import Outcome
 from tocsin.domain.alerts.signal import Signal
 from tocsin.domain.instant import Millis
 from tocsin.domain.monitors.model import OUTAGE_AFTER, Health, MonitorSpec
+from tocsin.domain.monitors.twin_hosts import ReportingHosts
 from tocsin.domain.value import Value
 
 _STORED_KEYS = {
@@ -234,6 +235,7 @@ class MonitorState(Value, frozen=True, kw_only=True, omit_defaults=True, rename=
     """The end of the last failure's output."""
     host: str | None = None
     """The machine that reported last."""
+    hosts: ReportingHosts | None = None
     duration: Millis | None = None
     """Duration of the last run that ended."""
     wait_until: Millis | None = None

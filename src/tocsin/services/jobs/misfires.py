@@ -1,7 +1,7 @@
 """The periodic check that turns lasting misfires into incidents."""
 
-from collections import defaultdict
-from collections.abc import Sequence
+from collections import Counter
+from collections.abc import Mapping, Sequence
 from typing import Protocol
 
 from msgspec.structs import replace
@@ -13,7 +13,12 @@ from tocsin.domain.components.misfires import (
     find_current_drops,
     is_lasting,
 )
-from tocsin.domain.components.problem import NODE_SATURATED, RUNS_DROPPED, Problem
+from tocsin.domain.components.problem import (
+    NODE_SATURATED,
+    RUNS_DROPPED,
+    Problem,
+    group_by_namespace,
+)
 from tocsin.domain.instant import MINUTE, Millis
 from tocsin.domain.jobs.model import Job, JobStatus
 from tocsin.store.port import ComponentStore, JobStore, MonitorStore, NodeReader
@@ -42,7 +47,7 @@ class MisfireCheck:
         for problem in known:
             if problem.kind == NODE_SATURATED.name:
                 self._saturated_at[problem.namespace or DEFAULT_NAMESPACE] = now
-        reported = [problem for problem in known if problem.kind == RUNS_DROPPED.name]
+        reported = group_by_namespace(known, RUNS_DROPPED)
         if not reported and 0 <= now - self._idle_at < IDLE_INTERVAL:
             return []
         warned, found = await self._load_warned_jobs(reported)
@@ -57,30 +62,25 @@ class MisfireCheck:
                 found.append(dropped_runs_problem(job, since))
             elif is_lasting(current := [drop for drop in current if drop.fire_time > up_since]):
                 lasting[job_id] = current
-        room: defaultdict[str | None, int] = defaultdict(lambda: MAX_WARNED)
-        for problem in reported:
-            room[problem.namespace] -= 1
+        counts = Counter({namespace: len(problems) for namespace, problems in reported.items()})
         # A node of the previous version would end these problems, because it does not see them.
         if lasting and await self._store.stored_format() >= 7:
             for job in (await self._store.get_jobs(list(lasting))).values():
                 explained = self._saturated_at.get(job.namespace, 0)
                 current = [drop for drop in lasting[job.id] if drop.fire_time > explained]
-                if _is_running(job) and is_lasting(current) and room[job.namespace] > 0:
-                    room[job.namespace] -= 1
+                if _is_running(job) and is_lasting(current) and counts[job.namespace] < MAX_WARNED:
+                    counts[job.namespace] += 1
                     found.append(dropped_runs_problem(job, current[0].fire_time))
         if not found:
             self._idle_at = now
         return found
 
     async def _load_warned_jobs(
-        self, reported: Sequence[Problem]
+        self, reported: Mapping[str, Sequence[Problem]]
     ) -> tuple[dict[str, tuple[Job, Millis]], list[Problem]]:
         """Return the running jobs by id, each with its problem's start, and dismiss the others."""
-        by_namespace = defaultdict(list)
-        for problem in reported:
-            by_namespace[problem.namespace or ""].append(problem)
         warned, dismissed = {}, []
-        for namespace, problems in by_namespace.items():
+        for namespace, problems in reported.items():
             jobs = await self._store.find_jobs(namespace, [problem.name for problem in problems])
             for problem in problems:
                 if (job := jobs.get(problem.name)) is not None and _is_running(job):

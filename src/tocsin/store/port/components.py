@@ -7,6 +7,7 @@ from typing import Protocol
 from tocsin.domain.components.misfires import Drop
 from tocsin.domain.components.tracking import OpenProblem, ProblemChanges
 from tocsin.domain.instant import Millis
+from tocsin.store.port.monitors import MonitorWithState
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -38,3 +39,8 @@ class ComponentStore(Protocol):
         Besides the given jobs, the result has those of the newest 500 misfires, except jobs that
         are down in an incident. Jobs without such a misfire are omitted.
         """
+
+    async def find_monitors_by_name(
+        self, namespace: str, names: Sequence[str]
+    ) -> Mapping[str, MonitorWithState]:
+        """Return the monitors that problems name. Unknown and unreadable ones are omitted."""

@@ -6,9 +6,11 @@ from typing_extensions import override
 from tocsin.domain.components.tracking import ProblemChanges
 from tocsin.domain.instant import Millis
 from tocsin.store.port.components import ComponentStore, StoredProblems
+from tocsin.store.sql.alerts.misfires import list_drops
 from tocsin.store.sql.alerts.rows import PROBLEM
 from tocsin.store.sql.alerts.signals import add_signals, lock_incidents
 from tocsin.store.sql.alerts.sweep import last_incident_end
+from tocsin.store.sql.alerts.twin_hosts import find_monitors_by_name
 from tocsin.store.sql.common.base import (
     StoreBase,
     engine_transaction,
@@ -18,7 +20,6 @@ from tocsin.store.sql.common.base import (
 from tocsin.store.sql.common.ids import sorted_chunks
 from tocsin.store.sql.common.transaction import Transaction
 from tocsin.store.sql.common.upsert import upsert_rows
-from tocsin.store.sql.components.misfires import list_drops
 from tocsin.store.sql.components.tables import component_problems
 
 _ALL = select(component_problems, last_incident_end(component_problems.c.id).label("left_at"))
@@ -28,6 +29,7 @@ class SqlComponents(StoreBase, ComponentStore):
     """The SQL implementation of ``ComponentStore``."""
 
     list_drops = read_method(list_drops)
+    find_monitors_by_name = read_method(find_monitors_by_name)
 
     @override
     @read_transaction

@@ -24,6 +24,7 @@ from tocsin.store.port.monitors import (
 )
 from tocsin.store.sql.access.audit import write_audit
 from tocsin.store.sql.access.namespace_guard import find_wrong_namespace
+from tocsin.store.sql.alerts.twin_hosts import store_twin_problems
 from tocsin.store.sql.calendars.stale_copies import (
     require_current_calendars,
 )
@@ -252,7 +253,9 @@ class SqlMonitors(StoreBase, MonitorStore):
                 conn.execute(UPDATE_STATE, {"key": key, "reports": total})
         if rows:
             self._statements.update_monitor_states(conn, rows)
-        record_transitions(tx, steps, reports[-1][1].at if reports else 0)
+        now = reports[-1][1].at if reports else 0
+        record_transitions(tx, steps, now)
+        store_twin_problems(conn, by_id.values(), now)
         return results
 
     @override

@@ -1,0 +1,58 @@
+"""The problems of monitors with twin hosts, which reports store so that no check has to search."""
+
+from collections.abc import Iterable, Sequence
+
+from sqlalchemy import Connection
+
+from tocsin.domain.components.tracking import OpenProblem
+from tocsin.domain.components.twin_hosts import is_checked, twin_hosts_problem
+from tocsin.domain.errors import StoreCorrupt
+from tocsin.domain.instant import Millis
+from tocsin.store.port.monitors import MonitorWithState
+from tocsin.store.sql.alerts.rows import PROBLEM
+from tocsin.store.sql.common.ids import sorted_chunks
+from tocsin.store.sql.common.upsert import insert_new_rows
+from tocsin.store.sql.components.tables import component_problems
+from tocsin.store.sql.monitors.rows import FIND_MONITORS, try_decode_monitor
+from tocsin.store.sql.monitors.tables import monitors
+from tocsin.store.sql.nodes.formats import load_format
+
+
+def store_twin_problems(
+    conn: Connection, reported: Iterable[MonitorWithState | StoreCorrupt], now: Millis
+) -> None:
+    """Store a problem for each of these monitors that has twins, unless it has one already.
+
+    The next round of checks opens the incident, and later rounds decide when the problem ends.
+    """
+    problems = [
+        twin_hosts_problem(current.monitor, hosts)
+        for current in reported
+        if isinstance(current, MonitorWithState)
+        and (hosts := current.state.hosts) is not None
+        and hosts.has_twins_now
+        and is_checked(current.monitor, current.state)
+    ]
+    # A node of the previous version would end these problems, because it does not see them.
+    if problems and load_format(conn) >= 7:
+        tracked = (
+            OpenProblem(
+                problem=problem, namespace=problem.namespace or "", since=now, opened_at=now
+            )
+            for problem in sorted(problems, key=lambda problem: problem.id)
+        )
+        rows = [{"id": new.problem.id, "data": PROBLEM.dump(new)} for new in tracked]
+        insert_new_rows(conn, component_problems, rows)
+
+
+def find_monitors_by_name(
+    conn: Connection, namespace: str, names: Sequence[str]
+) -> dict[str, MonitorWithState]:
+    """Implement ``ComponentStore.find_monitors_by_name``."""
+    own = FIND_MONITORS.where(monitors.c.namespace == namespace)
+    return {
+        row.name: current
+        for part in sorted_chunks(names)
+        for row in conn.execute(own.where(monitors.c.name.in_(part)))
+        if isinstance(current := try_decode_monitor(row), MonitorWithState)
+    }
