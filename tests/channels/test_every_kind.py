@@ -14,7 +14,7 @@ from tocsin.channels.registry import all_kinds
 from tocsin.channels.settings import SettingType
 from tocsin.domain.alerts.attention import channel_item
 from tocsin.domain.alerts.daily_summary import SETTING, build_daily_summary, gets_daily_summary
-from tocsin.domain.alerts.incident import AlertType, Link, Severity, SubjectKind
+from tocsin.domain.alerts.incident import AlertType, Closing, Link, Severity, SubjectKind
 from tocsin.domain.alerts.notification import (
     NotificationType,
     ReportSummary,
@@ -339,3 +339,22 @@ async def test_a_superseded_incident_is_resolved_without_an_all_clear(recipient)
     assert recipient.open_alerts == set()
     assert texts == [] or recipient.kind.name == "webhook"
     assert "Recovered" not in str([request.raw for request in recipient.service.asked])
+
+
+@pytest.mark.parametrize(
+    ("kind", "fields"),
+    [
+        (NotificationType.ACKNOWLEDGED, {"acknowledged_at": NOW}),
+        (NotificationType.CLOSED, {"closed_at": NOW, "closing": Closing.BY_HAND}),
+    ],
+)
+async def test_a_message_about_a_persons_action_has_the_person_and_the_note(
+    recipient, kind, fields
+):
+    if recipient.kind.name == "pagerduty":
+        return  # Its Events API takes no text for these actions.
+    await recipient.receives(notice(NotificationType.OPENED))
+    fields = fields | {f"{kind}_by": "annika", f"{kind}_note": "Restarting the database"}
+    emails = await recipient.receives(notice(kind, **fields))
+    sent = [*emails, *(json.dumps(request.body) for request in recipient.service.asked[-2:])]
+    assert any("annika" in text and "Restarting the database" in text for text in sent)

@@ -42,6 +42,7 @@ async def test_what_needs_attention_is_posted_and_changes_are_not(
         "🔴 Down again: nightly-import @here",
         "🔴 Still down: nightly-import, since Thu 01:30 (UTC) @here",
         "🔴 Still down: nightly-import, since Thu 01:30 (UTC) @here",
+        "🔴 Acknowledged: nightly-import · Open in Tocsin",
         "✅ Recovered: nightly-import, after 10 min · Open in Tocsin",
         "🔔 Test: alerts from Tocsin arrive here",
     ]

@@ -60,6 +60,7 @@ async def test_a_notice_is_posted_as_documented(service: Service, transport: Tra
         "changed": None,
         "links": [{"title": "Runbook", "url": "https://runbooks.example/import"}],
         "recovered_at": None,
+        "marked_by": None,
         "open_periods": 0,
     }
 

@@ -89,8 +89,7 @@ def _render_body(notice: Notification) -> Sequence[str]:
     rows = [_render_incident_subject(subject, notice) for subject in subjects]
     if omitted:
         rows.append(_render_paragraph(f"and {omitted:,} more"))
-    if incident.open and (note := texts.format_acknowledgement(notice)):
-        rows.append(_render_paragraph(note))
+    rows += map(_render_paragraph, texts.format_user_action(notice))
     notes = [*texts.format_context(notice), *texts.format_channel_errors(notice)]
     return [*rows, *map(_render_paragraph, notes)]
 

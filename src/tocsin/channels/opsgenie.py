@@ -61,14 +61,19 @@ class OpsgenieChannel(PagerChannel):
     @override
     async def acknowledge(self, key: str, notice: Notification) -> None:
         user = texts.truncate(texts.one_line(notice.incident.acknowledged_by or ""), MAX_USER)
-        await self._send(key, notice, "acknowledge", {"user": user} if user else {})
+        fields = {"user": user, "note": _disable_html(texts.format_note(notice))}
+        await self._send(
+            key, notice, "acknowledge", {name: text for name, text in fields.items() if text}
+        )
 
     @override
     async def resolve(self, key: str, notice: Notification) -> None:
         note = (
             "Replaced by a newer alert"
             if notice.incident.open
-            else _disable_html(texts.format_headline(notice))
+            else _disable_html(
+                "\n".join([texts.format_headline(notice), *texts.format_user_action(notice)])
+            )
         )
         await self._send(key, notice, "close", {"note": note})
 

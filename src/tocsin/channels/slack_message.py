@@ -22,7 +22,7 @@ from tocsin.channels.slack_text import (
     render_mrkdwn,
 )
 from tocsin.channels.style import EMOJI, MessageStyle, get_status_emoji
-from tocsin.domain.alerts.incident import Closing, Severity, Subject
+from tocsin.domain.alerts.incident import Severity, Subject
 from tocsin.domain.alerts.notification import Notification, NotificationType
 from tocsin.domain.instant import Millis
 
@@ -37,12 +37,9 @@ _MAX_DETAILS: Final = 2_500
 """Maximum total length of the errors in the details reply."""
 _MAX_MENTIONS: Final = 10
 
-_ANNOUNCED_CLOSINGS = frozenset({Closing.RECOVERED, Closing.BY_HAND})
-"""The closing reasons that are posted in the thread."""
-
 
 def incident_message(notice: Notification, default_mention: Mention | None) -> Message:
-    """Render an incident's current state as a Slack message; one line if the incident is closed.
+    """Render an incident's current state as a Slack message; briefly if the incident is closed.
 
     ``default_mention`` is used for a critical incident if no affected job or monitor has a mention.
     """
@@ -53,12 +50,27 @@ def incident_message(notice: Notification, default_mention: Mention | None) -> M
         headline = [*_render_headline(notice), *links]
         return build_message([Paragraph([headline, *lines]), Quote(texts.run_output_end(notice))])
     if not notice.incident.open:
-        return build_message(
-            [Paragraph([[*_render_headline(notice), *_render_links(notice, first=" · ", limit=1)]])]
-        )
+        return brief_message(notice)
     return _render_open_incident(
         notice, replace(notice, notification_type=NotificationType.OPENED), default_mention
     )
+
+
+def brief_message(notice: Notification) -> Message:
+    """Render the headline of a closing or an acknowledgement, and the person's note, if any."""
+    headline = [*_render_headline(notice), *_render_links(notice, first=" · ", limit=1)]
+    return build_message([Paragraph([headline, *_render_note(notice)])])
+
+
+def _render_note(notice: Notification) -> list[Line]:
+    return [[Text(f"Note: {note}")]] if (note := texts.format_note(notice)) else []
+
+
+def _render_acknowledgement(notice: Notification) -> list[Line]:
+    if (at := notice.incident.acknowledged_at) is None:
+        return []
+    who = texts.format_user_action(notice)[0]
+    return [[Text("👀 "), *_localize_time(who, at, notice)], *_render_note(notice)]
 
 
 def follow_up_message(notice: Notification, default_mention: Mention | None) -> Message:
@@ -96,8 +108,7 @@ def _render_open_incident(
     tail: list[Line] = [[Text(line)] for line in texts.format_context(notice)]
     if changed := _describe_common_job_edit(notice):
         tail.append([Text(f"Changed last: {changed}")])
-    if (note := texts.format_acknowledgement(notice)) is not None:
-        tail.append([Text("👀 "), *_localize_time(note, notice.incident.acknowledged_at, notice)])
+    tail += _render_acknowledgement(notice)
     tail += [[Text(failure)] for failure in texts.format_channel_errors(notice)]
     tail.append([Text(texts.format_incident_label(notice)), *_render_links(notice, first=" · ")])
     return build_message([*parts, Paragraph(tail)])
@@ -160,13 +171,11 @@ def thread_update_reply(
     incident = notice.incident
     if not incident.open:
         return (
-            build_message([Paragraph([_render_headline(notice)])])
-            if incident.closing in _ANNOUNCED_CLOSINGS
+            build_message([Paragraph([_render_headline(notice), *_render_note(notice)])])
+            if incident.closing is not None and incident.closing.is_announced
             else None
         )
-    lines: list[Line] = []
-    if acknowledged and (note := texts.format_acknowledgement(notice)) is not None:
-        lines.append([Text("👀 "), *_localize_time(note, incident.acknowledged_at, notice)])
+    lines = _render_acknowledgement(notice) if acknowledged else []
     covered = _collect_mentions([subject for subject in incident.subjects if subject not in joined])
     error = MAX_ERROR if len(joined) + len(changed) < 4 else _MAX_LISTED_ERROR
     for similar in _group_subjects((*joined, *changed)[:MAX_SUBJECTS], notice, error):

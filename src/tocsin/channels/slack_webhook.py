@@ -11,7 +11,7 @@ from tocsin.channels.port import NotificationError, Transport
 from tocsin.channels.settings import SettingValues, daily_summary_setting
 from tocsin.channels.slack_api import BAD_BLOCKS, JSON_CONTENT_TYPE, TIMEOUT
 from tocsin.channels.slack_errors import SlackError, transport_error
-from tocsin.channels.slack_message import follow_up_message, incident_message
+from tocsin.channels.slack_message import brief_message, follow_up_message, incident_message
 from tocsin.channels.slack_settings import MENTION, WEBHOOK_URL, SlackKind
 from tocsin.channels.slack_text import Message, parse_mention
 from tocsin.channels.style import needs_attention
@@ -30,15 +30,15 @@ class SlackWebhookChannel:
 
     async def notify(self, notice: Notification) -> None:
         """Post a notification, unless it is a minor update that should alert nobody."""
-        if notice.quiet or (
-            notice.notification_type is NotificationType.ACKNOWLEDGED and notice.notified
-        ):
+        if notice.quiet:
             return
-        broadcast = needs_attention(notice)
+        if notice.notification_type is NotificationType.ACKNOWLEDGED and notice.notified:
+            message = brief_message(notice)
+        else:
+            render = follow_up_message if needs_attention(notice) else incident_message
+            message = render(notice, self._mention)
         async with self._transport.throttle(self._url):
-            await self._post(
-                (follow_up_message if broadcast else incident_message)(notice, self._mention)
-            )
+            await self._post(message)
 
     async def _post(self, message: Message) -> None:
         payload: dict[str, Json] = {

@@ -30,6 +30,8 @@ from tocsin.domain.sources.names import source_of, source_tag
 MAX_NAME: Final = 80
 """Maximum length of a job's or monitor's name within a line."""
 
+MAX_NOTE: Final = 500
+
 _OUTPUT_LINES = 20
 _CHAT_OUTPUT, _CHAT_OUTPUT_LINES = 1_400, 40
 """How much of a run's output fits in a message of every chat service."""
@@ -80,6 +82,7 @@ _RUN_ENDS = {"succeeded": "succeeded", "failed": "failed", "cancelled": "was can
 _CLOSED: Mapping[Closing, str] = {
     Closing.RECOVERED: "Recovered",
     Closing.BY_HAND: "Closed manually",
+    Closing.MARKED: "Marked as done",
     Closing.DELETED: "Closed, deleted",
     Closing.PAUSED: "Closed, paused",
     Closing.EXPIRED: "Closed, expired",
@@ -305,9 +308,14 @@ def describe_subject_status(subject: Subject, notice: Notification) -> str:
     if subject.recovered_at is not None:
         if subject.set_aside:
             return f"no longer expected since {format_time(subject.recovered_at, notice)}"
+        what = (
+            _add_person("marked as done", subject.marked_by) + ","
+            if subject.marked_by
+            else "recovered"
+        )
         after = format_elapsed(subject.recovered_at - subject.since)
         at = format_time(subject.recovered_at, notice)
-        return f"recovered {at}, after {after}{_describe_open_periods(subject.open_periods)}"
+        return f"{what} {at}, after {after}{_describe_open_periods(subject.open_periods)}"
     if subject.paused_by_rule:
         return f"{one_line(subject.changed or '')}; it does not run until it is resumed"
     return _describe_failure(subject, notice)
@@ -362,10 +370,9 @@ def get_status_label(notice: Notification) -> str:
     ):
         return "Closed, no longer checked"
     if not incident.open:
-        return _CLOSED[incident.closing or Closing.RECOVERED]
+        return _add_person(_CLOSED[incident.closing or Closing.RECOVERED], incident.closed_by)
     if notice.notification_type is NotificationType.ACKNOWLEDGED:
-        by = one_line(incident.acknowledged_by or "")
-        return f"Acknowledged by {truncate(by, MAX_NAME)}" if by else "Acknowledged"
+        return _add_person("Acknowledged", incident.acknowledged_by)
     if _count_paused(notice) == incident.down_count > 0:
         return "Failed and paused"
     if is_reminder(notice):
@@ -374,6 +381,11 @@ def get_status_label(notice: Notification) -> str:
         return "Down again"
     alert_types = {subject.trouble for subject in incident.down or incident.subjects}
     return _STATES[alert_types.pop()] if len(alert_types) == 1 else "Down"
+
+
+def _add_person(action: str, by: str | None) -> str:
+    name = truncate(one_line(by or ""), MAX_NAME)
+    return f"{action} by {name}" if name else action
 
 
 def _count_paused(notice: Notification) -> int:
@@ -402,9 +414,12 @@ def _summarize_incident(notice: Notification) -> str:
     down = _list_failing_subjects(notice) or incident.down or incident.subjects
     count = incident.down_count or incident.subject_count
     if not incident.down_count:
-        # Neither count a paused job as recovered, nor a recovered one as paused.
-        set_aside = incident.closing is not None and incident.closing.sets_aside
-        alike = [subject for subject in down if subject.set_aside is set_aside] or down
+        # Count only the subjects that ended as the label says: no paused or marked job recovered.
+        closing = incident.closing or Closing.RECOVERED
+        ending = closing.sets_aside, closing is Closing.MARKED
+        alike = [
+            subject for subject in down if (subject.set_aside, bool(subject.marked_by)) == ending
+        ] or down
         down, count = alike, count - len(down) + len(alike)
     text = get_status_label(notice)
     if down:
@@ -455,8 +470,7 @@ def body_text(
         ]
     if omitted:
         lines.append(f"and {omitted:,} more")
-    if notice.incident.open and (note := format_acknowledgement(notice)):
-        lines.append(note)
+    lines += format_user_action(notice)
     lines += [*format_context(notice), *format_channel_errors(notice)]
     if excerpt and (labelled := get_output_excerpt(notice, excerpt)):
         lines.append(":\n".join(labelled))
@@ -496,14 +510,21 @@ def _append_error(description: str, subject: Subject, error: int) -> str:
     return f"{description}. {reason}" if reason and subject.recovered_at is None else description
 
 
-def format_acknowledgement(notice: Notification) -> str | None:
-    """Return a line saying who acknowledged the incident and when, or ``None`` if nobody did."""
+def format_user_action(notice: Notification) -> list[str]:
+    """Return lines on who acknowledged an open incident, and that or the closing person's note."""
+    incident, note = notice.incident, format_note(notice)
+    lines = [f"Note: {note}"] if note else []
+    if not incident.open or incident.acknowledged_at is None:
+        return lines
+    by, at = incident.acknowledged_by, format_time(incident.acknowledged_at, notice)
+    return [f"{_add_person('Acknowledged', by)}{',' if by else ''} {at}", *lines]
+
+
+def format_note(notice: Notification) -> str:
+    """Return the note of the person who acknowledged an open incident, or closed a closed one."""
     incident = notice.incident
-    if incident.acknowledged_at is None:
-        return None
-    by = truncate(one_line(incident.acknowledged_by or ""), MAX_NAME)
-    at = format_time(incident.acknowledged_at, notice)
-    return f"Acknowledged by {by}, {at}" if by else f"Acknowledged {at}"
+    note = incident.acknowledged_note if incident.open else incident.closed_note
+    return truncate(one_line(mask_credentials_cached(note)), MAX_NOTE)
 
 
 def format_incident_label(notice: Notification) -> str:

@@ -292,7 +292,10 @@ def _render_incident(notice: Notification, incident: Incident, url: str | None) 
         "updated_at": format_instant(incident.updated_at),
         "acknowledged_at": format_optional(incident.acknowledged_at),
         "acknowledged_by": incident.acknowledged_by,
+        "acknowledged_note": mask_credentials_cached(incident.acknowledged_note) or None,
         "closed_at": format_optional(incident.closed_at),
+        "closed_by": incident.closed_by,
+        "closed_note": mask_credentials_cached(incident.closed_note) or None,
         "closing": incident.closing,
         "subject_count": incident.subject_count,
         "down_count": incident.down_count,
@@ -327,5 +330,6 @@ def _render_subject(subject: Subject, notice: Notification, *, with_output: bool
         "changed": subject.changed,
         "links": [{"title": link.title, "url": link.url} for link in subject.links],
         "recovered_at": format_optional(subject.recovered_at),
+        "marked_by": subject.marked_by,
         "open_periods": subject.open_periods,
     }

@@ -41,6 +41,7 @@ export function alertTypeLabel(trouble: string): string {
 
 type SubjectCondition = Pick<SubjectOut, "trouble" | "since" | "count" | "recovered_at"> & {
   set_aside?: boolean;
+  marked_by?: string | null;
 };
 
 /** Describes a subject's condition, such as `failing since Thu 01:30, 2 in a row`. */
@@ -49,7 +50,8 @@ export function describeCondition(subject: SubjectCondition, zone: string, now: 
   if (subject.recovered_at) {
     const at = Date.parse(subject.recovered_at);
     if (subject.set_aside) return `no longer expected since ${compactTime(at, zone, now)}`;
-    return `recovered ${compactTime(at, zone, now)}, after ${formatDuration(at - since)}`;
+    const what = subject.marked_by ? `marked as done by ${subject.marked_by},` : "recovered";
+    return `${what} ${compactTime(at, zone, now)}, after ${formatDuration(at - since)}`;
   }
   const when = compactTime(since, zone, now);
   const many = subject.count > 1;
@@ -89,6 +91,7 @@ export function closeReasonLabel(closing: string | null, kind?: SubjectOut["kind
   const labels: Record<Closing, string> = {
     recovered: "recovered",
     by_hand: "closed manually",
+    marked: "marked as done",
     deleted: "closed on deletion",
     paused: kind === "component" ? "no longer checked" : "closed on pause",
     expired: "expired",

@@ -85,6 +85,7 @@ def _subject_json(
         "definition_updated_at": history and format_instant(history.updated_at),
         "recovered_at": format_optional(subject.recovered_at),
         "set_aside": subject.set_aside,
+        "marked_by": subject.marked_by,
         "caused_by": list(subject.caused_by),
     }
 

@@ -54,6 +54,10 @@ class SubjectOut(TypedDict):
         bool,
         Field(description="Whether a pause, correction or deletion removed it from the incident."),
     ]
+    marked_by: Annotated[
+        str | None,
+        Field(description="Who ended its alert by marking a period as done, without a success."),
+    ]
     caused_by: Annotated[
         list[str],
         Field(description="Ids of what holds up a job, or of a monitor's parent; listed earlier."),

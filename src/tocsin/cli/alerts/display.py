@@ -84,7 +84,11 @@ def _print_affected_resource(subject: Item, now: int) -> None:
     table.add("Problem", subject["trouble"].replace("_", " ") + streak)
     table.add("Since", format_timestamp(subject["since"], now))
     if at := subject["recovered_at"]:
-        table.add("Set aside" if subject["set_aside"] else "Recovered", format_timestamp(at, now))
+        when = format_timestamp(at, now)
+        if by := subject.get("marked_by"):
+            table.add("Marked as done", f"by {by}, {when}")
+        else:
+            table.add("Set aside" if subject["set_aside"] else "Recovered", when)
     for field in ("error", "host", "target", "hint", "changed", "description", "owner"):
         if subject.get(field):
             is_remedy = (field, subject["kind"]) == ("hint", "component")

@@ -9,6 +9,7 @@ from dataclasses import dataclass, field, replace
 
 from tocsin.domain.access.audit import SYSTEM, Actor
 from tocsin.domain.alerts.blocked_runs import upstream_key
+from tocsin.domain.alerts.common_causes import add_origins, is_bare_status
 from tocsin.domain.alerts.incident import PAUSED_BY_RULE, AlertType, Closing, Subject, SubjectKind
 from tocsin.domain.alerts.incident_lifecycle import (
     ONE_OFF_EXPIRY,
@@ -200,12 +201,14 @@ class _IncidentGrouper:
                 return
             if info is not None and self._fails_too_often(signal, info, subject, has_warned=True):
                 return
-            subject = replace(subject, recovered_at=min(signal.at, self._now), set_aside=set_aside)
+            by, note = (None, None) if set_aside else (signal.marked_by, signal.note)
+            at = min(signal.at, self._now)
+            subject = replace(subject, recovered_at=at, set_aside=set_aside, marked_by=by)
             state = replace(state, down=state.down - 1)
             if state.down <= 0:
                 if state.id in self.result.incidents:
                     self.result.last_open[state.id] = self.result.incidents[state.id]
-                state = close_incident(state, closing, self._now)
+                state = close_incident(state, closing, self._now, by=by, note=note)
                 state = replace(state, dismissal=signal.dismissal)
             elif set_aside:
                 state = replace(state, last_join_down=state.last_join_down or state.joined)
@@ -370,6 +373,9 @@ class _IncidentGrouper:
         # Subjects that are silent after an outage of Tocsin, or that lack proof for one reason,
         # share an incident whenever they are due.
         at_any_time = alert.subject.trouble in {AlertType.SILENT, AlertType.UNPROVEN}
+        origins = info.origins(state.cause, alert.subject)
+        if is_bare_status(state.cause) and set(origins).isdisjoint(state.origins):
+            return False
         return (
             (at_any_time or self._now - state.joined_at <= JOIN_WINDOW)
             and (state.expires_at is not None) is info.one_off
@@ -383,6 +389,7 @@ class _IncidentGrouper:
             severity=alert.severity,
             closed_at=None,
             closing=None,
+            origins=add_origins(state.origins, info.origins(state.cause, alert.subject)),
             acknowledged_at=None,
             acknowledged_by=None,
             down=1,
@@ -404,6 +411,7 @@ class _IncidentGrouper:
         expires = info.one_off and state.expires_at is not None
         state = replace(
             _merge_alert(state, alert),
+            origins=add_origins(state.origins, info.origins(state.cause, alert.subject)),
             down=state.down + 1,
             subjects=state.subjects + (state.id not in self._memberships[info.id]),
             newest=(*state.newest, info.id)[-MAX_NEWEST:],

@@ -50,13 +50,12 @@ class Severity(StrEnum):
 
 
 class Closing(StrEnum):
-    """The reason why an incident closed.
-
-    A recovery or a manual close sends a new message; other reasons only update existing messages.
-    """
+    """The reason why an incident closed."""
 
     RECOVERED = "recovered"
     BY_HAND = "by_hand"
+    MARKED = "marked"
+    """A person has marked a job's period as done. It is stored as a recovery, and acts as one."""
     DELETED = "deleted"
     PAUSED = "paused"
     EXPIRED = "expired"
@@ -73,7 +72,12 @@ class Closing(StrEnum):
     @property
     def sets_aside(self) -> bool:
         """Whether a pause, an edit or the like closed the incident, without a recovery."""
-        return self not in {Closing.RECOVERED, Closing.BY_HAND, Closing.EXPIRED}
+        return not (self.is_announced or self is Closing.EXPIRED)
+
+    @property
+    def is_announced(self) -> bool:
+        """Whether channels get a new message. Other reasons only update existing messages."""
+        return self in {Closing.RECOVERED, Closing.BY_HAND, Closing.MARKED}
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -107,7 +111,7 @@ class Subject:
     target: str | None = None
     """What a job calls or runs, such as a method and a URL; without credentials."""
     description: str = ""
-    """The beginning of a job's description."""
+    """The beginning of its description."""
     output: str | None = None
     """The response excerpt or the body of the failure report, up to 2,000 characters."""
     from_worker: bool = False
@@ -125,6 +129,8 @@ class Subject:
     recovered_at: Millis | None = None
     set_aside: bool = False
     """Whether the alert ended by a pause, an edit or a deletion instead of a recovery."""
+    marked_by: str | None = None
+    """Who ended the alert by marking a period as done, although no run has succeeded."""
     joined: tuple[Millis, int] = (0, 0)
     """When this subject joined the incident, and how many subjects the incident then had."""
     caused_by: tuple[str, ...] = ()
@@ -170,6 +176,9 @@ class Incident:
     closing: Closing | None = None
     acknowledged_at: Millis | None = None
     acknowledged_by: str | None = None
+    acknowledged_note: str | None = None
+    closed_by: str | None = None
+    closed_note: str | None = None
     unreached: tuple[tuple[str, str], ...] = ()
     """Unreachable channels, each with its error."""
     relapse_offset: Millis = 0

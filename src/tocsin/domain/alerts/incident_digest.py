@@ -43,7 +43,8 @@ def summarize_incidents(
         subjects
     )
     by_hand = any(incident.closing is Closing.BY_HAND for incident in incidents)
-    closing = Closing.BY_HAND if by_hand else Closing.RECOVERED
+    marked = all(incident.closing is Closing.MARKED for incident in incidents)
+    closing = Closing.BY_HAND if by_hand else Closing.MARKED if marked else Closing.RECOVERED
     severities = (incident.severity for incident in incidents)
     return Incident(
         id=digest_id,

@@ -19,11 +19,18 @@ REVIEW_INTERVAL: Millis = HOUR
 """The maximum time between two checks of an open incident against the alert configuration."""
 
 
-def acknowledge_incident(state: IncidentState, now: Millis, *, by: str) -> IncidentState:
+def acknowledge_incident(
+    state: IncidentState, now: Millis, *, by: str, note: str | None = None
+) -> IncidentState:
     """Record that a user is handling the incident."""
     first = state.first_acknowledged_at or state.acknowledged_at or now
     return replace(
-        state, acknowledged_at=now, acknowledged_by=by, first_acknowledged_at=first, updated_at=now
+        state,
+        acknowledged_at=now,
+        acknowledged_by=by,
+        acknowledged_note=note,
+        first_acknowledged_at=first,
+        updated_at=now,
     )
 
 
@@ -42,22 +49,33 @@ def record_relapse(state: IncidentState, before: Subject, after: Subject) -> Inc
     return replace(state, relapse_offset=state.relapse_offset + offset)
 
 
-def close_incident(state: IncidentState, closing: Closing, now: Millis) -> IncidentState:
-    """Close the incident."""
+def close_incident(
+    state: IncidentState,
+    closing: Closing,
+    now: Millis,
+    *,
+    by: str | None = None,
+    note: str | None = None,
+) -> IncidentState:
+    """Close the incident. ``by`` names the person whose action closes it, if any."""
     return replace(
         state,
         closed_at=now,
         updated_at=now,
         closing=closing,
+        closed_by=by,
+        closed_note=note,
         undeliverable=False,
         escalate_at=None,
         expires_at=None,
     )
 
 
-def close_manually(state: IncidentState, now: Millis) -> IncidentState:
+def close_manually(
+    state: IncidentState, now: Millis, *, by: str | None = None, note: str | None = None
+) -> IncidentState:
     """Close the incident at a user's request. The next failure opens a new incident."""
-    return close_incident(state, Closing.BY_HAND, now)
+    return close_incident(state, Closing.BY_HAND, now, by=by, note=note)
 
 
 def raise_severity(state: IncidentState, severity: Severity) -> IncidentState:

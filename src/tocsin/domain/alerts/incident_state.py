@@ -25,6 +25,8 @@ class IncidentState(Value, frozen=True, kw_only=True, omit_defaults=True):
     number: int
     severity: Severity
     cause: str | None
+    origins: tuple[str, ...] = ()
+    """If the cause is a bare exit status, the hosts and lines that have failed with it."""
     opened_at: Millis
     updated_at: Millis
     revision: int = 0
@@ -36,8 +38,12 @@ class IncidentState(Value, frozen=True, kw_only=True, omit_defaults=True):
 
     It is a separate field because version 0.3 cannot decode these reasons in ``closing``.
     """
+    closed_by: str | None = None
+    closed_note: str | None = None
+    """Who closed it, manually or by marking a period, and why."""
     acknowledged_at: Millis | None = None
     acknowledged_by: str | None = None
+    acknowledged_note: str | None = None
     first_acknowledged_at: Millis | None = None
     """Kept when a relapse or a higher severity clears the acknowledgement."""
     relapse_offset: Millis = 0
@@ -89,7 +95,8 @@ class IncidentState(Value, frozen=True, kw_only=True, omit_defaults=True):
     @property
     def closing_reason(self) -> Closing | None:
         """Why the incident closed, as users see it."""
-        return self.dismissal or self.closing
+        is_marked = self.closing is Closing.RECOVERED and self.closed_by is not None
+        return Closing.MARKED if is_marked else self.dismissal or self.closing
 
     @property
     def open(self) -> bool:
@@ -140,6 +147,9 @@ def build_incident(state: IncidentState, subjects: Sequence[Subject]) -> Inciden
         closing=state.closing_reason,
         acknowledged_at=state.acknowledged_at,
         acknowledged_by=state.acknowledged_by,
+        acknowledged_note=state.acknowledged_note if state.acknowledged_at else None,
+        closed_by=None if state.open else state.closed_by,
+        closed_note=None if state.open else state.closed_note,
         unreached=state.unreached,
         relapse_offset=state.relapse_offset,
     )

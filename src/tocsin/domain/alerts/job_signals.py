@@ -15,6 +15,7 @@ from tocsin.domain.jobs.model import Job, Overlap
 from tocsin.domain.monitors.due_times import run_time_limit
 from tocsin.domain.monitors.model import MonitorSpec
 from tocsin.domain.monitors.state import Run
+from tocsin.domain.periods.marks import Mark
 from tocsin.domain.stats.counters import lateness
 from tocsin.domain.targets.description import AttemptDescription, one_line_cause
 
@@ -200,6 +201,11 @@ def recovery_signal(execution: Execution) -> Signal:
     return Signal(
         kind=SubjectKind.JOB, id=execution.job_id, sign=SignalKind.UP, at=_end_time(execution)
     )
+
+
+def attribute_to_mark(signal: Signal, mark: Mark) -> Signal:
+    """Have a recovery say that a person's mark has caused it, and not a successful run."""
+    return replace(signal, marked_by=mark.by, note=mark.note)
 
 
 def is_miss(execution: Execution) -> bool:

@@ -4,7 +4,7 @@ from dataclasses import dataclass
 from enum import StrEnum
 from typing import Any
 
-from tocsin.domain.alerts.incident import Closing, Incident, Severity
+from tocsin.domain.alerts.incident import Incident, Severity
 from tocsin.domain.instant import Millis
 from tocsin.domain.value import Value
 
@@ -115,7 +115,7 @@ class Notification:
     @property
     def quiet(self) -> bool:
         """Whether the channel should only edit its existing message, without notifying anyone."""
-        dismissed = self.incident.closing not in {None, Closing.RECOVERED, Closing.BY_HAND}
+        dismissed = self.incident.closing is not None and not self.incident.closing.is_announced
         return (
             dismissed
             or self.superseded

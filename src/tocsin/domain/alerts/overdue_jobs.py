@@ -18,6 +18,7 @@ from tocsin.domain.alerts.job_deadlines import (
 from tocsin.domain.alerts.job_signals import (
     EXPLANATIONS,
     MAX_ERROR,
+    attribute_to_mark,
     failure_signal,
     is_miss,
     late_or_slow_signal,
@@ -34,6 +35,7 @@ from tocsin.domain.executions.after_attempt import was_rescheduled
 from tocsin.domain.executions.model import ErrorKind, Execution, Reason, State
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.model import Job
+from tocsin.domain.periods.marks import Mark
 from tocsin.domain.periods.recovery import OVERLAP_SKIPS, can_recover, stands_for
 from tocsin.domain.stats.counters import lateness
 
@@ -73,6 +75,7 @@ class JobActivity:
     """The newest executions, newest first."""
     marked: Sequence[Execution] = ()
     """A made-up successful run for the latest period that was marked as done, if there is one."""
+    mark: Mark | None = None
     scheduled: Sequence[Execution] = ()
     """The executions of the latest fire times, newest first, if the rule limits skips."""
     attempts: Mapping[str, DeferredAttempt] = field(default_factory=dict)
@@ -110,6 +113,8 @@ def check_job(activity: JobActivity, now: Millis) -> JobCheck:
     elif success is not None and not _is_reported_run_unfinished(activity):
         limits = RunLimits.from_rules([activity.rule])
         signal = late_or_slow_signal(success, limits) or replace(recovery_signal(success), at=now)
+        if activity.mark is not None and success in activity.marked:
+            signal = attribute_to_mark(signal, activity.mark)
     times = [problem.at for problem in problems if problem.at > now]
     unclaimed = activity.unclaimed_due
     if activity.unfinished or (unclaimed is not None and unclaimed <= now):

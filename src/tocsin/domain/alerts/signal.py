@@ -69,6 +69,9 @@ class Signal:
     """Whether to drop this signal of a success if the job is still overdue when it is applied."""
     dismissal: Closing | None = None
     """Why a ``SET_ASIDE`` signal ends the alert, if not because of a pause."""
+    marked_by: str | None = None
+    note: str | None = None
+    """If a recovery is only a period that a person has marked as done: who did that, and why."""
     cause: str | None = None
     """The key that groups jobs and monitors that fail for the same reason."""
 

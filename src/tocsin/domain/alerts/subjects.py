@@ -2,6 +2,7 @@
 
 from dataclasses import dataclass, replace
 
+from tocsin.domain.alerts.common_causes import list_origins
 from tocsin.domain.alerts.incident import AlertType, Link, Subject, SubjectKind
 from tocsin.domain.alerts.incident_state import REOPEN_QUIET, REOPEN_WITHIN
 from tocsin.domain.alerts.signal import Signal
@@ -11,9 +12,11 @@ from tocsin.domain.jobs.model import Job, JobStatus
 from tocsin.domain.monitors.model import Monitor
 from tocsin.domain.schedule import Schedule
 from tocsin.domain.secrets.credential_patterns import mask_credentials
+from tocsin.domain.sources.names import source_of
+from tocsin.domain.targets.description import OUTPUT_CAUSE, STATUS_CAUSE
 
 MAX_DETAIL = 500
-"""How many characters of a job's description and of its target an incident keeps."""
+"""How many characters of a description and of a job's target an incident keeps."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -34,6 +37,10 @@ class SubjectInfo:
     """The id of the monitor that this monitor depends on."""
     host: str | None = None
     target: str | None = None
+    line: str | None = None
+    """What a job runs, or a monitor's name without its source. It is only compared."""
+    source: str | None = None
+    """The source of a monitor, which stands for its host."""
     description: str = ""
     timezone: str | None = None
     one_off: bool = False
@@ -67,9 +74,19 @@ class SubjectInfo:
         """Return the key that groups jobs or monitors that fail for the same reason."""
         any_host = signal.trouble in {AlertType.MISSED, AlertType.LATE, AlertType.UNPROVEN}
         host = (signal.host or self.host) if self.kind is SubjectKind.JOB else None
-        if signal.cause is None or host is None or any_host:
-            return signal.cause
-        return f"{signal.cause}@{host}"
+        cause = signal.cause
+        if not (cause and host) or any_host or cause.startswith((OUTPUT_CAUSE, STATUS_CAUSE)):
+            return cause
+        return f"{cause}@{host}"
+
+    def origins(self, cause: str | None, subject: Subject) -> tuple[str, ...]:
+        """Return the host and the line that a failure with a bare exit status comes from."""
+        line = self.line
+        if line and subject.host and self.kind is SubjectKind.MONITOR and self.source is None:
+            # One line on many hosts reports to monitors such as `backup-$(hostname)`.
+            host = subject.host.lower()
+            line = line.replace(host, "").replace(host.partition(".")[0], "")
+        return list_origins(cause, self.source or subject.host, line)
 
     def build_subject(self, signal: Signal, trouble: AlertType) -> Subject:
         """Build this job's or monitor's entry in an incident from a failure event."""
@@ -126,6 +143,7 @@ def job_info(job: Job) -> SubjectInfo | None:
         owner=spec.owner,
         links=spec.links,
         host=spec.target.host,
+        line=spec.target.command_line,
         target=mask_credentials(spec.target.label)[:MAX_DETAIL] or None,
         timezone=_own_zone(spec.schedule),
         one_off=spec.schedule.is_once,
@@ -136,13 +154,16 @@ def job_info(job: Job) -> SubjectInfo | None:
 
 def monitor_info(monitor: Monitor, parent: str | None) -> SubjectInfo:
     """Extract the fields of a monitor that alerting uses; ``parent`` is its parent monitor's id."""
-    spec = monitor.spec
+    spec, source = monitor.spec, source_of(monitor.name) if monitor.has_adapter else None
     return SubjectInfo(
         kind=SubjectKind.MONITOR,
         id=monitor.id,
         namespace=monitor.namespace,
         name=monitor.name,
         title=spec.title,
+        line=monitor.name.removeprefix(source or ""),
+        source=source,
+        description=mask_credentials(spec.description)[:MAX_DETAIL],
         tags=spec.tags,
         owner=spec.owner,
         mention=spec.mention,

@@ -181,7 +181,8 @@ def _recovery_events(subjects: Sequence[Subject]) -> Iterator[IncidentEvent]:
             yield IncidentEvent(
                 at=subject.recovered_at,
                 kind=_Kind.RECOVERED,
-                template="{names} recovered",
+                template="{names} was marked as done" if subject.marked_by else "{names} recovered",
+                by=subject.marked_by,
                 names=(subject.name,),
             )
 

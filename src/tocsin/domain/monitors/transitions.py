@@ -2,6 +2,7 @@
 
 from msgspec.structs import replace
 
+from tocsin.domain.alerts.common_causes import reported_failure_key
 from tocsin.domain.alerts.incident import AlertType, SubjectKind
 from tocsin.domain.alerts.signal import Signal, SignalKind
 from tocsin.domain.instant import HOUR, MINUTE, Millis
@@ -24,7 +25,7 @@ MISS_COUNT_INTERVAL: Millis = HOUR
 _GROUPED = frozenset(
     {AlertType.MISSED, AlertType.STALE, AlertType.SILENT, AlertType.NEVER_REPORTED}
 )
-"""The alert types for which several monitors are grouped into one incident."""
+"""The alert types for which monitors share an incident, whatever they have reported."""
 
 
 def set_health(
@@ -112,8 +113,14 @@ def build_signal(
         host=state.host,
         output=None if missed else state.output,
         hint=timezone_hint(monitor.spec, state) if missed else None,
-        cause=f"{SubjectKind.MONITOR}:{state.trouble}" if state.trouble in _GROUPED else None,
+        cause=_find_cause(state),
     )
+
+
+def _find_cause(state: MonitorState) -> str | None:
+    if state.trouble is AlertType.FAILED:
+        return reported_failure_key(state.error, state.output)
+    return f"{SubjectKind.MONITOR}:{state.trouble}" if state.trouble in _GROUPED else None
 
 
 def next_check(spec: MonitorSpec, state: MonitorState) -> Millis | None:

@@ -89,6 +89,11 @@ class Target(Value, frozen=True, gc=False):
         """What the target calls or runs, for alerts. It has no credentials, and may be empty."""
         return ""
 
+    @property
+    def command_line(self) -> str | None:
+        """The program and arguments that it runs on a host, if any. They may hold credentials."""
+        return None
+
     def describe(self, attempt: "Attempt", output: str = "") -> AttemptDescription:
         """Describe an attempt; ``output`` is the end of what its worker wrote, if it has one.
 

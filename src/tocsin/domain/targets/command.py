@@ -20,7 +20,7 @@ from tocsin.domain.secrets.redaction import MASK, mask_sensitive
 from tocsin.domain.secrets.references import find_secret_refs
 from tocsin.domain.targets.all_runners_output import select_shared_lines
 from tocsin.domain.targets.base import Target
-from tocsin.domain.targets.description import AttemptDescription, fingerprint
+from tocsin.domain.targets.description import AttemptDescription, fingerprint, program_failure_key
 
 START_TIMEOUT: Millis = 5 * MINUTE
 HEARTBEAT_TIMEOUT: Millis = MINUTE
@@ -115,6 +115,11 @@ class CommandTarget(Target, frozen=True, kw_only=True):
     def label(self) -> str:
         return self.command if self.shell is None else ""  # A script may contain anything.
 
+    @property
+    @override
+    def command_line(self) -> str:
+        return " ".join((self.command, *self.args))
+
     @override
     def describe(self, attempt: Attempt, output: str = "") -> AttemptDescription:
         """Describe the attempt; with ``all_runners``, by the hosts on which it did not succeed."""
@@ -131,9 +136,10 @@ class CommandTarget(Target, frozen=True, kw_only=True):
         if not shares and not attempt.started:
             key = f"no runner {' '.join(sorted(self.runner))}"
         elif key is not None:
-            # Unrelated programs share a status such as 1; their last line tells them apart.
             last_line = plain_text(output[-4_000:]).rstrip().rpartition("\n")[2]
-            key = f"{result or key} {fingerprint(last_line or described.cause or '')}"
+            # Without an exit status, the command has not started or was lost. The error says why.
+            status = result or f"{key} {fingerprint(described.cause or '')}"
+            key = program_failure_key(status, last_line)
         warning = next(
             (str(share["warning"]) for share in shares.values() if "warning" in share), None
         )

@@ -13,6 +13,10 @@ from tocsin.domain.value import Value
 MAX_CAUSE: Final = 500
 MAX_EXCERPT: Final = 2_000
 
+OUTPUT_CAUSE: Final = "output:"
+STATUS_CAUSE: Final = "status:"
+"""How the grouping key of a failed program begins, with and without a last line of output."""
+
 _MASKING_MARGIN = 8_000
 """Characters beyond an excerpt that are masked with it, so that no cut hides a credential."""
 
@@ -47,7 +51,7 @@ class AttemptDescription(Value, frozen=True, kw_only=True):
     output_is_end: bool = False
     """Whether the end of the output explains the result, as in a log, or its beginning."""
     grouping_key: str | None = None
-    """Equal for attempts that fail or wait for the same reason. Incidents add the host."""
+    """Equal for attempts that fail or wait for the same reason. Incidents may add the host."""
 
     def excerpt(self, length: int = MAX_EXCERPT) -> str | None:
         """Return the part of the output that explains the result, as masked plain text."""
@@ -73,3 +77,10 @@ def fingerprint(line: str) -> str:
     """Hash an error message without its numbers and ids, for a grouping key."""
     words = _NUMBERED_WORD.sub("", line[-200:]).encode(errors="replace")
     return blake2b(words, digest_size=4).hexdigest()
+
+
+def program_failure_key(status: str, last_line: str) -> str | None:
+    """Return the grouping key of a program's failure; ``None`` without a status or any text."""
+    if any(map(str.isalpha, _NUMBERED_WORD.sub("", last_line[-200:]))):
+        return f"{OUTPUT_CAUSE}{status} {fingerprint(last_line.strip())}"
+    return STATUS_CAUSE + status if status else None

@@ -194,10 +194,8 @@ class IncidentService(AuditedService[_Store]):
 
     async def acknowledge(self, ref: str) -> IncidentView:
         """Acknowledge an incident, which suspends reminders and escalations for a day."""
-        by = self._scope.actor.name
-        return await self._apply_change(
-            await self.get(ref), partial(acknowledge_incident, by=by), "incident.acknowledge"
-        )
+        change = partial(acknowledge_incident, by=self._scope.actor.name, note=self._scope.note)
+        return await self._apply_change(await self.get(ref), change, "incident.acknowledge")
 
     async def close(self, ref: str) -> IncidentView:
         """Close an incident manually. The next failure opens a new one.
@@ -214,7 +212,8 @@ class IncidentService(AuditedService[_Store]):
             for subject in await load_all_subjects(self._store, self._scope, found)
             if subject.paused_by_rule
         ]
-        return await self._apply_change(found, close_manually, "incident.close", takeovers)
+        change = partial(close_manually, by=self._scope.actor.name, note=self._scope.note)
+        return await self._apply_change(found, change, "incident.close", takeovers)
 
     async def _apply_change(
         self,

@@ -156,7 +156,8 @@ def load_activities(
         )
         activity = _with_unfinished_runs(conn, activity, now)
         if job and activity.subject and (done := find_latest_done(conn, job_id)):
-            activity = replace(activity, marked=[as_success(job, *done)])
+            period, mark = done
+            activity = replace(activity, marked=[as_success(job, period, mark.at)], mark=mark)
         waiting = [execution.id for execution in activity.unfinished if execution.waits_for_pool]
         if key is not None and waiting:
             since, explanation = pools.waiting_since(waiting), pools.explain(key)

@@ -6,6 +6,7 @@ from msgspec.structs import replace
 from sqlalchemy import select
 
 from tocsin.domain.access.audit import AuditEntry
+from tocsin.domain.alerts.job_signals import attribute_to_mark
 from tocsin.domain.alerts.rules_and_silences import NO_LIMITS
 from tocsin.domain.claims.misfire_and_overlap import skipped_execution
 from tocsin.domain.dependencies.pairing import ParentResult
@@ -136,7 +137,10 @@ def _act_as_results(tx: Transaction, stand_ins: Sequence[Execution], mark: Mark)
     if mark.kind is MarkKind.DONE:
         note_changed_runs(tx, stand_ins, mark.at)
         results = Outcomes(past, frozenset(), lambda _: True)
+        signals = tx.alerts.signals
+        earlier = len(signals)
         update_job_health(tx, results, find_needed_lookups(tx.conn), NO_LIMITS, mark.at)
+        signals[earlier:] = [attribute_to_mark(signal, mark) for signal in signals[earlier:]]
     else:
         _note_for_children(tx, [(run.job_id, run.logical_time) for run in stand_ins], mark)
         settle_lost_periods(tx.conn, {run.job_id: run for run in past}, check_again=False)

@@ -1,0 +1,49 @@
+"""When programs fail for the same reason, whether a job runs them or a monitor watches them.
+
+The same exit status and last line of output are one cause on any host. A bare exit status says
+little, because unrelated programs exit with 1 too. It is one cause only within a host, as after a
+full disk, or for the same line on several hosts, as after a bad deployment.
+"""
+
+import re
+from hashlib import blake2b
+
+from tocsin.domain.targets.description import STATUS_CAUSE, program_failure_key
+
+MAX_ORIGINS = 64
+"""How many hosts and lines an incident remembers. It forgets those that it saw longest ago."""
+
+_STATUS = re.compile(
+    r"(exit status -?\d+|killed by (?:signal )?\w+|the service failed with the result [\w-]+)"
+    r"(?: \(\w+\))?(?:: |$)"
+)
+"""How ``tocsin exec``, the watchers and the ping URLs begin the error of a failed program."""
+
+
+def reported_failure_key(error: str | None, output: str | None) -> str | None:
+    """Return the grouping key of a monitor's failure; ``None`` if its report says nothing."""
+    error, last_line = error or "", (output or "").rstrip().rpartition("\n")[2]
+    if status := _STATUS.match(error):
+        return program_failure_key(status[1], error[status.end() :] or last_line)
+    return program_failure_key("", f"{error} {last_line}")
+
+
+def list_origins(cause: str | None, host: str | None, line: str | None) -> tuple[str, ...]:
+    """Return short hashes of where a failure comes from, if its cause is a bare exit status."""
+    if not is_bare_status(cause):
+        return ()
+    return tuple(
+        blake2b(f"{kind} {name}".encode(errors="replace"), digest_size=4).hexdigest()
+        for kind, name in (("host", host), ("line", line))
+        if name
+    )
+
+
+def is_bare_status(cause: str | None) -> bool:
+    """Whether a cause is common only to failures that also have an origin in common."""
+    return cause is not None and cause.startswith(STATUS_CAUSE)
+
+
+def add_origins(known: tuple[str, ...], new: tuple[str, ...]) -> tuple[str, ...]:
+    """Return an incident's origins after a subject has joined it."""
+    return (*(origin for origin in known if origin not in new), *new)[-MAX_ORIGINS:]
