@@ -12,7 +12,12 @@ from tocsin.domain.alerts.incident import SubjectKind
 from tocsin.domain.alerts.job_deadlines import GRACE, LostPeriods, needs_deadline, next_fire_time
 from tocsin.domain.alerts.job_signals import EXPLANATIONS
 from tocsin.domain.alerts.overdue_jobs import JobActivity
-from tocsin.domain.alerts.safety_net import Outcome, count_allowed_times, unproven_signal
+from tocsin.domain.alerts.safety_net import (
+    UNPROVEN_TIMES,
+    Outcome,
+    count_allowed_times,
+    unproven_signal,
+)
 from tocsin.domain.alerts.signal import Signal
 from tocsin.domain.executions.model import Execution, Reason, State, TriggerKind
 from tocsin.domain.instant import MAX_INSTANT, Millis
@@ -89,7 +94,9 @@ def _are_too_many(job: Job, activity: JobActivity, runs: Sequence[Execution]) ->
         return False
     last = runs[-1].fire_time
     following = next_fire_time(job.spec.schedule, last)
-    allowed = count_allowed_times(following and following - last)
+    gap = following and following - last
+    # The time to the next run says nothing about a run that an edit of the schedule has removed.
+    allowed = UNPROVEN_TIMES if runs[-1].reason is Reason.CHANGED else count_allowed_times(gap)
     return _count(runs) >= max(allowed, activity.rule.failures)
 
 
