@@ -24,6 +24,7 @@ EXEMPTIONS = {
     "Workers send it, not users: see targets.py.": ["POST /runs/*"],
     "It concerns monitors or the delivery of messages: see the alert simulation.": [
         "* /monitors*",
+        "POST /incidents/{ref}/accept",
         "* /schedulers/*",
         "* /sources/*",
         "* /channels*",
@@ -60,6 +61,9 @@ EXEMPTIONS = {
     "It has the effect of a trigger: see api/hooks/test_trigger_urls.py.": ["POST /hooks/*"],
     "It cancels single executions, as users do here: see api/executions/test_stop.py.": [
         "POST /jobs/{ref}/stop"
+    ],
+    "It needs more results than a scenario has: see proof/test_stories.py.": [
+        "RuleIn.failed_percent"
     ],
     "It is always refused.": ["OnDemandIn.on_demand=False", "OnDemandIn.jitter", "OnDemandIn.*_at"],
     "It only supplies dates, as `closed` does: see tests/api/calendars.": [

@@ -86,7 +86,10 @@ def check_proof(
 
 
 def _count(runs: Sequence[Execution]) -> int:
-    return sum(run.skipped_count or 1 for run in runs)
+    """Count the runs' scheduled times. All that one edit has removed count as one."""
+    edits = {run.finished_at for run in runs if run.reason is Reason.CHANGED}
+    others = (run for run in runs if run.reason is not Reason.CHANGED)
+    return len(edits) + sum(run.skipped_count or 1 for run in others)
 
 
 def _are_too_many(job: Job, activity: JobActivity, runs: Sequence[Execution]) -> bool:
