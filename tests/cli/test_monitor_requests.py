@@ -70,6 +70,7 @@ def test_tables_fit_80_columns(
     api.on("GET", "/monitors", {"items": found, "next_cursor": None})
     report = {"id": "x", "status": "failed", "at": "2026-03-01T01:00:00.123Z", "told_at": None}
     report |= {"duration_ms": 59_990, "size": 100_000, "exit_status": 3, "error": LONG}
+    report |= {"host": LONG}
     api.on("GET", "/monitors/x/reports", {"items": [report], "next_cursor": None})
     change = {"at": "2026-03-01T01:00:00.123Z", "before": "unknown", "health": "down"}
     change |= {"reason": "never_reported", "detail": LONG}
@@ -78,7 +79,8 @@ def test_tables_fit_80_columns(
     for args in (["list"], ["reports", "x"], ["transitions", "x"]):
         assert api.tocsin("monitors", *args) == 0
         lines = capsys.readouterr().out.splitlines()
-        assert len(lines) == (3 if args == ["list"] else 2)
+        # A report's error moves to a line of its own, which leaves room for the host.
+        assert len(lines) == (2 if args[0] == "transitions" else 3)
         assert max(map(cell_len, lines)) <= 80
         assert "…" not in lines[0]
 
@@ -149,6 +151,13 @@ def test_create_sends_its_options_as_fields(api: FakeApi, capsys: Captured) -> N
     shown = capsys.readouterr().out
     assert shown.startswith("created nightly-import  At 02:00 every day, Europe/Berlin\ndue 2099")
     assert "report with   tocsin exec --monitor nightly-import -- COMMAND\n" in shown
+
+
+@pytest.mark.parametrize("options", [[], ["--every", "1h"]])
+def test_create_warns_that_a_monitor_without_a_schedule_can_miss_nothing(api, capsys, options):
+    api.on("POST", "/monitors", a_monitor(), status=201)
+    assert api.tocsin("monitors", "create", "backup", *options) == 0
+    assert ("cannot miss a run" in capsys.readouterr().err) == (not options)
 
 
 def test_errors_name_the_options(api: FakeApi, capsys: Captured) -> None:

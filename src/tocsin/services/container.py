@@ -263,7 +263,9 @@ def make_services(
             store=store, incidents=incidents, scheduler=retry_scheduler
         ),
         incident_timeline=IncidentTimelineService(store=store, incidents=incidents),
-        unproven_monitors=UnprovenMonitorService(incidents=incidents, resources=stored),
+        unproven_monitors=UnprovenMonitorService(
+            store=store, now=now, new_id=new_id, incidents=incidents, resources=stored
+        ),
         search=SearchService(store=store),
         quick_silences=QuickSilenceService(store=store, now=now, new_id=new_id),
         active_silences=ActiveSilenceService(store=store, now=now),

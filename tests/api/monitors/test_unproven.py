@@ -64,8 +64,10 @@ async def test_each_key_accepts_the_monitors_of_a_warning_that_it_may_edit(store
         files = {"owner": "repo", "resources": {"monitors": [{"name": "prune", **HOURLY}]}}
         await api.ask("POST", "/api/v1/apply", json=files)
         await end_without_result(api, names)
-        assert (await api.get(f"{MONITORS}/backup"))["unproven"]
+        assert (await api.get(f"{MONITORS}/backup"))["reason"] == "unproven"
 
+        viewer = await server.of(name="viewer", role="operator")
+        assert (await viewer.post(ACCEPT)).status_code == 403
         limited = await server.of(role="editor", tags=["backup"])
         assert (await limited.post(ACCEPT)).json() == {"accepted": 1, "more": False}
         assert (await api.get("/api/v1/incidents/1"))["down_count"] == 2
@@ -77,11 +79,13 @@ async def test_each_key_accepts_the_monitors_of_a_warning_that_it_may_edit(store
         (incident,) = (await api.get("/api/v1/incidents"))["items"]
         assert incident["closing"] == "accepted"
         found = (await api.get(MONITORS))["items"]
-        assert {(monitor["accept_unproven"], monitor["unproven"]) for monitor in found} == {
-            (True, False)
+        assert {(monitor["accept_unproven"], monitor["reason"]) for monitor in found} == {
+            (True, None)
         }
         edits = (await api.get("/api/v1/audit", action="monitor.update"))["items"]
-        assert [edit.get("note") for edit in edits] == ["cron logs no results"] * 2 + [None]
+        assert [edit["after"].get("note") for edit in edits] == ["cron logs no results"] * 2 + [
+            None
+        ]
         assert "already closed" in (await api.ask("POST", ACCEPT, status=409)).text
 
 

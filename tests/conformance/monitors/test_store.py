@@ -214,6 +214,10 @@ async def test_a_change_by_hand_is_decided_on_the_present_state(store: Store) ->
     assert await store.next_monitor_check() is None
     assert await store.change_monitor(one.id, lambda _: None) == after
     assert await store.change_monitor("nothing", change) is None
+    others = [monitor(name, every(HOUR)) for name in ("two", "three")]
+    await add(store, *others)
+    changed = await store.change_monitors([*(other.id for other in others), "nothing"], change)
+    assert [found.state.health for found in changed] == [Health.PAUSED] * 2
 
 
 async def test_a_time_without_a_node_is_an_outage(store: Store) -> None:

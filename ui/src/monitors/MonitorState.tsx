@@ -30,7 +30,9 @@ export function MonitorState({ monitor }: { monitor: MonitorOut }) {
             {condition}
           </h2>
           {down && monitor.error && <div className="error-line">{monitor.error}</div>}
-          {monitor.no_result && <div>{monitor.no_result.replace(/^[^:]*/, "Why")}</div>}
+          {monitor.no_result?.includes(":") && (
+            <div>{monitor.no_result.replace(/^[^:]*/, "Why")}</div>
+          )}
           {monitor.accept_unproven && (
             <div className="dim">Only starts are checked. A reported failure still alerts.</div>
           )}
@@ -45,7 +47,7 @@ export function MonitorState({ monitor }: { monitor: MonitorOut }) {
             </div>
           )}
         </div>
-        {monitor.unproven && (
+        {monitor.reason === "unproven" && (
           <AcceptUnproven
             accept={() => monitorMutations.acceptUnproven(monitor.id).then(() => 1)}
           />

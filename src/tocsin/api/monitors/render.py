@@ -3,6 +3,7 @@
 from collections.abc import Mapping, Sequence
 from typing import Any
 
+from tocsin.domain.alerts.incident import AlertType
 from tocsin.domain.instant import Millis, format_instant, format_optional
 from tocsin.domain.monitors.codec import monitor_spec_to_json, scheduler_limits_to_json
 from tocsin.domain.monitors.due_times import report_deadline
@@ -23,6 +24,7 @@ def monitor_json(record: MonitorWithState, now: Millis, *, ping_base: str | None
     due = state.due_at
     paused = state.health is Health.PAUSED
     health = state.health_at(now)
+    can_accept = state.has_warned and is_acceptable(state)
     return {
         "id": monitor.id,
         "name": monitor.name,
@@ -35,10 +37,9 @@ def monitor_json(record: MonitorWithState, now: Millis, *, ping_base: str | None
         "since": format_instant(
             max(state.since, due or 0) if health is Health.LATE else state.since
         ),
-        "reason": state.trouble,
+        "reason": state.trouble or (AlertType.UNPROVEN if can_accept else None),
         "error": state.error,
         "no_result": state.no_result if state.health is Health.UNKNOWN else None,
-        "unproven": state.has_warned and is_acceptable(state),
         "failures_in_a_row": state.failures,
         "due_at": format_optional(due),
         "deadline_at": None if due is None else format_instant(report_deadline(spec, due)),

@@ -85,9 +85,6 @@ class MonitorOut(TypedDict):
     reason: Annotated[AlertType | None, Field(description="Why it is down, or unknown.")]
     error: Annotated[str | None, Field(description="Of the last failure.")]
     no_result: Annotated[str | None, Field(description="Why the last run has left it `unknown`.")]
-    unproven: Annotated[
-        bool, Field(description="Whether it warns of runs that `accept_unproven` would accept.")
-    ]
     failures_in_a_row: int
     due_at: Annotated[Instant | None, Field(description="When the next report is due.")]
     deadline_at: Annotated[Instant | None, Field(description="The deadline for that report.")]

@@ -43,7 +43,7 @@ def reports(
 
     table = ListTable(
         "AT", "", "REPORT", "TOOK", "OUTPUT", "HOST", "ERROR",
-        flexible=("ERROR", "HOST"), spare=("OUTPUT",), right=("TOOK", "OUTPUT"),
+        flexible=("HOST",), spare=("OUTPUT",), right=("TOOK", "OUTPUT"), below="ERROR",
     )  # fmt: skip
     list_items(
         server, resource_path("monitors", monitor, "reports"), {}, table, format_row,

@@ -116,7 +116,9 @@ def _review_proof(monitor: Monitor, state: MonitorState, now: Millis) -> Monitor
         dismissal = Closing.ACCEPTED
     else:
         return MonitorUpdate(state=state)
-    update = update_state_only(monitor, state, replace(state, unproven=None))
+    is_accepted = dismissal is Closing.ACCEPTED and state.has_warned
+    no_result = "unproven runs are accepted" if is_accepted else state.no_result
+    update = update_state_only(monitor, state, replace(state, unproven=None, no_result=no_result))
     return end_warning(monitor, state, update, now, dismissal)
 
 

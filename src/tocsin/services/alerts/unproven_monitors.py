@@ -1,20 +1,33 @@
 """Accept the unproven runs of all monitors in a warning of the safety net."""
 
-from collections.abc import Sequence
-from contextlib import suppress
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass
+from typing import Protocol
 
+from msgspec.structs import replace
+
+from tocsin.domain.access.audit import AuditSubject
 from tocsin.domain.alerts.incident import AlertType, Subject, SubjectKind
 from tocsin.domain.alerts.incident_state import IncidentState
-from tocsin.domain.errors import Conflict, NotFound
+from tocsin.domain.errors import Conflict
+from tocsin.domain.instant import Millis
+from tocsin.domain.monitors.model import Monitor
+from tocsin.domain.monitors.pauses_and_edits import apply_edit
 from tocsin.domain.resources.kinds import MONITOR
 from tocsin.services.alerts.incidents import IncidentService
-from tocsin.services.common.scope import ScopedService
+from tocsin.services.common.scope import AuditedService
 from tocsin.services.resource_services import ResourceServices
 from tocsin.services.resources.ownership import Ownership
 from tocsin.services.resources.steps import Resource
+from tocsin.store.port import AuditStore, MonitorStore
+from tocsin.store.port.monitors import MonitorEdit, MonitorWithState
 
 MAX_ACCEPTED = 10_000
+BATCH_SIZE = 100
+"""How many monitors one transaction edits. Their reports wait for it."""
+
+
+class _Store(AuditStore, MonitorStore, Protocol): ...
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -30,37 +43,65 @@ class Acceptance:
     """The names of those that a file set defines. Its next apply undoes the change."""
 
 
-class UnprovenMonitorService(ScopedService):
-    """Sets ``accept_unproven`` on an incident's monitors, as an edit of each would."""
+class UnprovenMonitorService(AuditedService[_Store]):
+    """Sets ``accept_unproven`` on an incident's monitors.
 
-    def __init__(self, *, incidents: IncidentService, resources: ResourceServices) -> None:
+    It checks no format, because the safety net warns only once every node knows that field.
+    """
+
+    def __init__(
+        self,
+        *,
+        store: _Store,
+        now: Callable[[], Millis],
+        new_id: Callable[[], str],
+        incidents: IncidentService,
+        resources: ResourceServices,
+    ) -> None:
+        super().__init__(store=store, now=now, new_id=new_id)
         self._incidents = incidents
         self._resources = resources
 
     async def accept(self, ref: str) -> Acceptance:
-        """Edit the incident's monitors that the caller may see, each in its own transaction.
+        """Edit the incident's monitors that the caller may see. It is safe to repeat.
 
         Raises ``NotFound`` for an unknown incident, and ``Conflict`` if it has no such monitor.
         """
-        scope = self._scope
-        state, subjects = await self._incidents.with_scope(scope).get_with_all_subjects(ref)
-        unproven = _select_monitors(state, subjects)
-        monitors = self._resources.monitors.with_scope(scope)
-        ownership = await Ownership.load(self._resources, scope, None)
-        accepted, still_warning, owned = 0, [], []
-        for subject in unproven[:MAX_ACCEPTED]:
-            with suppress(NotFound):  # It was deleted meanwhile, or has lost the caller's tag.
-                edited = await monitors.patch(subject.id, {"accept_unproven": True})
-                monitor, accepted = edited.monitor, accepted + 1
-                if edited.state.has_warned:
-                    still_warning.append(monitor.name)
-                stored = Resource(
-                    name=monitor.name, id=monitor.id, version=monitor.version, stored=monitor
-                )
-                if ownership.other_owners(MONITOR, monitor.name, stored):
-                    owned.append(monitor.name)
-        more = len(unproven) > MAX_ACCEPTED
-        return Acceptance(accepted=accepted, more=more, still_warning=still_warning, owned=owned)
+        state, subjects = await self._incidents.with_scope(self._scope).get_with_all_subjects(ref)
+        ids = [subject.id for subject in _select_monitors(state, subjects)]
+        edited: list[MonitorWithState] = []
+        for start in range(0, min(len(ids), MAX_ACCEPTED), BATCH_SIZE):
+            batch = await self._store.change_monitors(ids[start : start + BATCH_SIZE], self._edit)
+            edited += filter(self._may_edit, batch)
+        ownership = await Ownership.load(self._resources, self._scope, None)
+        return Acceptance(
+            accepted=len(edited),
+            more=len(ids) > MAX_ACCEPTED,
+            still_warning=[found.monitor.name for found in edited if found.state.has_warned],
+            owned=[found.monitor.name for found in edited if _is_owned(ownership, found.monitor)],
+        )
+
+    def _may_edit(self, found: MonitorWithState) -> bool:
+        """Whether the caller's tags cover a monitor now. The incident may have its former tags."""
+        return self._scope.grant.allows_tags(found.monitor.spec.tags)
+
+    def _edit(self, found: MonitorWithState) -> MonitorEdit | None:
+        before, now = found.monitor, self._now()
+        if before.spec.accept_unproven or not self._may_edit(found):
+            return None
+        spec = replace(before.spec, accept_unproven=True)
+        after = replace(before, spec=spec, version=before.version + 1, updated_at=now)
+        subject = AuditSubject(type="monitor", id=after.id, name=after.name)
+        entry = self._new_audit_entry(
+            "monitor.update", subject, {"accept_unproven": False}, {"accept_unproven": True}
+        )
+        step = apply_edit(after, before.spec, found.state, now)
+        return MonitorEdit(monitor=after, step=step, audit=[entry])
+
+
+def _is_owned(ownership: Ownership, monitor: Monitor) -> bool:
+    resource = Resource(name=monitor.name, id=monitor.id, version=monitor.version, stored=monitor)
+    return bool(ownership.other_owners(MONITOR, monitor.name, resource))
 
 
 def _select_monitors(state: IncidentState, subjects: Sequence[Subject]) -> list[Subject]:

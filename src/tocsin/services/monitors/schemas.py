@@ -335,7 +335,6 @@ READ_ONLY: Final = frozenset(
         "error",
         "failures_in_a_row",
         "no_result",
-        "unproven",
         "paused_until",
         "ignored_fields",
         "source",

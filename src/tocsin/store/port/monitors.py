@@ -182,6 +182,11 @@ class MonitorDefinitionStore(Protocol):
 class MonitorStore(MonitorDefinitionStore, Protocol):
     """Storage for monitors and their reports."""
 
+    async def change_monitors(
+        self, monitor_ids: Sequence[str], change: MonitorEditor
+    ) -> Sequence[MonitorWithState]:
+        """Do what ``change_monitor`` does to several monitors, and return those that exist."""
+
     async def ingest_reports(
         self, reports: Sequence[tuple[str, Report]], ingest: ReportHandler
     ) -> Sequence[MonitorWithState | StoreCorrupt | WrongNamespace | None]:

@@ -169,10 +169,14 @@ class SqlMonitors(StoreBase, MonitorStore):
     def change_monitor(
         self, tx: Transaction, monitor_id: str, change: MonitorEditor
     ) -> MonitorWithState | None:
-        if not is_id(monitor_id):
-            return None
-        row = tx.conn.execute(LOCK_MONITORS.where(monitors.c.id == monitor_id)).first()
-        return None if row is None else edit_locked_monitor(tx, row, change)
+        return next(iter(_edit_monitors(tx, [monitor_id], change)), None)
+
+    @override
+    @write_transaction
+    def change_monitors(
+        self, tx: Transaction, monitor_ids: Sequence[str], change: MonitorEditor
+    ) -> Sequence[MonitorWithState]:
+        return _edit_monitors(tx, monitor_ids, change)
 
     @override
     @write_transaction
@@ -357,6 +361,14 @@ class SqlMonitors(StoreBase, MonitorStore):
         for retention, ids in by_retention.items():
             delete_history_before(tx.conn, ids, now - retention)
         return rows[-1].id if len(rows) == limit else None
+
+
+def _edit_monitors(
+    tx: Transaction, monitor_ids: Sequence[str], change: MonitorEditor
+) -> list[MonitorWithState]:
+    chosen = monitors.c.id.in_([monitor_id for monitor_id in monitor_ids if is_id(monitor_id)])
+    rows = tx.conn.execute(LOCK_MONITORS.where(chosen).order_by(monitors.c.id)).all()
+    return [edit_locked_monitor(tx, row, change) for row in rows]
 
 
 def _find_first_monitor(conn: Connection, *conditions: Any) -> MonitorWithState | None:
