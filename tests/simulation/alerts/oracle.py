@@ -27,6 +27,8 @@ MESSAGES_PER_MINUTE = 20
 
 COMPONENT = ("runner/", "runner ", "backfill/", "backfill ")
 """How the subjects begin that tests/simulation/components and backfills.py check."""
+UNDONE = ("undone/", "undone ")
+"""How the warning begins that a job has lost work without an incident."""
 UNDELIVERABLE = "tocsin_incidents_undeliverable"
 
 
@@ -192,6 +194,11 @@ class Oracle:
         if now() - subject.healthy_since > NOTIFY:
             self.violated("false alert", f"{subject} is healthy, but down in {where}")
 
+    def _check_has_lost_work(self, job):
+        """Only a run that went wrong, or an outage of Tocsin, can leave work undone."""
+        if job.healthy_since == self._restarted_at == -inf:
+            self.violated("false alert", f"{job} has always been healthy, but has undone work")
+
     def has_new_deadline(self, namespace, since):
         """Whether a subject's time for detection has run out since an instant."""
         return any(
@@ -205,9 +212,10 @@ class Oracle:
         namespace.open_incidents = {message.incident for message in messages}
         named = set().union(*(message.down for message in messages))
         for name in sorted(named):
-            if name.startswith(COMPONENT):
-                continue
-            self._check_not_healthy(namespace.subjects[name], "an open incident")
+            if name.startswith(UNDONE):
+                self._check_has_lost_work(namespace.subjects[name.removeprefix("undone/")])
+            elif not name.startswith(COMPONENT):
+                self._check_not_healthy(namespace.subjects[name], "an open incident")
         down = [
             subject
             for subject, since in self._down.items()
@@ -259,7 +267,7 @@ class Oracle:
                 over = message.incident not in namespace.open_incidents and all(
                     namespace.subjects[name].healthy_since < now()
                     for name in message.down - {"tocsin"}
-                    if not name.startswith(COMPONENT)
+                    if not name.startswith(COMPONENT + UNDONE)
                 )
                 # A pager cannot distinguish a digest, which lasts as long as any of its incidents.
                 over &= channel.kind == "webhook" or not namespace.open_incidents

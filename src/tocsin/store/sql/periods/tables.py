@@ -82,6 +82,7 @@ expired_undone_periods = Table(
 )
 
 # Warnings about undone work, which wait here until the check of components opens their incident.
+# `id` is that of the job for a warning about its new entries, and otherwise that of the problem.
 undone_warnings = Table(
     "undone_warnings",
     metadata,
