@@ -138,7 +138,7 @@ async def incident_members(lab):
     return sorted(sorted(subject["name"] for subject in one["subjects"]) for one in items)
 
 
-async def test_only_commands_that_fail_alike_on_one_host_share_an_incident(quick):
+async def test_only_commands_that_fail_alike_share_an_incident(quick):
     runners = {name: await quick.runner(name) for name in ("db-1", "db-2")}
     for name, host, status, output in [
         ("first", "db-1", 1, b"copying\n\x1b[31mno space left for 10 files\x1b[0m\n"),
@@ -152,8 +152,8 @@ async def test_only_commands_that_fail_alike_on_one_host_share_an_incident(quick
         await runners[host].send(run, "take")
         await runners[host].output(run, 0, output)
         await runners[host].send(run, "result", exit_code=status)
-    separate = [["other-host"], ["other-line"], ["other-status"]]
-    assert await incident_members(quick) == [["first", "same"], *separate]
+    separate = [["other-line"], ["other-status"]]
+    assert await incident_members(quick) == [["first", "other-host", "same"], *separate]
 
 
 async def test_only_commands_that_wait_for_the_same_runners_share_an_incident(quick):

@@ -8,8 +8,10 @@ import pytest
 from tests.conformance.rows import sql
 from tests.support import drive
 from tests.support.build import DAY, HOUR, MINUTE, NOW, SECOND, at, every
+from tests.support.monitors import report
 from tocsin.domain.alerts.incident_lifecycle import acknowledge_incident, close_manually
 from tocsin.domain.alerts.selectors import SubjectSelector
+from tocsin.domain.monitors.apply_report import apply_report
 from tocsin.domain.monitors.state import ReportStatus
 from tocsin.engine.notifier_port import NotificationError
 from tocsin.store.port.documents import DocumentKind
@@ -42,7 +44,14 @@ async def undeliverable(desk):
 async def test_a_storm_is_bounded_names_an_unrelated_alert_and_resolves(desk):
     names = [f"shard-{number}" for number in range(120)]
     for start in range(0, 120, 8):
-        await desk.fail(*names[start : start + 8], error=f"db{start} refused the connection")
+        # Each has its own exit status, so that the errors are similar but share no incident.
+        for status in range(start, start + 7):
+            watched = await desk.monitor(names[status])
+            failure = report(
+                ReportStatus.FAILED, desk.clock.now(), error=f"exit status {status}: refused"
+            )
+            await desk.store.ingest_reports([(watched.id, failure)], apply_report)
+        await desk.fail(names[start + 7], error=f"exit status {start + 7}: refused")
         if start == 56:
             failed_at = desk.clock.now()
             await desk.fail("payroll", error="disk full")
