@@ -1,9 +1,16 @@
 """The list of what needs attention."""
 
+from dataclasses import replace
+
 from tests.api.access.callers import guarded
 from tests.api.alerts.incidents import fail
 from tests.api.job_runs import fail as fail_together
 from tests.support.stores import InMemory
+from tocsin.client import AsyncClient
+from tocsin.domain.access.permissions import Grant, Role
+from tocsin.domain.alerts.attention import channel_item
+from tocsin.domain.alerts.daily_summary import item_json
+from tocsin.services.common.scope import CallerScope
 
 ATTENTION = "/api/v1/attention"
 
@@ -49,3 +56,20 @@ async def test_a_key_sees_only_its_own_tags_and_namespace():
         }.items():
             client = await server.of(name=name, **limits)
             assert (await client.get(ATTENTION)).json() == {"items": [], "total": 0}
+
+
+async def test_the_error_of_a_waiting_job_names_no_hidden_parent():
+    async with guarded(InMemory()) as server:
+        await server.api.create(name="secret", tags=["finance"])
+        waiting = replace(channel_item("child", "waiting for secret", 0), waits_for_parent=True)
+        scope = CallerScope(grant=Grant(role=Role.VIEWER, tags=frozenset({"ops"})))
+        parents = server.api.context.services.hidden_parents.with_scope(scope)
+        assert (await parents.conceal(item_json(waiting)))["error"] == "waiting for a hidden parent"
+
+
+async def test_the_library_returns_the_list():
+    async with guarded(InMemory()) as server:
+        await fail(server.api, "bill")
+        client = AsyncClient("http://localhost", http=await server.of())
+        (item,) = await client.attention()
+        assert (item.kind, item.incident, item.names) == ("incident", 1, ("bill",))

@@ -4,7 +4,7 @@ An alert is sent once, and is easily overlooked. The summary says it again each 
 as it lasts. If nothing needs attention, no message is sent.
 """
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from datetime import date, datetime, time, timedelta
 from typing import Any, assert_never
 
@@ -104,12 +104,11 @@ def select_items(
 
 def build_daily_summary(items: Sequence[AttentionItem], timezone: str) -> ReportSummary:
     """Build the message for a channel's items, which are in order and not empty."""
-    others = sum(len(item.names) + item.more for item in items) - 1
-    lines = [line for item in items[:MAX_LINES] for line in _describe(item, timezone)]
+    lines = [f"• {_describe(item, timezone)}{_quote_error(item)}" for item in items[:MAX_LINES]]
     if len(items) > MAX_LINES:
         lines.append(f"and {len(items) - MAX_LINES:,} more")
     names = {name for item in items for name in item.names}
-    others -= sum(len(item.names) for item in items) - len(names)
+    others = len(names) + sum(item.more for item in items) - 1
     return ReportSummary(
         title=f"Still needs attention: {_join_names(items[0].names[:1], others)}",
         lines=tuple(lines),
@@ -140,23 +139,26 @@ def item_json(item: AttentionItem) -> dict[str, Any]:
     }
 
 
-def _describe(item: AttentionItem, timezone: str) -> Iterator[str]:
+def _describe(item: AttentionItem, timezone: str) -> str:
     local = to_local_datetime(item.since, timezone)
     names, since = _join_names(item.names, item.more), f"{local:%a} {local.day} {local:%b %H:%M}"
     match item.kind:
         case AttentionKind.INCIDENT:
             repeated = item.count > 1 and item.problem in _IN_A_ROW and len(item.names) == 1
             state = item.problem.replace("_", " ") + f" {item.count:,} runs in a row" * repeated
-            yield f"• {names}: {state} since {since} (incident {item.incident})"
+            return f"{names}: {state} since {since} (incident {item.incident})"
         case AttentionKind.UNDONE:
             runs = f"{item.count:,} run{'s' * (item.count > 1)}"
-            yield f"• {names}: {runs} listed as undone work since {since}"
+            return f"{names}: {runs} listed as undone work since {since}"
         case AttentionKind.CHANNEL:
-            yield f"• The channel {names} could not be notified on {since}"
-        case _:
-            assert_never(item.kind)
-    if error := item.error:
-        yield error if len(error) <= _MAX_ERROR else f"{error[: _MAX_ERROR - 1]}…"
+            return f"The channel {names} could not be notified on {since}"
+    assert_never(item.kind)
+
+
+def _quote_error(item: AttentionItem) -> str:
+    if not (error := item.error):
+        return ""
+    return f". {error}" if len(error) <= _MAX_ERROR else f". {error[: _MAX_ERROR - 1]}…"
 
 
 def _join_names(names: Sequence[str], more: int) -> str:

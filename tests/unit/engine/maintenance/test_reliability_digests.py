@@ -60,6 +60,16 @@ async def test_digests_are_checked_at_eight_and_after_an_edit(scheduler):
     assert scheduler.has_work(PendingWork(documents=2), DUE + HOUR)
 
 
+async def test_the_scheduler_also_wakes_at_eight_local_time_and_only_then(store):
+    scheduler = DigestScheduler(store=store, clock=ManualClock(), timezone="America/New_York")
+    assert scheduler.has_work(EDITED, DUE)
+    await scheduler.step(DUE)
+    assert not scheduler.has_work(EDITED, DUE + 5 * HOUR - 1)
+    assert scheduler.has_work(EDITED, DUE + 5 * HOUR)
+    await scheduler.step(DUE + 5 * HOUR)
+    assert not scheduler.has_work(EDITED, DUE + DAY - 1)
+
+
 async def test_an_incomplete_report_is_tried_again_after_a_minute(store, scheduler):
     await history_at(store, job(), NOW - DAY)
     await store.begin_rollups(now=DUE)
