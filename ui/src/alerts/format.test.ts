@@ -31,6 +31,7 @@ const subject = (overrides: Partial<SubjectOut>): SubjectOut => ({
   definition_updated_at: null,
   recovered_at: null,
   set_aside: false,
+  marked_by: null,
   caused_by: [],
   host: null,
   output: null,
