@@ -117,6 +117,12 @@ class PeriodReader(Protocol):
     ) -> MonitorRecord:
         """Return the results of a monitor with fixed times for ``[first, last]``."""
 
+    def upgraded_at(self) -> Millis | None:
+        """Return when the stored format rose to 7: 0 if it began there, ``None`` if not yet.
+
+        What happened earlier keeps the status that version 0.5.0 gave it.
+        """
+
     def list_outages(self) -> Sequence[Outage]:
         """Return Tocsin's recent outages."""
 

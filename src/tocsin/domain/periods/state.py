@@ -90,6 +90,12 @@ class Evidence(Value, frozen=True, kw_only=True):
     """Whether the job had another schedule at its time, so it may never have been due."""
     paused_by_rule: bool = False
     mark: Mark | None = None
+    upgraded_at: Millis | None = None
+    """See ``PeriodReader.upgraded_at``. Left out if its own runs make it done or in progress."""
+
+    def is_after_upgrade(self, time: Millis) -> bool:
+        """Whether what happened at ``time`` is judged by the rules of format 7."""
+        return self.upgraded_at is not None and time >= self.upgraded_at
 
 
 class Period(Value, frozen=True, kw_only=True):

@@ -59,6 +59,7 @@ def load_periods(
     *,
     for_children: bool,
     list_unstarted: Callable[[Job], Collection[PeriodKey]],
+    upgraded_at: Callable[[], Millis | None],
     now: Millis,
 ) -> dict[PeriodKey, Period]:
     """Derive a job's periods from their ``runs``, reading more only where those do not decide.
@@ -75,8 +76,8 @@ def load_periods(
     if not undecided:
         return periods
     marks = load_marks(conn, job.id, undecided[0].time, undecided[-1].time)
-    for key in marks.keys() & undecided:
-        evidence[key] = replace(evidence[key], mark=marks[key])
+    for key in undecided:
+        evidence[key] = replace(evidence[key], mark=marks.get(key), upgraded_at=upgraded_at())
     if job.spec.target.uses_since or conn.scalar(_HAD_WINDOWS, {"of": job.id}):
         _add_windows(conn, job, evidence, [key for key in undecided if periods[key].is_usual])
     if orphans := [key for key in undecided if not _has_first_run(evidence[key])]:

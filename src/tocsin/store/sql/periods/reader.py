@@ -54,6 +54,7 @@ from tocsin.store.sql.executions.trigger_bodies import read_body
 from tocsin.store.sql.hooks.tables import job_hooks
 from tocsin.store.sql.jobs.tables import DELETED, jobs
 from tocsin.store.sql.monitors.outages import has_caught_up_after_outage, load_outages
+from tocsin.store.sql.nodes.formats import load_upgrade_time
 from tocsin.store.sql.periods.entries import list_entry_keys
 from tocsin.store.sql.periods.evidence import load_first_unplanned, load_periods
 from tocsin.store.sql.periods.marks import load_marks, load_pauses
@@ -113,6 +114,7 @@ class SqlPeriodReader(PeriodReader):
                 runs,
                 for_children=for_children,
                 list_unstarted=self._list_unstarted,
+                upgraded_at=self.upgraded_at,
                 now=self.now,
             )
         return {key: known[key] for key in keys}
@@ -296,6 +298,10 @@ class SqlPeriodReader(PeriodReader):
         return results.load(first, last, self.now)
 
     @override
+    def upgraded_at(self) -> Millis | None:
+        return self._upgraded_at
+
+    @override
     def list_outages(self) -> Sequence[Outage]:
         return self._outages
 
@@ -310,6 +316,10 @@ class SqlPeriodReader(PeriodReader):
     @cached_property
     def _has_starts(self) -> bool:
         return self._reads_starts and has_unfinished_start(self._conn)
+
+    @cached_property
+    def _upgraded_at(self) -> Millis | None:
+        return load_upgrade_time(self._conn, 7)
 
     @cached_property
     def _outages(self) -> Sequence[Outage]:
