@@ -6,6 +6,7 @@ from tests.api.access.callers import guarded
 from tests.api.job_runs import fail
 from tests.api.monitors.single_monitor import SYNC, ping_url, send
 from tests.support.build import HOUR, MINUTE
+from tocsin import AsyncClient
 from tocsin.domain.monitors.deadlines import check_deadlines
 
 MONITORS, ACCEPT = "/api/v1/monitors", "/api/v1/incidents/1/accept"
@@ -87,6 +88,13 @@ async def test_each_key_accepts_the_monitors_of_a_warning_that_it_may_edit(store
             None
         ]
         assert "already closed" in (await api.ask("POST", ACCEPT, status=409)).text
+
+
+async def test_the_library_accepts_a_warning(api):
+    await ping_url(api, **HOURLY)
+    await end_without_result(api, ["sync"])
+    client = AsyncClient(str(api.client.base_url), http=api.client)
+    assert await client.incidents.accept(1) == 1
 
 
 async def test_a_failure_cannot_be_accepted(api):

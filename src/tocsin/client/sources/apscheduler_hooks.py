@@ -165,7 +165,7 @@ class APSchedulerHooks:
                     for run_key, run in runs.items():
                         del self._runs[run_key]
                         if isinstance(error, MaxInstancesReachedError):
-                            run.skip(Skipped.LOCKED, "The job has reached its max_instances")
+                            self._report_skip(job, run)
                         elif self._scheduler.running:
                             run.fail(error)
                 raise
@@ -182,6 +182,13 @@ class APSchedulerHooks:
             return run_job_error(job_id, exc, traceback)
 
         executor.submit_job, executor._run_job_error = submit_and_report, report_error
+
+    def _report_skip(self, job: Any, run: Run) -> None:
+        """Report a skip because of ``max_instances``, also for the alert about the earlier run."""
+        run.skip(Skipped.LOCKED, "The job has reached its max_instances")
+        earlier = (other for (job_id, _), other in self._runs.copy().items() if job_id == job.id)
+        if holder := next(earlier, None):
+            holder.explain_wait("The next run was skipped because of max_instances")
 
     def _create_runs(self, job: Any, run_times: list[datetime]) -> dict[tuple[str, datetime], Run]:
         if is_one_off(job):
