@@ -63,10 +63,9 @@ async def test_a_running_node_checks_itself_and_sends_nothing_unless_asked(tmp_p
             assert (await check())[0] == {"channels": ["no_channel"]}
             first = {"name": "hook", "kind": "webhook", "settings": {"url": f"{server}/healthz"}}
             node.post("/channels", first)
-            assert (await check())[0] == {"channels": ["no_daily_summary"]}
-            first["settings"]["daily_summary"] = False
-            node.client.put("/api/v1/channels/hook", json=first).raise_for_status()
             assert await check() == ({}, "")
+            report = node.client.post("/api/v1/doctor", json={}).text
+            assert "nobody gets the daily summary of default" in report
             node.client.delete("/api/v1/channels/hook").raise_for_status()
             smtp = {"host": "127.0.0.1", "port": box.port, "security": "none"}
             addresses = {"from": "tocsin@example.com", "to": ["ops@example.com"]}

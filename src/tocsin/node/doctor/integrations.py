@@ -1,14 +1,14 @@
 """Checks of channels and of the other services that a node depends on."""
 
 import asyncio
-from collections.abc import Awaitable, Sequence
+from collections.abc import Awaitable
 from contextlib import suppress
 from typing import TYPE_CHECKING, Protocol
 from uuid import uuid4
 
 from tocsin.channels.port import NotificationError
 from tocsin.domain.access.permissions import DEFAULT_NAMESPACE
-from tocsin.domain.alerts.daily_summary import SETTING, gets_daily_summary
+from tocsin.domain.alerts.daily_summary import gets_daily_summary
 from tocsin.domain.alerts.notification import make_test_notification
 from tocsin.domain.components.problem import Problem
 from tocsin.domain.credentials.model import Credential
@@ -22,7 +22,6 @@ from tocsin.node.settings import Settings
 from tocsin.node.sqs_settings import parse_inputs
 from tocsin.services.access.sso_errors import ProviderUnavailable
 from tocsin.services.alerts.channel_selection import load_unselected_channels
-from tocsin.services.alerts.report_channels import ON_CALL_KINDS
 from tocsin.services.credentials.service import CredentialService
 from tocsin.services.secrets.external import ExternalSecrets
 from tocsin.store.port import (
@@ -109,30 +108,11 @@ async def check_channels(
         ]
         if not any(gets_daily_summary(channel.data) for channel in used):
             unsummarized.append(namespace)
-            findings += _report_missing_summary(namespace, used)
     if spare:
         done += f"; no alerts go to {', '.join(spare)}"
     if unsummarized:
         done += f"; nobody gets the daily summary of {', '.join(unsummarized)}"
     return CheckResult(findings=findings, detail=f"{len(channels):,} checked: {done}")
-
-
-def _report_missing_summary(namespace: str, channels: Sequence[Document]) -> list[Finding]:
-    """Return a finding, unless somebody turned the summary off or a pager keeps alerts open."""
-    for channel in channels:
-        settings = channel.data.get("settings")
-        is_declined = isinstance(settings, dict) and settings.get(SETTING) is False
-        if is_declined or channel.data["kind"] in ON_CALL_KINDS:
-            return []
-    return [
-        Finding(
-            code="no_daily_summary",
-            problem=f"nobody gets the daily summary of the namespace {namespace}, so a failure "
-            "that lasts is announced only once",
-            remedy=f"send its alerts to an email or chat channel too, or set {SETTING} on a "
-            "channel: true to get the summary, false to do without",
-        )
-    ]
 
 
 async def _find_error(attempt: Awaitable[object]) -> str | None:
