@@ -307,7 +307,9 @@ def describe_subject_status(subject: Subject, notice: Notification) -> str:
     """Return a job's or monitor's status as text: ``failing since Thu 01:30, 2 in a row``."""
     if subject.recovered_at is not None:
         if subject.set_aside:
-            return f"no longer expected since {format_time(subject.recovered_at, notice)}"
+            is_warning = subject.trouble is AlertType.UNPROVEN
+            ended = "this warning ended" if is_warning else "no longer expected since"
+            return f"{ended} {format_time(subject.recovered_at, notice)}"
         what = (
             _add_person("marked as done", subject.marked_by) + ","
             if subject.marked_by

@@ -156,7 +156,7 @@ def test_a_skipped_run_ends_a_miss_but_no_failure():
     async def story(site):
         async def run(*numbers):
             for number in numbers:
-                shown = await report(site, "skipped", run=str(number))
+                shown = await report(site, "skipped", run=str(number), skip_reason="nothing_to_do")
                 await sleep(MINUTE)
             return shown["health"], len((await site.api("GET", "/incidents?open=true"))["items"])
 

@@ -49,7 +49,9 @@ export function describeCondition(subject: SubjectCondition, zone: string, now: 
   const since = Date.parse(subject.since);
   if (subject.recovered_at) {
     const at = Date.parse(subject.recovered_at);
-    if (subject.set_aside) return `no longer expected since ${compactTime(at, zone, now)}`;
+    const ended =
+      subject.trouble === "unproven" ? "this warning ended" : "no longer expected since";
+    if (subject.set_aside) return `${ended} ${compactTime(at, zone, now)}`;
     const what = subject.marked_by ? `marked as done by ${subject.marked_by},` : "recovered";
     return `${what} ${compactTime(at, zone, now)}, after ${formatDuration(at - since)}`;
   }

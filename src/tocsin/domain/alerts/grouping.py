@@ -15,14 +15,12 @@ from tocsin.domain.alerts.incident_lifecycle import (
     ONE_OFF_EXPIRY,
     apply_rules,
     close_incident,
-    raise_severity,
     record_relapse,
 )
+from tocsin.domain.alerts.incident_merging import can_join_incident, merge_alert, outranks
 from tocsin.domain.alerts.incident_state import IncidentMembership, IncidentState
 from tocsin.domain.alerts.job_signals import check_run_limits
 from tocsin.domain.alerts.rules_and_silences import (
-    DEFAULT_SEVERITY,
-    SEVERITY_RANK,
     Alert,
     AlertPolicy,
     Rule,
@@ -268,7 +266,7 @@ class _IncidentGrouper:
         """Notify the channels of an incident that a rule has paused one of its jobs."""
         if state.silenced or not alert.silenced:
             state = replace(
-                _merge_alert(state, alert),
+                merge_alert(state, alert),
                 acknowledged_at=None,
                 acknowledged_by=None,
                 reminded_at=self._now,
@@ -286,11 +284,11 @@ class _IncidentGrouper:
             subject, succeeded = replace(subject, changed=before.changed), False
         if subject.trouble is before.trouble or subject.trouble is AlertType.FAILED:
             subject = replace(subject, since=min(before.since, subject.since))
-        elif not succeeded and _outranks(before, subject):
+        elif not succeeded and outranks(before, subject):
             subject = before
         after = state
         if alert.meets_rule and (state.silenced or not alert.silenced):
-            after = _merge_alert(state, alert)
+            after = merge_alert(state, alert)
         # The periodic sweep raises the same signal for as long as a job is overdue, so save only a
         # real change.
         if (after, subject) != (state, stored):
@@ -314,7 +312,7 @@ class _IncidentGrouper:
             # notify no further channel.
             is_known = state in of_parents and set(alert.channels).issubset(state.route or ())
             offered = replace(state, acknowledged_at=None) if is_known else state
-            if state.subjects < MAX_SUBJECTS and _can_join_incident(offered, alert):
+            if state.subjects < MAX_SUBJECTS and can_join_incident(offered, alert):
                 self._join_incident(state, info, alert)
                 return True
         return False
@@ -350,7 +348,7 @@ class _IncidentGrouper:
             )
         for state in candidates:
             fits = state.subjects < MAX_SUBJECTS or state.id in self._memberships[info.id]
-            if fits and _can_join_incident(state, alert):
+            if fits and can_join_incident(state, alert):
                 self._join_incident(state, info, alert)
                 return
         incident_id, number = next(self._ids)
@@ -410,7 +408,7 @@ class _IncidentGrouper:
     def _join_incident(self, state: IncidentState, info: SubjectInfo, alert: Alert) -> None:
         expires = info.one_off and state.expires_at is not None
         state = replace(
-            _merge_alert(state, alert),
+            merge_alert(state, alert),
             origins=add_origins(state.origins, info.origins(state.cause, alert.subject)),
             down=state.down + 1,
             subjects=state.subjects + (state.id not in self._memberships[info.id]),
@@ -429,39 +427,3 @@ class _IncidentGrouper:
         self._memberships[subject.id][state.id] = subject
         membership = IncidentMembership(incident_id=state.id, subject=subject)
         self.result.memberships[state.id, subject.id] = membership
-
-
-def _outranks(before: Subject, new: Subject) -> bool:
-    """Whether an incident keeps showing a subject's problem ``before`` instead of ``new``."""
-    old_rank, new_rank = (
-        SEVERITY_RANK[DEFAULT_SEVERITY[version.trouble]] for version in (before, new)
-    )
-    # Keep showing a failure and its error, which say more than a later problem such as a missed
-    # run. For a job, also keep any problem that is more severe than the new problem.
-    return before.trouble is AlertType.FAILED or (
-        new.kind is SubjectKind.JOB and old_rank > new_rank
-    )
-
-
-def _can_join_incident(state: IncidentState, alert: Alert) -> bool:
-    """Whether an alert can join an incident without losing a message, reminder or escalation."""
-    rule = alert.rule
-    escalation = state.escalate_after, state.escalate_to
-    return (
-        state.open
-        and is_net_cause(state.cause) is is_net_warning(alert.subject)
-        and state.acknowledged_at is None
-        and state.silenced is alert.silenced
-        and state.muted is alert.muted
-        and rule.remind in {None, state.remind}
-        and (not rule.escalate_to or escalation == (rule.escalate_after, rule.escalate_to))
-        and (state.notify_recovery or not rule.recovered)
-    )
-
-
-def _merge_alert(state: IncidentState, alert: Alert) -> IncidentState:
-    """Add the severity and the channels of an alert to an incident."""
-    state = raise_severity(state, alert.severity)
-    if state.route is not None:
-        state = replace(state, route=tuple(dict.fromkeys((*state.route, *alert.channels))))
-    return state if alert.silenced else replace(state, silenced_until=None)

@@ -1,0 +1,54 @@
+"""Whether an alert fits into an open incident, and what it changes there."""
+
+from dataclasses import replace
+
+from tocsin.domain.alerts.incident import AlertType, Subject, SubjectKind
+from tocsin.domain.alerts.incident_lifecycle import (
+    raise_severity,
+)
+from tocsin.domain.alerts.incident_state import IncidentState
+from tocsin.domain.alerts.rules_and_silences import (
+    DEFAULT_SEVERITY,
+    SEVERITY_RANK,
+    Alert,
+)
+from tocsin.domain.alerts.safety_net import (
+    is_net_cause,
+    is_net_warning,
+)
+
+
+def outranks(before: Subject, new: Subject) -> bool:
+    """Whether an incident keeps showing a subject's problem ``before`` instead of ``new``."""
+    old_rank, new_rank = (
+        SEVERITY_RANK[DEFAULT_SEVERITY[version.trouble]] for version in (before, new)
+    )
+    # Keep showing a failure and its error, which say more than a later problem such as a missed
+    # run. For a job, also keep any problem that is more severe than the new problem.
+    return before.trouble is AlertType.FAILED or (
+        new.kind is SubjectKind.JOB and old_rank > new_rank
+    )
+
+
+def can_join_incident(state: IncidentState, alert: Alert) -> bool:
+    """Whether an alert can join an incident without losing a message, reminder or escalation."""
+    rule = alert.rule
+    escalation = state.escalate_after, state.escalate_to
+    return (
+        state.open
+        and is_net_cause(state.cause) is is_net_warning(alert.subject)
+        and state.acknowledged_at is None
+        and state.silenced is alert.silenced
+        and state.muted is alert.muted
+        and rule.remind in {None, state.remind}
+        and (not rule.escalate_to or escalation == (rule.escalate_after, rule.escalate_to))
+        and (state.notify_recovery or not rule.recovered)
+    )
+
+
+def merge_alert(state: IncidentState, alert: Alert) -> IncidentState:
+    """Add the severity and the channels of an alert to an incident."""
+    state = raise_severity(state, alert.severity)
+    if state.route is not None:
+        state = replace(state, route=tuple(dict.fromkeys((*state.route, *alert.channels))))
+    return state if alert.silenced else replace(state, silenced_until=None)
