@@ -118,7 +118,14 @@ def _load_period_without(
     key = reader.find_periods_of(job, [run])[run.id]
     ended = [other for other in load_runs(conn, job.id, [key]) if not other.live]
     return load_periods(
-        conn, job, [key], ended, for_children=False, list_unstarted=lambda _: [], now=reader.now
+        conn,
+        job,
+        [key],
+        ended,
+        for_children=False,
+        list_unstarted=lambda _: [],
+        upgraded_at=reader.upgraded_at,
+        now=reader.now,
     )[key]
 
 
