@@ -42,17 +42,18 @@ def paste(look, text):
     return page
 
 
-def test_a_new_job_calls_a_slow_target_once_unless_a_repeat_is_safe(visit, node, receiver):
+def test_a_new_job_calls_a_slow_target_once_and_asks_which_runs_matter(visit, node, receiver):
     look, before = visit(), receiver.count()
     page = new_job(look, "slow", receiver.url("/hang"))
     page.get_by_text("Timeout and response handling").click()
     page.get_by_role("textbox", name="Timeout", exact=True).fill("1s")
-    assert save(page, node, "slow")["overlap"] == "skip"
+    assert save(page, node, "slow")["overlap"] == "queue"
     node.post("/jobs/slow/trigger", expect=202)
     wait_until(lambda: node.get("/executions", job="slow", state="failed")["items"], "the failure")
     assert receiver.count() - before == 1
-    look.navigate("/jobs/slow/edit").get_by_label("Is it safe to repeat").select_option("safe")
-    assert {"timeout", "5xx"} <= set(save(page, node, "slow")["retry"]["on"])
+    look.navigate("/jobs/slow/edit").get_by_label("Which runs matter?").select_option("once")
+    saved = save(page, node, "slow")
+    assert (saved["track"], saved["delivery"]) == ("every", "at_most_once")
 
 
 def test_the_servers_warning_about_starting_pasted_jobs_is_shown(visit, receiver):

@@ -227,7 +227,8 @@ def test_the_mark_of_a_monitor_names_and_starts_its_waiting_child(look, node, de
 def test_the_editor_skips_a_repeat_for_the_whole_chain(look, node, done):
     wait_until(lambda: done.get("slips"), "today's work is done")
     page = look.open("/jobs/wages/edit")
-    expect(page.get_by_label("Does each run matter?")).to_contain_text("as saved: yes")
+    expect(page.get_by_label("Which runs matter?")).to_have_value("custom")
+    expect(page.get_by_text("stays under “Undone work”")).to_be_visible()
     page.get_by_text("Cron", exact=True).tap()
     page.get_by_label("Cron expression").fill("0 22 * * *")
     for button in ("Keep editing", "Save"):

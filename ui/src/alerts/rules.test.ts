@@ -89,6 +89,7 @@ it("describes a rule's effect", () => {
     "Notifies ops after 3 consecutive failures, as critical.",
     "Only when a job or monitor fails or misses a run.",
     "Also alerts when a job starts more than 5m late or skips more than 50% of its runs.",
+    "Warns when more than 40% of the last 20 runs fail.",
     "Until acknowledged: reminds every 1h, escalates to boss after 15m.",
     "Does not notify on recovery.",
     "Pauses a job after 5 consecutive failures.",

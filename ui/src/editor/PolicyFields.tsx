@@ -1,7 +1,7 @@
 import { NativeSelect, TagsInput, Textarea, TextInput } from "@mantine/core";
 import { useQuery } from "@tanstack/react-query";
 import type { JobOut } from "../api/schema";
-import { errorsAt, type JobForm, overlapOf } from "../lib/form";
+import { errorsAt, type JobForm, overlapOf, trackOf } from "../lib/form";
 import { jsonProblem } from "../lib/json";
 import { POLICY_HELP } from "../lib/labels";
 import { SERVER_DEFAULT } from "../lib/retryConditions";
@@ -9,7 +9,7 @@ import { trackQuery } from "../periods/queries";
 import { PoolInput } from "../pools/PoolInput";
 import { TARGETS } from "../targets";
 import { withCurrentValue } from "./choices";
-import { type Repeats, repeatsOf, withRepeats } from "./repeats";
+import { ANSWERS, type Importance, importanceOf, withImportance } from "./importance";
 
 type Errors = readonly { field: string; message: string }[];
 
@@ -47,58 +47,42 @@ export function policySummary(form: JobForm): string {
   return `Overlap: ${overlapOf(form)} · misfires: ${misfire.policy || "latest"} · ${guarantee}`;
 }
 
-const REPEATS: Record<Repeats, { label: string; help: string }> = {
-  not_after_timeout: {
-    label: "No, not after a timeout",
-    help: "A slow target is called once. An error response, a broken connection or a crash can still repeat the call.",
+const IMPORTANCE: Record<Importance, { label: string; help: string }> = {
+  latest: {
+    label: "Only the latest run matters",
+    help: "The next success makes up for a failure, as for a poll or a backup. Failed runs are not listed as undone work.",
   },
-  never: {
-    label: "No, never",
-    help: "Only a call that could not be sent is retried. Choose this for payments and mailings.",
+  every: {
+    label: "Every run matters",
+    help: "Runs wait for each other, and each one that is not done is listed until you repair or mark it. An error or a crash can repeat a call.",
   },
-  safe: {
-    label: "Yes, repeating it does no harm",
-    help: "A call that takes too long is sent again, even if the target is still working on it.",
+  once: {
+    label: "Every run matters, and none may happen twice",
+    help: "Runs wait for each other, and each one that is not done is listed. A call that may have arrived is never repeated. Choose this for payments and mailings.",
   },
 };
 
-/** One question that sets the delivery guarantee, and whether timeouts are retried. */
-export function RepeatField({ form, set }: Omit<Props, "errors">) {
-  const repeats = repeatsOf(form);
-  return (
-    <NativeSelect
-      style={{ gridColumn: "span 12" }}
-      label="Is it safe to repeat a call that may have arrived?"
-      description={REPEATS[repeats].help}
-      data={Object.entries(REPEATS).map(([value, { label }]) => ({ value, label }))}
-      value={repeats}
-      onChange={(event) => set(withRepeats(form, event.currentTarget.value as Repeats))}
-    />
-  );
-}
-
-const AUTOMATIC_TRACK =
-  "Usually yes for a job that sends its date, must not be repeated, is part of a chain, runs monthly or has a trigger URL.";
-
-export function TrackField({ form, set, errors, stored }: Props & { stored: JobOut | null }) {
+/** One question that sets tracking, overlap, the delivery guarantee and retries of timeouts. */
+export function ImportanceField({
+  form,
+  set,
+  stored,
+}: Omit<Props, "errors"> & { stored: JobOut | null }) {
   const implied = useQuery(trackQuery(stored)).data?.default_track;
-  const current = implied ? ` (as saved: ${implied === "every" ? "yes" : "no"})` : "";
+  const answer = importanceOf(form, implied);
+  const listing = POLICY_HELP.track[(trackOf(form) || implied) as "every"] ?? "";
+  const custom = `The settings for retries and concurrency below apply. ${listing}`;
   return (
     <NativeSelect
       style={{ gridColumn: "span 12" }}
-      label="Does each run matter?"
-      description={POLICY_HELP.track[form.track as "every"] ?? AUTOMATIC_TRACK}
-      data={withCurrentValue(
-        [
-          { value: "", label: `Decide automatically${current}` },
-          { value: "every", label: "Yes, list each one that is not done" },
-          { value: "latest", label: "No, only the latest" },
-        ],
-        form.track,
-      )}
-      value={form.track}
-      error={errorsAt(errors, "track")}
-      onChange={(event) => set({ track: event.currentTarget.value })}
+      label="Which runs matter?"
+      description={answer === "custom" ? custom : IMPORTANCE[answer].help}
+      data={[
+        ...ANSWERS.map((value) => ({ value, label: IMPORTANCE[value].label })),
+        ...(answer === "custom" ? [{ value: answer, label: "Custom" }] : []),
+      ]}
+      value={answer}
+      onChange={(event) => set(withImportance(form, event.currentTarget.value as Importance))}
     />
   );
 }
@@ -261,6 +245,22 @@ export function PolicyFields({ form, set, errors }: Props) {
         value={form.misfire.max}
         error={errorsAt(errors, "misfire.max")}
         onChange={(event) => set({ misfire: { ...form.misfire, max: event.currentTarget.value } })}
+      />
+      <NativeSelect
+        style={{ gridColumn: "span 6" }}
+        label="Undone work"
+        description="Which runs are listed if they are not done."
+        data={withCurrentValue(
+          [
+            { value: "every", label: "Every run" },
+            { value: "latest", label: "None" },
+            { value: "", label: "As the definition implies" },
+          ],
+          trackOf(form),
+        )}
+        value={trackOf(form)}
+        error={errorsAt(errors, "track")}
+        onChange={(event) => set({ track: event.currentTarget.value })}
       />
       <PoolInput
         value={form.pool}

@@ -10,6 +10,7 @@ const PLACEHOLDERS = [
   "fire_date",
   "fire_date-1",
   "period_date",
+  "period_key",
   "since",
   "param.NAME",
   "execution_id",

@@ -14,7 +14,7 @@ import {
 } from "./fields";
 import { type ParameterRow, parameterRow, parametersOf } from "./parameters";
 import { withoutTimeouts } from "./retryConditions";
-import { LOCAL_ZONE } from "./time";
+import { LOCAL_ZONE, parseDuration } from "./time";
 
 export { errorsAt, type FieldError } from "./fields";
 
@@ -70,6 +70,9 @@ export interface JobForm extends ContactForm {
   success_retention: string;
 }
 
+/** The `track` of a new job until the user chooses one. It follows the schedule: see `trackOf`. */
+const SUGGESTED = "suggested";
+
 export const NEW_JOB: JobForm = {
   name: "",
   description: "",
@@ -107,15 +110,34 @@ export const NEW_JOB: JobForm = {
   overlap: "",
   pool: "",
   delivery: "",
-  track: "",
+  track: SUGGESTED,
   success: [],
   retention: "",
   success_retention: "",
 };
 
-/** A new job's runs do not overlap. Triggers and parents bring work that must not be skipped. */
-export function overlapOf({ overlap, schedule, after }: JobForm): string {
-  return overlap || (schedule.kind === "on_demand" || after.length > 0 ? "queue" : "skip");
+/** Every run of a new job matters, unless the job runs more often than hourly. */
+export function trackOf({ track, schedule }: JobForm): string {
+  if (track !== SUGGESTED) return track;
+  return runsOften(schedule) ? "latest" : "every";
+}
+
+function runsOften({ kind, every, cron }: JobForm["schedule"]): boolean {
+  if (kind === "every") return parseDuration(every) < 3_600_000;
+  if (kind !== "cron" && kind !== "simple") return false;
+  const fields = cron.trim().split(/\s+/);
+  // Seconds, if the expression has them, and minutes.
+  return fields.slice(0, fields.length > 5 ? 2 : 1).some((field) => /[*/,-]/.test(field));
+}
+
+/** Runs do not overlap. They wait if each matters, or if triggers or parents bring their work. */
+export function usualOverlap(form: JobForm): string {
+  const waits = trackOf(form) === "every" || form.schedule.kind === "on_demand";
+  return waits || form.after.length > 0 ? "queue" : "skip";
+}
+
+export function overlapOf(form: JobForm): string {
+  return form.overlap || usualOverlap(form);
 }
 
 /** The initial form values for a new job that runs after `parent`. */
@@ -229,7 +251,7 @@ export function definitionFrom(form: JobForm): { definition: Definition; errors:
     overlap: overlapOf(form),
     pool: optionalText(form.pool),
     delivery: optionalText(form.delivery),
-    track: optionalText(form.track),
+    track: optionalText(trackOf(form)),
     success: form.success.length ? form.success : undefined,
     retention: optionalText(form.retention),
     success_retention: optionalText(form.success_retention),

@@ -18,12 +18,11 @@ import { CurlImport } from "../editor/CurlImport";
 import { defaultJobName } from "../editor/defaultName";
 import { ParameterFields } from "../editor/ParameterFields";
 import {
+  ImportanceField,
   PolicyFields,
   policySummary,
-  RepeatField,
   RetryFields,
   retrySummary,
-  TrackField,
 } from "../editor/PolicyFields";
 import { SchedulePreview, useSchedulePreview, withPreviewErrors } from "../editor/Preview";
 import { JOB } from "../editor/resource";
@@ -155,8 +154,7 @@ function JobEditor({ editor, title }: { editor: Editor<JobForm, JobOut>; title?:
         </CurlImport>
       </Section>
       <Section>
-        {TARGETS[form.target.kind].mayTimeOut && <RepeatField form={form} set={set} />}
-        <TrackField form={form} set={set} errors={errors} stored={stored} />
+        <ImportanceField form={form} set={set} stored={stored} />
       </Section>
       <Advanced
         title="Parameters"
