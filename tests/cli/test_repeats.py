@@ -22,6 +22,14 @@ def test_a_new_job_says_what_it_repeats(shell):
         assert f"repeats: {line}" in output.splitlines()
 
 
+def test_a_new_job_says_whether_its_failures_are_listed(shell):
+    for name, query in (("dated", "?day={{ fire_date }}"), ("plain", "")):
+        url = f"--url=http://127.0.0.1:{shell.port}/{query}"
+        output = shell.run("jobs", "create", name, "--every=1d", url)
+        assert ("undone work: each failed run is listed" in output) is bool(query)
+        assert ("undone work: failed runs are not listed" in output) is not bool(query)
+
+
 def test_the_incident_of_a_slow_target_counts_its_calls(shell):
     url = f"--url=http://127.0.0.1:{shell.port}/"  # It listens, and never responds.
     shell.run("jobs", "create", "slow", "--every=1d", url, "--timeout=1s", "--max-attempts=2")

@@ -1,10 +1,12 @@
 """The ``tocsin jobs create`` command, which creates a job from command-line options."""
 
+from contextlib import suppress
 from functools import partial
 from typing import Annotated
 
 import typer
 
+from tocsin.cli.common.failure import CommandFailed
 from tocsin.cli.common.parameters import (
     DEFAULT_SERVER,
     DETAILS_PANEL,
@@ -29,7 +31,7 @@ from tocsin.cli.common.parameters import (
     WhenClosed,
     complete_choices,
 )
-from tocsin.cli.display.output import print_line
+from tocsin.cli.display.output import Item, print_line
 from tocsin.cli.jobs.definition import OPTIONS, build_job_definition
 from tocsin.cli.jobs.details import describe_repeats, print_confirmation
 from tocsin.cli.remote.api import call_api
@@ -383,3 +385,19 @@ def create(
     print_confirmation("created", job, as_json=as_json)
     if not as_json:
         print_line(describe_repeats(job))
+        print_line(_describe_tracking(server, job))
+
+
+def _describe_tracking(server: str, job: Item) -> str:
+    """Say whether a job's failures will be listed, which its definition may only imply."""
+    if job["schedule"].get("at"):
+        return "undone work: a one-off job is never listed"
+    track = job.get("track")
+    # The job exists now, so a key that may not read it must not make the command fail.
+    with suppress(CommandFailed):
+        track = track or call_api(server, "GET", f"/jobs/{job['id']}/periods:summary")["track"]
+    if track == "every":
+        return "undone work: each failed run is listed until it is repaired or marked"
+    if track == "latest":
+        return "undone work: failed runs are not listed; see --track every"
+    return "undone work: `tocsin jobs show` says whether failed runs are listed"

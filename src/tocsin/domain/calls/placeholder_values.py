@@ -60,6 +60,8 @@ class RunValues(dict[str, str]):
         context = execution.context or NO_CONTEXT
         if name.startswith(PARAM):
             return with_defaults(spec.params, context.params)[name.removeprefix(PARAM)]
+        if name == "period_key":
+            return execution.period_key
         if name.startswith(DATE_NAMES):
             which, _, offset = name.partition("_date")
             at = execution.nominal_time if which == "period" else execution.logical_time

@@ -22,7 +22,7 @@ SINCE_NAMES = ("since", "since_ms", "since_s")
 
 NAMES = (
     *("fire_time", "fire_time_ms", "fire_time_s", *DATE_NAMES, *SINCE_NAMES),
-    *("execution_id", "job_id", "job_name", "attempt"),
+    *("period_key", "execution_id", "job_id", "job_name", "attempt"),
 )
 """All placeholder names, except secrets and parameters."""
 

@@ -6,6 +6,8 @@ from typing import Any, Self
 
 from tocsin.domain.errors import FieldProblem, InvalidInput
 from tocsin.domain.formats import FORMAT, Feature, added_features
+from tocsin.domain.jobs.codec import spec_to_json
+from tocsin.domain.jobs.model import JobSpec
 from tocsin.store.port import NodeReader
 
 
@@ -50,6 +52,19 @@ class UpgradeGuard:
             f"nodes would misread or drop it; {remedy}",
             code="upgrade_in_progress",
         )
+
+
+def added_job_features(spec: JobSpec, previous: JobSpec | None = None) -> list[Feature]:
+    """List the features that a job's definition adds, including a new placeholder."""
+    features = added_features("job", spec_to_json(spec), previous and spec_to_json(previous))
+    if _has_period_key(spec) and not (previous and _has_period_key(previous)):
+        features.append(Feature(7, "job", "target={{ period_key }}"))
+    return features
+
+
+def _has_period_key(spec: JobSpec) -> bool:
+    names = (name for _, name in spec.target.placeholders())
+    return spec.target.may_mention("period_key") and "period_key" in names
 
 
 async def require_format(

@@ -10,9 +10,7 @@ from msgspec.structs import replace
 from tocsin.domain.calendars.binding import bind_calendar
 from tocsin.domain.dependencies.graph import cycle_error, parent_job_names
 from tocsin.domain.errors import FieldProblem, Forbidden, InvalidInput
-from tocsin.domain.formats import added_features
 from tocsin.domain.instant import Millis
-from tocsin.domain.jobs.codec import spec_to_json
 from tocsin.domain.jobs.lifecycle import JobDefinition, plan_create
 from tocsin.domain.runners.managed_jobs import mark_managed
 from tocsin.domain.schedule.open_days import OpenDays
@@ -20,7 +18,7 @@ from tocsin.pacing import cooperatively
 from tocsin.services.alerts.report_channels import require_output_channels
 from tocsin.services.calendars.lookup import load_calendars
 from tocsin.services.common.scope import ScopedService
-from tocsin.services.common.upgrade_guard import UpgradeGuard
+from tocsin.services.common.upgrade_guard import UpgradeGuard, added_job_features
 from tocsin.services.common.validation import MAX_PROBLEMS
 from tocsin.services.credentials.cache import CredentialCatalog
 from tocsin.services.jobs.batches import BulkJobParser, ValidatedParts
@@ -191,7 +189,7 @@ class CreationValidator(ScopedService):
                     self._scope.require_tag(spec.tags)
                 self._scope.require_target(spec.target)
                 may_reject = guard is None or guard.is_upgrading
-                if may_reject and (features := added_features("job", spec_to_json(spec))):
+                if may_reject and (features := added_job_features(spec)):
                     guard = guard or await UpgradeGuard.load(self._store)
                     guard.require(features)
                 if use := spec.target.credential_use():

@@ -6,7 +6,6 @@ from typing import Protocol
 from msgspec import structs
 
 from tocsin.domain.instant import Millis
-from tocsin.domain.jobs.codec import spec_to_json
 from tocsin.domain.jobs.lifecycle import JobDefinition
 from tocsin.domain.jobs.model import Job, JobSpec
 from tocsin.domain.schedule.pinned_runs import keep_pins
@@ -14,7 +13,7 @@ from tocsin.domain.targets.base import Target
 from tocsin.services.alerts.report_channels import require_output_channels
 from tocsin.services.calendars.lookup import with_calendar
 from tocsin.services.common.scope import ScopedService
-from tocsin.services.common.upgrade_guard import require_format
+from tocsin.services.common.upgrade_guard import UpgradeGuard, added_job_features
 from tocsin.services.credentials.cache import CredentialCatalog
 from tocsin.services.jobs.definitions import JobDefaults, read_definition
 from tocsin.services.jobs.dependencies import ParentFinder, require_inherited_interval
@@ -76,9 +75,8 @@ class EditValidator(ScopedService):
         limits = await self._namespace_limits.get()
         schedule = keep_pins(job.spec.schedule, definition.spec.schedule)
         limits.check_schedule(job.namespace, schedule, job.spec.schedule)
-        await require_format(
-            self._store, "job", spec_to_json(definition.spec), spec_to_json(job.spec)
-        )
+        if features := added_job_features(definition.spec, job.spec):
+            (await UpgradeGuard.load(self._store)).require(features)
         await self.check_references(definition.spec, job.spec.target)
         spec = structs.replace(
             definition.spec, schedule=schedule, managed_by=runner, paused_in_file=paused
