@@ -285,7 +285,8 @@ export function explainError(kind: string, status: number | null, target = ""): 
     lost: {
       title: "Node lost during the call",
       description: "The node stopped or lost its lease before it could record the result.",
-      remedy: "Check whether the call arrived. Receivers can detect duplicates by webhook-id.",
+      remedy:
+        "Check whether the call arrived. Receivers can recognize a repeat by Tocsin-Period-Key.",
     },
   };
   return (
