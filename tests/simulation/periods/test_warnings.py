@@ -45,7 +45,10 @@ async def test_an_earlier_time_warns_that_today_has_no_run(site):
     await site.add_job("load", "0 2 * * *")
     await site.go("01-12T01:30")
     await site.edit("load", schedule={"cron": NIGHTLY})
-    assert site.warning == f"the job loses a run today, because {PERIOD} has passed"
+    assert site.warning == (
+        f"the job loses a run today, because {PERIOD} has passed; to run it after this change, "
+        f"use `tocsin jobs repair load --period {PERIOD}`"
+    )
 
 
 @story

@@ -7,9 +7,10 @@ export function capitalize(text: string): string {
   return text.charAt(0).toUpperCase() + text.slice(1);
 }
 
-/** A warning of the server, with its local times as the pages show them. */
+/** A warning of the server, without its shell commands, and with times as the pages show them. */
 export function formatWarning(text: string): string {
-  return capitalize(text).replace(/(\d)T(\d\d:\d\d)(?::00|(:\d\d))[+-]\d\d:\d\d/g, "$1 $2$3");
+  const words = text.replace(/; to [^;`]*, use `tocsin [^`]*`/g, "");
+  return capitalize(words).replace(/(\d)T(\d\d:\d\d)(?::00|(:\d\d))[+-]\d\d:\d\d/g, "$1 $2$3");
 }
 
 /** Formats a ratio, such as `99.2%`. Only exactly 0 and 1 are shown as `0%` and `100%`. */

@@ -1,5 +1,6 @@
 """Output of the plan of ``tocsin apply``, and of its results."""
 
+import re
 from collections import Counter
 from collections.abc import Sequence
 from typing import Any
@@ -25,6 +26,7 @@ _ACTIONS = {
     "keep": ("dim", "unchanged"),
 }
 _INDENT = "\n          "
+_COMMAND = re.compile(r" `(tocsin [^`]*)`(?:; |$)")
 
 
 def print_plan(steps: Sequence[Step]) -> None:
@@ -40,7 +42,7 @@ def print_plan(steps: Sequence[Step]) -> None:
             line.append(f"{_INDENT}{difference['field']}", style="dim")
             line.append(f"  {difference['before']} → {difference['after']}", style="default")
         if "warning" in step:
-            line.append(f"{_INDENT}{step['warning']}", style="yellow")
+            line.append(f"{_INDENT}warning: {_set_off_commands(step['warning'])}", style="yellow")
         out.print(_with_reasons(line, step), soft_wrap=True)
     counts = Counter(step["action"] for step in steps)
     summary = ", ".join(
@@ -65,6 +67,11 @@ def step_json(step: Step) -> dict[str, Any]:
     """Render a step for ``--json``, with its values as text."""
     fields = {name: value for name, value in step.items() if name != "version"}
     return fields | {"differences": _format_differences(step)} if "differences" in step else fields
+
+
+def _set_off_commands(warning: str) -> str:
+    """Put each command that a warning recommends on a line of its own, so that it can be copied."""
+    return _COMMAND.sub(f":{_INDENT}  \\1{_INDENT}", warning).rstrip()
 
 
 def _with_reasons(line: Text, step: Step) -> Text:

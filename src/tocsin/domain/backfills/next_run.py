@@ -29,7 +29,7 @@ from tocsin.domain.periods.reruns import (
     ExclusionReason,
     build_rerun,
     find_exclusion_reason,
-    with_period_key,
+    join_period,
 )
 from tocsin.domain.periods.starts import find_schedule_at, was_scheduled
 from tocsin.domain.periods.state import Cause, Period, PeriodState
@@ -70,7 +70,8 @@ def take_turn(
         return _wait(backfill, Wait.PARENT, now)
     if period.reason is Cause.NOT_STARTED or (not period.runs and key in backfill.others[:1]):
         return Turn((block_next if stuck else leave_out_next)(backfill, now))  # Nothing to repeat.
-    run = with_period_key(_build_run(reader, backfill, job, period, checked), period)
+    run = _build_run(reader, backfill, job, period, checked)
+    run = join_period(run, period, job, reader.list_past_schedules(job))
     if is_unneeded:
         record = close_execution(run, State.SKIPPED, Reason.NOT_NEEDED, now)
         return Turn(leave_out_next(backfill, now), record)

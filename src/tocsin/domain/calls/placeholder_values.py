@@ -65,7 +65,7 @@ class RunValues(dict[str, str]):
         if name.startswith(DATE_NAMES):
             which, _, offset = name.partition("_date")
             at = execution.nominal_time if which == "period" else execution.logical_time
-            local = to_local_datetime(at, spec.schedule.timezone)
+            local = to_local_datetime(at, context.timezone or spec.schedule.timezone)
             return str(local.date() + timedelta(days=int(offset or 0)))
         if name not in SINCE_NAMES:
             raise KeyError(name)

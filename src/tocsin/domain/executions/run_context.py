@@ -49,6 +49,10 @@ class RunContext(Value, frozen=True, kw_only=True, omit_defaults=True):
     """Whether the call was made under ``at_most_once``. Set only when an edit changes the mode."""
     period_key: str | None = None
     """The value of ``Tocsin-Period-Key``, if that is not the run's id."""
+    timezone: str | None = None
+    """The time zone of the period's date, if an edit has since given the job another one."""
+    delivered: bool = False
+    """Whether the run came through a trigger URL. Runs from before format 7 do not record it."""
     done_runners: tuple[str, ...] = ()
     """With ``all_runners``, the runners on which an earlier run has done the period."""
 

@@ -3,16 +3,19 @@
 from calendar import monthrange
 from collections.abc import Sequence
 from contextlib import suppress
+from datetime import UTC, date, datetime, timedelta
 from typing import NamedTuple
 
 from tocsin.domain.executions.job_changes import plan_revision, revise_waiting
 from tocsin.domain.executions.model import Execution
-from tocsin.domain.instant import DAY, HOUR, Millis
+from tocsin.domain.instant import DAY, HOUR, SECOND, Millis
 from tocsin.domain.jobs.model import Job, JobStatus
 from tocsin.domain.periods.listing import find_unsettled, list_scheduled_keys
 from tocsin.domain.periods.reader import PeriodReader
+from tocsin.domain.periods.starts import find_timezone_of
 from tocsin.domain.periods.state import Cause, Status
 from tocsin.domain.periods.tracking import MAX_ENTRIES
+from tocsin.domain.schedule import Schedule
 from tocsin.domain.schedule.zones import local_day, to_local_datetime
 
 MAX_RUNS = 3
@@ -37,6 +40,27 @@ class Effect(NamedTuple):
     """The times that an earlier edit made ``lost``, and whose runs are now in the future again."""
     entries: int = 0
     """How many periods are on the list of undone work, if the job is resumed or deleted."""
+
+
+class _Span(NamedTuple):
+    """A day, week or month. Both dates are included."""
+
+    name: str
+    first: date
+    last: date
+
+    def includes(self, time: Millis, timezone: str) -> bool:
+        return self.first <= _find_date(time, timezone) <= self.last
+
+    def find_start(self, timezone: str) -> Millis:
+        noon = datetime(*self.first.timetuple()[:3], 12, tzinfo=UTC)
+        offset = to_local_datetime(int(noon.timestamp()) * SECOND, timezone).utcoffset()
+        return local_day(int((noon - (offset or timedelta())).timestamp()) * SECOND, timezone)[0]
+
+    def list_times(self, schedule: Schedule) -> list[Millis]:
+        """List a schedule's times in it, up to one more than ``MAX_RUNS``."""
+        times = schedule.preview(self.find_start(schedule.timezone) - 1, MAX_RUNS + 1)
+        return [time for time in times if self.includes(time, schedule.timezone)]
 
 
 def may_have_effect(old: Job, new: Job) -> bool:
@@ -73,39 +97,57 @@ def _meets_entries(old: Job, new: Job) -> bool:
 
 
 def _compare_schedules(reader: PeriodReader, old: Job, new: Job) -> Effect:
-    now, schedules = reader.now, (old.spec.schedule, new.spec.schedule)
+    """Compare the runs that two schedules have for the same dates, each in its own time zone.
+
+    It can be one day in the old zone and another in the new one, and both are compared.
+    """
+    schedules = old.spec.schedule, new.spec.schedule
     gap = min(schedule.shortest_gap() or 0 for schedule in schedules)
-    span, first, last = _find_span(now, gap, new.spec.schedule.timezone)
-    was, becomes = (
-        [time for time in schedule.preview(first - 1, MAX_RUNS + 1) if time <= last]
-        for schedule in schedules
+    days = sorted(_find_date(reader.now, schedule.timezone) for schedule in schedules)
+    spans = dict.fromkeys(_find_span(day, gap) for day in days)
+    effects = (_compare_in_span(reader, old, new, span) for span in spans)
+    return next(
+        (found for found in effects if found.repeat or found.lost or found.restored), Effect()
     )
+
+
+def _compare_in_span(reader: PeriodReader, old: Job, new: Job, span: _Span) -> Effect:
+    now = reader.now
+    was, becomes = (span.list_times(job.spec.schedule) for job in (old, new))
     if not 0 < len(was) == len(becomes) <= MAX_RUNS:
         return Effect()
     # Start from the stored periods, not from the old schedule alone. An earlier edit in the same
-    # day, week or month may have moved a run already.
-    keys = set(list_scheduled_keys(reader, old, first, now, MAX_RUNS))
+    # day, week or month may have moved a run already. It may also have changed the time zone, so
+    # the search begins early enough for any zone.
+    first, former = span.find_start("UTC") - DAY, reader.list_past_schedules(old)
+    keys = set(list_scheduled_keys(reader, old, first, now, 4 * MAX_RUNS))
     keys.update(key for key in reader.load_marks(old.id, first, now) if key.is_regular)
-    periods = reader.load_periods(old, sorted(keys)).values()
+    inside = [
+        key for key in keys if span.includes(key.time, find_timezone_of(old, former, key.time))
+    ]
+    periods = reader.load_periods(old, sorted(inside)).values()
     due = [period.key.time for period in periods if period.status is not Status.SKIPPED]
     past = [time for time in becomes if time <= now]
     coming = [time for time in becomes[len(past) :] if time != new.skipped_fire_at]
     if coming and (surplus := len(due) + len(coming) - len(becomes)) > 0:
         if moved := [period.key.time for period in periods if period.reason is Cause.MOVED]:
-            return Effect(span, restored=moved[-surplus:])
-        return Effect(span, repeat=(due[-1], coming[0]))
+            return Effect(span.name, restored=moved[-surplus:])
+        return Effect(span.name, repeat=(due[-1], coming[0]))
     expected = sum(now < time != old.skipped_fire_at for time in was)
     missing = min(expected - len(coming), len(past) - len(due))
-    return Effect(span, lost=past[len(past) - missing :])
+    return Effect(span.name, lost=past[len(past) - missing :])
 
 
-def _find_span(now: Millis, gap: Millis, timezone: str) -> tuple[str, Millis, Millis]:
-    """Return the current day, week or month, whichever suits the shortest gap between runs."""
-    today, noon = to_local_datetime(now, timezone), local_day(now, timezone)[0] + DAY // 2
-    span, passed, days = "today", 0, 1
+def _find_span(day: date, gap: Millis) -> _Span:
+    """Return a date's day, week or month, whichever suits the shortest gap between runs."""
     if gap > 8 * DAY:
-        span, passed, days = "this month", today.day - 1, monthrange(today.year, today.month)[1]
-    elif gap > 36 * HOUR:
-        span, passed, days = "this week", today.weekday(), 7
-    start = noon - passed * DAY
-    return span, local_day(start, timezone)[0], local_day(start + (days - 1) * DAY, timezone)[1]
+        last = monthrange(day.year, day.month)[1]
+        return _Span("this month", day.replace(day=1), day.replace(day=last))
+    if gap > 36 * HOUR:
+        monday = day - timedelta(days=day.weekday())
+        return _Span("this week", monday, monday + timedelta(days=6))
+    return _Span("today", day, day)
+
+
+def _find_date(time: Millis, timezone: str) -> date:
+    return to_local_datetime(time, timezone).date()

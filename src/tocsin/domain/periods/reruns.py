@@ -1,5 +1,6 @@
 """The planning that retries, backfills and repairs share: which periods run again, and as what."""
 
+from collections.abc import Sequence
 from enum import Enum, auto
 from typing import NamedTuple
 
@@ -9,6 +10,7 @@ from tocsin.domain.executions.model import Execution, State, TriggerKind, execut
 from tocsin.domain.executions.run_context import RunContext, update_context
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.model import Job
+from tocsin.domain.periods.starts import PastSchedule, find_timezone_of
 from tocsin.domain.periods.state import Period, PeriodState
 
 
@@ -87,17 +89,21 @@ def build_rerun(
     )
 
 
-def with_period_key(run: Execution, period: Period) -> Execution:
-    """Give a new run the ``Tocsin-Period-Key`` of its period's earlier runs.
+def join_period(
+    run: Execution, period: Period, job: Job, past: Sequence[PastSchedule]
+) -> Execution:
+    """Give a new run the ``Tocsin-Period-Key`` and the date of its period's earlier runs.
 
-    A receiver can then drop it if it has done that work. A run that repeats a done period on
-    purpose gets a key of its own.
+    A receiver can then drop it if it has done that work. Only a retry or a backfill that repeats a
+    done period gets a key of its own. A trigger does not, because it is easily sent twice.
     """
     key, own = period.key, (before for before in period.runs if not before.skipped_count)
     first = execution_id(run.job_id, key.time, key.trigger_id + key.variant)
-    kept = (
-        None
-        if period.state is PeriodState.DONE
-        else next((before.period_key for before in own), first)
+    is_repeat = period.state is PeriodState.DONE and run.trigger is not TriggerKind.MANUAL
+    zone = find_timezone_of(job, past, key.time)
+    context = update_context(
+        run.context,
+        period_key=None if is_repeat else next((before.period_key for before in own), first),
+        timezone=None if zone == job.spec.schedule.timezone else zone,
     )
-    return replace(run, context=update_context(run.context, period_key=kept))
+    return replace(run, context=context)

@@ -22,6 +22,18 @@ def find_schedule_at(job: Job, past: Sequence[PastSchedule], time: Millis) -> Sc
     return next((former.schedule for former in past if time <= former.until), job.spec.schedule)
 
 
+def find_timezone_of(job: Job, past: Sequence[PastSchedule], time: Millis) -> str:
+    """Return the time zone that gives a period its date: that of the schedule it came from.
+
+    That is a later schedule than the one at ``time`` if an edit has moved a run into the past.
+    """
+    with suppress(ValueError):  # An unknown time zone must not fail the transaction.
+        for until, schedule in past:
+            if time <= until and schedule.fires_at(time):
+                return schedule.timezone
+    return job.spec.schedule.timezone
+
+
 def find_period_start(job: Job, past: Sequence[PastSchedule], end: Millis) -> Millis:
     """Return the job's scheduled time before ``end``, or else when the job was created.
 

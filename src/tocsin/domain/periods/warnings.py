@@ -94,9 +94,15 @@ def warn_of_uncertain(count: int) -> list[str]:
 def _describe_effect(job: Job, effect: Effect) -> Iterator[str]:
     if effect.repeat:
         was, again = (_format(job, time) for time in effect.repeat)
-        yield f"the job was due {effect.span} at {was}, and runs again at {again}"
-    for time in effect.lost:
-        yield f"the job loses a run {effect.span}, because {_format(job, time)} has passed"
+        yield (
+            f"the job was due {effect.span} at {was}, and runs again at {again}; to skip that run "
+            f"after this change, use `tocsin jobs mark {job.name} skipped {again} --downstream`"
+        )
+    for lost in (_format(job, time) for time in effect.lost):
+        yield f"the job loses a run {effect.span}, because {lost} has passed" + (
+            f"; to run it after this change, use `tocsin jobs repair {job.name} --period {lost}`"
+            * (not job.spec.target.uses_since)  # Its next window includes that time.
+        )
     if count := effect.entries:
         work = f"{count:,} undone {'period' if count == 1 else 'periods'}"
         if job.status is JobStatus.DELETED:

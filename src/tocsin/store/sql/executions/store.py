@@ -18,7 +18,7 @@ from tocsin.domain.executions.model import Execution, Reason, TriggerKind, close
 from tocsin.domain.instant import MINUTE, Millis
 from tocsin.domain.jobs.model import Job, JobStatus
 from tocsin.domain.periods.identity import PeriodKey
-from tocsin.domain.periods.reruns import with_period_key
+from tocsin.domain.periods.reruns import join_period
 from tocsin.domain.periods.state import Cause
 from tocsin.store.port import (
     AdmissionCheck,
@@ -176,7 +176,7 @@ class SqlExecutions(StoreBase, ExecutionStore):
             found = reader.load_periods(job, [key])[key]
             if period and (duplicate := period.find_duplicate(found)) is not None:
                 return find_execution(conn, duplicate.id) or duplicate, ()
-            execution = with_period_key(execution, found)
+            execution = join_period(execution, found, job, reader.list_past_schedules(job))
         admission = admit(job, count_for_admission(conn, self._statements, job, execution))
         replaced: Sequence[Execution] = ()
         place, queued = None, admission.queued

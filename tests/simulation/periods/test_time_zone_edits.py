@@ -1,0 +1,64 @@
+"""An edit of the time zone is judged by the dates that the job sends."""
+
+import re
+
+import pytest
+
+from tests.simulation.periods.nights import DATED, NIGHTLY, fail
+from tests.simulation.periods.site import story
+
+
+async def move(site, zone):
+    """Apply a file with another time zone, and return the plan's warning."""
+    job = site.definition("bill", schedule={"cron": NIGHTLY, "timezone": zone}, **DATED)
+    plan = await site.act("/apply", {"resources": {"jobs": [job]}})
+    return plan["steps"][0].get("warning") or ""
+
+
+def billed(site):
+    return [int(call.query["day"][-2:]) for call in site.received if call.succeeded]
+
+
+@pytest.mark.parametrize(
+    ("time", "zone", "warning", "visits"),
+    [
+        ("03:00", "America/New_York", "runs again", ["01-12T07:00", "01-13T07:00"]),
+        ("15:00", "America/New_York", None, ["01-13T07:00"]),
+        ("03:00", "Asia/Tokyo", None, ["01-12T17:00"]),
+        ("20:00", "Asia/Tokyo", "loses a run", []),
+    ],
+)
+@story
+async def test_the_command_in_the_warning_bills_each_date_once(site, time, zone, warning, visits):
+    await site.add_job("bill", NIGHTLY, **DATED)
+    await site.visit("01-12T02:00", f"01-12T{time}")
+    said = await move(site, zone)
+    assert warning in said if warning else not said
+    if command := re.search(r"`tocsin jobs mark bill skipped (\S+) --downstream`", said):
+        await site.mark("bill", "skipped", command[1], downstream=True)
+    if command := re.search(r"`tocsin jobs repair bill --period (\S+)`", said):
+        await site.act("/jobs/bill/repairs", {"periods": [{"period": command[1]}]})
+    await site.visit(*visits)
+    assert (billed(site), await site.undone()) == ([12, 13], [])
+
+
+@story
+async def test_moving_the_zone_back_neither_repeats_nor_loses_a_date(site):
+    await site.add_job("bill", NIGHTLY, **DATED)
+    await site.visit("01-12T02:00", "01-12T20:00")
+    await move(site, "Asia/Tokyo")
+    assert not await move(site, "UTC")
+    await site.visit("01-13T02:00")
+    assert (billed(site), await site.undone()) == ([12, 13], [])
+
+
+@pytest.mark.parametrize("remedy", ["repair", "retry"])
+@story
+async def test_a_period_keeps_its_date_through_an_edit_of_the_zone(site, remedy):
+    await site.add_job("bill", NIGHTLY, **DATED)
+    await site.visit("01-12T02:00")
+    await fail(site, "bill", 13)
+    await site.go("01-13T15:00")
+    await move(site, "America/New_York")
+    await (site.press_repair("bill") if remedy == "repair" else site.retry_all())
+    assert billed(site) == [12, 13]
