@@ -340,7 +340,7 @@ class Engine:
     async def _reorganize(self, now: Millis) -> None:
         await self._store.delete_abandoned_batches(now)
         if self._clock.ready and self.rewind.is_plausible_time(now):
-            await self._store.review_undone(now=now)
+            await repeat_until_done(lambda: self._store.review_undone(now=now))
         await repeat_until_done(self._store.reorganize)
 
     async def _expire_executions(self, now: Millis) -> None:

@@ -46,7 +46,7 @@ async def test_a_repair_lists_a_time_of_an_earlier_schedule_that_has_no_record(s
     await site.act("/jobs/load/resume")
     await site.trigger("load", "2027-01-12")
     remaining = (await site.repair("load"))["remaining"]
-    assert [entry["period"]["status"] for entry in remaining] == ["skipped", "not_done"]
+    assert [entry["period"]["status"] for entry in remaining] == ["check", "not_done"]
     assert len(site.successes("load")) == 1
 
 

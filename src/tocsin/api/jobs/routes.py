@@ -255,7 +255,8 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         fields = await read_lenient(request, JobPauseIn)
         until = read_pause_end(fields.get("until"), context.now())
         jobs = scoped(request).with_note(select_note(request, fields))
-        view = await jobs.pause(ref, until=until, match=parse_if_match(request))
+        owed = {"owed": True, "skipped": False}.get(fields.get("times") or "")
+        view = await jobs.pause(ref, until=until, owed=owed, match=parse_if_match(request))
         warn(request, *view.warnings)
         return await job_response(context, request, view)
 

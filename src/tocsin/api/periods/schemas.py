@@ -86,6 +86,7 @@ class JobPeriodOut(TypedDict):
     params: Annotated[dict[str, str] | None, Field(description="Those of a custom period.")]
     status: Annotated[Status, Field(description="What `state` and `reason` mean for a person.")]
     mark: PeriodMarkOut | None
+    owed: Annotated[bool, Field(description="Whether it is a time that a pause has left owed.")]
     state: PeriodState
     reason: Cause | Reason
     description: Annotated[str, Field(description="The reason as a sentence.")]
@@ -116,6 +117,9 @@ class WorkSummaryOut(TypedDict):
 
     track: Annotated[Track, Field(description="The job's `track`, or else `default_track`.")]
     default_track: Annotated[Track, Field(description="What the rest of its definition implies.")]
+    tracks_schedule: Annotated[
+        bool, Field(description="Whether it lists scheduled times, and so owes those in a pause.")
+    ]
     latest: JobPeriodOut | None
     lacks_parent: Annotated[bool, Field(description="Whether that needs a repair of a parent.")]
     undone: Annotated[int, Field(description="Its entries on the list of undone work.")]
@@ -190,6 +194,7 @@ def period_json(subject: Job | Monitor, period: Period) -> JobPeriodOut:
         "mark": None
         if mark is None
         else {"by": mark.by, "at": format_instant(mark.at), "note": mark.note},
+        "owed": period.owed_since is not None,
         "state": period.state,
         "reason": period.reason,
         "description": describe_period(period),
@@ -224,6 +229,7 @@ def summary_json(summary: WorkSummary) -> WorkSummaryOut:
     return {
         "track": summary.track,
         "default_track": summary.default_track,
+        "tracks_schedule": summary.tracks_schedule,
         "latest": None if latest is None else period_json(job, latest),
         "lacks_parent": summary.lacks_parent,
         "undone": summary.entries,

@@ -1,6 +1,6 @@
 """Routes for the list of undone work."""
 
-from typing import Annotated
+from typing import Annotated, NotRequired, cast
 
 from fastapi import FastAPI, Query, Request, Response
 from pydantic import BaseModel, Field
@@ -14,9 +14,14 @@ from tocsin.api.http.openapi import response_docs
 from tocsin.api.http.paging import encode_cursor, read_entry_cursor
 from tocsin.api.http.parameters import CursorText, Limit
 from tocsin.api.http.responses import json_response
+from tocsin.api.http.schemas import Instant
 from tocsin.api.jobs.hidden_parents import concealed_response
 from tocsin.api.periods.schemas import PeriodOfJobOut, entry_json
 from tocsin.domain.access.permissions import Action
+from tocsin.domain.instant import format_instant
+from tocsin.domain.periods.descriptions import describe_range
+from tocsin.domain.periods.tracking import Entry
+from tocsin.store.port.periods import UndonePage
 
 _PATH = "/api/v1/undone"
 
@@ -25,14 +30,31 @@ class UndoneFilter(BaseModel):
     """Query parameters of the list of undone work."""
 
     job: Annotated[str | None, Field(max_length=100, description="A job's id or name.")] = None
+    ranges: Annotated[
+        bool, Field(description="Give the times that are owed from one pause as one item.")
+    ] = False
     limit: Limit = 50
     cursor: CursorText = None
+
+
+class OwedRangeOut(TypedDict):
+    """The times that a job owes from one pause. The item's period is the last of them."""
+
+    first: Instant
+    count: int
+    description: str
+
+
+class UndoneOut(PeriodOfJobOut):
+    """An entry, or with `ranges` several."""
+
+    range: NotRequired[OwedRangeOut]
 
 
 class UndoneList(TypedDict):
     """A page of undone work, newest first."""
 
-    items: list[PeriodOfJobOut]
+    items: list[UndoneOut]
     next_cursor: str | None
     total: Annotated[int, Field(description="The entries of all pages.")]
     expired: Annotated[int, Field(description="The entries that retention has removed unsettled.")]
@@ -42,6 +64,18 @@ class DismissedOut(TypedDict):
     """How many expired entries were dismissed."""
 
     dismissed: int
+
+
+def _item_json(entry: Entry, page: UndonePage) -> UndoneOut:
+    item = cast("UndoneOut", entry_json(entry))
+    owed = page.ranges.get(entry.job.id, {}).get(entry.period.key)
+    if owed and owed.periods > 1:
+        item["range"] = {
+            "first": format_instant(owed.first),
+            "count": owed.periods,
+            "description": describe_range(owed, item["timezone"]),
+        }
+    return item
 
 
 def add_routes(app: FastAPI, context: ApiContext) -> None:
@@ -61,10 +95,10 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     ) -> Response:
         before = read_entry_cursor(parameters.cursor)
         page = await scoped(request).list_undone(
-            parameters.job, before=before, limit=parameters.limit
+            parameters.job, before=before, limit=parameters.limit, ranges=parameters.ranges
         )
         listed: UndoneList = {
-            "items": list(map(entry_json, page.items)),
+            "items": [_item_json(entry, page) for entry in page.items],
             "next_cursor": encode_cursor(page.next, "undone"),
             "total": page.total.listed,
             "expired": page.total.expired,

@@ -242,7 +242,8 @@ def format_result(found: Item) -> Text:
 
 def _describe_progress(found: Item) -> str:
     if not found["total"]:
-        return "no period ran" if found.get("uncertain") else "nothing to run"
+        # A waiting run, for example, starts by itself once its parent is repaired.
+        return "no period ran" if found.get("uncertain") else "no further run needed"
     text = f"{found['succeeded']:,} of {count_periods(found['total'])} succeeded"
     others = {"failed": found["failed"], "blocked by a parent": found["blocked"]}
     return ", ".join([text, *(f"{count:,} {words}" for words, count in others.items() if count)])

@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, Annotated, Any
 import typer
 
 from tocsin.cli.apply.file import apply
-from tocsin.cli.common.failure import ExitCode, usage_error
+from tocsin.cli.common.failure import ExitCode
 from tocsin.cli.common.groups import CONTROL_PANEL, READ_PANEL, WRITE_PANEL, create_command_group
 from tocsin.cli.common.parameters import (
     DEFAULT_SERVER,
@@ -14,7 +14,6 @@ from tocsin.cli.common.parameters import (
     IdempotencyKey,
     Limit,
     Note,
-    PauseEnd,
     Server,
     ShowAll,
     TagFilter,
@@ -23,7 +22,7 @@ from tocsin.cli.common.parameters import (
     complete_choices,
     note_body,
 )
-from tocsin.cli.common.times import format_relative_time, now_ms
+from tocsin.cli.common.times import format_relative_time
 from tocsin.cli.display.output import (
     Cells,
     Item,
@@ -39,7 +38,6 @@ from tocsin.cli.jobs.backfill import backfill
 from tocsin.cli.jobs.create import create
 from tocsin.cli.jobs.definition import (
     parse_pairs,
-    parse_pause_end,
     read_json_option,
     without_none,
 )
@@ -48,6 +46,7 @@ from tocsin.cli.jobs.marks import build_mark_command
 from tocsin.cli.jobs.ndjson_import import import_jobs
 from tocsin.cli.jobs.parameters import JobRef, JobRefs
 from tocsin.cli.jobs.parents import format_job_schedule
+from tocsin.cli.jobs.pause import pause, resume
 from tocsin.cli.jobs.periods import periods
 from tocsin.cli.jobs.preview import preview
 from tocsin.cli.jobs.repair import repair
@@ -55,7 +54,7 @@ from tocsin.cli.jobs.stop import confirm_end_of_schedules, stop
 from tocsin.cli.jobs.trigger_url import trigger_url
 from tocsin.cli.jobs.update import update
 from tocsin.cli.remote.api import connect, resource_path
-from tocsin.cli.remote.errors import ApiError, errors_with_option_names
+from tocsin.cli.remote.errors import errors_with_option_names
 from tocsin.cli.remote.operations import (
     FIRST_NOTE,
     delete_resources,
@@ -64,7 +63,6 @@ from tocsin.cli.remote.operations import (
     run_for_each_resource,
     show_with_pause,
 )
-from tocsin.domain.instant import parse_instant
 
 if TYPE_CHECKING:
     from tocsin.cli.remote.client import Client
@@ -166,21 +164,7 @@ app.command(rich_help_panel=WRITE_PANEL)(apply)
 app.command("import", rich_help_panel=WRITE_PANEL)(import_jobs)
 
 
-@app.command(rich_help_panel=CONTROL_PANEL)
-def pause(
-    jobs: JobRefs,
-    until: PauseEnd = None,
-    note: Note = None,
-    server: Server = DEFAULT_SERVER,
-    as_json: AsJson = False,
-) -> None:
-    """Pause jobs and cancel their waiting executions."""
-    body: dict[str, Any] | None = note_body(note)
-    if end := parse_pause_end(until):
-        if parse_instant(end) <= now_ms():  # An older server would pause without an end.
-            raise usage_error(f"--until: must be in the future, such as 'in 2h', not {end}")
-        body = {**(body or {}), "until": end}
-    _post_job_action(server, jobs, "pause", "paused", as_json, body=body)
+app.command(rich_help_panel=CONTROL_PANEL)(pause)
 
 
 @app.command(rich_help_panel=CONTROL_PANEL)
@@ -197,12 +181,7 @@ def unskip(jobs: JobRefs, server: Server = DEFAULT_SERVER, as_json: AsJson = Fal
     _post_job_action(server, jobs, "unskip", "no longer skipping a run of", as_json)
 
 
-@app.command(rich_help_panel=CONTROL_PANEL)
-def resume(jobs: JobRefs, server: Server = DEFAULT_SERVER, as_json: AsJson = False) -> None:
-    """Resume paused jobs. Runs that were due during the pause are left out."""
-    _post_job_action(server, jobs, "resume", "resumed", as_json)
-
-
+app.command(rich_help_panel=CONTROL_PANEL)(resume)
 app.command(rich_help_panel=CONTROL_PANEL)(stop)
 
 
@@ -322,15 +301,7 @@ def _post_job_action(
     with connect(server) as client:
 
         def post_action(ref: str) -> None:
-            try:
-                job = client.call("POST", resource_path("jobs", ref, action), body=body)
-            except ApiError as error:
-                if action == "resume" and error.problem.get("code") == "wrong_status":
-                    error.hint = (
-                        f"'tocsin jobs update {ref} --every 1h' gives it a new schedule, "
-                        "--cron and --at do as well."
-                    )
-                raise
+            job = client.call("POST", resource_path("jobs", ref, action), body=body)
             print_confirmation(verb, job, as_json=as_json)
 
         run_for_each_resource(refs, post_action)

@@ -32,7 +32,9 @@ def build_mark_command(kind: str) -> Callable[..., None]:
         ],
         periods: Annotated[
             list[str],
-            typer.Argument(metavar="PERIOD...", help="A date, a time, an id, latest or next."),
+            typer.Argument(
+                metavar="PERIOD...", help="A date, a time, an id, latest, next, or DATE..DATE."
+            ),
         ],
         downstream: Annotated[
             bool, typer.Option("--downstream", help="Also skip what needs these periods.")

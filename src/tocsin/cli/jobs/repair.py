@@ -50,7 +50,8 @@ def repair(
         typer.Option(
             "--period",
             metavar="[JOB=]PERIOD",
-            help="Run this date, time or id, even if it needs a check; repeatable.",
+            help="Run this date, time or id, even if it needs a check; repeatable. "
+            "DATE..DATE runs the chain's times in that range that failed or never started.",
         ),
     ] = None,
     undone: Annotated[

@@ -45,16 +45,19 @@ def undone(
             else:
                 print_line(f"dismissed {count_periods(result['dismissed'])}")
             return
-        entries = client.pages("/undone", limit=None if everything else limit, job=job)
+        most = None if everything else limit
         if as_json:
-            print_json_lines(entries)
+            print_json_lines(client.pages("/undone", limit=most, job=job))
             return
-        listed, counts = list(entries), client.get("/undone", limit=1, job=job)
+        counts = client.get("/undone", limit=1, job=job)
+        # An older server, whose periods lack `owed`, would refuse the parameter.
+        ranges = any("owed" in entry["period"] for entry in counts["items"]) or None
+        listed = list(client.pages("/undone", limit=most, job=job, ranges=ranges))
     print_line(f"undone work: {count_periods(counts['total']) if listed else 'none'}")
     if listed:
         print_entries(listed)
         print_remedies(listed)
-    if len(listed) < counts["total"]:
+    if sum(entry.get("range", {"count": 1})["count"] for entry in listed) < counts["total"]:
         print_note(NEWEST_NOTE.format(limit))
     if expired := counts["expired"]:
         print_note(f"{count_periods(expired)} expired undone; --dismiss-expired removes this note")
@@ -67,7 +70,7 @@ def print_entries(entries: Iterable[Item]) -> None:
         by_job.setdefault(entry["job_name"], []).append(entry)
     for name, own in by_job.items():
         console().print(Text(f"\n{name}", style="bold"), soft_wrap=True)
-        periods = (entry["period"] for entry in own)
+        periods = (entry["period"] | entry.get("range", {}) for entry in own)
         print_periods(periods, load_zone(own[0]["timezone"]), indent=3, with_ids=True)
 
 
@@ -78,5 +81,7 @@ def print_remedies(entries: Sequence[Item]) -> None:
     print_line("")
     if any(entry["period"]["status"] == "not_done" for entry in entries):
         print_line(f"To run all that are not done:  tocsin jobs repair {job} --undone")
+    if any("range" in entry for entry in entries):
+        print_line(f"To run a range:                tocsin jobs repair {job} --period DATE..DATE")
     print_line(f"To run one:                    tocsin jobs repair {job} --period DATE|ID")
     print_line(f"If it is done or not wanted:   tocsin jobs mark {job} done|skipped DATE|ID")

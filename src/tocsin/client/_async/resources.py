@@ -5,7 +5,7 @@ import socket
 import time
 from collections.abc import AsyncIterator, Mapping, Sequence
 from datetime import date, datetime, timezone
-from typing import Any
+from typing import Any, Literal
 from urllib.parse import quote
 
 from typing_extensions import Unpack
@@ -63,10 +63,18 @@ class AsyncJobs:
         return Job.of(await self._transport.call("PATCH", _path("jobs", ref), body=job_of(fields)))
 
     async def pause(
-        self, ref: str, until: Instant | None = None, *, note: str | None = None
+        self,
+        ref: str,
+        until: Instant | None = None,
+        *,
+        note: str | None = None,
+        times: Literal["owed", "skipped"] | None = None,
     ) -> Job:
-        """Pause a job until a time, for a duration such as ``"2h"``, or until it is resumed."""
-        body = given({"until": until, "note": note})
+        """Pause a job until a time, for a duration such as ``"2h"``, or until it is resumed.
+
+        A tracked job's scheduled times in the pause are undone work, unless ``times`` skips them.
+        """
+        body = given({"until": until, "note": note, "times": times})
         return Job.of(await self._transport.call("POST", _path("jobs", ref, "pause"), body=body))
 
     async def resume(self, ref: str) -> Job:

@@ -4,7 +4,7 @@ import socket
 import time
 from collections.abc import Iterator, Mapping, Sequence
 from datetime import date, datetime, timezone
-from typing import Any
+from typing import Any, Literal
 from urllib.parse import quote
 
 from typing_extensions import Unpack
@@ -61,9 +61,19 @@ class Jobs:
         """Update the given fields of a job; nested objects are merged rather than replaced."""
         return Job.of(self._transport.call("PATCH", _path("jobs", ref), body=job_of(fields)))
 
-    def pause(self, ref: str, until: Instant | None = None, *, note: str | None = None) -> Job:
-        """Pause a job until a time, for a duration such as ``"2h"``, or until it is resumed."""
-        body = given({"until": until, "note": note})
+    def pause(
+        self,
+        ref: str,
+        until: Instant | None = None,
+        *,
+        note: str | None = None,
+        times: Literal["owed", "skipped"] | None = None,
+    ) -> Job:
+        """Pause a job until a time, for a duration such as ``"2h"``, or until it is resumed.
+
+        A tracked job's scheduled times in the pause are undone work, unless ``times`` skips them.
+        """
+        body = given({"until": until, "note": note, "times": times})
         return Job.of(self._transport.call("POST", _path("jobs", ref, "pause"), body=body))
 
     def resume(self, ref: str) -> Job:

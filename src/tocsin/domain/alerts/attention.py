@@ -15,8 +15,9 @@ from tocsin.domain.alerts.rules_and_silences import SEVERITY_RANK, Alert, AlertP
 from tocsin.domain.alerts.subjects import as_subject
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.model import Job
-from tocsin.domain.periods.descriptions import describe_period
+from tocsin.domain.periods.descriptions import describe_period, describe_range
 from tocsin.domain.periods.state import Period
+from tocsin.domain.periods.tracking import OwedRange
 from tocsin.domain.targets.description import one_line_cause
 
 MAX_NAMES = 3
@@ -152,8 +153,12 @@ def undone_item(
     )
 
 
-def add_latest_period(item: AttentionItem, period: Period) -> AttentionItem:
-    """Complete the item of a job's undone work with the reason for its newest entry."""
+def add_latest_period(
+    item: AttentionItem, job: Job, period: Period, owed: OwedRange | None
+) -> AttentionItem:
+    """Complete the item of a job's undone work with its newest entry, or that entry's range."""
+    if owed and owed.periods > 1:
+        return replace(item, error=describe_range(owed, job.spec.schedule.timezone))
     return replace(
         item,
         error=one_line_cause(describe_period(period)),

@@ -223,7 +223,8 @@ class _Planner:
         if exclusion is ExclusionReason.UNKNOWN:
             return f"Tocsin cannot tell whether this was done. If not, {how}."
         is_passed_over = self._selected and not chosen and period.status is Status.CHECK
-        if exclusion is ExclusionReason.IN_DOUBT or is_passed_over:
+        is_owed = period.owed_since is not None and not chosen
+        if exclusion is ExclusionReason.IN_DOUBT or is_passed_over or is_owed:
             return f"Check whether this work is still needed. If not, mark it. If so, {how}."
         if exclusion is ExclusionReason.SETTLED or (period.was_never_due and not chosen):
             return f"A child needs this period. To do it after all, {how}."
@@ -326,6 +327,7 @@ class _Planner:
                 (period.state is PeriodState.WAIVED and not period.is_marked)
                 or period.reason is Cause.SCHEDULE_CHANGED
                 or period.reason is Cause.NO_RUN
+                or period.owed_since is not None
             )
             is_inside = never_ran and period.key.time < end
             if is_inside and not any(parent.advice or parent.waits for parent in parents):

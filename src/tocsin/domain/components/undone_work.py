@@ -36,7 +36,7 @@ def select_news(added: Sequence[Period], earlier: Sequence[Period]) -> list[Peri
 
 def dropped_work_problem(job: Job, periods: Sequence[Period], now: Millis) -> Problem:
     """Describe periods that got on the list of undone work while their job had no incident."""
-    first = format_local_time(periods[0].key.time, job.spec.schedule.timezone)
+    first = _format_time(job, periods[0].key.time)
     more = f" and {len(periods) - 1:,} more" if len(periods) > 1 else ""
     problem = WORK_DROPPED.problem(
         job.name,
@@ -48,6 +48,13 @@ def dropped_work_problem(job: Job, periods: Sequence[Period], now: Millis) -> Pr
     return replace(problem, tags=job.spec.tags)
 
 
+def _format_time(job: Job, time: Millis) -> str:
+    try:
+        return format_local_time(time, job.spec.schedule.timezone)
+    except ValueError:  # An unknown time zone must not fail the transaction.
+        return format_local_time(time, "UTC")
+
+
 def _explain(period: Period) -> str:
     # The usual description names the parents, which a key that is limited to tags may not see.
     if period.reason is Reason.UPSTREAM:
@@ -57,7 +64,7 @@ def _explain(period: Period) -> str:
 
 def incomplete_parent_problem(child: Job, times: Sequence[Millis], now: Millis) -> Problem:
     """Describe a child that has started although its parents have entries for some times."""
-    first = format_local_time(min(times), child.spec.schedule.timezone)
+    first = _format_time(child, min(times))
     more = f" and {len(times) - 1:,} more" if len(times) > 1 else ""
     problem = PARENT_INCOMPLETE.problem(
         child.name,

@@ -110,6 +110,8 @@ class JobChange:
     """The event name that listeners receive, such as ``paused``."""
     cancel_waiting: Reason | None = None
     closing: tuple[Execution, ...] = ()
+    owed: bool | None = None
+    """A user's choice whether the scheduled times in the job's pause are owed, or skipped."""
 
 
 def plan_create(definition: JobDefinition, *, job_id: str, namespace: str, now: Millis) -> NewJob:
@@ -232,19 +234,21 @@ def plan_edit(
     )
 
 
-def plan_pause(view: JobView, *, now: Millis, until: Millis | None = None) -> JobChange | None:
-    """Pause a job, or change when its pause ends; raises ``Conflict`` if it has ended."""
+def plan_pause(
+    view: JobView, *, now: Millis, until: Millis | None = None, owed: bool | None = None
+) -> JobChange | None:
+    """Pause a job, or change its pause from now on; raises ``Conflict`` if it has ended."""
     old = view.job
     if until is not None and until <= now:
         raise InvalidInput.of("until", "must be in the future")
     if old.status is JobStatus.PAUSED:
-        if until == old.paused_until:
+        if until == old.paused_until and owed is None:
             return None
         job = _next_version(replace(old, paused_until=until), now)
-        return JobChange(job=job, timer=None, event="paused")
+        return JobChange(job=job, timer=None, event="paused", owed=owed)
     if old.status is not JobStatus.ACTIVE and not view.unfinished:
         raise _wrong_status_error(old, "paused", "only an active job can be")
-    return plan_new_pause(view, now=now, until=until)
+    return replace(plan_new_pause(view, now=now, until=until), owed=owed)
 
 
 def plan_new_pause(view: JobView, *, now: Millis, until: Millis | None = None) -> JobChange:

@@ -5,6 +5,8 @@ from collections.abc import Mapping
 from tocsin.domain.dependencies.waits import describe_unmet, name_parents
 from tocsin.domain.executions.model import Reason, State
 from tocsin.domain.periods.state import Cause, Period, PeriodState
+from tocsin.domain.periods.tracking import OwedRange
+from tocsin.domain.schedule.zones import format_local_time
 from tocsin.domain.targets.description import one_line_cause
 
 _WORDS: Mapping[str, str] = {
@@ -38,6 +40,12 @@ _WORDS: Mapping[str, str] = {
 }
 
 
+def describe_range(owed: OwedRange, timezone: str) -> str:
+    """Say in one sentence which times a job owes from a pause."""
+    first, last = (format_local_time(time, timezone) for time in (owed.first, owed.last))
+    return f"The job was paused, and owes {owed.periods:,} runs, from {first} to {last}."
+
+
 def describe_period(period: Period) -> str:
     """Say in one sentence why a period has its state."""
     run, reason = period.decided_by, period.reason
@@ -45,6 +53,8 @@ def describe_period(period: Period) -> str:
     is_done = period.state is PeriodState.DONE
     if period.is_marked and (mark := period.mark):
         return f"{mark.by} marked it as {mark.kind}" + (f": {mark.note}" if mark.note else ".")
+    if period.owed_since is not None:
+        return "The job was paused at this time, and the run is owed."
     if period.was_dropped_by_outage:
         return _WORDS[Reason.MISFIRE]
     if reason is Cause.RUNNING:

@@ -9,10 +9,11 @@ from msgspec.structs import replace
 from tocsin.domain.dependencies.model import Need
 from tocsin.domain.executions.model import ErrorKind, Execution, Reason, State, TriggerKind
 from tocsin.domain.executions.run_context import NO_CONTEXT
-from tocsin.domain.instant import MAX_INSTANT, MINUTE, Millis
+from tocsin.domain.instant import HOUR, MAX_INSTANT, MINUTE, Millis
 from tocsin.domain.jobs.model import DeliveryMode, Job
 from tocsin.domain.periods.identity import PeriodKey
 from tocsin.domain.periods.marks import Mark, MarkKind
+from tocsin.domain.schedule import Schedule
 from tocsin.domain.value import Value
 
 
@@ -72,7 +73,7 @@ _STATUS_OF_STATE = {
     PeriodState.UNCERTAIN: Status.CHECK,
     PeriodState.UNKNOWN: Status.CHECK,
 }
-_BY_OVERLAP = frozenset({Reason.OVERLAP, Reason.REPLACED})
+BY_OVERLAP = frozenset({Reason.OVERLAP, Reason.REPLACED})
 
 
 class Evidence(Value, frozen=True, kw_only=True):
@@ -89,6 +90,10 @@ class Evidence(Value, frozen=True, kw_only=True):
     rescheduled: bool = False
     """Whether the job had another schedule at its time, so it may never have been due."""
     paused_by_rule: bool = False
+    owed_since: Millis | None = None
+    """When the pause began that kept it from running, if the times in that pause are owed."""
+    schedule: Schedule | None = None
+    """The schedule at its time, if the overlap policy has dropped one of its runs."""
     mark: Mark | None = None
     upgraded_at: Millis | None = None
     """See ``PeriodReader.upgraded_at``. Left out if its own runs make it done or in progress."""
@@ -115,6 +120,10 @@ class Period(Value, frozen=True, kw_only=True):
     """When its state may change although no run has ended."""
     mark: Mark | None = None
     """Its mark, if the mark decides its state."""
+    owed_since: Millis | None = None
+    """When the pause began, if it is an owed time of that pause and has had no result since."""
+    is_lost_to_overlap: bool = False
+    """Whether the overlap policy dropped it, and no other run will do its work."""
 
     @property
     def status(self) -> Status:
@@ -123,9 +132,10 @@ class Period(Value, frozen=True, kw_only=True):
             return status
         if self.is_in_doubt or self.was_dropped_by_outage or self.reason is Reason.CHANGED:
             return Status.CHECK
-        return (
-            Status.SKIPPED if self.was_never_due or self.reason in _BY_OVERLAP else Status.NOT_DONE
-        )
+        if self.owed_since is not None:
+            return Status.CHECK
+        is_made_up_for = self.reason in BY_OVERLAP and not self.is_lost_to_overlap
+        return Status.SKIPPED if self.was_never_due or is_made_up_for else Status.NOT_DONE
 
     @property
     def is_undone(self) -> bool:
@@ -169,7 +179,7 @@ class Period(Value, frozen=True, kw_only=True):
         An overlap counts if the run was skipped over a minute after it was due or, for a child,
         began to wait for its parents over ten minutes late.
         """
-        if self.reason not in _BY_OVERLAP or (run := self.decided_by) is None:
+        if self.reason not in BY_OVERLAP or (run := self.decided_by) is None:
             return self.reason is Reason.MISFIRE
         if wait := run.parent_wait:
             return (
@@ -229,6 +239,9 @@ def derive_period(job: Job, key: PeriodKey, evidence: Evidence) -> Period:
     runs = sorted(evidence.runs, key=creation_order, reverse=True)
     state, reason, run = _find_state(job, key, runs, evidence)
     period = Period(key=key, state=state, reason=reason, runs=runs, decided_by=run)
+    is_exempt = job.spec.schedule.is_once or not evidence.is_after_upgrade(key.time)
+    if state is PeriodState.DROPPED and not is_exempt:
+        period = _judge_drop(job, period, evidence)
     if (
         (mark := evidence.mark) is None
         or state is PeriodState.DONE
@@ -238,7 +251,7 @@ def derive_period(job: Job, key: PeriodKey, evidence: Evidence) -> Period:
     later = [run for run in runs if (run.finished_at or 0) > mark.at]
     if any(has_failed(run) or has_unknown_outcome(job, run) for run in later):
         state, reason, run = _find_state(job, key, later, replace(evidence, mark=None))
-        return replace(period, state=state, reason=reason, decided_by=run)
+        return Period(key=key, state=state, reason=reason, runs=runs, decided_by=run)
     if mark.settles:
         return period if reason is Cause.EXPECTED else apply_mark(period, mark)
     if period.status is Status.NOT_DONE:
@@ -246,6 +259,27 @@ def derive_period(job: Job, key: PeriodKey, evidence: Evidence) -> Period:
     elif runs or mark.kind is not MarkKind.MOVED:
         return period
     return replace(period, state=state, reason=Cause(mark.kind), mark=mark)
+
+
+def _judge_drop(job: Job, period: Period, evidence: Evidence) -> Period:
+    """Keep a dropped period from counting as skipped if nobody chose that, and its work matters."""
+    if evidence.owed_since is not None and period.reason is not Cause.BEFORE_CREATION:
+        return replace(period, reason=Reason.PAUSED, owed_since=evidence.owed_since)
+    run = period.decided_by
+    # A call that was aborted may have done its work, which `has_unknown_outcome` judges.
+    if period.reason not in BY_OVERLAP or run is None or run.owner is not None:
+        return period
+    schedule = evidence.schedule or job.spec.schedule
+    if period.key.is_regular and not schedule.is_on_demand:
+        is_lost = not (is_frequent(schedule) or job.spec.target.uses_since)
+    else:
+        is_lost = not (period.runs[-1].context or NO_CONTEXT).extra
+    return replace(period, is_lost_to_overlap=is_lost)
+
+
+def is_frequent(schedule: Schedule) -> bool:
+    """Whether a schedule runs more often than hourly, so that its runs are taken for polls."""
+    return 0 < (schedule.shortest_gap() or 0) < HOUR
 
 
 def apply_mark(period: Period, mark: Mark) -> Period:

@@ -1,6 +1,6 @@
 """The list of undone work: which jobs it tracks, and which periods a run or a pause puts on it."""
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from typing import NamedTuple
 
 from tocsin.domain.calls.placeholders import DATE_NAMES
@@ -10,10 +10,10 @@ from tocsin.domain.executions.since_windows import find_time_before, find_window
 from tocsin.domain.instant import DAY, HOUR, Millis
 from tocsin.domain.jobs.model import DeliveryMode, Job, JobStatus, MisfirePolicy, Track
 from tocsin.domain.periods.identity import PeriodKey
-from tocsin.domain.periods.listing import list_scheduled_keys
+from tocsin.domain.periods.listing import find_unsettled, list_scheduled_keys
 from tocsin.domain.periods.reader import PeriodReader
 from tocsin.domain.periods.starts import find_schedule_at
-from tocsin.domain.periods.state import Cause, Period, PeriodState, Status
+from tocsin.domain.periods.state import Cause, Period, PeriodState, Status, is_frequent
 from tocsin.domain.periods.windows import load_periods_between
 
 MAX_ENTRIES = 1_000
@@ -36,18 +36,43 @@ class Entry(NamedTuple):
     period: Period
 
 
+class OwedRange(NamedTuple):
+    """The entries that a job owes from one pause, which people see as one."""
+
+    first: Millis
+    last: Millis
+    periods: int
+
+
 def find_track(reader: PeriodReader, job: Job) -> Track:
     """Return whether every period of a job matters, or only the latest.
 
     The job's own ``track`` decides if it is set. Otherwise every period matters if the job's
     definition implies that, or if it is so for a parent job.
     """
+    return _find_track(reader, job, reader.has_trigger_url)
+
+
+def tracks_schedule(reader: PeriodReader, job: Job) -> bool:
+    """Whether a job's scheduled times can get on the list.
+
+    A trigger URL makes every delivery matter, but not the polls that run more often than hourly.
+    """
+
+    def has_url(member: Job) -> bool:
+        polls = is_frequent(job.spec.schedule) or is_frequent(member.spec.schedule)
+        return not polls and reader.has_trigger_url(member)
+
+    return may_have_entries(reader, job) and _find_track(reader, job, has_url) is Track.EVERY
+
+
+def _find_track(reader: PeriodReader, job: Job, has_url: Callable[[Job], bool]) -> Track:
     unvisited, seen = [job], {job.id}
     while unvisited:
         member = unvisited.pop()
         if member.spec.track is Track.LATEST:
             continue
-        if member.spec.track is Track.EVERY or _needs_every_period(reader, member):
+        if member.spec.track is Track.EVERY or _needs_every_period(reader, member, has_url):
             return Track.EVERY
         for parent in reader.list_parents(member):
             if isinstance(parent.subject, Job) and parent.id not in seen:
@@ -56,7 +81,7 @@ def find_track(reader: PeriodReader, job: Job) -> Track:
     return Track.LATEST
 
 
-def _needs_every_period(reader: PeriodReader, job: Job) -> bool:
+def _needs_every_period(reader: PeriodReader, job: Job, has_url: Callable[[Job], bool]) -> bool:
     spec = job.spec
     if spec.schedule.is_once:
         return False
@@ -64,7 +89,7 @@ def _needs_every_period(reader: PeriodReader, job: Job) -> bool:
     if spec.misfire.policy is MisfirePolicy.ALL or spec.target.uses_since or gap >= _MONTH:
         return True
     names = (name for _, name in spec.target.placeholders())
-    return reader.has_trigger_url(job) or (
+    return has_url(job) or (
         gap >= HOUR
         and (
             spec.delivery is DeliveryMode.AT_MOST_ONCE
@@ -89,9 +114,11 @@ def select_entries(reader: PeriodReader, job: Job, periods: Sequence[Period]) ->
         period for period in periods if period.is_undone and not is_extra(reader, job, period)
     ]
     if not undone or not may_have_entries(reader, job):
-        return []
+        # An edit that ends the tracking of a paused job lists the times that it owes so far.
+        return [period for period in undone if period.owed_since and job.is_paused]
     if find_track(reader, job) is Track.EVERY:
-        return undone
+        has_schedule = tracks_schedule(reader, job)
+        return [period for period in undone if has_schedule or not period.key.is_regular]
     return [period for period in undone if period.state is PeriodState.UNCERTAIN]
 
 
@@ -151,6 +178,20 @@ def find_latest_period(reader: PeriodReader, job: Job) -> Period | None:
     periods = reader.load_periods(job, sorted(keys, reverse=True)[:2]).values()
     never_due = {Cause.SCHEDULE_CHANGED, Cause.BEFORE_CREATION, Cause.NO_RUN}
     return next((period for period in periods if period.reason not in never_due), None)
+
+
+def list_undone_between(
+    reader: PeriodReader, job: Job, first: Millis, last: Millis
+) -> list[Period]:
+    """Return a job's entries and failed periods in ``[first, last]``, oldest first.
+
+    Of a job with a schedule, only the scheduled times count, so that no delivery goes unnoticed.
+    """
+    unsettled, _ = find_unsettled(reader, job, first, min(last, reader.now), MAX_ENTRIES)
+    keys = {period.key for period in unsettled}
+    keys.update(key for key in reader.list_entries(job) if first <= key.time <= last)
+    wanted = sorted(key for key in keys if key.is_regular or job.spec.schedule.is_on_demand)
+    return [period for period in reader.load_periods(job, wanted).values() if period.is_undone]
 
 
 def may_be_done_by_extra_run(job: Job, latest: Period, successes: Sequence[Execution]) -> bool:

@@ -327,6 +327,14 @@ class JobPauseIn(NoteIn, total=False):
     """How long a job's pause lasts, and why."""
 
     until: PauseEnd
+    times: Annotated[
+        Literal["owed", "skipped"] | None,
+        Field(
+            description="Whether a tracked job's scheduled times in the pause go on the list of "
+            "undone work. They are `owed` by default. A paused job keeps its choice unless this "
+            "gives another, which applies from now on."
+        ),
+    ]
 
 
 class JobPatch(JobIn, total=False):

@@ -239,15 +239,23 @@ class JobService(JobLookup[_Store]):
         return await self._change_with_retry(ref, match, decide, "job.update")
 
     async def pause(
-        self, ref: str, *, until: Millis | None = None, match: VersionCondition | None = None
+        self,
+        ref: str,
+        *,
+        until: Millis | None = None,
+        owed: bool | None = None,
+        match: VersionCondition | None = None,
     ) -> JobView:
-        """Pause a job, optionally until an instant, and cancel its waiting executions."""
+        """Pause a job, optionally until an instant, and cancel its waiting executions.
+
+        A tracked job owes the scheduled times in its pause, unless ``owed`` is false.
+        """
         by_rule = pausing_rule(self._scope.actor) is not None
 
         async def decide(view: JobView, now: Millis) -> JobChange | None:
             if by_rule and view.job.status is JobStatus.PAUSED:
                 return None  # A rule must not prolong a user's pause.
-            return lifecycle.plan_pause(view, now=now, until=until)
+            return lifecycle.plan_pause(view, now=now, until=until, owed=owed)
 
         paused = await self._change_with_retry(ref, match, decide, "job.pause")
         if not by_rule:  # A rule may have paused the job before.

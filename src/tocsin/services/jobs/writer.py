@@ -68,6 +68,11 @@ class JobWriter(AuditedService[WriterStore]):
             )
             return stored
 
+        entry = self._audit_entry(view.job, change.job, action)
+        if change.owed is not None:
+            times = "owed" if change.owed else "skipped"
+            fields = entry.after if isinstance(entry.after, dict) else {}
+            entry = structs.replace(entry, after={**fields, "times": times})
         ended = await self._store.change_job(
             change.job,
             if_version=view.job.version,
@@ -77,8 +82,9 @@ class JobWriter(AuditedService[WriterStore]):
             limits=self._limits,
             cancel_waiting=change.cancel_waiting,
             closing=change.closing,
+            owed=change.owed,
             now=now,
-            audit=[self._audit_entry(view.job, change.job, action), *indirect],
+            audit=[entry, *indirect],
         )
         if ended is None or stored is None:
             return None

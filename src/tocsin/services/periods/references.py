@@ -5,24 +5,42 @@ from typing import Annotated
 
 from pydantic import Field
 
+from tocsin.domain.backfills.repair import MAX_SEARCHED
 from tocsin.domain.errors import InvalidInput
 from tocsin.domain.executions.since_windows import find_time_before
+from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.model import Job
 from tocsin.domain.monitors.model import Monitor
+from tocsin.domain.periods.chains import find_descendants
 from tocsin.domain.periods.identity import PeriodKey
 from tocsin.domain.periods.marking import find_next_time, require_period
 from tocsin.domain.periods.reader import PeriodReader
-from tocsin.domain.periods.tracking import Entry, find_latest_period
+from tocsin.domain.periods.state import PeriodState, Status
+from tocsin.domain.periods.tracking import Entry, find_latest_period, list_undone_between
+from tocsin.services.common.local_times import read_local_time
 from tocsin.services.executions.trigger_times import read_period_time
 
 PeriodRef = Annotated[
     str,
     Field(
         max_length=120,
-        description="A period's `id`, its date or time in the schedule's zone, `latest` or `next`.",
+        description="A period's `id`, its date or time in the schedule's zone, `latest` or `next`. "
+        "`FIRST..LAST` names the undone scheduled times from one date or time to another.",
         examples=["2026-12-01"],
     ),
 ]
+
+
+def read_span(subject: Job | Monitor, text: str) -> tuple[Millis, Millis] | None:
+    """Return the instants of a ``PeriodRef`` that is a range, or ``None`` for any other."""
+    start, dots, end = text.partition("..")
+    if not dots or subject.spec.schedule is None:
+        return None
+    zone = subject.spec.schedule.timezone
+    first, last = (read_local_time(bound, "periods", zone) for bound in (start, end))
+    if last.last < first.first:
+        raise InvalidInput.of("periods", f"the range {text!r} ends before it begins")
+    return first.first, last.last
 
 
 def read_period(reader: PeriodReader, subject: Job | Monitor, text: str) -> PeriodKey:
@@ -51,10 +69,22 @@ def read_period(reader: PeriodReader, subject: Job | Monitor, text: str) -> Peri
 
 
 def read_past_periods(reader: PeriodReader, job: Job, texts: Sequence[str]) -> list[Entry]:
-    """Load the periods that texts name; raises ``InvalidInput`` unless each was due."""
-    periods = reader.load_periods(job, [read_period(reader, job, text) for text in texts]).values()
+    """Load the periods to repair that texts name; raises ``InvalidInput`` unless each was due.
+
+    A range includes the job's descendants. It leaves out the periods that a call or a person may
+    have done, which run only if they are named one by one.
+    """
+    spans = {text: read_span(job, text) for text in texts}
+    named = [read_period(reader, job, text) for text, span in spans.items() if span is None]
+    periods = reader.load_periods(job, named).values()
     for period in periods:
         require_period(reader, job, period)
         if period.key.time > reader.now:
             raise InvalidInput.of("periods", "has one in the future; only past periods can run")
-    return [Entry(job, period) for period in periods]
+    return [Entry(job, period) for period in periods] + [
+        Entry(member, period)
+        for span in filter(None, spans.values())
+        for member, _ in find_descendants(reader, job, MAX_SEARCHED) or ()
+        for period in list_undone_between(reader, member, *span)
+        if period.status is Status.NOT_DONE or period.state is PeriodState.DROPPED
+    ]

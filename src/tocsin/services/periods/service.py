@@ -14,7 +14,7 @@ from tocsin.domain.periods.identity import PeriodKey
 from tocsin.domain.periods.listing import PeriodPage, list_periods
 from tocsin.domain.periods.reader import PeriodReader
 from tocsin.domain.periods.state import Period
-from tocsin.domain.periods.tracking import find_latest_period, find_track
+from tocsin.domain.periods.tracking import find_latest_period, find_track, tracks_schedule
 from tocsin.services.common.local_times import read_local_range
 from tocsin.services.common.scope import AuditedService
 from tocsin.services.executions.service import ExecutionService
@@ -28,6 +28,7 @@ class WorkSummary(NamedTuple):
     job: Job
     track: Track
     default_track: Track
+    tracks_schedule: bool
     latest: Period | None
     lacks_parent: bool
     entries: int
@@ -90,6 +91,7 @@ class PeriodService(AuditedService[_Store]):
                 job=job,
                 track=find_track(reader, job),
                 default_track=find_track(reader, replace(job, spec=unset)),
+                tracks_schedule=not job.spec.schedule.is_on_demand and tracks_schedule(reader, job),
                 latest=latest,
                 lacks_parent=latest is not None and lacks_parent(reader, job, latest),
                 entries=len(reader.list_entries(job)),
@@ -98,7 +100,7 @@ class PeriodService(AuditedService[_Store]):
         return await self._store.read_periods(read, now=self._now())
 
     async def list_undone(
-        self, ref: str | None, *, before: EntryPosition | None, limit: int
+        self, ref: str | None, *, before: EntryPosition | None, limit: int, ranges: bool = False
     ) -> UndonePage:
         """List the undone work of one job, or of all that the caller can see."""
         query = UndoneQuery(
@@ -107,6 +109,7 @@ class PeriodService(AuditedService[_Store]):
             job_id=None if ref is None else (await self._get_job(ref)).id,
             before=before,
             limit=limit,
+            ranges=ranges,
         )
         return await self._store.list_undone(query, now=self._now())
 

@@ -250,6 +250,7 @@ class JobStore(Protocol):
         limits: StorageLimits,
         cancel_waiting: Reason | None = None,
         closing: Sequence[Execution] = (),
+        owed: bool | None = None,
         now: Millis,
         audit: Sequence[AuditEntry] = (),
     ) -> Sequence[Execution] | None:
@@ -266,7 +267,8 @@ class JobStore(Protocol):
         the change. Without it, ``revise_waiting`` decides what the new definition does to the same
         executions. ``closing`` holds finished executions to insert if absent. A deleted job becomes
         a tombstone and frees its name. Of hundreds of executions, only the oldest are changed at
-        once: see ``continue_change``.
+        once: see ``continue_change``. ``owed`` is a user's choice for a paused job: whether its
+        scheduled times from now on go on the list of undone work.
 
         Returns the ended executions, or ``None`` if a condition failed. Raises ``InvalidInput`` if
         the name is taken (field ``name``, code ``name_taken``), and ``CapacityExceeded`` if the

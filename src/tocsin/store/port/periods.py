@@ -13,7 +13,7 @@ from tocsin.domain.monitors.model import Monitor
 from tocsin.domain.periods.identity import PeriodKey
 from tocsin.domain.periods.marks import Mark
 from tocsin.domain.periods.reader import PeriodReader
-from tocsin.domain.periods.tracking import Entry
+from tocsin.domain.periods.tracking import Entry, OwedRange
 
 T = TypeVar("T")
 
@@ -32,6 +32,8 @@ class UndoneQuery:
     """A job that matches the other fields."""
     before: EntryPosition | None = None
     limit: int = 50
+    ranges: bool = False
+    """Whether a page has only the last of the times that a job owes from one pause."""
 
 
 class UndoneCount(NamedTuple):
@@ -47,6 +49,8 @@ class UndonePage(NamedTuple):
     items: Sequence[Entry]
     next: EntryPosition | None
     total: UndoneCount
+    ranges: Mapping[str, Mapping[PeriodKey, OwedRange]]
+    """If the query asks for them, the ranges that entries stand for, by job id and period."""
 
 
 class MarkResult(NamedTuple):
@@ -95,8 +99,11 @@ class PeriodStore(PeriodReaderStore, Protocol):
     async def dismiss_expired(self, query: UndoneQuery, *, audit: Sequence[AuditEntry] = ()) -> int:
         """Forget the count of expired entries, and return it."""
 
-    async def review_undone(self, *, now: Millis) -> None:
-        """Expire some old entries, and list the times that pass during a rule's pause."""
+    async def review_undone(self, *, now: Millis) -> bool:
+        """List the times that paused jobs owe, and expire some old entries.
+
+        Returns whether further pauses may be due for this review.
+        """
 
     async def list_undone_warnings(self) -> Sequence[Problem]:
         """Return the latest warning of each kind and subject."""

@@ -94,7 +94,8 @@ class SqlAttention(StoreBase, AttentionStore):
             if item.kind is AttentionKind.UNDONE:
                 job = jobs[item.id]
                 for period in reader.load_periods(job, reader.list_entries(job)[-1:]).values():
-                    return add_latest_period(item, period)
+                    owed = entries.load_ranges(conn, job.id).get(period.key)
+                    return add_latest_period(item, job, period, owed)
             return item
 
         return AttentionList([complete(item) for item in first], len(items))

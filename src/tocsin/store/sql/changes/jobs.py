@@ -49,10 +49,10 @@ from tocsin.store.sql.jobs.columns import PAUSE_COLUMNS
 from tocsin.store.sql.jobs.deadlines import clear_deadlines, request_checks
 from tocsin.store.sql.jobs.tables import job_tags, jobs, timers
 from tocsin.store.sql.jobs.views import last_planned_fire
-from tocsin.store.sql.periods.marks import begin_pause, end_pause
 from tocsin.store.sql.periods.since_windows import revise_windows
 from tocsin.store.sql.results.finished_runs import record_outcomes
-from tocsin.store.sql.results.undone_work import note_lost_times, note_moved_times
+from tocsin.store.sql.results.paused_times import begin_pause, continue_pause, finish_pause
+from tocsin.store.sql.results.undone_work import note_moved_times
 from tocsin.store.sql.stats import counters
 
 NO_STORAGE_LIMITS = StorageLimits(max_jobs=2**62, max_bytes=2**62)
@@ -86,6 +86,7 @@ def change_job(
     limits: StorageLimits,
     cancel_waiting: Reason | None = None,
     closing: Sequence[Execution] = (),
+    owed: bool | None = None,
     now: Millis,
     audit: Sequence[AuditEntry] = (),
 ) -> Sequence[Execution] | None:
@@ -142,26 +143,21 @@ def change_job(
         revise_windows(conn, job, old_spec, now)
         before = replace(job, spec=old_spec, status=status, skipped_fire_at=old.skipped_fire_at)
         note_moved_times(tx, before, job, now)
-    _record_status(tx, job, status, now, audit)
+    if job.status is JobStatus.PAUSED and status is JobStatus.PAUSED:
+        continue_pause(tx, job, now, owed=owed)
+    elif job.status is JobStatus.PAUSED:
+        by_rule = any(pausing_rule(entry.actor) for entry in audit)
+        # The pause was planned a moment ago, and no run records a time that has passed since.
+        begin_pause(tx, job, min(now, job.updated_at), by_rule=by_rule, owed=owed)
+    elif status is JobStatus.PAUSED:
+        finish_pause(tx, job, old.paused_until, now)
+    if job.status is JobStatus.DELETED:
+        tx.periods.note(job.id, (), now)
     _signal_job_change(tx, job, status, now, audit)
     note_job_change(tx, job, old.name, old_spec, now)
     tx.counter_changes.update(changes)
     write_audit(tx, audit, [old.namespace, job.namespace])
     return ended
-
-
-def _record_status(
-    tx: Transaction, job: Job, was: JobStatus, now: Millis, audit: Sequence[AuditEntry]
-) -> None:
-    """Record the start or the end of a pause, and take a deleted job off the list."""
-    if job.status is was:
-        return
-    if job.status is JobStatus.PAUSED:
-        begin_pause(tx.conn, job.id, now, by_rule=any(pausing_rule(entry.actor) for entry in audit))
-    elif was is JobStatus.PAUSED:
-        note_lost_times(tx, job, end_pause(tx.conn, job.id, now), now)
-    if job.status is JobStatus.DELETED:
-        tx.periods.note(job.id, (), now)
 
 
 def _signal_job_change(

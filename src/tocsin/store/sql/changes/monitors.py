@@ -11,6 +11,7 @@ from tocsin.domain.alerts.signal import Signal, SignalKind
 from tocsin.domain.instant import Millis
 from tocsin.domain.monitors.model import Health, Monitor
 from tocsin.domain.monitors.state import MonitorState, MonitorUpdate
+from tocsin.domain.periods.marks import Pause
 from tocsin.store.port.monitors import (
     MonitorEditor,
     MonitorWithState,
@@ -43,7 +44,7 @@ from tocsin.store.sql.monitors.tables import (
     monitors,
     watches,
 )
-from tocsin.store.sql.periods.marks import begin_pause, delete_marks_and_pauses, end_pause
+from tocsin.store.sql.periods.marks import delete_marks_and_pauses, end_pause, save_pause
 from tocsin.store.sql.periods.past_schedules import add_past_schedule, delete_past_schedules
 from tocsin.store.sql.reliability.uptime import archive_monitor
 
@@ -114,7 +115,7 @@ def record_transitions(
     )
     for monitor, before, step in steps:
         if before.health is not step.state.health and step.state.health is Health.PAUSED:
-            begin_pause(tx.conn, monitor.id, step.state.since, by_rule=False)
+            save_pause(tx.conn, monitor.id, Pause(step.state.since, None, by_rule=False))
         elif before.health is not step.state.health and before.health is Health.PAUSED:
             end_pause(tx.conn, monitor.id, step.state.since)
     found = [signal for _, _, step in steps for signal in (*step.signals, *step.warnings)]

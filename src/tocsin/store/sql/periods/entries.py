@@ -20,7 +20,8 @@ from sqlalchemy import (
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.model import Job
 from tocsin.domain.periods.identity import PeriodKey
-from tocsin.domain.periods.tracking import MAX_ENTRIES
+from tocsin.domain.periods.state import Period
+from tocsin.domain.periods.tracking import MAX_ENTRIES, OwedRange
 from tocsin.store.port.periods import UndoneCount, UndoneQuery
 from tocsin.store.sql.common.id_lists import in_ids
 from tocsin.store.sql.common.ids import sorted_chunks
@@ -44,6 +45,20 @@ _RELEASE = delete(retained_periods).where(
     _retained.entry_job_id == bindparam("of"),
     _retained.entry_time == bindparam("fire_time"),
     ~exists().where(_OF_JOB, entry.fire_time == bindparam("fire_time")),
+)
+_SET_RANGE = update(undone_periods).where(
+    _OF_JOB, entry.fire_time == bindparam("time"), entry.trigger_id == "", entry.variant == ""
+)
+_later = undone_periods.alias("later").c
+_IS_LAST_OF_RANGE = entry.paused_at.is_(None) | ~exists().where(
+    _later.job_id == entry.job_id,
+    _later.fire_time > entry.fire_time,
+    _later.paused_at == entry.paused_at,
+)
+_RANGES = (
+    select(func.min(entry.fire_time), func.max(entry.fire_time), func.count())
+    .where(_OF_JOB, entry.paused_at.is_not(None))
+    .group_by(entry.paused_at)
 )
 _POSITION = entry.fire_time, entry.job_id, entry.trigger_id, entry.variant
 
@@ -97,6 +112,22 @@ def add_entries(
     expire_entries(conn, job.namespace, job.id, list_entry_keys(conn, job.id)[:-MAX_ENTRIES])
 
 
+def set_ranges(conn: Connection, job_id: str, periods: Iterable[Period]) -> None:
+    """Record for some of a job's entries in which pause they are owed, if in any."""
+    if rows := [
+        {"of": job_id, "time": period.key.time, "paused_at": period.owed_since}
+        for period in periods
+        if period.key.is_regular
+    ]:
+        conn.execute(_SET_RANGE, rows)
+
+
+def load_ranges(conn: Connection, job_id: str) -> dict[PeriodKey, OwedRange]:
+    """Return the ranges of a job's entries that are owed in one pause, by their last period."""
+    ranges = (OwedRange(*row) for row in conn.execute(_RANGES, {"of": job_id}))
+    return {PeriodKey(owed.last): owed for owed in ranges}
+
+
 def remove_entries(conn: Connection, job_id: str, keys: Collection[PeriodKey]) -> None:
     """Take periods off the list, so that retention may delete their executions again."""
     if rows := [{"of": job_id, **key_columns(key)} for key in keys]:
@@ -147,6 +178,8 @@ def count_by_namespace(conn: Connection) -> dict[str, int]:
 def list_page(conn: Connection, query: UndoneQuery) -> Sequence[Any]:
     """Return the sort keys of a page's entries, newest first, plus one more if a page follows."""
     page = select(*_POSITION).where(*_match(undone_periods, query))
+    if query.ranges:
+        page = page.where(_IS_LAST_OF_RANGE)
     if query.before is not None:
         page = page.where(tuple_(*_POSITION) < query.before)
     page = page.order_by(*(part.desc() for part in _POSITION)).limit(query.limit + 1)

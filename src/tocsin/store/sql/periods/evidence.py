@@ -2,21 +2,28 @@
 
 from bisect import bisect_left, bisect_right
 from collections import defaultdict
-from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 
 from msgspec.structs import replace
 from sqlalchemy import Connection, bindparam, select
 
-from tocsin.domain.executions.model import Execution
+from tocsin.domain.executions.model import Execution, Reason
 from tocsin.domain.executions.run_context import NO_CONTEXT
 from tocsin.domain.executions.since_windows import period_start, window_includes
-from tocsin.domain.instant import MAX_INSTANT, SECOND, Millis
+from tocsin.domain.instant import HOUR, MAX_INSTANT, SECOND, Millis
 from tocsin.domain.jobs.model import Job
 from tocsin.domain.periods.identity import PeriodKey, group_by_period
 from tocsin.domain.periods.marks import Pause
-from tocsin.domain.periods.starts import PastSchedule, was_scheduled
-from tocsin.domain.periods.state import Cause, Evidence, Period, PeriodState, derive_period
+from tocsin.domain.periods.starts import PastSchedule, find_schedule_at, was_scheduled
+from tocsin.domain.periods.state import (
+    BY_OVERLAP,
+    Cause,
+    Evidence,
+    Period,
+    PeriodState,
+    derive_period,
+)
 from tocsin.domain.schedule.previous_time import newest_at_or_before
 from tocsin.domain.schedule.zones import local_day
 from tocsin.store.sql.common.ids import CHUNK
@@ -84,6 +91,7 @@ def load_periods(
         _add_causes_of_missing_runs(conn, job, evidence, orphans, now)
         for key in set(list_unstarted(job)).intersection(orphans):
             evidence[key] = replace(evidence[key], unplanned=True)
+    _add_causes_of_drops(conn, job, evidence, [key for key in undecided if key.is_regular])
     for key in undecided:
         period = derive_period(job, key, evidence[key])
         if period.reason is Cause.EXPECTED:
@@ -91,6 +99,27 @@ def load_periods(
             period = replace(period, check_at=max(now, due) + UNPLANNED_RECHECK)
         periods[key] = period
     return periods
+
+
+def _add_causes_of_drops(
+    conn: Connection, job: Job, evidence: dict[PeriodKey, Evidence], keys: Sequence[PeriodKey]
+) -> None:
+    """Add what decides whether work is still wanted after a pause or an overlap ended its run."""
+    if overlaps := [key for key in keys if any(r.reason in BY_OVERLAP for r in evidence[key].runs)]:
+        past = load_past_schedules(conn, job.id)
+        for key in overlaps:
+            evidence[key] = replace(evidence[key], schedule=find_schedule_at(job, past, key.time))
+    for key in keys:
+        for run in evidence[key].runs:
+            # Runs are created a little ahead of their time. One that a pause has cancelled is lost
+            # even if the pause ends before that time.
+            if run.reason is Reason.PAUSED and (at := run.finished_at or 0) < run.fire_time:
+                pauses = load_pauses(conn, job.id, at - HOUR, run.fire_time)
+                evidence[key] = replace(evidence[key], owed_since=_find_owed(pauses[-1:]))
+
+
+def _find_owed(pauses: Iterable[Pause]) -> Millis | None:
+    return next((pause.began_at for pause in pauses if pause.owed), None)
 
 
 def _has_first_run(evidence: Evidence) -> bool:
@@ -176,14 +205,15 @@ def _add_causes_of_missing_runs(
         ):
             skipped = ranges[position - 1]
             runs = [*runs, skipped] if key.time <= (skipped.skipped_until or 0) else runs
+        during = [pause for pause in pauses if key.is_regular and pause.includes(key.time)]
         evidence[key] = replace(
             evidence[key],
             runs=runs,
             unplanned=key.is_regular and key.time in unplanned,
             expired=key.time < known_from,
             rescheduled=evidence[key].rescheduled or key.time in rescheduled,
-            paused_by_rule=key.is_regular
-            and any(pause.by_rule and pause.includes(key.time) for pause in pauses),
+            paused_by_rule=any(pause.by_rule for pause in during),
+            owed_since=_find_owed(during),
         )
 
 

@@ -62,6 +62,7 @@ class SqlPeriods(StoreBase, PeriodStore):
             [Entry(jobs[job_id], periods[job_id][key]) for job_id, key in page if job_id in jobs],
             tuple(rows[-2]) if len(rows) > query.limit else None,
             entries.count_entries(conn, query),
+            {job_id: entries.load_ranges(conn, job_id) for job_id in jobs if query.ranges},
         )
 
     @override

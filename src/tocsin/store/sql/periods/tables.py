@@ -21,10 +21,12 @@ past_pauses = Table(
     Column("began_at", BigInteger, primary_key=True, autoincrement=False),
     Column("ended_at", BigInteger),
     Column("by_rule", Boolean, nullable=False),
+    Column("owed", Boolean),
+    Column("review_at", BigInteger),
     sqlite_with_rowid=False,
 )
-PAUSED_BY_RULE = "by_rule AND ended_at IS NULL"
-partial_index("past_pauses_by_rule", past_pauses.c.subject_id, where=PAUSED_BY_RULE)
+# Only nodes of format 6 use this index.
+partial_index("past_pauses_by_rule", past_pauses.c.subject_id, where="by_rule AND ended_at IS NULL")
 
 # The latest mark of each period. `subject_id` is that of a job or a monitor.
 period_marks = Table(
@@ -51,6 +53,7 @@ undone_periods = Table(
     Column("variant", Name, primary_key=True),
     Column("namespace", Name, nullable=False),
     Column("listed_at", BigInteger, nullable=False),
+    Column("paused_at", BigInteger),  # `Period.owed_since`: equal for the entries of one range.
     sqlite_with_rowid=False,
 )
 Index(
