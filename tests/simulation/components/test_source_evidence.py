@@ -161,7 +161,7 @@ def test_a_skipped_run_ends_a_miss_but_no_failure():
             return shown["health"], len((await site.api("GET", "/incidents?open=true"))["items"])
 
         await start_source(site, {"key": "job", "schedule": MINUTELY})
-        assert await run(1, 2, 3) == ("new", 0)
+        assert await run(1, 2, 3) == ("up", 0)
         await sleep(2 * MINUTE)
         assert only_alert(site)
         assert await run(4) == ("unknown", 0)

@@ -43,7 +43,7 @@ def test_twins_get_one_warning_and_the_death_of_one_is_announced(store):
         await report(site, "db-1", times=4)
         assert site.events().count("opened") == 2
         gone, twins = await site.incidents()
-        assert "Results from db-2 no longer arrive" in gone["subjects"][0]["error"]
+        assert "db-2 has stopped reporting" in gone["subjects"][0]["error"]
         assert (gone["closing"], twins["closing"]) == (None, "paused")
 
         await site.fast_forward(24 * 60 * MINUTE)

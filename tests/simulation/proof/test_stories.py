@@ -139,6 +139,34 @@ def test_lock_skips_count_only_when_no_run_is_within_its_limit():
     run(story)
 
 
+def test_a_restart_in_each_grace_period_only_delays_the_warning():
+    async def story(site):
+        await site.add_monitor("backup", HOURLY)
+        for hour in (1, 2, 3):
+            await site.jump(hour * HOUR)
+            await site.report("backup", "skipped", skip_reason="locked")
+            await site.kill("node-1")
+            await site.deployment.skip(3 * MINUTE)
+            await site.start("node-1")
+            await site.jump(hour * HOUR + 7 * MINUTE)
+        assert site.inbox == []
+        await site.jump(3 * HOUR + 10 * MINUTE)
+        assert site.subjects() == ["No proven success: backup"]
+
+    run(story)
+
+
+def test_a_program_may_report_only_that_its_run_has_ended():
+    async def story(site):
+        await site.add_monitor("backup", HOURLY, accept_unproven=True)
+        await site.jump(HOUR - 6, stay=0)
+        await site.report("backup", "ended")
+        await site.jump(HOUR + 30 * MINUTE)
+        assert site.inbox == []
+
+    run(story)
+
+
 def test_no_warning_opens_before_the_upgrade_and_a_jobs_times_count_from_then(monkeypatch):
     async def story(site):
         site.execute("UPDATE tocsin_version SET format = 6")

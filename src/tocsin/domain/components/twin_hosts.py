@@ -55,8 +55,8 @@ def _gone_host_problem(monitor: Monitor, hosts: ReportingHosts, now: Millis) -> 
         monitor.name,
         namespace=monitor.namespace,
         since=now,
-        cause=f"Results from {gone} no longer arrive at {monitor.name}, which another host's "
-        "results hide",
+        cause=f"{gone} has stopped reporting to {monitor.name}. The monitor does not show that, "
+        "because another host still reports",
         remedy=f"Check that the work is still done on {gone}. If you have moved or removed it, "
         "there is nothing to do: this incident closes after a day.",
     )

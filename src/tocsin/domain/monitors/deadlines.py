@@ -32,7 +32,7 @@ from tocsin.domain.monitors.proof import (
     warn_if_alerting,
 )
 from tocsin.domain.monitors.start_end_pairing import replace_run
-from tocsin.domain.monitors.state import MonitorState, MonitorUpdate, Outage, Run
+from tocsin.domain.monitors.state import MonitorState, MonitorUpdate, Outage, Run, Unproven
 from tocsin.domain.monitors.transitions import (
     build_signal,
     mark_down,
@@ -98,14 +98,26 @@ def _apply_next_deadline(
     if due is not None and is_expected and report_deadline(monitor.spec, due) <= now:
         return (_count_misses if down else _record_miss)(monitor, state, due, now, outages)
     if state.unproven is not None and (find_warning_time(state) or now + 1) <= now:
-        if not _find_outage(outages, state.unproven.at, state.unproven.warn_at or now):
-            return warn(monitor, state, now)
-        # The proof may have been lost in the outage, so wait for the next scheduled time.
-        excused = replace(state.unproven, count=state.unproven.count - 1, warn_at=None)
-        return update_state_only(monitor, state, replace(state, unproven=excused))
+        return _warn_unless_in_transit(monitor, state, state.unproven, now, outages)
     # No deadline has passed, so another version of Tocsin computed `check_at` by other rules.
     # Saving the state computes it again.
     return update_state_only(monitor, state, state)
+
+
+def _warn_unless_in_transit(
+    monitor: Monitor,
+    state: MonitorState,
+    unproven: Unproven,
+    now: Millis,
+    outages: Sequence[Outage],
+) -> MonitorUpdate:
+    """Warn of missing proof, but after an outage of Tocsin first wait once for it to arrive."""
+    outage = None if unproven.has_waited else _find_outage(outages, unproven.at, now)
+    if outage is None:
+        return warn(monitor, state, now)
+    warn_at = outage.end + _wait_after_outage(monitor.spec, unproven.at)
+    waiting = replace(unproven, warn_at=warn_at, has_waited=True)
+    return update_state_only(monitor, state, replace(state, unproven=waiting))
 
 
 def _is_running(state: MonitorState) -> bool:

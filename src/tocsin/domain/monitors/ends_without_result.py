@@ -46,9 +46,9 @@ def apply_end_without_result(
     """
     spec, at, is_skipped = monitor.spec, report.happened_at, report.status is ReportStatus.SKIPPED
     outcome = find_outcome(monitor, report)
-    # Without a run id, `ended` means that the reporter could not see whether a run has started at
-    # all. It can only excuse a due time that has passed and has not alerted yet.
-    if not (report.run or is_skipped):
+    # An adapter's `ended` without a run id means that it could not see whether a run has started at
+    # all. That can only excuse a due time that has passed and has not alerted yet.
+    if monitor.has_adapter and not (report.run or is_skipped):
         if state.alerting or state.due_at is None or state.due_at > at:
             return MonitorUpdate(state=state, report=replace(report, ignored=True))
         after, began, text = expect_from(spec, state, at), state.due_at, "may have run"
@@ -65,6 +65,8 @@ def apply_end_without_result(
     keeps_alert = state.alerting and (
         outcome is Outcome.LOCKED or (is_skipped and is_overlong) or is_hanging(spec, after, at)
     )
+    if is_skipped and outcome is None and not (state.alerting or spec.accept_unproven):
+        return set_health(monitor, state, replace(after, no_result=None), Health.UP, at)
     changes_nothing = is_skipped and not state.alerting and state.has_warned is after.has_warned
     if state.trouble is AlertType.FAILED or keeps_alert or changes_nothing:
         return update_state_only(monitor, state, after)

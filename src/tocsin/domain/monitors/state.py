@@ -189,6 +189,8 @@ class Unproven(Value, frozen=True, kw_only=True, omit_defaults=True):
     """What happened at the last of them."""
     warn_at: Millis | None = None
     has_warned: bool = False
+    has_waited: bool = False
+    """Whether an outage of Tocsin has postponed the warning."""
 
 
 class Durations(Value, frozen=True, kw_only=True, array_like=True):
