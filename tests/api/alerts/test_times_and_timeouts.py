@@ -61,11 +61,12 @@ def test_without_one_zone_of_its_subjects_an_alert_has_the_servers(zones):
             "repeat is not safe, remove timeout from the job's retry conditions (retry.on).",
         ),
         (["unsent", "slow", "unsent"], "once, and that call may have worked."),
-        (["slow", "slow", 503], "3 times, and the 2 that timed out may have worked."),
+        (["slow", "slow", 503], "3 times, and 2 of them may have worked."),
         (
             [504] * 3,
             "3 times, and each call may have worked. If it needs longer, raise the proxy's",
         ),
+        ([502, 503, 503], "3 times, and 1 of them may have worked."),
         (["unsent", 503, "unsent"], ""),
     ],
 )

@@ -27,7 +27,7 @@ async def test_only_naming_a_marked_period_runs_it(site, status):
     assert (site.days("bill"), await site.undone()) == ([13, 14], [])
     site.broken.add("bill")
     await site.trigger("bill", "2027-01-12")
-    assert await site.undone() == [("bill", "01-12", "not_done")]
+    assert await site.undone() == [("bill", "01-12", "check" if status == "done" else "not_done")]
 
 
 @story

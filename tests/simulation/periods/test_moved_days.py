@@ -82,7 +82,7 @@ async def test_each_period_of_a_skipped_range_keeps_its_own_period_date(site, re
     await site.go("03-02T12:00")
     await site.world.restart()
     if remedy == "repair":
-        await site.repair("report")
+        await site.select("close", "02-01T07:00", "03-01T07:00")
     else:
         (skipped,) = await site.executions("close")
         await site.act(f"/executions/{skipped['id']}/retry")

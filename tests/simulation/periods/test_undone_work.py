@@ -184,8 +184,8 @@ async def test_a_failed_deploy_is_listed_only_behind_a_tracked_trigger_url(site,
     if fields is not None:
         await site.add_hook("deploy")
     site.failures["deploy"] = 1
-    for _ in range(2):
-        await site.trigger("deploy")
+    for commit in range(2):
+        await site.trigger("deploy", body={"commit": commit})
     assert len(await site.undone()) == (await site.press_repair("deploy"))["total"] == listed
 
 

@@ -32,9 +32,12 @@ export function previewBackfill(ref: string, body: BackfillIn, signal: AbortSign
   return unwrap(api.POST(`${PATH}:preview`, { params: { path: { ref } }, body, signal }));
 }
 
-export function startBackfill(ref: string, body: BackfillIn, key: string) {
+export function startBackfill(ref: string, body: BackfillIn, key: string, refuse_repeat = false) {
   return unwrap(
-    api.POST(PATH, { params: { path: { ref }, header: { "Idempotency-Key": key } }, body }),
+    api.POST(PATH, {
+      params: { path: { ref }, query: { refuse_repeat }, header: { "Idempotency-Key": key } },
+      body,
+    }),
   );
 }
 

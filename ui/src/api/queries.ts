@@ -275,11 +275,15 @@ export function previewQuery(schedule: JobIn["schedule"] | null, count = 5) {
 export const jobMutations = {
   create: (body: JobIn, key: string) =>
     unwrap(api.POST("/api/v1/jobs", { body, params: { header: { "Idempotency-Key": key } } })),
-  trigger: (ref: string, body: TriggerIn = {}) =>
+  trigger: (ref: string, body: TriggerIn, refuse_repeat: boolean) =>
     unwrap(
       api.POST("/api/v1/jobs/{ref}/trigger", {
         body,
-        params: { path: { ref }, header: { "Idempotency-Key": randomUuid() } },
+        params: {
+          path: { ref },
+          query: { refuse_repeat },
+          header: { "Idempotency-Key": randomUuid() },
+        },
       }),
     ),
   pause: (ref: string, body: JobPauseIn = {}) =>
@@ -292,10 +296,14 @@ export const jobMutations = {
   remove: async (ref: string) => {
     await unwrapResponse(api.DELETE("/api/v1/jobs/{ref}", { params: { path: { ref } } }));
   },
-  retry: (ref: string) =>
+  retry: (ref: string, refuse_repeat: boolean) =>
     unwrap(
       api.POST("/api/v1/executions/{ref}/retry", {
-        params: { path: { ref }, header: { "Idempotency-Key": randomUuid() } },
+        params: {
+          path: { ref },
+          query: { refuse_repeat },
+          header: { "Idempotency-Key": randomUuid() },
+        },
       }),
     ),
   cancel: (ref: string, force?: true, note: string | null = null) =>

@@ -12,6 +12,7 @@ import { capitalize, count } from "../lib/text";
 import { DAY, toWallTime } from "../lib/time";
 import { randomUuid } from "../lib/uuid";
 import { formatPeriod } from "../periods/states";
+import { confirmRepeat } from "../work/confirmRepeat";
 import "./backfill.css";
 
 /** How many days the first range reaches back: a week, or else as far as suits the schedule. */
@@ -88,8 +89,8 @@ function RangeForm({ job, hasChildren, onDone, first }: Props & { first: Backfil
   const uncertain = usePreview(job, range).data?.uncertain ?? 0;
   const preview = usePreview(job, request);
   const start = useMutation({
-    mutationFn: () => startBackfill(job.id, request, key),
-    onSuccess: onDone,
+    mutationFn: () => confirmRepeat((refuse) => startBackfill(job.id, request, key, refuse)),
+    onSuccess: (started) => started && onDone(),
     onSettled: () => client.invalidateQueries({ queryKey: backfillsQuery(job.id).queryKey }),
   });
   const error = preview.error ?? start.error;

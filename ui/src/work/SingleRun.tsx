@@ -11,6 +11,7 @@ import { errorsAt } from "../lib/fields";
 import { AT_MOST_ONCE_WARNING, describeReason } from "../lib/labels";
 import { fetchSummary } from "../periods/queries";
 import { formatPeriod, needsAttention } from "../periods/states";
+import { confirmRepeat } from "./confirmRepeat";
 import { refreshWork } from "./requests";
 
 interface Props {
@@ -44,11 +45,14 @@ export function SingleRun({ job, mode, time, zone, earlier, onDone }: Props) {
   const date = typed ?? (time ? formatPeriod(time, zone) : "");
   const start = useMutation({
     mutationFn: async () => {
-      if (repeated) return jobMutations.retry(repeated.id);
+      if (repeated) return confirmRepeat((refuse) => jobMutations.retry(repeated.id, refuse));
       if (mode === "latest") await requireUndone(job.id, time);
-      return jobMutations.trigger(job.id, { params, fire_time: typed?.trim() ?? time });
+      const request = { params, fire_time: typed?.trim() ?? time };
+      return confirmRepeat((refuse) => jobMutations.trigger(job.id, request, refuse));
     },
-    onSuccess: ({ id, state, reason }) => {
+    onSuccess: (run) => {
+      if (!run) return;
+      const { id, state, reason } = run;
       onDone();
       const result = state === "skipped" ? `was skipped: ${describeReason(reason)}` : "started";
       showActionToast(`${job.name} ${result}`, {}, (close) => (
@@ -73,7 +77,7 @@ export function SingleRun({ job, mode, time, zone, earlier, onDone }: Props) {
       {mode === "date" && (
         <TextInput
           label="Scheduled time"
-          description={`A past date or time in ${zone}, such as 2026-12-03. It runs even if it is done.`}
+          description={`A past date or time in ${zone}, such as 2026-12-03.`}
           required
           value={date}
           error={errorsAt(errors, "fire_time")}
@@ -95,7 +99,7 @@ export function SingleRun({ job, mode, time, zone, earlier, onDone }: Props) {
       {job.delivery === "at_most_once" && <div>{AT_MOST_ONCE_WARNING}</div>}
       {start.error && !errorsAt(errors, ...inputs) && <ErrorNote error={start.error} />}
       <div className="work-submit">
-        <Button type="submit" size="md" loading={start.isPending || start.isSuccess}>
+        <Button type="submit" size="md" loading={start.isPending || Boolean(start.data)}>
           {mode === "now" ? "Run now" : repeated ? "Repeat the run" : `Run for ${date || "a date"}`}
         </Button>
       </div>

@@ -23,7 +23,7 @@ from tocsin.api.http.body import read_optional_json
 from tocsin.api.http.notes import note_docs, read_note
 from tocsin.api.http.openapi import request_docs, response_docs
 from tocsin.api.http.paging import DEFAULT_LIMIT, id_cursor, read_id_cursor
-from tocsin.api.http.parameters import CursorText, Limit
+from tocsin.api.http.parameters import CursorText, Limit, RefuseRepeat
 from tocsin.api.http.responses import items_json, json_response
 from tocsin.api.http.warnings import quote_names, warn
 from tocsin.api.jobs.hidden_parents import concealed_response
@@ -201,11 +201,14 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         "retry has succeeded or is unfinished are excluded, so the request is safe to repeat. It "
         "also works after the incident has closed. The retries are stored at once, so a restart "
         "loses none.",
-        responses=response_docs(200, RetriesOut, "Counts of executions", 404, 507),
+        responses=response_docs(200, RetriesOut, "Counts of executions", 404, 409, 507),
         openapi_extra=request_docs(IncidentRetriesIn, {"latest_only": True}, required=False),
     )
     @requires(Action.RETRY)
-    async def retry_incident(ref: IncidentRef, request: Request) -> Response:
+    async def retry_incident(
+        ref: IncidentRef, request: Request, refuse_repeat: RefuseRepeat = False
+    ) -> Response:
         data = await read_optional_json(request, context.body_limits.body)
         retries = context.services.incident_retries.with_scope(get_caller_scope(request))
-        return retries_response(request, data, await retries.retry(ref, data))
+        found = await retries.retry(ref, data, refuse_repeat=refuse_repeat)
+        return retries_response(request, data, found)

@@ -17,7 +17,7 @@ from tocsin.api.context import ApiContext
 from tocsin.api.http.body import read_json, read_optional_json
 from tocsin.api.http.notes import note_docs, read_note
 from tocsin.api.http.openapi import IDEMPOTENCY_KEY, REPLAYED, request_docs, response_docs
-from tocsin.api.http.parameters import JobRef
+from tocsin.api.http.parameters import JobRef, RefuseRepeat
 from tocsin.api.http.responses import items_json, json_response, replay_headers
 from tocsin.api.http.warnings import warn
 from tocsin.api.jobs.hidden_parents import concealed_response
@@ -45,9 +45,13 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         openapi_extra=request_docs(BackfillIn, _EXAMPLE, headers=[IDEMPOTENCY_KEY]),
     )
     @requires(Action.RETRY)
-    async def start_backfill(ref: JobRef, request: Request) -> Response:
+    async def start_backfill(
+        ref: JobRef, request: Request, refuse_repeat: RefuseRepeat = False
+    ) -> Response:
         data = await read_json(request, context.body_limits.body)
-        started = await scoped(request).start(ref, data, key=request.headers.get("idempotency-key"))
+        started = await scoped(request).start(
+            ref, data, key=request.headers.get("idempotency-key"), refuse_repeat=refuse_repeat
+        )
         warn(request, *started.warnings, *warn_of_uncertain(started.view.uncertain))
         return await concealed_response(
             context, request, backfill_json(started.view), 202, replay_headers(started.replayed)

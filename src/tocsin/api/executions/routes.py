@@ -21,6 +21,7 @@ from tocsin.api.http.parameters import (
     HistoryFilter,
     HistoryFilterQuery,
     JobRef,
+    RefuseRepeat,
     WindowParameters,
     read_instant,
     read_window,
@@ -101,11 +102,12 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         openapi_extra=request_docs(TriggerIn, TRIGGER, required=False, headers=[IDEMPOTENCY_KEY]),
     )
     @requires(Action.TRIGGER)
-    async def trigger_job(ref: JobRef, request: Request) -> Response:
+    async def trigger_job(
+        ref: JobRef, request: Request, refuse_repeat: RefuseRepeat = False
+    ) -> Response:
         data = await read_optional_json(request, limits.body)
         key = request.headers.get("idempotency-key")
-        requested = await scoped(request).trigger(ref, data, key=key)
-        warn(request, *requested.warnings)
+        requested = await scoped(request).trigger(ref, data, key=key, refuse_repeat=refuse_repeat)
         return await _accepted_response(context, request, requested)
 
     @app.post(
@@ -185,13 +187,14 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         description="At most 1,000 executions, oldest first; `more` says whether others remain. "
         "They start at once, or one per `interval`. Runs whose retry has succeeded or is "
         "unfinished are excluded, so the request is safe to repeat.",
-        responses=response_docs(200, RetriesOut, "Counts of executions", 404),
+        responses=response_docs(200, RetriesOut, "Counts of executions", 404, 409),
         openapi_extra=request_docs(RetriesIn, {"since": "2026-12-24T02:00:00Z", "dry_run": True}),
     )
     @requires(Action.RETRY)
-    async def retry_executions(request: Request) -> Response:
+    async def retry_executions(request: Request, refuse_repeat: RefuseRepeat = False) -> Response:
         data = await read_json(request, limits.body)
-        found = await context.services.retries.with_scope(get_caller_scope(request)).retry(data)
+        retries = context.services.retries.with_scope(get_caller_scope(request))
+        found = await retries.retry(data, refuse_repeat=refuse_repeat)
         return retries_response(request, data, found)
 
     @app.get(
@@ -255,11 +258,15 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         openapi_extra=request_docs(headers=[IDEMPOTENCY_KEY]),
     )
     @requires(Action.RETRY)
-    async def retry_execution(ref: ExecutionRef, request: Request) -> Response:
+    async def retry_execution(
+        ref: ExecutionRef, request: Request, refuse_repeat: RefuseRepeat = False
+    ) -> Response:
         key = request.headers.get("idempotency-key")
         retries = context.services.retries.with_scope(get_caller_scope(request))
         return await _accepted_response(
-            context, request, *await retries.retry_execution(ref, key=key)
+            context,
+            request,
+            *await retries.retry_execution(ref, key=key, refuse_repeat=refuse_repeat),
         )
 
 
@@ -275,7 +282,13 @@ def retries_response(request: Request, data: object, result: BulkRetryResult) ->
     """Build the response to a bulk or incident retry, whose valid body is ``data``."""
     if not (isinstance(data, dict) and data.get("dry_run")):
         warn(request, *warn_of_uncertain(result.uncertain))
-    return json_response(asdict(result))
+    warn(request, *result.warnings)
+    return json_response(_counts_json(result))
+
+
+def _counts_json(result: BulkRetryResult) -> RetriesOut:
+    counts = {name: value for name, value in asdict(result).items() if name != "warnings"}
+    return cast("RetriesOut", counts)
 
 
 async def _accepted_response(
@@ -284,9 +297,10 @@ async def _accepted_response(
     requested: RequestedExecution,
     counts: BulkRetryResult | None = None,
 ) -> Response:
+    warn(request, *requested.warnings)
     rendered = execution_json(requested.execution)
     if counts is not None:
-        rendered["retries"] = cast("RetriesOut", asdict(counts))
+        rendered["retries"] = _counts_json(counts)
     return await concealed_response(
         context,
         request,

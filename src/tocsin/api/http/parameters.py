@@ -21,6 +21,13 @@ JobRef: TypeAlias = Annotated[
 ExecutionRef: TypeAlias = Annotated[
     str, Path(description="Id of an execution.", min_length=1, max_length=100)
 ]
+RefuseRepeat: TypeAlias = Annotated[
+    bool,
+    Query(
+        description="Start nothing, and respond with 409 `repeats_work`, if this may do a period's "
+        "work twice. Without it, the response has a warning."
+    ),
+]
 
 MonitorRef: TypeAlias = Annotated[
     str, Path(description="Id or name of a monitor.", min_length=1, max_length=100)

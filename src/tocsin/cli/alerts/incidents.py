@@ -29,6 +29,7 @@ from tocsin.cli.jobs.periods import describe_uncertain
 from tocsin.cli.remote.api import call_api, connect, resource_path
 from tocsin.cli.remote.completion import complete_open_incidents
 from tocsin.cli.remote.errors import errors_with_option_names
+from tocsin.cli.remote.repeats import post_after_asking
 from tocsin.domain.alerts.incident import PAUSED_BY_RULE
 
 app = create_command_group("Inspect, acknowledge, silence, retry and close incidents.")
@@ -161,8 +162,9 @@ def retry(
     body = {"latest_only": latest, "interval": interval, "dry_run": dry_run}
     if repeat_uncertain:  # Older servers refuse the field.
         body["repeat_uncertain"] = True
-    with errors_with_option_names({"repeat_uncertain": "--repeat-uncertain"}):
-        result = _post_action(server, ref, "retry", body)
+    options = {"repeat_uncertain": "--repeat-uncertain"}
+    with connect(server) as client, errors_with_option_names(options):
+        result = post_after_asking(client, resource_path("incidents", ref, "retry"), body=body)
     if dry_run:
         print_line(f"to retry: {result['found']:,} (at most once: {result['at_most_once']:,})")
         # If the response does not list the uncertain periods, the server's warning mentions them.

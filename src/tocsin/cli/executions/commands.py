@@ -38,6 +38,7 @@ from tocsin.cli.jobs.details import print_execution
 from tocsin.cli.jobs.parameters import JobFilter, JobOption, resolve_job_argument
 from tocsin.cli.remote.api import connect, resource_path
 from tocsin.cli.remote.operations import NEWEST_NOTE, list_items, run_for_each_resource, show_item
+from tocsin.cli.remote.repeats import post_after_asking
 
 app = create_command_group("Inspect, cancel and retry executions.")
 
@@ -167,5 +168,7 @@ def retry(
     """Retry a finished execution, or each run of a skipped range."""
     headers = {} if idempotency_key is None else {"Idempotency-Key": idempotency_key}
     with connect(server) as client:
-        new = client.call("POST", resource_path("executions", execution, "retry"), headers=headers)
+        new = post_after_asking(
+            client, resource_path("executions", execution, "retry"), headers=headers
+        )
         print_new_execution(client, new, wait=wait, as_json=as_json)

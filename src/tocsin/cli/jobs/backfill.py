@@ -38,6 +38,7 @@ from tocsin.cli.jobs.periods import (
 )
 from tocsin.cli.remote.api import connect, resource_path
 from tocsin.cli.remote.errors import ApiError, errors_with_option_names
+from tocsin.cli.remote.repeats import post_after_asking
 
 if TYPE_CHECKING:
     from tocsin.cli.remote.client import Client
@@ -107,7 +108,7 @@ def backfill(
         if cancel:
             found = client.call("POST", f"{path}:cancel", body=note_body(note))
         elif start is not None:
-            found = client.call("POST", path, body=request)
+            found = post_after_asking(client, path, body=request)
         elif (found := next(iter(client.get(path)["items"]), None)) is None:
             print_note(f"{job} has no backfill; start one with --from")
             return

@@ -63,6 +63,7 @@ from tocsin.cli.remote.operations import (
     run_for_each_resource,
     show_with_pause,
 )
+from tocsin.cli.remote.repeats import post_after_asking
 
 if TYPE_CHECKING:
     from tocsin.cli.remote.client import Client
@@ -244,7 +245,7 @@ def trigger(
     with connect(server) as client:
         path = resource_path("jobs", job, "trigger")
         with errors_with_option_names({"fire_time": "--for", "params": "--param"}):
-            execution = client.call("POST", path, body=payload, headers=headers)
+            execution = post_after_asking(client, path, body=payload, headers=headers)
         print_new_execution(client, execution, wait=wait, as_json=as_json)
 
 

@@ -1,6 +1,6 @@
 """Conversion of job executions to alert signals, the events that open and close incidents."""
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
 
 from tocsin.domain.alerts.blocked_runs import given_up_signal
@@ -10,6 +10,7 @@ from tocsin.domain.alerts.signal import Signal, SignalKind
 from tocsin.domain.alerts.subjects import as_subject
 from tocsin.domain.duration import format_duration
 from tocsin.domain.executions.model import Attempt, ErrorKind, Execution, Reason, TriggerKind
+from tocsin.domain.executions.unknown_outcomes import PROXY_TIMEOUTS, may_have_worked
 from tocsin.domain.instant import MINUTE, Millis
 from tocsin.domain.jobs.model import Job, Overlap
 from tocsin.domain.monitors.due_times import run_time_limit
@@ -20,8 +21,6 @@ from tocsin.domain.stats.counters import lateness
 from tocsin.domain.targets.description import AttemptDescription, one_line_cause
 
 MAX_ERROR = 500
-
-_PROXY_TIMEOUTS = frozenset({504, 524})
 
 EXPLANATIONS: Mapping[Reason | None, str] = {
     Reason.REPLACED: "replaced by the next run before it succeeded",
@@ -66,36 +65,37 @@ def describe_signal(
         output=described.excerpt(),
         from_worker=described.output_is_end,
         cause=described.grouping_key or signal.cause,
-        hint=_explain_timeouts(run) or signal.hint,
+        hint=_explain_unconfirmed_calls(run, signal.hint),
     )
 
 
-def _explain_timeouts(run: Execution) -> str | None:
-    """Return a hint that a run's timed-out HTTP calls may have done their work, if it has any."""
-    calls = [
-        attempt
-        for attempt in run.attempts
-        # Keep the HTTP calls that were sent and then got a response or timed out. Leave out
-        # attempts with status 202 or without a request: their timeout means that a worker has not
-        # reported, not that the call was slow.
-        if attempt.timings and attempt.sent and attempt.http_status != 202
-        if attempt.http_status or attempt.error_kind is ErrorKind.TIMEOUT
-    ]
-    own = sum(call.error_kind is ErrorKind.TIMEOUT for call in calls)
-    timeouts = sum(
-        call.error_kind is ErrorKind.TIMEOUT or call.http_status in _PROXY_TIMEOUTS
-        for call in calls
-    )
-    if not timeouts:
+def _explain_unconfirmed_calls(run: Execution, hint: str | None) -> str | None:
+    """Add to a ``hint`` that some of a run's calls may have done their work, if that is so."""
+    calls = [attempt for attempt in run.attempts if attempt.started and attempt.sent]
+    if not (unconfirmed := list(filter(may_have_worked, calls))):
+        return hint
+    if len(calls) == 1:
+        said = "The target was called once, and that call may have worked."
+    else:
+        which = "each call" if len(unconfirmed) == len(calls) else f"{len(unconfirmed)} of them"
+        said = f"The target was called {len(calls)} times, and {which} may have worked."
+    return " ".join(filter(None, (said, _advise_on_timeouts(calls) or hint)))
+
+
+def _advise_on_timeouts(calls: Sequence[Attempt]) -> str | None:
+    # Leave out attempts with status 202 or without an HTTP request: their timeout means that a
+    # worker has not reported, not that the call was slow.
+    requests = [call for call in calls if call.timings and call.http_status != 202]
+    is_own = any(call.error_kind is ErrorKind.TIMEOUT for call in requests)
+    if not (is_own or any(call.http_status in PROXY_TIMEOUTS for call in requests)):
         return None
-    whose, condition = ("job's", "timeout") if own else ("proxy's", "5xx")
+    whose, condition = ("job's", "timeout") if is_own else ("proxy's", "5xx")
     remedy = f"If it needs longer, raise the {whose} timeout."
     if len(calls) == 1:
-        return f"The target was called once, and that call may have worked. {remedy}"
-    which = "each call" if timeouts == len(calls) else f"the {timeouts} that timed out"
+        return remedy
     return (
-        f"The target was called {len(calls)} times, and {which} may have worked. {remedy} "
-        f"If a repeat is not safe, remove {condition} from the job's retry conditions (retry.on)."
+        f"{remedy} If a repeat is not safe, remove {condition} from the job's retry conditions "
+        "(retry.on)."
     )
 
 

@@ -172,6 +172,7 @@ class Backfill(Value, frozen=True, kw_only=True, omit_defaults=True):
             uncertain=self.all or self.repeat_uncertain or self.selected,
             unknown=self.all or self.selected,
             in_doubt=self.selected or not self.repair,
+            later_doubts=not self.repair,
         )
 
     @property

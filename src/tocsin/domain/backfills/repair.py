@@ -217,14 +217,12 @@ class _Planner:
         chosen, how = (job.id, period.key) in self._selected, _how_to_run(job, period)
         consent = Consent(MAX_INSTANT, uncertain=chosen, unknown=chosen, in_doubt=chosen)
         exclusion = find_exclusion_reason(period, consent)
-        if exclusion is ExclusionReason.UNCERTAIN:
+        if period.may_be_done and not chosen:
             how = self._how_to_repeat(job, period)
             return f"Check whether the target did this work. If so, mark it as done. If not, {how}."
         if exclusion is ExclusionReason.UNKNOWN:
             return f"Tocsin cannot tell whether this was done. If not, {how}."
-        is_passed_over = self._selected and not chosen and period.status is Status.CHECK
-        is_owed = period.owed_since is not None and not chosen
-        if exclusion is ExclusionReason.IN_DOUBT or is_passed_over or is_owed:
+        if period.status is Status.CHECK and not chosen:
             return f"Check whether this work is still needed. If not, mark it. If so, {how}."
         if exclusion is ExclusionReason.SETTLED or (period.was_never_due and not chosen):
             return f"A child needs this period. To do it after all, {how}."

@@ -10,7 +10,7 @@ from tocsin.domain.dependencies.model import Need, ParentWait
 from tocsin.domain.executions.model import Execution, Reason, State, TriggerKind, execution_id
 from tocsin.domain.executions.run_context import NO_CONTEXT, update_context
 from tocsin.domain.instant import DAY, MINUTE, SECOND, Millis
-from tocsin.domain.jobs.model import Job, JobSpec
+from tocsin.domain.jobs.model import DeliveryMode, Job, JobSpec
 from tocsin.domain.periods.identity import PeriodKey, find_trigger_id
 from tocsin.domain.periods.parents import NeedStatus, check_parents
 from tocsin.domain.periods.reader import PeriodReader
@@ -124,7 +124,7 @@ def decide(reader: PeriodReader, run: Execution, job: Job) -> Decision:
     }
     if NeedStatus.NOT_NEEDED in statuses:
         outcome = Outcome.NOT_NEEDED
-    elif not wait.unmet and _is_held(reader, job, key, wait):
+    elif not wait.unmet and (_is_held(reader, job, key, wait) or _has_extra_run(reader, job, key)):
         check_at = now + HOLD_RECHECK
         held = replace(wait, until=max(until, check_at))
         return Decision(outcome=Outcome.WAIT, wait=held, check_at=check_at)
@@ -142,6 +142,17 @@ def _is_held(reader: PeriodReader, job: Job, key: PeriodKey, wait: ParentWait) -
     """Whether a run must let a repair, begun during its wait, do an earlier period first."""
     repair = reader.find_running_repair(job)
     return repair is not None and wait.since <= repair.created_at and (repair.next_key or key) < key
+
+
+def _has_extra_run(reader: PeriodReader, job: Job, key: PeriodKey) -> bool:
+    """Whether a run by hand is under way that may do a period's work, which must not be repeated.
+
+    Unless that run clearly fails, its end cancels the waiting run and asks for a check.
+    """
+    if job.spec.delivery is not DeliveryMode.AT_MOST_ONCE or not key.is_regular:
+        return False
+    runs = reader.list_triggered_runs(job, key.time, reader.now)
+    return any(run.live and run.context and run.context.extra for run in runs)
 
 
 def find_wait_end(run: Execution, spec: JobSpec, since: Millis) -> Millis:

@@ -57,9 +57,7 @@ def settle_attempt(
     if attempt.error_kind is None:
         attempts = (*execution.attempts, attempt)
         return close_execution(execution, _SUCCEEDED, None, now, attempts=attempts)
-    if not request_written and (
-        spec.delivery is DeliveryMode.AT_MOST_ONCE or attempt.error_kind is ErrorKind.TIMEOUT
-    ):
+    if not request_written:
         attempt = replace(attempt, sent=False)
     attempts = _shorten_old_responses((*execution.attempts, attempt))
     if attempt.error_kind is ErrorKind.CANCELLED:

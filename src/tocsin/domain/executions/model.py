@@ -157,7 +157,7 @@ class Attempt(Value, frozen=True, kw_only=True, gc=False):
     started: bool = True
     """False if no runner started the command; ``started_at`` is then when the wait began."""
     sent: bool = True
-    """False if no byte was sent before a timeout, or before an ``at_most_once`` call failed."""
+    """False if no byte was sent. Before 0.6.0, only timeouts and ``at_most_once`` recorded that."""
 
     @property
     def shares(self) -> Mapping[str, Mapping[str, Any]]:

@@ -20,8 +20,8 @@ requires from one parent.
 For example, a daily billing run fails on Monday and succeeds on Tuesday. The job is healthy again,
 but ``derive_period`` (``state``) finds only a failed run for Monday, so that period stays open and
 on the list. A repair creates a new run for Monday's time, and its success makes the period done.
-Had Monday's call timed out under ``at_most_once``, the period would be uncertain, and the repair
-would leave it out unless the user selected it.
+Had Monday's call timed out, the period would have a *doubt* (``doubts``), or under ``at_most_once``
+be uncertain, and the repair would leave it out unless the user selected it.
 
 What must stay true:
 

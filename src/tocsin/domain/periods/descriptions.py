@@ -4,7 +4,7 @@ from collections.abc import Mapping
 
 from tocsin.domain.dependencies.waits import describe_unmet, name_parents
 from tocsin.domain.executions.model import Reason, State
-from tocsin.domain.periods.state import Cause, Period, PeriodState
+from tocsin.domain.periods.state import Cause, DoubtKind, Period, PeriodState
 from tocsin.domain.periods.tracking import OwedRange
 from tocsin.domain.schedule.zones import format_local_time
 from tocsin.domain.targets.description import one_line_cause
@@ -21,7 +21,7 @@ _WORDS: Mapping[str, str] = {
     Cause.NOT_STARTED: "It starts when its first parent has succeeded.",
     Cause.NO_RUN: "The job was paused at this time, or not scheduled for it.",
     Cause.PAUSED_BY_RULE: "An alert rule had paused the job after repeated failures.",
-    Cause.EXTRA_RUN: "A run that was started by hand has succeeded since, and may have done this.",
+    Cause.EXTRA_RUN: "A run that was started by hand since then may have done this work.",
     Cause.BACKFILL_CANCELLED: "Its run failed, and somebody cancelled the backfill or repair.",
     Cause.MOVED: "An edit moved the run to this time, which had already passed.",
     Reason.MISFIRE: "Tocsin was down or too late at this time, and has no record of a run.",
@@ -38,6 +38,13 @@ _WORDS: Mapping[str, str] = {
     Reason.NOT_NEEDED: "It was not needed, because the original ran.",
     Reason.SUPERSEDED: "Another run took its place, and did not finish.",
 }
+_DOUBTS: Mapping[DoubtKind, str] = {
+    DoubtKind.CALL: "A call may have worked all the same.",
+    DoubtKind.REPEATABLE_CALL: "A call may have worked, but the job's policy allows a repeat.",
+    DoubtKind.LATER_WINDOW: "A later call, whose window included it, may have worked.",
+    DoubtKind.EARLIER_SUCCESS: "It was done before that run.",
+    DoubtKind.RUN_BY_HAND: "A later trigger with the same inputs may have done this work.",
+}
 
 
 def describe_range(owed: OwedRange, timezone: str) -> str:
@@ -47,7 +54,12 @@ def describe_range(owed: OwedRange, timezone: str) -> str:
 
 
 def describe_period(period: Period) -> str:
-    """Say in one sentence why a period has its state."""
+    """Say why a period has its state, and which call may have done its work all the same."""
+    doubt = None if period.reason is Cause.EXTRA_RUN else period.doubt
+    return _describe_state(period) + (f" {_DOUBTS[doubt.kind]}" if doubt else "")
+
+
+def _describe_state(period: Period) -> str:
     run, reason = period.decided_by, period.reason
     wait = None if run is None else run.parent_wait
     is_done = period.state is PeriodState.DONE

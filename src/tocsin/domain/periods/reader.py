@@ -97,6 +97,19 @@ class PeriodReader(Protocol):
         These are the runs whose windows may include that time.
         """
 
+    def list_failed_windows(self, job: Job, times: Sequence[Millis]) -> Sequence[Execution]:
+        """Return the first unsuccessful calls for the periods that follow ascending ``times``."""
+
+    def list_triggered_runs(self, job: Job, first: Millis, last: Millis) -> Sequence[Execution]:
+        """Return the triggers without a date in ``[first, last]``, and the repeats of extra runs.
+
+        Only the job's newest executions in that range are searched. Each has its body, or the
+        stand-in for a long one.
+        """
+
+    def load_inputs(self, run: Execution) -> Execution:
+        """Return a period's run with its body, or the stand-in for a long one."""
+
     def last_start(self, job: Job) -> Millis | None:
         """Return the latest due time among a job's runs that have started or are free to start."""
 

@@ -27,7 +27,9 @@ class Consent(NamedTuple):
     uncertain: bool = False
     unknown: bool = False
     in_doubt: bool = True
-    """Open periods that a person may have done or given up. A repair runs them only if selected."""
+    """Periods whose work may have been done or given up. A repair runs them only if selected."""
+    later_doubts: bool = True
+    """Periods that get a doubt after the request. A repair never runs them."""
 
 
 class ExclusionReason(Enum):
@@ -44,6 +46,9 @@ def find_exclusion_reason(period: Period, consent: Consent) -> ExclusionReason |
     """Return why a period must not run, or ``None`` if it may."""
     run, mark = period.decided_by, period.mark
     is_newer = (mark.at if mark else (run and run.finished_at) or 0) > consent.at
+    is_unseen = period.doubt is not None and period.doubt.at > consent.at
+    if is_unseen and period.may_be_done and not consent.later_doubts:
+        return ExclusionReason.IN_DOUBT
     match period.state:
         case PeriodState.IN_PROGRESS:
             return ExclusionReason.IN_PROGRESS
@@ -53,7 +58,9 @@ def find_exclusion_reason(period: Period, consent: Consent) -> ExclusionReason |
             return ExclusionReason.UNCERTAIN
         case PeriodState.UNKNOWN if not consent.unknown:
             return ExclusionReason.UNKNOWN
-        case PeriodState.OPEN if period.is_in_doubt and (is_newer or not consent.in_doubt):
+        case PeriodState.OPEN | PeriodState.DROPPED if period.is_in_doubt and not consent.in_doubt:
+            return ExclusionReason.IN_DOUBT
+        case PeriodState.OPEN if is_newer and replace(period, doubt=None).is_in_doubt:
             return ExclusionReason.IN_DOUBT
     return None
 

@@ -1,14 +1,16 @@
 """The state of a period: the one answer to whether a piece of work has been done."""
 
 from collections.abc import Sequence
-from enum import StrEnum
+from enum import Enum, StrEnum, auto
 from operator import itemgetter
+from typing import NamedTuple
 
 from msgspec.structs import replace
 
 from tocsin.domain.dependencies.model import Need
-from tocsin.domain.executions.model import ErrorKind, Execution, Reason, State, TriggerKind
+from tocsin.domain.executions.model import Execution, Reason, State, TriggerKind
 from tocsin.domain.executions.run_context import NO_CONTEXT
+from tocsin.domain.executions.unknown_outcomes import has_no_result, was_aborted
 from tocsin.domain.instant import HOUR, MAX_INSTANT, MINUTE, Millis
 from tocsin.domain.jobs.model import DeliveryMode, Job
 from tocsin.domain.periods.identity import PeriodKey
@@ -76,6 +78,24 @@ _STATUS_OF_STATE = {
 BY_OVERLAP = frozenset({Reason.OVERLAP, Reason.REPLACED})
 
 
+class DoubtKind(Enum):
+    """Which call may have done the work of a period that is not done."""
+
+    CALL = auto()
+    REPEATABLE_CALL = auto()
+    """Like ``CALL``, but the job is not tracked and retries that failure, so it needs no check."""
+    LATER_WINDOW = auto()
+    EARLIER_SUCCESS = auto()
+    RUN_BY_HAND = auto()
+
+
+class Doubt(NamedTuple):
+    """A reason why a period's work may be done, and the time since which that is known."""
+
+    kind: DoubtKind
+    at: Millis
+
+
 class Evidence(Value, frozen=True, kw_only=True):
     """What is stored about one period of a job."""
 
@@ -124,6 +144,8 @@ class Period(Value, frozen=True, kw_only=True):
     """When the pause began, if it is an owed time of that pause and has had no result since."""
     is_lost_to_overlap: bool = False
     """Whether the overlap policy dropped it, and no other run will do its work."""
+    doubt: Doubt | None = None
+    """Why its work may be done all the same. See ``doubts``."""
 
     @property
     def status(self) -> Status:
@@ -153,12 +175,21 @@ class Period(Value, frozen=True, kw_only=True):
         return self.is_marked or self.state in {PeriodState.DONE, PeriodState.UNCERTAIN}
 
     @property
-    def is_in_doubt(self) -> bool:
-        """Whether it is open, but a person may have done its work or given it up.
+    def may_be_done(self) -> bool:
+        """Whether it is not done, but a call may have done its work, so that a repeat is a risk."""
+        if self.doubt is None:
+            return self.state is PeriodState.UNCERTAIN
+        return self.doubt.kind is not DoubtKind.REPEATABLE_CALL
 
-        That is so if a user cancelled its run before it started, or if Tocsin itself recorded a
-        mark, such as after an extra run.
+    @property
+    def is_in_doubt(self) -> bool:
+        """Whether it is open or dropped, but its work may have been done or given up.
+
+        That is so if it ``may_be_done``, if a user cancelled its run before it started, or if
+        Tocsin itself recorded a mark, such as after an edit.
         """
+        if self.doubt is not None and self.may_be_done:
+            return True
         if self.reason is Cause.CANCELLED and (run := self.decided_by):
             return run.first_started_attempt is None and (
                 run.owner is None or (run.finished_at or 0) < run.due
@@ -215,23 +246,6 @@ class Period(Value, frozen=True, kw_only=True):
         """The id of the unscheduled ancestor whose success began this period, if one did."""
         contexts = (run.context for run in self.runs)
         return next((context.origin for context in contexts if context and context.origin), None)
-
-
-NO_RESPONSE = frozenset(
-    {
-        ErrorKind.TIMEOUT,
-        ErrorKind.CONNECTION,
-        ErrorKind.PROTOCOL,
-        ErrorKind.CANCELLED,
-        ErrorKind.LOST,
-        ErrorKind.RUNNER_LOST,
-    }
-)
-GATEWAY_ERRORS = (502, 504)
-"""The HTTP statuses of a proxy that got no valid response; the application may still be at work."""
-
-ABORTS = frozenset({Reason.REQUESTED, Reason.REPLACED})
-"""The reasons for which a call in progress is cancelled."""
 
 
 def derive_period(job: Job, key: PeriodKey, evidence: Evidence) -> Period:
@@ -391,17 +405,11 @@ def has_given_up(job: Job, run: Execution) -> bool:
 
 
 def has_unknown_outcome(job: Job, run: Execution) -> bool:
-    """Whether a call that must not be repeated may have done its work."""
+    """Whether the last call of a run that must not be repeated has no result.
+
+    This gives a period the state uncertain. ``doubts`` decides what else needs a check.
+    """
     recorded = (run.context or NO_CONTEXT).at_most_once
     if not (job.spec.delivery is DeliveryMode.AT_MOST_ONCE if recorded is None else recorded):
         return False
-    if run.reason in ABORTS and run.owner is not None:
-        # The run was cancelled while a node held it, so the call may have been sent even if no
-        # attempt is stored.
-        return True
-    last = run.attempts[-1] if run.attempts else None
-    if last is None or not (last.started and last.sent and last.error_kind):
-        return False
-    results = (last.details or {}, *last.shares.values())
-    was_killed = last.error_kind is ErrorKind.EXIT and any("signal" in ended for ended in results)
-    return was_killed or last.error_kind in NO_RESPONSE or last.http_status in GATEWAY_ERRORS
+    return was_aborted(run) or any(map(has_no_result, run.attempts[-1:]))

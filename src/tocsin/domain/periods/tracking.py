@@ -13,7 +13,7 @@ from tocsin.domain.periods.identity import PeriodKey
 from tocsin.domain.periods.listing import find_unsettled, list_scheduled_keys
 from tocsin.domain.periods.reader import PeriodReader
 from tocsin.domain.periods.starts import find_schedule_at
-from tocsin.domain.periods.state import Cause, Period, PeriodState, Status, is_frequent
+from tocsin.domain.periods.state import Cause, DoubtKind, Period, PeriodState, is_frequent
 from tocsin.domain.periods.windows import load_periods_between
 
 MAX_ENTRIES = 1_000
@@ -119,7 +119,12 @@ def select_entries(reader: PeriodReader, job: Job, periods: Sequence[Period]) ->
     if find_track(reader, job) is Track.EVERY:
         has_schedule = tracks_schedule(reader, job)
         return [period for period in undone if has_schedule or not period.key.is_regular]
-    return [period for period in undone if period.state is PeriodState.UNCERTAIN]
+    return [period for period in undone if _has_unconfirmed_call(period)]
+
+
+def _has_unconfirmed_call(period: Period) -> bool:
+    doubt = period.doubt
+    return period.state is PeriodState.UNCERTAIN or bool(doubt and doubt.kind is DoubtKind.CALL)
 
 
 def find_recorded_extra(period: Period) -> bool | None:
@@ -192,14 +197,6 @@ def list_undone_between(
     keys.update(key for key in reader.list_entries(job) if first <= key.time <= last)
     wanted = sorted(key for key in keys if key.is_regular or job.spec.schedule.is_on_demand)
     return [period for period in reader.load_periods(job, wanted).values() if period.is_undone]
-
-
-def may_be_done_by_extra_run(job: Job, latest: Period, successes: Sequence[Execution]) -> bool:
-    """Whether a job's latest period needs a check after some of its extra runs have succeeded."""
-    if all(find_window(run) and run.logical_time < latest.key.time for run in successes):
-        return False
-    is_blocked = latest.awaits_parents and job.spec.delivery is DeliveryMode.AT_MOST_ONCE
-    return latest.status is Status.NOT_DONE or (is_blocked and latest.reason is Cause.BLOCKED)
 
 
 def count_unattended_entries(reader: PeriodReader, job: Job) -> int:

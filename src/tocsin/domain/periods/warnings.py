@@ -3,36 +3,64 @@
 from collections.abc import Collection, Iterator, Sequence
 from contextlib import suppress
 
+from tocsin.domain.errors import Conflict
 from tocsin.domain.executions.model import Execution
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.lifecycle import JobView
 from tocsin.domain.jobs.model import Job, JobStatus, Track
 from tocsin.domain.periods.effects import Effect
-from tocsin.domain.periods.identity import PeriodKey
+from tocsin.domain.periods.identity import period_key
 from tocsin.domain.periods.reader import PeriodReader
 from tocsin.domain.periods.state import Cause, Period, PeriodState
-from tocsin.domain.periods.tracking import find_latest_period, find_track
+from tocsin.domain.periods.tracking import Entry, find_latest_period, find_track
 from tocsin.domain.schedule.zones import format_local_time
 
+REPEATS_WORK = "repeats_work"
+"""The code of the error for a request with ``refuse_repeat`` that may do work twice."""
 
-def warn_of_trigger(reader: PeriodReader, job: Job, run: Execution) -> list[str]:
+
+def warn_of_repeats(
+    entries: Sequence[Entry], *, refuse: bool, is_single: bool = False
+) -> list[str]:
+    """Warn of those periods of a request that are done, may be done, or have an unfinished run.
+
+    With ``refuse``, raises ``Conflict`` instead, so that a client can ask its user first.
+    ``is_single`` is for a request that starts one run of a job that the user has named.
+    """
+    repeats = [(entry, risk) for entry in entries if (risk := _describe_risk(entry.period))]
+    if not repeats:
+        return []
+    (job, period), risk = repeats[0]
+    name = _name(job, [period.key.time])
+    warning = f"this run repeats {name}" if is_single else f"this repeats {name} of {job.name}"
+    warning += f", which {risk}"
+    if more := len(repeats) - 1:
+        warning += f", and {more:,} more such {'period' if more == 1 else 'periods'}"
+    if refuse:
+        raise Conflict(warning, code=REPEATS_WORK)
+    return [warning]
+
+
+def _describe_risk(period: Period) -> str | None:
+    if period.state is PeriodState.DONE:
+        return "is done"
+    if period.may_be_done:
+        return "may be done"
+    return "has an unfinished run" if period.reason is Cause.RUNNING else None
+
+
+def warn_of_trigger(
+    reader: PeriodReader, job: Job, run: Execution, *, refuse_repeat: bool
+) -> list[str]:
     """Warn if a trigger repeats a period, or will not count for a latest period that is not done.
 
-    ``run`` must not be stored yet.
+    ``run`` must not be stored yet. Raises like ``warn_of_repeats``.
     """
+    if run.original_fire_time is not None:
+        (period,) = reader.load_periods(job, [period_key(job.spec, run)]).values()
+        return warn_of_repeats([Entry(job, period)], refuse=refuse_repeat, is_single=True)
     if run.is_custom:
         return []
-    if run.original_fire_time is not None:
-        (period,) = reader.load_periods(job, [PeriodKey(run.logical_time)]).values()
-        if period.state is PeriodState.DONE:
-            problem = "is done"
-        elif period.state is PeriodState.UNCERTAIN:
-            problem = "may be done"
-        elif period.reason is Cause.RUNNING:
-            problem = "has an unfinished run"
-        else:
-            return []
-        return [f"this run repeats {_name(job, [period.key.time])}, which {problem}"]
     if job.spec.schedule.is_on_demand or job.spec.target.uses_since:
         return []
     latest = find_latest_period(reader, job)
@@ -68,7 +96,7 @@ def warn_of_change(
                 f"this skips {_name(job, [skipped])}, but not the unfinished run for "
                 f"{_format(job, last.logical_time)}, which you can cancel"
             )
-        found += _describe_effect(job, effect)
+        found += _describe_effect(before.job, job, effect)
     return found
 
 
@@ -91,9 +119,10 @@ def warn_of_uncertain(count: int) -> list[str]:
     ]
 
 
-def _describe_effect(job: Job, effect: Effect) -> Iterator[str]:
+def _describe_effect(old: Job, job: Job, effect: Effect) -> Iterator[str]:
     if effect.repeat:
-        was, again = (_format(job, time) for time in effect.repeat)
+        # Each time is shown in its schedule's zone, where it has the date that the job sends.
+        was, again = _format(old, effect.repeat[0]), _format(job, effect.repeat[1])
         yield (
             f"the job was due {effect.span} at {was}, and runs again at {again}; to skip that run "
             f"after this change, use `tocsin jobs mark {job.name} skipped {again} --downstream`"

@@ -51,7 +51,9 @@ class IncidentRetryService(ScopedService):
         self._incidents = incidents
         self._scheduler = scheduler
 
-    async def retry(self, ref: str, data: object) -> BulkRetryResult:
+    async def retry(
+        self, ref: str, data: object, *, refuse_repeat: bool = False
+    ) -> BulkRetryResult:
         """Schedule the retries of an open or closed incident, oldest first; a dry run only counts.
 
         Raises ``InvalidInput`` for an invalid request, and ``NotFound`` for an unknown incident.
@@ -87,7 +89,10 @@ class IncidentRetryService(ScopedService):
             repeat_uncertain=bool(fields.get("repeat_uncertain")),
         )
         result, _ = await self._scheduler.with_scope(self._scope).schedule(
-            selection, interval=interval, dry_run=bool(fields.get("dry_run"))
+            selection,
+            interval=interval,
+            dry_run=bool(fields.get("dry_run")),
+            refuse_repeat=refuse_repeat and not fields.get("repeat_uncertain"),
         )
         return result
 

@@ -13,6 +13,8 @@ from tocsin.domain.executions.model import ErrorKind, Execution, Reason, State
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.model import Job, JobStatus
 from tocsin.domain.periods.repeats import find_duplicate_run, is_range_lost
+from tocsin.domain.periods.tracking import Entry
+from tocsin.domain.periods.warnings import warn_of_repeats
 from tocsin.services.common.durations import read_optional_duration
 from tocsin.services.common.idempotency import IdempotencyKey
 from tocsin.services.common.instants import read_instant
@@ -77,7 +79,7 @@ class RetryService(ScopedService):
         self._jobs = jobs
         self._scheduler = scheduler
 
-    async def retry(self, data: object) -> BulkRetryResult:
+    async def retry(self, data: object, *, refuse_repeat: bool = False) -> BulkRetryResult:
         """Retry the failed executions that match a filter, oldest first; a dry run only counts.
 
         Done, unfinished and uncertain periods are left out, so repeating a request is safe.
@@ -91,17 +93,19 @@ class RetryService(ScopedService):
             await self._select_failures(query, fields),
             interval=interval,
             dry_run=bool(fields.get("dry_run")),
+            refuse_repeat=refuse_repeat and not fields.get("repeat_uncertain"),
         )
         return result
 
     async def retry_execution(
-        self, ref: str, *, key: str | None = None
+        self, ref: str, *, key: str | None = None, refuse_repeat: bool = False
     ) -> tuple[RequestedExecution, BulkRetryResult | None]:
         """Retry a finished execution, or return the retry of its period that is under way.
 
         A skipped range is a bulk retry of its periods: this returns the first, and the counts.
         Raises ``NotFound`` if the execution or its job no longer exists, and ``Conflict`` if the
-        execution is unfinished, a retry of it has succeeded, or the job is cancelled.
+        execution is unfinished, a retry of it has succeeded, the job is cancelled, or
+        ``refuse_repeat`` is set and the period of an unsuccessful execution may be done.
         """
         executions = self._executions.with_scope(self._scope)
         before, job = await executions.prepare_retry(ref)
@@ -121,15 +125,20 @@ class RetryService(ScopedService):
         covering = list(filter(None, duplicates))
         wanted = [repeat for repeat, run in zip(periods, duplicates, strict=True) if run is None]
         if wanted and (len(periods) == 1 or not is_runnable(job)):
-            return await executions.retry_period(wanted[0], keyed=keyed), None
+            # To name a success is to ask for its repeat.
+            entries = [] if before.state is State.SUCCEEDED else [Entry(job, wanted[0].period)]
+            warnings = warn_of_repeats(entries, refuse=refuse_repeat, is_single=True)
+            requested = await executions.retry_period(wanted[0], keyed=keyed)
+            return replace(requested, warnings=() if requested.replayed else warnings), None
         result, added = await self._scheduler.with_scope(self._scope).schedule(
             RetrySelection(periods=wanted, jobs={job.id: job}),
             interval=DEFAULT_INTERVAL,
             keyed=keyed,
+            refuse_repeat=refuse_repeat,
         )
         counts = result if len(periods) > 1 else None
         if added:
-            return added[0], counts
+            return replace(added[0], warnings=result.warnings), counts
         if running := next((execution for execution in covering if execution.live), None):
             under_way = await executions.get(running.id)
             return RequestedExecution(execution=under_way, replayed=True), counts

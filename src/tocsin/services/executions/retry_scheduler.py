@@ -13,6 +13,8 @@ from tocsin.domain.jobs.model import DeliveryMode, Job, Overlap
 from tocsin.domain.periods.repeats import Repeat, is_range_lost, select_undone
 from tocsin.domain.periods.reruns import Consent, ExclusionReason, find_exclusion_reason
 from tocsin.domain.periods.state import has_unknown_outcome
+from tocsin.domain.periods.tracking import Entry
+from tocsin.domain.periods.warnings import warn_of_repeats
 from tocsin.services.common.idempotency import IdempotencyKey
 from tocsin.services.common.scope import ScopedService
 from tocsin.services.executions.service import ExecutionService, RequestedExecution, RetryTiming
@@ -47,6 +49,7 @@ class BulkRetryResult:
     started: int = 0
     left_out: int = 0
     """Periods that cannot be retried now, usually because their job's queue is full."""
+    warnings: Sequence[str] = ()
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -117,10 +120,12 @@ class RetryScheduler(ScopedService):
         interval: Millis | None,
         dry_run: bool = False,
         keyed: IdempotencyKey | None = None,
+        refuse_repeat: bool = False,
     ) -> tuple[BulkRetryResult, Sequence[RequestedExecution]]:
         """Schedule one retry per ``interval``, or all at once; a dry run only counts.
 
         The retries of a job that does not allow overlap queue. ``keyed`` is stored with the first.
+        With ``refuse_repeat``, raises ``Conflict`` if one of the periods may be done.
         """
         jobs, job_ids = selection.jobs, [repeat.execution.job_id for repeat in selection.periods]
         fitting = await self._limit_to_queue_space(selection.periods, jobs)
@@ -134,6 +139,10 @@ class RetryScheduler(ScopedService):
                 jobs[job_id].spec.delivery is DeliveryMode.AT_MOST_ONCE for job_id in job_ids
             ),
             uncertain=selection.uncertain,
+            warnings=warn_of_repeats(
+                [Entry(jobs[run.job_id], period) for run, period in fitting],
+                refuse=refuse_repeat and not dry_run,
+            ),
         )
         if dry_run:
             return result, ()

@@ -243,12 +243,12 @@ class ExecutionService(AuditedService[_Store]):
     # --- triggering, retrying and cancelling
 
     async def trigger(
-        self, ref: str, data: object, *, key: str | None = None
+        self, ref: str, data: object, *, key: str | None = None, refuse_repeat: bool = False
     ) -> RequestedExecution:
         """Run a job now, even if paused or completed; ``key`` is an idempotency key.
 
         Raises ``InvalidInput`` unless ``data`` is a valid ``TriggerIn``, ``NotFound`` for
-        an unknown job, and ``Conflict`` for a cancelled job.
+        an unknown job, and ``Conflict`` for a cancelled job or a refused repeat.
         """
         view = await self.get_job(ref)
         job, request, now = view.job, validate_input(TriggerIn, data), self._now()
@@ -266,7 +266,7 @@ class ExecutionService(AuditedService[_Store]):
         is_alone = False
         if text is not None or not job.spec.schedule.is_on_demand:
             execution, warnings, is_alone = await self._store.read_periods(
-                partial(_place_trigger, job, execution, text), now=now
+                partial(_place_trigger, job, execution, text, refuse_repeat), now=now
             )
         if text is not None and not execution.is_custom:
             named = NamedPeriod(key=PeriodKey(execution.logical_time), supersedes=True)
@@ -497,7 +497,7 @@ class ExecutionService(AuditedService[_Store]):
 
 
 def _place_trigger(
-    job: Job, run: Execution, fire_time: str | None, reader: PeriodReader
+    job: Job, run: Execution, fire_time: str | None, refuse_repeat: bool, reader: PeriodReader
 ) -> tuple[Execution, list[str], bool]:
     """Return a triggered run in the period that ``fire_time`` names, and the warnings about it.
 
@@ -507,7 +507,7 @@ def _place_trigger(
         run = name_period(reader, job, run, fire_time)
     # An unscheduled job may have followers in a batch that is not stored completely.
     may_start = job.spec.schedule.is_on_demand or job.spec.after or reader.list_children(job.id, 1)
-    return run, warn_of_trigger(reader, job, run), not may_start
+    return run, warn_of_trigger(reader, job, run, refuse_repeat=refuse_repeat), not may_start
 
 
 def _admit(execution: Execution, job: Job, live: LiveCounts) -> OverlapDecision:

@@ -17,6 +17,7 @@ from tocsin.domain.claims.misfire_and_overlap import (
 from tocsin.domain.claims.queue_limits import admit_trigger
 from tocsin.domain.errors import Forbidden, NotFound, QueueFull, StoreError
 from tocsin.domain.executions.model import Execution, Reason, State, TriggerKind, execution_id
+from tocsin.domain.executions.run_context import update_context
 from tocsin.domain.hooks.model import DELIVERY, Hook, hash_text, new_token
 from tocsin.domain.hooks.refusals import Refusal, RefusalReason
 from tocsin.domain.instant import MINUTE, Millis
@@ -119,6 +120,7 @@ class HookService(AuditedService[_Store]):
         """
         now, caller = self._now(), self.with_scope(scope)
         due = manual_execution(job, TriggerKind.MANUAL, "", now, None, params=delivery.params)
+        due = replace(due, context=update_context(due.context, delivered=True))
         salt, review = self._new_id(), partial(IndirectChanges.of(caller).review_run, job, due)
         indirect = await self._retries.run(f"review {job.id}", review)
 

@@ -13,6 +13,7 @@ from sqlalchemy import (
     Select,
     bindparam,
     case,
+    func,
     literal_column,
     or_,
     select,
@@ -22,10 +23,11 @@ from sqlalchemy import (
 
 from tocsin.domain.executions.model import ErrorKind, Execution, Reason, State, TriggerKind
 from tocsin.domain.executions.run_context import context_from_text, context_to_text
+from tocsin.domain.executions.unknown_outcomes import ABORTS, GATEWAY_ERRORS, NO_RESPONSE
 from tocsin.domain.instant import DAY, MAX_INSTANT, Millis
 from tocsin.domain.jobs.model import DeliveryMode, Job
 from tocsin.domain.periods.identity import PeriodKey
-from tocsin.domain.periods.state import ABORTS, GATEWAY_ERRORS, NO_RESPONSE, has_unknown_outcome
+from tocsin.domain.periods.state import has_unknown_outcome
 from tocsin.store.sql.common.id_lists import in_ids
 from tocsin.store.sql.common.ids import CHUNK, min_id_at_time, sorted_chunks
 from tocsin.store.sql.common.json_fields import json_ends_with, json_equals
@@ -41,6 +43,9 @@ UNCONFIRMED_READ = 1_000
 """Likewise, the calls that were sent and got no response."""
 
 NEWEST_READ = 10
+
+TRIGGERS_SEARCHED = 10_000
+"""How many of the newest executions are searched for runs by hand, which have no index."""
 
 MAX_RECORDED = 10_000
 """How many of the newest calls without a response keep their delivery mode through an edit."""
@@ -95,6 +100,21 @@ HAS_NO_RESPONSE = or_(
 _UNCONFIRMED = [query.where(text(UNSUCCESSFUL), HAS_NO_RESPONSE) for query in _WINDOWS]
 _WAS_AT_MOST_ONCE = json_equals(_run.context, "at_most_once", value=True)
 _UNCONFIRMED_BEFORE_EDIT = [query.where(_WAS_AT_MOST_ONCE) for query in _UNCONFIRMED]
+_WAS_HELD = or_(_run.attempt_count > 0, _run.owner.is_not(None))
+_FAILED_WINDOWS = [query.where(text(UNSUCCESSFUL), _WAS_HELD) for query in _WINDOWS]
+_IN_SEARCH = _run.job_id == bindparam("of"), _run.id < bindparam("high")
+_SEARCHED = select(_run.id).where(*_IN_SEARCH, _run.id >= bindparam("low"))
+_OLDEST_SEARCHED = _SEARCHED.order_by(_run.id.desc()).offset(TRIGGERS_SEARCHED).limit(1)
+_TRIGGERED = select(
+    *(_LIGHT["attempts"] if column.name == "attempts" else column for column in executions.columns)
+).where(
+    *_IN_SEARCH,
+    _run.id >= func.coalesce(_OLDEST_SEARCHED.correlate(None).scalar_subquery(), bindparam("low")),
+    or_(
+        (_run.trigger == TriggerKind.MANUAL.value) & _run.original_fire_time.is_(None),
+        _run.retry_of.is_not(None) & json_equals(_run.context, "extra", value=True),
+    ),
+)
 _EARLIEST = union_all(
     *(
         select(query.where(_run.id < bindparam("high")).order_by(order).limit(1).subquery())
@@ -197,6 +217,18 @@ def load_uncertain_calls(conn: Connection, job: Job, times: Sequence[Millis]) ->
     queries = _UNCONFIRMED if is_at_most_once else _UNCONFIRMED_BEFORE_EDIT
     calls = _load_following(conn, queries, job.id, times, UNCONFIRMED_READ)
     return [run for run in calls if has_unknown_outcome(job, run)]
+
+
+def load_failed_windows(conn: Connection, job_id: str, times: Sequence[Millis]) -> list[Execution]:
+    """Implement ``PeriodReader.list_failed_windows``."""
+    return _load_following(conn, _FAILED_WINDOWS, job_id, times, UNCONFIRMED_READ)
+
+
+def load_triggered_runs(
+    conn: Connection, job_id: str, first: Millis, last: Millis
+) -> list[Execution]:
+    """Implement ``PeriodReader.list_triggered_runs``."""
+    return _fetch(conn, _TRIGGERED, job_id, first, last)
 
 
 def record_delivery_mode(conn: Connection, job_id: str, *, at_most_once: bool) -> None:

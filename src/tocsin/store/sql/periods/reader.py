@@ -16,6 +16,7 @@ from tocsin.domain.instant import DAY, Millis
 from tocsin.domain.jobs.model import Job
 from tocsin.domain.monitors.model import Monitor
 from tocsin.domain.monitors.state import Outage
+from tocsin.domain.periods.doubts import add_doubts
 from tocsin.domain.periods.identity import PeriodKey, group_by_period, period_key
 from tocsin.domain.periods.marks import Mark, Pause
 from tocsin.domain.periods.reader import KeyPage, MonitorRecord, PeriodReader
@@ -41,11 +42,13 @@ from tocsin.store.sql.dependencies.unfinished_starts import (
 )
 from tocsin.store.sql.executions.missing_history import moving_until
 from tocsin.store.sql.executions.period_runs import (
+    load_failed_windows,
     load_last_start,
     load_newest_runs,
     load_newest_successes,
     load_runs,
     load_runs_of_jobs,
+    load_triggered_runs,
     load_uncertain_calls,
     load_windows,
 )
@@ -107,7 +110,7 @@ class SqlPeriodReader(PeriodReader):
             preloaded, runs = self._runs.get(job.id, ((), ()))
             if not all(key in preloaded for key in missing):
                 runs = load_runs(self._conn, job.id, missing)
-            known |= load_periods(
+            derived = load_periods(
                 self._conn,
                 job,
                 missing,
@@ -117,6 +120,7 @@ class SqlPeriodReader(PeriodReader):
                 upgraded_at=self.upgraded_at,
                 now=self.now,
             )
+            known |= add_doubts(self, job, derived)
         return {key: known[key] for key in keys}
 
     @override
@@ -217,6 +221,19 @@ class SqlPeriodReader(PeriodReader):
     @override
     def list_later_windows(self, job: Job, time: Millis) -> Sequence[Execution]:
         return load_windows(self._conn, job, [time])
+
+    @override
+    def list_failed_windows(self, job: Job, times: Sequence[Millis]) -> Sequence[Execution]:
+        return load_failed_windows(self._conn, job.id, times)
+
+    @override
+    def list_triggered_runs(self, job: Job, first: Millis, last: Millis) -> Sequence[Execution]:
+        return load_triggered_runs(self._conn, job.id, first, last)
+
+    @override
+    def load_inputs(self, run: Execution) -> Execution:
+        row = self._conn.execute(_BY_ID, {"key": run.id}).first()
+        return (row and try_decode_execution(row)) or run
 
     @override
     def last_start(self, job: Job) -> Millis | None:

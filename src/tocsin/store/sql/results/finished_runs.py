@@ -10,8 +10,9 @@ from functools import partial
 
 from tocsin.domain.alerts.rules_and_silences import NO_LIMITS, RunLimits
 from tocsin.domain.executions.finished_runs import Outcomes
-from tocsin.domain.executions.model import Execution, State
+from tocsin.domain.executions.model import Execution
 from tocsin.domain.instant import Millis
+from tocsin.domain.periods.doubts import can_have_worked
 from tocsin.domain.reliability.counts import JobLookup
 from tocsin.store.port.dependencies import DependencyChanges
 from tocsin.store.sql.alerts.output_messages import queue_output_messages
@@ -60,7 +61,9 @@ def record_outcomes(
     """
     conn = tx.conn
     if extra := [
-        run for run in runs if run.context and run.context.extra and run.state is State.SUCCEEDED
+        run
+        for run in runs
+        if run.context and run.context.extra and not run.live and can_have_worked(run)
     ]:
         runs = [*runs, *flag_latest_periods_for_check(tx, extra)]
     ended = Outcomes(runs, running, partial(counts_for_job, tx))

@@ -1,0 +1,35 @@
+"""The question before a command that may do a period's work twice."""
+
+from typing import TYPE_CHECKING, Any
+
+import typer
+
+from tocsin.cli.common.failure import CommandFailed
+from tocsin.cli.display.output import error_console, single_line
+from tocsin.cli.remote.errors import ApiError
+from tocsin.cli.remote.operations import is_interactive
+
+if TYPE_CHECKING:
+    from tocsin.cli.remote.client import Client
+
+
+def post_after_asking(client: "Client", path: str, **options: Any) -> Any:
+    """Send a request that starts runs. At a terminal, ask first if it may repeat work.
+
+    Raises ``CommandFailed`` on a no. A script gets the server's warning instead of the question.
+    """
+    if is_interactive():
+        try:
+            return client.call("POST", path, params={"refuse_repeat": "true"}, **options)
+        except ApiError as error:
+            if error.problem.get("code") == "repeats_work":
+                _confirm(single_line(error.problem["detail"]))
+            elif not (error.status == 422 and "refuse_repeat" in str(error.problem)):
+                raise  # Otherwise the server is an older one, which can only warn.
+    return client.call("POST", path, **options)
+
+
+def _confirm(risk: str) -> None:
+    error_console().print(f"{risk[:1].upper()}{risk[1:]}.", markup=False, highlight=False)
+    if not typer.confirm("The work may be done twice. Run it anyway?", err=True):
+        raise CommandFailed("nothing was started")

@@ -1,0 +1,219 @@
+"""Whether any call can have done the work of a period that is not done.
+
+``find_doubt`` is the one rule for that. A period with a doubt has the status Check, so Repair does
+not preselect it, a plain repair leaves it out, and a retry or a backfill warns. Its state does not
+change. To add a reason, add a ``DoubtKind``, a function in ``_FINDERS``, and its description.
+"""
+
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import suppress
+from functools import cached_property
+
+import msgspec
+from msgspec.structs import replace
+
+from tocsin.domain.calls.placeholders import DATE_NAMES
+from tocsin.domain.executions.model import ErrorKind, Execution, State
+from tocsin.domain.executions.run_context import NO_CONTEXT
+from tocsin.domain.executions.since_windows import find_window, window_includes
+from tocsin.domain.executions.unknown_outcomes import may_have_worked, was_aborted
+from tocsin.domain.instant import MAX_INSTANT, Millis
+from tocsin.domain.jobs.model import DeliveryMode, Job, JobStatus, Track
+from tocsin.domain.jobs.parameters import with_defaults
+from tocsin.domain.periods.identity import PeriodKey, find_trigger_id
+from tocsin.domain.periods.marks import MarkKind
+from tocsin.domain.periods.reader import PeriodReader
+from tocsin.domain.periods.state import Cause, Doubt, DoubtKind, Period, PeriodState, Status
+from tocsin.domain.periods.tracking import find_track, tracks_schedule
+
+_NOT_DONE = frozenset({PeriodState.OPEN, PeriodState.DROPPED})
+
+
+class _History:
+    """What the periods of one job share. Each part is read when the first period needs it."""
+
+    def __init__(self, reader: PeriodReader, job: Job, periods: Sequence[Period]) -> None:
+        self.reader, self.job, self._periods = reader, job, periods
+
+    def is_strict(self, period: Period) -> bool:
+        """Whether a period is tracked, or its job must never repeat a call."""
+        if self.job.spec.delivery is DeliveryMode.AT_MOST_ONCE:
+            return True
+        return self._tracks_schedule if period.key.is_regular else self._tracks_triggers
+
+    def find_end_of_search(self, period: Period) -> Millis:
+        """Return until when a run by hand sends what a period's run sends.
+
+        A trigger of a job with a date or time placeholder sends the present one. From the next
+        scheduled time on, that stands for a later period.
+        """
+        if self._is_dated and period.key.is_regular:
+            with suppress(ValueError):  # An unknown time zone must not fail the transaction.
+                return self.job.spec.schedule.next_after(period.key.time) or MAX_INSTANT
+        return MAX_INSTANT
+
+    @cached_property
+    def triggered(self) -> Mapping[object, Sequence[Execution]]:
+        """The triggered runs since the first period that have not clearly failed, by inputs."""
+        first = min(period.key.time for period in self._periods)
+        last = max(map(self.find_end_of_search, self._periods))
+        by_inputs: dict[object, list[Execution]] = {}
+        for run in self.reader.list_triggered_runs(self.job, first, last):
+            if run.live or can_have_worked(run):
+                by_inputs.setdefault(_identify_inputs(self.job, run), []).append(run)
+        return by_inputs
+
+    @cached_property
+    def windows(self) -> Sequence[Execution]:
+        """The unsuccessful runs that may have done the windows that follow the periods."""
+        times = sorted(period.key.time for period in self._periods)
+        return list(filter(can_have_worked, self.reader.list_failed_windows(self.job, times)))
+
+    @cached_property
+    def _tracks_schedule(self) -> bool:
+        return tracks_schedule(self.reader, self.job)
+
+    @cached_property
+    def _tracks_triggers(self) -> bool:
+        return find_track(self.reader, self.job) is Track.EVERY
+
+    @cached_property
+    def _is_dated(self) -> bool:
+        names = (name for _, name in self.job.spec.target.placeholders())
+        return any(name.startswith(("fire_time", *DATE_NAMES)) for name in names)
+
+
+def add_doubts(
+    reader: PeriodReader, job: Job, periods: Mapping[PeriodKey, Period]
+) -> dict[PeriodKey, Period]:
+    """Return a job's periods, each with its doubt if it has one."""
+    found = dict(periods)
+    undone = [period for period in periods.values() if period.state in _NOT_DONE]
+    if undone and not (job.spec.schedule.is_once or job.status is JobStatus.CANCELLED):
+        history = _History(reader, job, undone)
+        found |= {
+            period.key: replace(period, doubt=doubt)
+            for period in undone
+            if (doubt := find_doubt(history, period))
+        }
+    return found
+
+
+def find_doubt(history: _History, period: Period) -> Doubt | None:
+    """Return the newest reason why a period's work may be done, preferring one that needs a check.
+
+    What happened before the upgrade to format 7 does not count.
+    """
+    doubts = [doubt for find in _FINDERS for doubt in find(history, period)]
+    if not doubts or (upgraded_at := history.reader.upgraded_at()) is None:
+        return None
+    return max(
+        (doubt for doubt in doubts if doubt.at >= upgraded_at),
+        key=lambda doubt: (doubt.kind is not DoubtKind.REPEATABLE_CALL, doubt.at),
+        default=None,
+    )
+
+
+def can_have_worked(run: Execution) -> bool:
+    """Whether a finished run has succeeded, or has made a call that may have done its work."""
+    return (
+        run.state is State.SUCCEEDED or _lost_call(run) or any(map(may_have_worked, run.attempts))
+    )
+
+
+def needs_mark_after_extra_runs(job: Job, latest: Period, extra: Sequence[Execution]) -> bool:
+    """Whether to mark a job's latest period after ``extra`` runs that can have worked.
+
+    The mark keeps the doubt once the history of a success has expired. It also takes the place of
+    a waiting run that must never repeat a call, which its parents would otherwise start.
+    """
+    if all(find_window(run) and run.logical_time < latest.key.time for run in extra):
+        return False
+    if latest.awaits_parents:
+        is_since = any(run.fire_time > latest.key.time for run in extra)
+        is_concerned = is_since or latest.reason is Cause.BLOCKED
+        return is_concerned and job.spec.delivery is DeliveryMode.AT_MOST_ONCE
+    has_succeeded = any(run.state is State.SUCCEEDED for run in extra)
+    return has_succeeded and replace(latest, doubt=None).status is Status.NOT_DONE
+
+
+def _lost_call(run: Execution) -> bool:
+    # A node claims a run shortly before it is due, and sends nothing until then.
+    return was_aborted(run) and (run.finished_at or 0) >= run.due
+
+
+def _find_own_calls(history: _History, period: Period) -> Iterator[Doubt]:
+    for run in period.runs:
+        if run.state is not State.SUCCEEDED and can_have_worked(run):
+            is_strict, at = history.is_strict(period), run.finished_at or 0
+            if is_strict or period.status is not Status.SKIPPED:
+                is_repeatable = not is_strict and _is_retried(history.job, run)
+                yield Doubt(DoubtKind.REPEATABLE_CALL if is_repeatable else DoubtKind.CALL, at)
+
+
+def _is_retried(job: Job, run: Execution) -> bool:
+    """Whether a job's own policy repeats each of a run's calls that may have worked."""
+    return not _lost_call(run) and all(
+        attempt.error_kind is ErrorKind.LOST
+        or job.spec.target.is_retryable(attempt, job.spec.retry)
+        for attempt in filter(may_have_worked, run.attempts)
+    )
+
+
+def _find_later_windows(history: _History, period: Period) -> Iterator[Doubt]:
+    if history.job.spec.target.uses_since and period.is_usual and period.is_undone:
+        own = {run.id for run in period.runs}
+        for run in history.windows if history.is_strict(period) else ():
+            if run.id not in own and window_includes(run, period.key.time):
+                yield Doubt(DoubtKind.LATER_WINDOW, run.finished_at or 0)
+
+
+def _find_earlier_success(history: _History, period: Period) -> Iterator[Doubt]:
+    """Find the success, or the mark as done, after which a repeat has failed."""
+    key, run = period.key, period.decided_by
+    if run is None or run.original_fire_time is None:
+        return
+    mark = history.reader.load_marks(history.job.id, key.time, key.time).get(key)
+    if (mark and mark.kind is MarkKind.DONE) or any(
+        earlier.state is State.SUCCEEDED for earlier in period.runs
+    ):
+        yield Doubt(DoubtKind.EARLIER_SUCCESS, run.finished_at or 0)
+
+
+def _find_runs_by_hand(history: _History, period: Period) -> Iterator[Doubt]:
+    job, key = history.job, period.key
+    if period.reason is Cause.EXTRA_RUN and period.mark:  # The mark outlasts the run's history.
+        yield Doubt(DoubtKind.RUN_BY_HAND, period.mark.at)
+    # What a trigger of a job with `{{ since }}` does follows from its window instead.
+    has_window = job.spec.target.uses_since and period.is_usual
+    if has_window or not (period.is_undone and history.is_strict(period) and history.triggered):
+        return
+    first = None if key.is_regular else next(reversed(period.runs), None)
+    if first is not None and first.input is not None:
+        first = history.reader.load_inputs(first)
+    end = history.find_end_of_search(period)
+    for run in history.triggered.get(_identify_inputs(job, first), ()):
+        # Deliveries without parameters all look alike, although each stands for another event.
+        is_other_event = (run.context or NO_CONTEXT).delivered and not run.is_custom
+        is_own = find_trigger_id(run) == key.trigger_id
+        if key.time < run.fire_time < end and not (is_own or is_other_event):
+            yield Doubt(DoubtKind.RUN_BY_HAND, run.fire_time)
+
+
+def _identify_inputs(job: Job, run: Execution | None) -> object:
+    """Return a value that runs with the same parameters and body share; ``None`` is a usual run."""
+    params = with_defaults(job.spec.params, run.context.params if run and run.context else None)
+    body: object = run.input if run else None
+    if isinstance(body, str):
+        # A long body is represented by its size, so two long ones of one size count as the same.
+        with suppress(msgspec.DecodeError):
+            body = msgspec.json.encode(msgspec.json.decode(body), order="sorted")
+    return frozenset(params.items()), body
+
+
+_FINDERS: Sequence[Callable[[_History, Period], Iterator[Doubt]]] = (
+    _find_own_calls,
+    _find_later_windows,
+    _find_earlier_success,
+    _find_runs_by_hand,
+)

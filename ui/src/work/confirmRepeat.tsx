@@ -1,0 +1,32 @@
+import { Text } from "@mantine/core";
+import { modals } from "@mantine/modals";
+import { ApiError } from "../api/problem";
+import { formatWarning } from "../lib/text";
+
+/**
+ * Sends a request that starts runs, and asks first if the server finds that it may repeat work.
+ * Resolves to `null` if the user declines.
+ */
+export async function confirmRepeat<Result>(
+  send: (refuseRepeat: boolean) => Promise<Result>,
+): Promise<Result | null> {
+  try {
+    return await send(true);
+  } catch (error) {
+    if (!(error instanceof ApiError && error.code === "repeats_work")) throw error;
+    return (await ask(error.message)) ? send(false) : null;
+  }
+}
+
+function ask(risk: string): Promise<boolean> {
+  return new Promise((resolve) => {
+    modals.openConfirmModal({
+      title: "The work may be done twice",
+      children: <Text size="sm">{formatWarning(risk)}.</Text>,
+      labels: { confirm: "Run anyway", cancel: "Cancel" },
+      zIndex: 300, // Above the dialog that has sent the request.
+      onConfirm: () => resolve(true),
+      onClose: () => resolve(false),
+    });
+  });
+}
