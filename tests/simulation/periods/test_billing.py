@@ -15,22 +15,42 @@ from tests.support.scale import scaled
 
 JOBS = ("load", "bill", "mail")
 DAYS = range(12, 18)
+SKIP = {"overlap": "skip"}
 
 
 class Operator(Site):
     async def begin(self, seed):
         self.seed, self.rng, self.log = seed, random.Random(seed), []
-        self.paused, self.excused, self.by_hand, self.wished = set(), set(), {}, set()
+        self.paused, self.excused, self.by_hand, self.wished = {}, set(), {}, set()
+        self.deploying = []
         self.ids = {
-            "load": (await self.add_job("load", NIGHTLY, **DATED))["id"],
-            "bill": (await self.add_job("bill", after=["load"], **DATED, **ONCE))["id"],
+            "load": (await self.add_job("load", NIGHTLY, **DATED, **SKIP))["id"],
+            "bill": (await self.add_job("bill", after=["load"], **DATED, **ONCE, **SKIP))["id"],
             "mail": (await self.add_job("mail", after=["bill"], **DATED))["id"],
         }
 
     def before_night(self, day):
         self.broken = {job for job in JOBS if self.rng.random() < 0.3}
-        self.excused |= {(job, day) for job in self.paused}
+        self.excused |= {(job, day) for job, times in self.paused.items() if times == "skipped"}
         self.log.append(f"night {day}, broken {sorted(self.broken)}")
+
+    async def begin_night(self, day):
+        """Just before the runs: pause a job for a deploy, or redo yesterday with a slow call."""
+        job, habit = self.rng.choice(JOBS), self.rng.choice(["", "", "deploy", "overlap"])
+        self.log.append(f"{habit} {job}")
+        if habit == "deploy" and job not in self.paused:
+            self.deploying.append(self.ids[job])
+            await self.post(f"/jobs/{self.ids[job]}/pause")
+        elif habit == "overlap" and day > DAYS[0]:
+            self.slow.add(job)
+            path, body = f"/jobs/{self.ids[job]}/trigger", {"fire_time": f"2027-01-{day - 1}"}
+            status, run = await self.send("POST", path, body)
+            self.wished |= {run["id"]} if status < 300 else set()
+
+    async def end_night(self):
+        self.slow.clear()
+        while self.deploying:
+            await self.post(f"/jobs/{self.deploying.pop()}/resume")
 
     async def work(self):
         for _ in range(2):
@@ -67,10 +87,11 @@ class Operator(Site):
             await self.mark(ref, self.rng.choice(["done", "skipped"]), period["id"])
 
     async def do_pause_or_resume(self, job, ref):
-        self.paused ^= {job}
-        await self.keep_the_past(
-            self.act(f"/jobs/{ref}/{'pause' if job in self.paused else 'resume'}")
-        )
+        if self.paused.pop(job, None):
+            await self.keep_the_past(self.act(f"/jobs/{ref}/resume"))
+        else:
+            self.paused[job] = self.rng.choice(["owed", "owed", "skipped"])
+            await self.keep_the_past(self.act(f"/jobs/{ref}/pause", {"times": self.paused[job]}))
 
     async def do_edit(self, job, ref):
         edits = [
@@ -125,9 +146,14 @@ def test_no_date_is_billed_twice_or_forgotten(first_seed):
             for operator in operators:
                 operator.before_night(day)
             if day != 14:  # Tocsin is down from then until the next morning.
-                times = ("09:00",) if day == 15 else ("02:00", "03:00", "09:00")
-                await operators[0].visit(*(f"01-{day}T{time}" for time in times))
+                if day != 15:
+                    await operators[0].go(f"01-{day}T01:59:50")
+                    await asyncio.gather(*(operator.begin_night(day) for operator in operators))
+                    await operators[0].visit(f"01-{day}T02:00:10", f"01-{day}T03:00")
+                    await asyncio.gather(*(operator.end_night() for operator in operators))
+                await operators[0].visit(f"01-{day}T09:00")
                 await asyncio.gather(*(operator.work() for operator in operators))
+        await world.review_pauses()
         for operator in operators:
             await operator.judge()
 

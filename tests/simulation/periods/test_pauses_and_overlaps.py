@@ -12,7 +12,7 @@ from tests.simulation.periods.world import at, rfc3339
 async def pass_nights(site, *days):
     for day in days:
         await site.go(f"01-{day}T04:00")
-        await site.world.deployment._stores[-1].review_undone(now=site.world.deployment.clock.now())
+        await site.world.review_pauses()
         await asyncio.sleep(90)
 
 

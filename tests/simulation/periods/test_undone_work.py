@@ -170,7 +170,7 @@ async def test_a_rule_loses_times_and_a_person_skips_them(site):
     await site.act("/jobs/bill/resume")
     await site.press_repair("bill")
     assert site.days("bill") == [12, 13]
-    await site.act("/jobs/bill/pause")
+    await site.act("/jobs/bill/pause", {"times": "skipped"})
     await site.visit("01-14T03:00")
     await site.act("/jobs/bill/resume")
     await site.repair("mail")

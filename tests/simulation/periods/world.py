@@ -98,6 +98,10 @@ class World:
             await self.go(time)
             await asyncio.sleep(STEP)
 
+    async def review_pauses(self):
+        """Do now what this node does only hourly, and not at all in the time that it skips."""
+        await self.deployment._stores[-1].review_undone(now=self.deployment.clock.now())
+
     async def kill(self):
         await self.deployment.stop(self.deployment.running[0], graceful=False)
         for namespace in self.namespaces.values():
