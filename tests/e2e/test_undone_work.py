@@ -193,6 +193,30 @@ def test_resuming_offers_the_deliveries_that_the_pause_dropped(look, node, defin
     assert done["deploy"] == ["1", "2", "3"]
 
 
+def test_a_pause_asks_about_its_times_and_resuming_offers_to_run_them(look, node, define, done):
+    fields = {"schedule": {"every": "2s"}, "track": "every", "overlap": "allow"}
+    node.create([define("meter", "{{ fire_time }}", **fields)])
+    page = look.open("/jobs/meter")
+    page.get_by_role("button", name="Pause", exact=True).tap()
+    dialog = page.get_by_role("dialog")
+    expect(dialog.get_by_role("radio", name="Owed")).to_be_checked()
+    assert_plain_dialog(look)
+    dialog.get_by_role("button", name="Pause").tap()
+
+    def count_owed():
+        return sum(period["owed"] for period in node.get("/jobs/meter/periods")["items"])
+
+    wait_until(lambda: count_owed() > 1, "two times pass")
+    page.get_by_role("button", name="Resume").tap()
+    expect(dialog).to_contain_text("fell in the pause")
+    assert_plain_dialog(look)
+    dialog.get_by_role("button", name="Run…").tap()
+    finish_repair(page, node.get("/undone", job="meter")["total"])
+    assert node.get("/undone", job="meter")["total"] == 0
+    assert len(set(done["meter"])) == len(done["meter"])
+    node.post("/jobs/meter/cancel", expect=200)
+
+
 def test_closing_an_incident_offers_a_mark(look, node, done):
     page = open_incident(look, node, "fees")
     page.get_by_role("button", name="Close").tap()

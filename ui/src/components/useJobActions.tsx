@@ -7,7 +7,7 @@ import { useSession } from "../api/session";
 import type { Action } from "../lib/permissions";
 import { capitalize, count } from "../lib/text";
 import { openWorkDialog } from "../work/dialog";
-import { offerRepair } from "../work/offers";
+import { findTracked, offerRepair } from "../work/offers";
 import { applyToEach, describeSelection } from "./applyToEach";
 import { askForNote } from "./askForNote";
 import { confirmShortcut } from "./confirmShortcut";
@@ -18,6 +18,7 @@ export interface JobRef {
   name: string;
   delivery?: string;
   paused_until?: string | null;
+  next_fire_at?: string | null;
 }
 
 export type JobAction = "trigger" | "pause" | "resume" | "skip" | "unskip" | "remove";
@@ -85,11 +86,11 @@ export function useJobActions(onDone?: (action: JobAction, done: readonly JobRef
     { quiet = false, pause }: { quiet?: boolean; pause?: JobPauseIn } = {},
   ): Promise<void> {
     const labels = { noun: "job", progress: PROGRESS_LABELS[action], past: PAST_LABELS[action] };
-    const changed = await applyToEach(jobs, labels, (job) =>
-      action === "pause"
-        ? jobMutations.pause(job.id, { until: job.paused_until ?? null, ...pause })
-        : jobMutations[action](job.id),
-    );
+    const changed = await applyToEach(jobs, labels, (job) => {
+      if (action === "trigger") return jobMutations.trigger(job.id, {}, false);
+      if (action !== "pause") return jobMutations[action](job.id);
+      return jobMutations.pause(job.id, { until: job.paused_until ?? null, ...pause });
+    });
     // A note or an undo repeats the pause, which must keep its end.
     const done = changed.map((job) => (pause?.until ? { ...job, paused_until: pause.until } : job));
     await refresh();
@@ -97,6 +98,17 @@ export function useJobActions(onDone?: (action: JobAction, done: readonly JobRef
     onDone?.(action, done);
     if (!quiet) showSuccessToast(action, done);
     if (action === "resume" && refusal("retry") === null) await offerRepair(done);
+  }
+
+  /** Pauses jobs. If any would owe a scheduled time in the pause, asks about that first. */
+  async function pause(jobs: readonly JobRef[], until?: string): Promise<void> {
+    const end = until ? Date.parse(until) : Number.POSITIVE_INFINITY;
+    const due = jobs.filter((job) => job.next_fire_at && Date.parse(job.next_fire_at) < end);
+    const tracked = await findTracked(due);
+    const fields = until ? { until } : {};
+    if (tracked.length === 0) return run("pause", jobs, { pause: fields });
+    const { askAboutTimes } = await import("../work/owedTimes");
+    askAboutTimes(tracked, (times) => void run("pause", jobs, { pause: { ...fields, times } }));
   }
 
   function showSuccessToast(action: JobAction, done: readonly JobRef[]) {
@@ -122,7 +134,7 @@ export function useJobActions(onDone?: (action: JobAction, done: readonly JobRef
     const [first] = jobs;
     if (!first) return;
     if (UNDO[action]) {
-      void run(action, jobs);
+      void (action === "pause" ? pause(jobs) : run(action, jobs));
       return;
     }
     const subject = describeSelection(jobs, "job");
@@ -154,13 +166,10 @@ export function useJobActions(onDone?: (action: JobAction, done: readonly JobRef
 
   /** Runs the action of a keyboard shortcut, always after confirmation. */
   function runFromShortcut(action: keyof typeof SHORTCUT_EFFECTS, job: JobRef): void {
-    confirmShortcut(
-      capitalize(action),
-      job.name,
-      SHORTCUT_EFFECTS[action],
-      () => void run(action, [job]),
+    confirmShortcut(capitalize(action), job.name, SHORTCUT_EFFECTS[action], () =>
+      confirmAndRun(action, [job]),
     );
   }
 
-  return { confirmAndRun, run, runFromShortcut };
+  return { confirmAndRun, pause, run, runFromShortcut };
 }

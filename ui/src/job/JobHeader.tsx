@@ -43,7 +43,7 @@ export function JobHeader({ job }: { job: Job }) {
   const { refusal } = useSession();
   const connection = useConnection();
   const zone = useZone();
-  const { confirmAndRun, run, runFromShortcut } = useJobActions((action) => {
+  const { confirmAndRun, pause, runFromShortcut } = useJobActions((action) => {
     if (action === "remove") void navigate("/jobs");
   });
 
@@ -181,9 +181,7 @@ export function JobHeader({ job }: { job: Job }) {
                 <Menu.Item
                   leftSection={<IconClockPause size={15} aria-hidden="true" />}
                   disabled={!pausable}
-                  onClick={() =>
-                    askForPauseEnd(zone, (until) => void run("pause", [job], { pause: { until } }))
-                  }
+                  onClick={() => askForPauseEnd(zone, (until) => void pause([job], until))}
                 >
                   Pause until…
                 </Menu.Item>

@@ -30,7 +30,7 @@ export default function MarkForm({
   const subject = subjects[index] as Subject;
   const { data, error } = useQuery({
     queryKey: ["mark-choices", useId(), subject.id],
-    queryFn: () => loadMarkChoices(client, subject, request.periods),
+    queryFn: () => loadMarkChoices(client, subject, request),
     ...READ_ONCE,
   });
   return (

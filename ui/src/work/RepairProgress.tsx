@@ -1,5 +1,5 @@
 import { useQueries, useQueryClient } from "@tanstack/react-query";
-import { useEffect } from "react";
+import { useEffect, useState } from "react";
 import { backfillsQuery, overallState } from "../api/backfills";
 import type { BackfillOut, BackfillState, RepairStepOut } from "../api/schema";
 import { BackfillBar, BackfillSummary } from "../job/BackfillProgress";
@@ -7,7 +7,7 @@ import { count } from "../lib/text";
 import { JobLink } from "./RepairSteps";
 import { refreshWork } from "./requests";
 
-/** Each job's progress is polled separately. */
+/** Each job's progress is polled separately, so only this many unfinished ones at a time. */
 const MAX_JOBS_FOLLOWED = 20;
 
 const STATUS: Record<BackfillState, string> = {
@@ -20,11 +20,14 @@ const STATUS: Record<BackfillState, string> = {
 
 /** The progress of each job of a repair that has started. */
 export function RepairProgress({ steps }: { steps: readonly RepairStepOut[] }) {
-  const followed = steps.slice(0, MAX_JOBS_FOLLOWED);
+  const [ended, setEnded] = useState(0);
+  const followed = steps.slice(0, MAX_JOBS_FOLLOWED + ended);
   const lists = useQueries({ queries: followed.map((step) => backfillsQuery(step.job_id)) });
   const backfills = steps.map((step, index) =>
     lists[index]?.data?.items.find(({ id }) => id === step.backfill_id),
   );
+  const found = backfills.filter((backfill) => backfill && backfill.state !== "running").length;
+  if (found > ended) setEnded(found);
   const state = overallState({
     state: "succeeded",
     children: backfills.map((backfill) => backfill ?? { state: "running" }),

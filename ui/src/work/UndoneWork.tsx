@@ -14,7 +14,7 @@ import { PERIODS, POLL_INTERVAL_MS } from "../periods/queries";
 import { CHECK_HELP } from "../periods/states";
 import { EntryText } from "./EntryText";
 import { type Entry, groupEntries, jobOf } from "./entries";
-import { dismissExpired, listUndone } from "./requests";
+import { dismissExpired, listUndone, MAX_ENTRIES } from "./requests";
 import { WorkButton } from "./WorkButton";
 
 const FIRST_JOBS = 5;
@@ -25,7 +25,7 @@ export function UndoneWork({ job }: { job?: string }) {
   const [expanded, setExpanded] = useState(false);
   const list = useInfiniteQuery({
     queryKey: [PERIODS, "undone", job],
-    queryFn: ({ pageParam }) => listUndone({ job, cursor: pageParam }),
+    queryFn: ({ pageParam }) => listUndone({ job, ranges: true, cursor: pageParam }),
     initialPageParam: undefined as string | undefined,
     getNextPageParam: (page) => page.next_cursor,
     refetchInterval: POLL_INTERVAL_MS,
@@ -51,8 +51,8 @@ export function UndoneWork({ job }: { job?: string }) {
             {groups.length > 1 && (
               <WorkButton
                 action="repair"
-                label={`Repair ${count(groups.length, "job")}…`}
-                jobs={groups.map(([first]) => jobOf(first))}
+                label={`Repair ${list.hasNextPage ? "all jobs" : count(groups.length, "job")}…`}
+                jobs={list.hasNextPage ? listAllJobs : groups.map(([first]) => jobOf(first))}
               />
             )}
           </div>
@@ -75,6 +75,18 @@ export function UndoneWork({ job }: { job?: string }) {
       </Panel>
     </div>
   );
+}
+
+/** The jobs of all pages of the list, of which the panel may have loaded only the first. */
+async function listAllJobs() {
+  const entries: Entry[] = [];
+  let cursor: string | undefined;
+  do {
+    const page = await listUndone({ ranges: true, limit: MAX_ENTRIES, cursor });
+    entries.push(...page.items);
+    cursor = page.next_cursor ?? undefined;
+  } while (cursor);
+  return groupEntries(entries).map(([first]) => jobOf(first));
 }
 
 function JobEntries({ entries }: { entries: [Entry, ...Entry[]] }) {

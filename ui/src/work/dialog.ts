@@ -17,6 +17,8 @@ export interface RepairRequest {
   also?: readonly Entry[];
   /** The period that the user has picked. Only its time is preselected. */
   picked?: Entry;
+  /** Whether the user has chosen to run the times that a pause has left owed. */
+  owed?: boolean;
   /** Why the dialog has opened by itself. */
   reason?: string;
 }
@@ -26,6 +28,8 @@ export interface MarkRequest {
   subjects: readonly Subject[];
   /** The ids or times of the periods to preselect, or a request that finds them. */
   periods?: string[] | (() => Promise<string[]>);
+  /** Whether to preselect the times that a pause has left owed. */
+  owed?: boolean;
   status?: MarkIn["status"];
   /** Why the dialog has opened by itself. */
   reason?: string;

@@ -15,7 +15,7 @@ export interface MarkChoices {
 export async function loadMarkChoices(
   client: QueryClient,
   subject: Subject,
-  wanted: MarkRequest["periods"] = [],
+  { periods: wanted = [], owed }: MarkRequest,
 ): Promise<MarkChoices> {
   const { kind, id, name } = subject;
   const zoned = await (kind === "job"
@@ -34,6 +34,7 @@ export async function loadMarkChoices(
     ...["latest", "next"].map((word) => load([word]).catch(() => [])),
   ]);
   const offered = distinct([...picked, ...others.flat().filter(({ period }) => canMark(period))]);
+  if (owed) return { offered, preselected: offered.filter(({ period }) => period.owed) };
   const undone = offered.filter(({ period }) => needsAttention(period));
   return { offered, preselected: picked.length === 0 && undone.length === 1 ? undone : picked };
 }

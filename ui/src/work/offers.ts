@@ -1,7 +1,8 @@
 import { closeWarnings } from "../components/Toasts";
 import { fetchSummary } from "../periods/queries";
 import { openWorkDialog } from "./dialog";
-import { listUndone, type Named, previewMark, type Subject } from "./requests";
+import type { Entry } from "./entries";
+import { listUndone, MAX_ENTRIES, type Named, previewMark, type Subject } from "./requests";
 
 /** Each costs a request. The list of undone work has the others. */
 const MAX_ASKED = 50;
@@ -13,16 +14,24 @@ async function keep<T>(items: readonly T[], test: (item: T) => Promise<boolean>)
   return items.filter((_, index) => results[index]);
 }
 
-/** Opens Repair if jobs that were resumed have undone work. */
+/** Returns the jobs that would owe the scheduled times in a pause. */
+export function findTracked<T extends Named>(jobs: readonly T[]): Promise<T[]> {
+  return keep(jobs, async ({ id }) => (await fetchSummary(id)).tracks_schedule);
+}
+
+/** Offers to run or skip what resumed jobs owe, or else opens Repair if they have undone work. */
 export async function offerRepair(resumed: readonly Named[]): Promise<void> {
-  const jobs = await keep(
-    resumed,
-    async ({ id }) => (await listUndone({ job: id, limit: 1 })).total > 0,
-  );
+  const owed: Entry[] = [];
+  const jobs = await keep(resumed, async ({ id }) => {
+    const { items } = await listUndone({ job: id, limit: MAX_ENTRIES });
+    owed.push(...items.filter(({ period }) => period.owed));
+    return items.length > 0;
+  });
   const reason = "Resuming does not start the work that is still undone.";
   if (jobs.length === 0) return;
   closeWarnings(); // They say the same, and would cover the dialog on a phone.
-  openWorkDialog({ action: "repair", jobs, reason });
+  if (owed.length > 0) (await import("./owedTimes")).offerOwed(owed);
+  else openWorkDialog({ action: "repair", jobs, reason });
 }
 
 /** Opens Mark if the subjects of a closed incident have work that is listed or awaited. */

@@ -22,7 +22,7 @@ const MAX_JOBS = 35;
 const CONCURRENCY = 5;
 
 export async function loadRepairChoices(request: RepairRequest): Promise<RepairChoices> {
-  const { jobs, also = [], picked } = request;
+  const { jobs, also = [], picked, owed = false } = request;
   const queue = [...(typeof jobs === "function" ? await jobs() : jobs)];
   const choices: RepairChoiceOut[] = [];
   const open: Entry[] = [];
@@ -39,10 +39,13 @@ export async function loadRepairChoices(request: RepairRequest): Promise<RepairC
   const offered = distinct([...choices, ...also, ...(picked ? [picked] : [])]);
   return {
     offered,
-    preselected: preselect(choices, picked),
+    preselected: distinct([
+      ...preselect(choices, picked),
+      ...choices.filter(({ period }) => owed && period.owed),
+    ]),
     earlier: without(distinct(open), offered),
     errors,
-    unsearched: queue.length,
+    unsearched: queue.filter(({ id }) => !offered.some((entry) => entry.job_id === id)).length,
   };
 }
 

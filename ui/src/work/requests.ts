@@ -2,7 +2,7 @@ import { type QueryClient, queryOptions } from "@tanstack/react-query";
 import { BACKFILLS } from "../api/backfills";
 import { api, unwrap } from "../api/client";
 import { queryKeys } from "../api/queries";
-import type { MarkIn, RepairIn } from "../api/schema";
+import type { MarkIn, operations, RepairIn } from "../api/schema";
 import { PERIODS, POLL_INTERVAL_MS } from "../periods/queries";
 
 /** A job or monitor. The API also accepts its name as the `id`. */
@@ -51,7 +51,7 @@ export function saveMark({ kind, id: ref }: Subject, body: MarkIn) {
   return unwrap(api.POST(path, { params: { path: { ref } }, body }));
 }
 
-export function listUndone(query: { job?: string; limit?: number; cursor?: string }) {
+export function listUndone(query: operations["listUndoneWork"]["parameters"]["query"]) {
   return unwrap(api.GET("/api/v1/undone", { params: { query } }));
 }
 

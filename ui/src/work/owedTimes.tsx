@@ -1,0 +1,84 @@
+import { Button, Radio, Text } from "@mantine/core";
+import { modals } from "@mantine/modals";
+import { useState } from "react";
+import type { JobPauseIn } from "../api/schema";
+import { describeSelection } from "../components/applyToEach";
+import { count } from "../lib/text";
+import { openWorkDialog } from "./dialog";
+import { type Entry, groupEntries, jobOf } from "./entries";
+import type { Named } from "./requests";
+import "./work.css";
+
+type Times = NonNullable<JobPauseIn["times"]>;
+
+/** Asks whether the scheduled times in the pause of tracked jobs are owed or skipped. */
+export function askAboutTimes(tracked: readonly Named[], onPause: (times: Times) => void): void {
+  modals.open({
+    title: `Pause ${describeSelection(tracked, "job")}`,
+    children: <TimesForm onPause={onPause} />,
+  });
+}
+
+function TimesForm({ onPause }: { onPause: (times: Times) => void }) {
+  const [times, setTimes] = useState<Times>("owed");
+  return (
+    <form
+      className="grid"
+      onSubmit={(event) => {
+        event.preventDefault();
+        modals.closeAll();
+        onPause(times);
+      }}
+    >
+      <Radio.Group
+        label="Every run matters here. The runs that fall in this pause are"
+        value={times}
+        onChange={(value) => setTimes(value as Times)}
+      >
+        <div className="work-options">
+          <Radio
+            value="owed"
+            label="Owed"
+            description="They are listed as undone work, to run or skip when you resume."
+          />
+          <Radio value="skipped" label="Skipped" description="They are not wanted." />
+        </div>
+      </Radio.Group>
+      <Button type="submit" size="md">
+        Pause
+      </Button>
+    </form>
+  );
+}
+
+/** Offers to run or skip the times that resumed jobs owe. Either choice is previewed first. */
+export function offerOwed(owed: readonly Entry[]): void {
+  const subjects = groupEntries(owed).map(([first]) => jobOf(first));
+  const choose = (request: Parameters<typeof openWorkDialog>[0]) => () => {
+    modals.closeAll();
+    openWorkDialog(request);
+  };
+  modals.open({
+    title: `${count(owed.length, "run")} of ${describeSelection(subjects, "job")} fell in the pause`,
+    children: (
+      <div className="grid">
+        <Text size="sm">
+          Resuming does not start this work. Run it only if nobody has done it in another way. Until
+          you decide, it stays under Undone work.
+        </Text>
+        <div className="work-actions">
+          <Button onClick={choose({ action: "repair", jobs: subjects, owed: true })}>Run…</Button>
+          <Button
+            variant="default"
+            onClick={choose({ action: "mark", subjects, status: "skipped", owed: true })}
+          >
+            Skip…
+          </Button>
+          <Button variant="default" onClick={() => modals.closeAll()}>
+            Decide later
+          </Button>
+        </div>
+      </div>
+    ),
+  });
+}
