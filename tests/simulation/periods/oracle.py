@@ -252,11 +252,12 @@ def _needs_decision(history, snapshot, work):
     """Whether running some work could repeat it, or override what a person or standby decided."""
     if history.rescheduled or work.job in history.standbys.values():
         return True
-    if any(call.work == work and not call.responded for call in history.calls):
+    if any(call.work == work and (call.succeeded or not call.responded) for call in history.calls):
         return True
     for record in _records(snapshot, work):
         skipped = record.state == "skipped" and record.reason in {"requested", "not_needed"}
-        if skipped or record.reason == "lost":
+        # After a restore from a backup, a time that was missed may have had its run.
+        if skipped or record.reason in {"lost", "misfire"}:
             return True
     if _person_intervened(history, snapshot, work):
         return True

@@ -5,24 +5,32 @@ The operator acts by day, and accepts what the web UI preselects. The oracle kno
 
 import asyncio
 import random
+import re
 
 import pytest
 
 from tests.simulation.periods.nights import DATED, NIGHTLY, ONCE, nights
 from tests.simulation.periods.site import Site, story
-from tests.simulation.periods.world import World
+from tests.simulation.periods.world import STEP, World
 from tests.support.scale import scaled
 
 JOBS = ("load", "bill", "mail")
 DAYS = range(12, 18)
+ZONES = ("UTC", "Pacific/Honolulu")
+"""In Honolulu, the nights are at 12:00 or 13:00 UTC, and the operator acts on the day before."""
 SKIP = {"overlap": "skip"}
 
 
 class Operator(Site):
+    def definition(self, *arguments, **fields):
+        job = super().definition(*arguments, **fields)
+        job["target"]["timeout"] = 10  # A slow call outlasts it, and does its work all the same.
+        return job
+
     async def begin(self, seed):
         self.seed, self.rng, self.log = seed, random.Random(seed), []
         self.paused, self.excused, self.by_hand, self.wished = {}, set(), {}, set()
-        self.deploying = []
+        self.deploying, self.zone = [], "UTC"
         self.ids = {
             "load": (await self.add_job("load", NIGHTLY, **DATED, **SKIP))["id"],
             "bill": (await self.add_job("bill", after=["load"], **DATED, **ONCE, **SKIP))["id"],
@@ -31,8 +39,14 @@ class Operator(Site):
 
     def before_night(self, day):
         self.broken = {job for job in JOBS if self.rng.random() < 0.3}
-        self.excused |= {(job, day) for job, times in self.paused.items() if times == "skipped"}
-        self.log.append(f"night {day}, broken {sorted(self.broken)}")
+        self.slow = {job for job in JOBS if self.rng.random() < 0.2}
+        self.excuse_skips(day, "UTC")
+        self.log.append(f"night {day}, broken {sorted(self.broken)}, slow {sorted(self.slow)}")
+
+    def excuse_skips(self, day, zone):
+        """A zone's night begins, and the operator has chosen to skip it for some jobs."""
+        if zone == self.zone:
+            self.excused |= {(job, day) for job, times in self.paused.items() if times == "skipped"}
 
     async def begin_night(self, day):
         """Just before the runs: pause a job for a deploy, or redo yesterday with a slow call."""
@@ -75,6 +89,57 @@ class Operator(Site):
     async def do_trigger(self, job, ref):
         if job != "mail":  # A blocked run that may be repeated goes on waiting.
             self.wished.add((await self.trigger(ref))["id"])
+
+    async def do_trigger_during_repair(self, job, ref):
+        """A colleague triggers the job, whose call is slow, just before or after Repair."""
+        self.slow.add(job)
+        repair = asyncio.create_task(self.after(self.rng.choice([0, 2]), self.press_repair(ref)))
+        await self.after(1, self.do_trigger(job, ref))
+        await repair
+
+    async def after(self, seconds, action):
+        await asyncio.sleep(seconds)
+        await action
+
+    async def do_repeat(self, _job, ref):
+        """Run a listed date, or retry all failures, and answer the question with no."""
+        path, body = "/executions:retry", {"since": "2027-01-01T00:00:00Z"}
+        if self.rng.random() < 0.5 and (periods := await self.items(f"/jobs/{ref}/periods")):
+            past = [period for period in periods if period["status"] != "skipped"]
+            if not (past := [period for period in past if not period["trigger_id"]]):
+                return
+            path, body = f"/jobs/{ref}/trigger", {"fire_time": self.rng.choice(past)["fire_time"]}
+        await self.send("POST", f"{path}?refuse_repeat=true", body)
+        await asyncio.sleep(STEP)
+
+    async def do_check(self, job, ref):
+        """Look in the application for each period that needs a check, as Tocsin advises."""
+        for entry in await self.items(f"/undone?job={ref}"):
+            period = entry["period"]
+            if period["status"] != "check":
+                continue
+            days = (
+                call.query["day"] for call in self.received if call.job == job and call.succeeded
+            )
+            if period["fire_time"][:10] in days:
+                await self.mark(ref, "done", period["id"])
+            else:
+                await self.send(
+                    "POST", f"/jobs/{ref}/repairs", {"periods": [{"period": period["id"]}]}
+                )
+                await asyncio.sleep(STEP)
+
+    async def do_move_zone(self, _job, _ref):
+        """Edit the chain's time zone, and run the command that the warning recommends."""
+        path, self.zone = f"/jobs/{self.ids['load']}", self.rng.choice(ZONES)
+        await self.require("PATCH", path, {"schedule": {"timezone": self.zone}})
+        warning = self.warning or ""
+        self.log.append(f"{self.zone}: {warning}")
+        if command := re.search(r"mark \S+ skipped (\S+) --downstream", warning):
+            await self.mark(self.ids["load"], "skipped", command[1], downstream=True)
+        if command := re.search(r"repair \S+ --period ([^`]+)", warning):
+            await self.send("POST", f"{path}/repairs", {"periods": [{"period": command[1]}]})
+        await asyncio.sleep(STEP)
 
     async def do_cancel(self, _job, ref):
         for run in await self.items(f"/jobs/{ref}/executions?state=pending"):
@@ -145,6 +210,8 @@ def test_no_date_is_billed_twice_or_forgotten(first_seed):
         for day in DAYS:
             for operator in operators:
                 operator.before_night(day)
+                if day == 14:
+                    operator.excuse_skips(day, ZONES[1])
             if day != 14:  # Tocsin is down from then until the next morning.
                 if day != 15:
                     await operators[0].go(f"01-{day}T01:59:50")
@@ -153,6 +220,9 @@ def test_no_date_is_billed_twice_or_forgotten(first_seed):
                     await asyncio.gather(*(operator.end_night() for operator in operators))
                 await operators[0].visit(f"01-{day}T09:00")
                 await asyncio.gather(*(operator.work() for operator in operators))
+                for operator in operators:
+                    operator.excuse_skips(day, ZONES[1])
+                await operators[0].visit(f"01-{day}T12:00", f"01-{day}T13:00")
         await world.review_pauses()
         for operator in operators:
             await operator.judge()

@@ -52,7 +52,7 @@ async def test_moving_the_zone_back_neither_repeats_nor_loses_a_date(site):
     assert (billed(site), await site.undone()) == ([12, 13], [])
 
 
-@pytest.mark.parametrize("remedy", ["repair", "retry"])
+@pytest.mark.parametrize("remedy", ["repair", "retry", "trigger"])
 @story
 async def test_a_period_keeps_its_date_through_an_edit_of_the_zone(site, remedy):
     await site.add_job("bill", NIGHTLY, **DATED)
@@ -60,5 +60,8 @@ async def test_a_period_keeps_its_date_through_an_edit_of_the_zone(site, remedy)
     await fail(site, "bill", 13)
     await site.go("01-13T15:00")
     await move(site, "America/New_York")
-    await (site.press_repair("bill") if remedy == "repair" else site.retry_all())
-    assert billed(site) == [12, 13]
+    if remedy == "trigger":
+        await site.trigger("bill", "2027-01-13")
+    else:
+        await (site.press_repair("bill") if remedy == "repair" else site.retry_all())
+    assert (billed(site), await site.undone()) == ([12, 13], [])

@@ -92,7 +92,7 @@ class IncidentRetryService(ScopedService):
             selection,
             interval=interval,
             dry_run=bool(fields.get("dry_run")),
-            refuse_repeat=refuse_repeat and not fields.get("repeat_uncertain"),
+            refuse_repeat=refuse_repeat,
         )
         return result
 

@@ -93,7 +93,7 @@ class RetryService(ScopedService):
             await self._select_failures(query, fields),
             interval=interval,
             dry_run=bool(fields.get("dry_run")),
-            refuse_repeat=refuse_repeat and not fields.get("repeat_uncertain"),
+            refuse_repeat=refuse_repeat,
         )
         return result
 

@@ -130,6 +130,9 @@ class RetryScheduler(ScopedService):
         jobs, job_ids = selection.jobs, [repeat.execution.job_id for repeat in selection.periods]
         fitting = await self._limit_to_queue_space(selection.periods, jobs)
         found = len(job_ids) + selection.unknown
+        # The option that runs uncertain periods says that a repeat is wanted.
+        is_wanted = selection.consent is not None and selection.consent.uncertain
+        unasked = [Entry(jobs[run.job_id], period) for run, period in fitting if not is_wanted]
         result = BulkRetryResult(
             found=found,
             left_out=found - len(fitting),
@@ -139,10 +142,7 @@ class RetryScheduler(ScopedService):
                 jobs[job_id].spec.delivery is DeliveryMode.AT_MOST_ONCE for job_id in job_ids
             ),
             uncertain=selection.uncertain,
-            warnings=warn_of_repeats(
-                [Entry(jobs[run.job_id], period) for run, period in fitting],
-                refuse=refuse_repeat and not dry_run,
-            ),
+            warnings=warn_of_repeats(unasked, refuse=refuse_repeat and not dry_run),
         )
         if dry_run:
             return result, ()

@@ -5,14 +5,16 @@ from dataclasses import replace
 from tocsin.domain.errors import InvalidInput
 from tocsin.domain.executions.model import Execution, Reason, TriggerKind
 from tocsin.domain.executions.run_context import update_context, with_nominal_time
-from tocsin.domain.instant import Millis
+from tocsin.domain.instant import DAY, Millis
 from tocsin.domain.jobs.model import Job
 from tocsin.domain.monitors.model import Monitor
 from tocsin.domain.periods.identity import PeriodKey
 from tocsin.domain.periods.reader import PeriodReader
+from tocsin.domain.periods.starts import find_timezone_of
+from tocsin.domain.periods.state import PeriodState
 from tocsin.domain.schedule import Schedule
 from tocsin.domain.schedule.nominal_times import moved_time, nominal_schedule
-from tocsin.domain.schedule.zones import format_local_time, local_day
+from tocsin.domain.schedule.zones import format_local_time, local_day, to_local_datetime
 from tocsin.services.common.local_times import read_local_time
 
 _FIELD = "fire_time"
@@ -55,18 +57,32 @@ def read_period_time(
 
 
 def _prefer_recorded(reader: PeriodReader, job: Job, time: Millis) -> Millis:
-    """Return the only time that the job had on the day of a time, or else that time."""
+    """Return the only time that the job had for the date of a time, or else that time.
+
+    A period from before an edit of the time zone has the date that it had in the old zone.
+    """
     if job.spec.schedule.is_on_demand:
         return time
-    keys, _ = reader.find_keys(job, *local_day(time, job.spec.schedule.timezone), limit=_RUNS_READ)
-    periods = reader.load_periods(job, [key for key in keys if key.is_regular]).values()
-    times = [
-        period.key.time
-        for period in periods
+    zone, past = job.spec.schedule.timezone, reader.list_past_schedules(job)
+    first, last = local_day(time, zone)
+    margin = 2 * DAY if any(former.schedule.timezone != zone for former in past) else 0
+    keys, _ = reader.find_keys(job, first - margin, last + margin, limit=_RUNS_READ)
+    date = to_local_datetime(time, zone).date()
+    of_date = [
+        key
+        for key in keys
+        if key.is_regular
+        and to_local_datetime(key.time, find_timezone_of(job, past, key.time)).date() == date
+    ]
+    recorded = [
+        period
+        for period in reader.load_periods(job, of_date).values()
         if any(run.trigger is TriggerKind.SCHEDULE for run in period.runs)
         and period.reason is not Reason.CHANGED
     ]
-    return times[0] if len(times) == 1 else time
+    # An edit can give a date a second time, which the user has then skipped.
+    wanted = [period for period in recorded if period.state is not PeriodState.WAIVED] or recorded
+    return wanted[0].key.time if len(wanted) == 1 else time
 
 
 def _first_times(schedule: Schedule, start: Millis, end: Millis) -> list[Millis]:

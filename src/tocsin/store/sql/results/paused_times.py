@@ -114,7 +114,9 @@ def _list_times(tx: Transaction, job: Job, pause: Pause, last: Millis, now: Mill
     if not (pause.owed or (pause.by_rule and tracking.tracks_schedule(reader, job))):
         return
     listed = (key.time for key in reader.list_entries(job) if key.is_regular and key.time <= last)
-    first = max(pause.began_at, now - tracking.ENTRY_RETENTION, *listed) + 1
+    # A run for a later time can get on the list before the review has listed the earlier ones.
+    reviewed = min(max(listed, default=0), (pause.review_at or MAX_INSTANT) - 1)
+    first = max(pause.began_at, now - tracking.ENTRY_RETENTION, reviewed) + 1
     keys = set(list_scheduled_keys(reader, job, first, last, tracking.MAX_ENTRIES))
     skipped = PeriodKey(job.skipped_fire_at or 0)
     if skipped in keys and not reader.load_marks(job.id, skipped.time, skipped.time):
