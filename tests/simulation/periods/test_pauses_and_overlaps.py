@@ -4,9 +4,11 @@ import asyncio
 
 import pytest
 
+from tests.simulation.alerts.clock import EPOCH
 from tests.simulation.periods.nights import DATED, NIGHTLY, SINCE, fail, nights
 from tests.simulation.periods.site import story
 from tests.simulation.periods.world import at, rfc3339
+from tocsin.store.sql.periods import reader
 
 
 async def pass_nights(site, *days):
@@ -191,3 +193,14 @@ async def test_the_incident_of_a_cancelled_child_no_longer_says_that_it_waits(si
     subjects = (subject for found in await site.incidents() for subject in found["subjects"])
     (pay,) = [subject for subject in subjects if not subject["recovered_at"]]
     assert (pay["name"], pay["error"]) == ("pay", "the run was cancelled")
+
+
+@story
+async def test_only_the_times_after_the_upgrade_are_owed(site, monkeypatch):
+    upgraded_at = EPOCH * 1_000 + round(at("01-12T12:00") * 1_000)
+    monkeypatch.setattr(reader, "load_upgrade_time", lambda *_: upgraded_at)
+    await site.add_job("bill", NIGHTLY, **DATED)
+    await site.act("/jobs/bill/pause")
+    await pass_nights(site, 13)
+    assert await site.statuses("bill") == ["skipped", "check"]
+    assert await site.undone() == [("bill", "01-13", "check")]

@@ -56,9 +56,8 @@ async def _block_payroll(site, cause):
 async def test_a_monthly_child_alerts_when_its_hourly_parent_drops_the_period(site, cause):
     await _block_payroll(site, cause)
     await site.repair("payroll")
-    if cause is _timed_pause:  # A person has decided that this time should not run.
-        assert site.successes("payroll") == []
-        await site.select("sync", MISSED_HOUR)
+    assert site.successes("payroll") == []  # The parent's period needs a check.
+    await site.select("sync", MISSED_HOUR)
     assert site.successes("sync")[-1] == MISSED_HOUR
     assert site.successes("payroll") == [PAYDAY]
     assert (await site.down()).keys() <= {"undone/sync"}
