@@ -111,6 +111,19 @@ def test_run_makes_up_for_a_plain_jobs_failure_and_no_period_is_shown(look, node
     assert node.get("/jobs/backup/periods:summary")["latest"]["status"] == "done"
 
 
+def test_run_asks_before_it_repeats_a_date_that_is_done(look, done):
+    page, calls = look.open("/jobs/wages"), len(wait_until(lambda: done.get("wages"), "it has run"))
+    dialog = open_run(page, "For a date")
+    dialog.get_by_label("Scheduled time").fill(done["wages"][0])
+    question = page.get_by_role("dialog", name="The work may be done twice")
+    dialog.get_by_role("button", name="Run for").tap()
+    expect(question).to_contain_text("which is done")
+    question.get_by_role("button", name="Cancel").tap()
+    expect(question).to_have_count(0)
+    expect(dialog.get_by_role("button", name="Run for")).to_be_enabled()
+    assert len(done["wages"]) == calls
+
+
 def test_a_day_is_billed_once_whatever_extra_runs_fail(look, node, failures, done):
     trigger(node, "bill")
     page = look.open(trigger(node, "bill"))  # The alert links to the last failure.
