@@ -204,3 +204,12 @@ async def test_only_the_times_after_the_upgrade_are_owed(site, monkeypatch):
     await pass_nights(site, 13)
     assert await site.statuses("bill") == ["skipped", "check"]
     assert await site.undone() == [("bill", "01-13", "check")]
+
+
+@story
+async def test_an_extra_run_that_the_overlap_policy_drops_is_skipped(site):
+    await site.add_job("bill", NIGHTLY, overlap="skip", **DATED)
+    site.slow.add("bill")
+    for _ in range(2):
+        await site.trigger("bill")
+    assert (await site.statuses("bill"), await site.undone()) == (["done", "skipped"], [])
