@@ -56,7 +56,8 @@ class UpgradeGuard:
 
 def added_job_features(spec: JobSpec, previous: JobSpec | None = None) -> list[Feature]:
     """List the features that a job's definition adds, including a new placeholder."""
-    features = added_features("job", spec_to_json(spec), previous and spec_to_json(previous))
+    before = None if previous is None else spec_to_json(previous)
+    features = added_features("job", spec_to_json(spec), before)
     if _has_period_key(spec) and not (previous and _has_period_key(previous)):
         features.append(Feature(7, "job", "target={{ period_key }}"))
     return features
