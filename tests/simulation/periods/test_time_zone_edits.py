@@ -52,6 +52,17 @@ async def test_moving_the_zone_back_neither_repeats_nor_loses_a_date(site):
     assert (billed(site), await site.undone()) == ([12, 13], [])
 
 
+@story
+async def test_a_waiting_child_keeps_its_date_through_an_edit_of_the_zone(site):
+    await site.add_job("bill", NIGHTLY, **DATED)
+    await site.add_job("mail", after=["bill"], **DATED)
+    await fail(site, "bill", 12)
+    await site.go("01-12T15:00")
+    await move(site, "America/New_York")
+    await site.press_repair("bill")
+    assert billed(site) == [12, 12]
+
+
 @pytest.mark.parametrize("remedy", ["repair", "retry", "trigger"])
 @story
 async def test_a_period_keeps_its_date_through_an_edit_of_the_zone(site, remedy):

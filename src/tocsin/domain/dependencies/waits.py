@@ -14,6 +14,7 @@ from tocsin.domain.jobs.model import DeliveryMode, Job, JobSpec
 from tocsin.domain.periods.identity import PeriodKey, find_trigger_id
 from tocsin.domain.periods.parents import NeedStatus, check_parents
 from tocsin.domain.periods.reader import PeriodReader
+from tocsin.domain.periods.starts import find_timezone_of
 from tocsin.domain.value import Value
 
 LAST_RUN_WAIT: Millis = DAY
@@ -49,6 +50,8 @@ class Decision(Value, frozen=True, kw_only=True):
     wait: ParentWait
     check_at: Millis
     """When time alone can next change the outcome."""
+    timezone: str | None = None
+    """For a run that starts, the zone of its period's date if an edit has changed the job's."""
 
 
 def await_parents(execution: Execution, now: Millis, needs: Sequence[Need] = ()) -> Execution:
@@ -129,13 +132,21 @@ def decide(reader: PeriodReader, run: Execution, job: Job) -> Decision:
         held = replace(wait, until=max(until, check_at))
         return Decision(outcome=Outcome.WAIT, wait=held, check_at=check_at)
     elif not wait.unmet:
-        outcome = Outcome.START
+        zone = _find_former_timezone(reader, job, key)
+        return Decision(outcome=Outcome.START, wait=wait, check_at=until, timezone=zone)
     elif until <= now and not follows_retries and reader.deadlines_apply():
         outcome = Outcome.GIVE_UP
     else:
         outcome = Outcome.WAIT
     checks = (check.check_at for check in checked if check.check_at and not check.need.met)
     return Decision(outcome=outcome, wait=wait, check_at=min([until, *checks]))
+
+
+def _find_former_timezone(reader: PeriodReader, job: Job, key: PeriodKey) -> str | None:
+    if job.updated_at < key.time:  # This saves a query for nearly every run.
+        return None
+    zone = find_timezone_of(job, reader.list_past_schedules(job), key.time)
+    return None if zone == job.spec.schedule.timezone else zone
 
 
 def _is_held(reader: PeriodReader, job: Job, key: PeriodKey, wait: ParentWait) -> bool:

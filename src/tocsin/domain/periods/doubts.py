@@ -49,7 +49,12 @@ class _History:
         """
         if self._is_dated and period.key.is_regular:
             with suppress(ValueError):  # An unknown time zone must not fail the transaction.
-                return self.job.spec.schedule.next_after(period.key.time) or MAX_INSTANT
+                schedule, time = self.job.spec.schedule, period.key.time
+                end = schedule.next_after(time)
+                # After an edit, the next time can be a second one for the period's date.
+                if end and not schedule.fires_at(time):
+                    end = schedule.next_after(end)
+                return end or MAX_INSTANT
         return MAX_INSTANT
 
     @cached_property

@@ -311,6 +311,8 @@ class WaitResolver:
         # A bulk retry spreads its runs over time, so a retry keeps a due time that is still ahead.
         due = max(now, run.due) if run.trigger is TriggerKind.RETRY else now
         run = replace(_with_wait(run, decision.wait), reason=None, due=due, available_at=due)
+        if decision.timezone:
+            run = replace(run, context=update_context(run.context, timezone=decision.timezone))
         if run.trigger is TriggerKind.SCHEDULE and not job.spec.schedule.is_on_demand:
             self._tx.periods.released.append((job, run))
         if overlap is Overlap.ALLOW:
