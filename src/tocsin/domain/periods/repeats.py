@@ -72,8 +72,10 @@ def omit_further_tries(
 ) -> list[Repeat]:
     """Leave out a tracked job's extra runs that were triggered after its latest period had failed.
 
-    Such a run is taken for another try of that period, not for work of its own.
+    Such a run is taken for another try of that period, not for work of its own. So is one whose
+    latest period is not done and is itself among the ``repeats``.
     """
+    undone = {(run.job_id, period.key) for run, period in repeats if period.is_undone}
 
     def is_further_try(job: Job, period: Period) -> bool:
         if not is_extra(reader, job, period) or find_track(reader, job) is Track.LATEST:
@@ -81,6 +83,8 @@ def omit_further_tries(
         triggered_at = period.key.time
         schedule = find_schedule_at(job, reader.list_past_schedules(job), triggered_at)
         key = PeriodKey(find_time_before(schedule, triggered_at) or 0)
+        if (job.id, key) in undone:
+            return True
         runs = reader.load_periods(job, [key])[key].runs
         earlier = [run for run in runs if run.finished_at and run.finished_at <= triggered_at]
         return bool(earlier) and has_failed(earlier[0])
