@@ -101,12 +101,12 @@ def join_period(
 ) -> Execution:
     """Give a new run the ``Tocsin-Period-Key`` and the date of its period's earlier runs.
 
-    A receiver can then drop it if it has done that work. Only a retry or a backfill that repeats a
-    done period gets a key of its own. A trigger does not, because it is easily sent twice.
+    A receiver can then drop it if it has done that work. A run that repeats a done period on
+    purpose gets a key of its own.
     """
     key, own = period.key, (before for before in period.runs if not before.skipped_count)
     first = execution_id(run.job_id, key.time, key.trigger_id + key.variant)
-    is_repeat = period.state is PeriodState.DONE and run.trigger is not TriggerKind.MANUAL
+    is_repeat = period.state is PeriodState.DONE
     zone = find_timezone_of(job, past, key.time)
     context = update_context(
         run.context,
