@@ -6,7 +6,7 @@ from tocsin.services.periods.problems import check_undone_work
 
 
 async def test_a_warning_is_dismissed_once_it_is_reported_and_an_hour_old(api):
-    await api.create(schedule={"cron": "0 * * * *"}, track="every", misfire={"policy": "skip"})
+    await api.create(schedule={"cron": "0 * * * *"}, track="every")
     api.clock.now += 3 * HOUR + 30 * MINUTE
     await api.run()
     await take_steps(api.store, api.clock.now)
