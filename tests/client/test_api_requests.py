@@ -264,3 +264,12 @@ def test_an_event_stream_resumes_after_its_last_event() -> None:
         assert asked[-1].headers["last-event-id"] == "1"
     with answered(*[away] * 4) as (client, _), pytest.raises(Unreachable):
         next(client.events())
+
+
+@pytest.mark.parametrize(("times", "owed"), [(None, 1), ("owed", 1), ("skipped", 0)])
+async def test_a_pause_owes_or_skips_its_times(api: Api, client: AsyncClient, times, owed) -> None:
+    await client.jobs.create("bill", cron="0 2 * * *", url="https://shop.test/a", track="every")
+    await client.jobs.pause("bill", times=times)
+    api.clock.now += DAY
+    await client.jobs.resume("bill")
+    assert len([entry async for entry in client.periods.undone()]) == owed
