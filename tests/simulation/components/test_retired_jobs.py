@@ -110,3 +110,17 @@ def test_a_late_run_of_a_retired_job_alerts():
         assert "late" in [subject["trouble"] for subject in subjects]
 
     simulate(story)
+
+
+def test_a_job_that_has_always_been_paused_owes_nothing_after_a_return():
+    paused = {"schedule": {"every": "1m"}, "track": "every", "paused": True}
+
+    async def story(site):
+        runner = await add_scheduling_runner(site, backup=paused)
+        await schedule(runner)
+        await schedule(runner, backup=paused)
+        await sleep(2 * MINUTE)
+        await site.api("POST", f"{BACKUP}/resume")
+        assert (await site.api("GET", "/undone"))["items"] == []
+
+    simulate(story)

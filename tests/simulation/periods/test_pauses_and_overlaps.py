@@ -109,12 +109,30 @@ async def test_a_run_that_a_pause_cancels_ahead_of_its_time_is_owed(site):
     assert len(site.days("bill")) + len(await site.undone()) == 1
 
 
+@pytest.mark.parametrize("is_edited", [False, True])
 @story
-async def test_a_job_that_is_created_paused_owes_its_times(site):
+async def test_a_job_owes_nothing_before_it_has_first_been_active(site, is_edited):
+    job = site.definition("bill", NIGHTLY, **DATED, status="paused")
+    await site.post("/apply", {"resources": {"jobs": [job]}})
+    if is_edited:
+        await site.edit("bill", description="Imported")
+    await pass_nights(site, 12)
+    await site.act("/jobs/bill/resume")
+    await site.visit(*nights(13))
+    assert (await site.undone(), await site.incidents()) == ([], [])
+    await site.act("/jobs/bill/pause")
+    await pass_nights(site, 14)
+    assert await site.statuses("bill") == ["skipped", "done", "check"]
+
+
+@story
+async def test_a_person_can_choose_that_a_job_which_was_created_paused_owes_its_times(site):
     job = site.definition("bill", NIGHTLY, **DATED, status="paused")
     await site.post("/apply", {"resources": {"jobs": [job]}})
     await pass_nights(site, 12)
-    assert await site.undone() == [("bill", "01-12", "check")]
+    await site.act("/jobs/bill/pause", {"times": "owed"})
+    await pass_nights(site, 13, 14)
+    assert await site.undone() == [("bill", "01-13", "check"), ("bill", "01-14", "check")]
 
 
 @story
@@ -213,3 +231,17 @@ async def test_an_extra_run_that_the_overlap_policy_drops_is_skipped(site):
     for _ in range(2):
         await site.trigger("bill")
     assert (await site.statuses("bill"), await site.undone()) == (["done", "skipped"], [])
+
+
+@story
+async def test_a_range_leaves_out_an_owed_time_that_a_trigger_may_have_done(site):
+    await site.add_job("bill", NIGHTLY, **DATED)
+    await site.act("/jobs/bill/pause")
+    await pass_nights(site, 12)
+    await site.trigger("bill")
+    await pass_nights(site, 13)
+    await site.act("/jobs/bill/resume")
+    offered = [item["period"] for item in await site.items("/undone") if item["period"]["owed"]]
+    await site.act("/jobs/bill/repairs", {"periods": [{"period": "2027-01-12..2027-01-13"}]})
+    assert (site.days("bill"), await site.undone()) == ([12, 13], [("bill", "01-12", "check")])
+    assert [period["fire_time"][5:10] for period in offered] == ["01-13"]

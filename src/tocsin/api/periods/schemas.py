@@ -86,7 +86,9 @@ class JobPeriodOut(TypedDict):
     params: Annotated[dict[str, str] | None, Field(description="Those of a custom period.")]
     status: Annotated[Status, Field(description="What `state` and `reason` mean for a person.")]
     mark: PeriodMarkOut | None
-    owed: Annotated[bool, Field(description="Whether it is a time that a pause has left owed.")]
+    owed: Annotated[
+        bool, Field(description="Whether a pause has left it owed, and no call can have done it.")
+    ]
     state: PeriodState
     reason: Cause | Reason
     description: Annotated[str, Field(description="The reason as a sentence.")]
@@ -194,7 +196,7 @@ def period_json(subject: Job | Monitor, period: Period) -> JobPeriodOut:
         "mark": None
         if mark is None
         else {"by": mark.by, "at": format_instant(mark.at), "note": mark.note},
-        "owed": period.owed_since is not None,
+        "owed": period.owed_since is not None and not period.may_be_done,
         "state": period.state,
         "reason": period.reason,
         "description": describe_period(period),

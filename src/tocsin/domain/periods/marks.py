@@ -41,9 +41,10 @@ class Pause(NamedTuple):
     by_rule: bool
     """Whether an alert rule's ``pause_after`` began it, so no person chose to skip its runs."""
     owed: bool | None = None
-    """Whether a job's scheduled times in it are owed. ``False`` if a person chose to skip them.
+    """Whether a job's scheduled times in it are owed.
 
-    It is ``None`` if the job is not tracked, or if ``by_rule``.
+    It is ``False`` if a person chose to skip them, or if the job has never been active. It is
+    ``None`` if the job is not tracked, or if ``by_rule``.
     """
     review_at: Millis | None = None
     """When to look for further times that are owed; ``None`` if an older node has recorded it."""

@@ -87,4 +87,5 @@ def read_past_periods(reader: PeriodReader, job: Job, texts: Sequence[str]) -> l
         for member, _ in find_descendants(reader, job, MAX_SEARCHED) or ()
         for period in list_undone_between(reader, member, *span)
         if period.status is Status.NOT_DONE or period.state is PeriodState.DROPPED
+        if not period.may_be_done
     ]

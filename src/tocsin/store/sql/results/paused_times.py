@@ -3,6 +3,9 @@
 No run marks such a time, so a review lists it once it has passed, and so does the end of the pause.
 A row of ``past_pauses`` never changes its meaning: if a person chooses anew, or the job's tracking
 changes, the row ends and another begins.
+
+A job that was created paused begins as if a person had chosen to skip the times. It has usually
+been imported, and its old scheduler still does the work.
 """
 
 from contextlib import suppress
@@ -43,7 +46,8 @@ def begin_pause(
     tx: Transaction, job: Job, now: Millis, *, by_rule: bool, owed: bool | None
 ) -> None:
     """Record the start of a job's pause. ``owed`` is the user's choice, if there was one."""
-    pause = Pause(now, None, by_rule)
+    # A job that has never been active gets here if it returns from retirement.
+    pause = Pause(now, None, by_rule, owed=False if _was_created_paused(job) else None)
     _save(tx, job, pause._replace(owed=_decide(tx, job, pause, owed, now)), now)
 
 
@@ -85,7 +89,15 @@ def _load_current(tx: Transaction, job: Job, now: Millis) -> Pause:
     pause = max(stored, default=Pause(job.paused_at or job.created_at, None, by_rule=False))
     if pause.review_at is not None:
         return pause
+    # A job that has just been resumed no longer says how its pause began.
+    if _was_created_paused(job) if job.is_paused else not stored:
+        return pause._replace(owed=False)
     return pause._replace(owed=_decide(tx, job, pause, None, now))
+
+
+def _was_created_paused(job: Job) -> bool:
+    """Whether a paused job has never been active, since any later pause records its version."""
+    return job.paused_version in {None, 1}
 
 
 def _decide(
