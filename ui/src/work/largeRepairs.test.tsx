@@ -28,7 +28,7 @@ describe("the choices of a large repair", () => {
       return { data: { choices, steps: [], remaining: [] }, response: new Response() };
     };
     vi.spyOn(api, "POST").mockImplementation(preview as never);
-    const found = await loadRepairChoices({ action: "repair", jobs: jobs(60) });
+    const found = await loadRepairChoices({ jobs: jobs(60) });
     expect([found.preselected.length, found.unsearched]).toEqual([40, 20]);
   });
 });
