@@ -30,8 +30,8 @@ FIRST_RESULTS = {
     "daylight saving": "docs/usage/schedules.md#daylight-saving-time",
     "DST": "docs/usage/schedules.md#daylight-saving-time",
     "maintenance window": "docs/monitoring/silences.md",
-    "how do I get to the backfilling": "docs/usage/backfill.md",
-    "backfi": "docs/usage/backfill.md",
+    "how do I get to the backfilling": "docs/usage/repair.md#backfill-past-dates",
+    "backfi": "docs/usage/repair.md#backfill-past-dates",
     "pagerdutty": "docs/monitoring/channels.md#pagerduty",
     "TOCSIN_MAX_MONITORS": "docs/operations/configuration.md#limits",
 }

@@ -42,6 +42,12 @@ async def test_nothing_else_is_served(api, name):
     assert (await api.client.get(START + name)).status_code == 404
 
 
+@pytest.mark.parametrize("name", ["backfill.md", "undone-work.md"])
+async def test_a_page_of_an_earlier_release_leads_to_its_section(api, name):
+    response = await api.client.get(f"{START}docs/usage/{name}", follow_redirects=True)
+    assert f'id="{response.url.fragment}"' in response.text
+
+
 async def test_the_sidebar_lists_every_page(api):
     sidebar = (await api.client.get(START)).text.partition("<main>")[0]
     pages = {path.relative_to(UI.parents[1]) for path in UI.parents[1].glob("docs/**/*.md")}

@@ -9,7 +9,7 @@ from pathlib import Path
 import orjson
 from fastapi import FastAPI
 from starlette.requests import Request
-from starlette.responses import Response
+from starlette.responses import RedirectResponse, Response
 
 from tocsin.api.http.error_responses import RequestRejected
 from tocsin.api.site.manual.layout import render_page
@@ -19,6 +19,11 @@ PREFIX = "/manual"
 
 _STYLES = Path(__file__).with_name("manual.css")
 _SCRIPT_SOURCE = "src/manual/main.ts"
+_MOVED = {
+    "docs/usage/backfill.md": "repair.md#backfill-past-dates",
+    "docs/usage/undone-work.md": "repair.md#find-undone-work",
+}
+"""Where the pages of earlier releases are now. A relative address also works behind a proxy."""
 
 
 def add_routes(app: FastAPI, ui: Path | None) -> None:
@@ -30,6 +35,8 @@ def add_routes(app: FastAPI, ui: Path | None) -> None:
             return Response(_STYLES.read_bytes(), media_type="text/css")
         if name == "search.json":
             return _search_response(request)
+        if name in _MOVED:
+            return RedirectResponse(_MOVED[name])
         if name not in manual_files():
             raise RequestRejected(404, "not_found", f"the manual has no page {name[:100]!r}")
         if name.endswith(".md"):
