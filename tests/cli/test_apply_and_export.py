@@ -305,7 +305,7 @@ def test_a_manually_renamed_resource_is_a_conflict_until_the_file_follows(shell,
 def test_the_plan_warns_about_a_status_that_it_keeps(shell):
     shell.apply()
     shell.edit("    status: paused\n", "")
-    assert "resting\n          stays paused" in shell.apply("--check")
+    assert "resting\n          warning: stays paused" in shell.apply("--check")
     shell.edit("tags: [old]\n", "status: paused\n")
     assert "is not paused" in shell.apply()
     _api(shell, "POST", "/jobs/yearly/cancel")

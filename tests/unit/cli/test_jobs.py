@@ -154,7 +154,7 @@ def test_show_as_json_prints_the_server_response(api: FakeApi, capsys: Captured)
 def created(api: FakeApi, *args: str) -> Any:
     api.on("POST", "/jobs", a_job(), status=201)
     assert api.tocsin("jobs", "create", *args) == 0
-    return api.asked[-1].body
+    return [request.body for request in api.asked if request.method == "POST"][-1]
 
 
 def test_create_sends_only_the_given_options(api: FakeApi, capsys: Captured) -> None:

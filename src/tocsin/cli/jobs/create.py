@@ -34,7 +34,7 @@ from tocsin.cli.common.parameters import (
 from tocsin.cli.display.output import Item, print_line
 from tocsin.cli.jobs.definition import OPTIONS, build_job_definition
 from tocsin.cli.jobs.details import describe_repeats, print_confirmation
-from tocsin.cli.remote.api import call_api
+from tocsin.cli.remote.api import call_api, resource_path
 from tocsin.cli.remote.completion import complete_runner_labels
 from tocsin.cli.remote.errors import errors_with_option_names
 
@@ -395,7 +395,8 @@ def _describe_tracking(server: str, job: Item) -> str:
     track = job.get("track")
     # The job exists now, so a key that may not read it must not make the command fail.
     with suppress(CommandFailed):
-        track = track or call_api(server, "GET", f"/jobs/{job['id']}/periods:summary")["track"]
+        path = resource_path("jobs", job["name"], "periods:summary")
+        track = track or call_api(server, "GET", path)["track"]
     if track == "every":
         return "undone work: each failed run is listed until it is repaired or marked"
     if track == "latest":

@@ -126,7 +126,9 @@ def can_have_worked(run: Execution) -> bool:
     )
 
 
-def needs_mark_after_extra_runs(job: Job, latest: Period, extra: Sequence[Execution]) -> bool:
+def needs_mark_after_extra_runs(
+    reader: PeriodReader, job: Job, latest: Period, extra: Sequence[Execution]
+) -> bool:
     """Whether to mark a job's latest period after ``extra`` runs that can have worked.
 
     The mark keeps the doubt once the history of a success has expired. It also takes the place of
@@ -136,7 +138,8 @@ def needs_mark_after_extra_runs(job: Job, latest: Period, extra: Sequence[Execut
         return False
     if latest.awaits_parents:
         is_since = any(run.fire_time > latest.key.time for run in extra)
-        is_concerned = is_since or latest.reason is Cause.BLOCKED
+        # A run that is not blocked is taken away only if the list of undone work will show that.
+        is_concerned = latest.reason is Cause.BLOCKED or (is_since and tracks_schedule(reader, job))
         return is_concerned and job.spec.delivery is DeliveryMode.AT_MOST_ONCE
     has_succeeded = any(run.state is State.SUCCEEDED for run in extra)
     return has_succeeded and replace(latest, doubt=None).status is Status.NOT_DONE

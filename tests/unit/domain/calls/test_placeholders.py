@@ -16,6 +16,7 @@ VALUES = {
     "since": "2026-12-24T17:00:00Z",
     "since_ms": "1798131600000",
     "since_s": "1798131600",
+    "period_key": "019b5144-4500-8abc-8def-0123456789ac",
     "execution_id": "019b5144-4500-8abc-8def-0123456789ab",
     "job_id": "019b5144-0000-7abc-8def-0123456789ab",
     "job_name": "nightly-report",
