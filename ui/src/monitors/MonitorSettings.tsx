@@ -110,5 +110,5 @@ function defaultGrace({ due_at: due, deadline_at: deadline }: MonitorOut): strin
 function defaultDuration({ entry }: MonitorOut): string {
   return entry?.max_duration
     ? `Until the next deadline, and at least ${entry.max_duration}`
-    : "Until the next deadline, up to 24 hours";
+    : "Until the next deadline, up to 24 hours, or three times the usual plus an hour";
 }

@@ -92,7 +92,7 @@ def create(
     longest_run: Annotated[
         str | None,
         _duration_option(
-            "Maximum duration of a run. Default: until the next deadline, at most 24 h.",
+            "Maximum duration of a run. Default: learned, and at most until the next deadline.",
             EXPECTED_PANEL,
         ),
     ] = None,

@@ -51,7 +51,7 @@ class MonitorIn(TypedDict, total=False):
     ]
     longest_run: Annotated[
         Duration,
-        Field(description="By default until the next deadline, 24 h at most; up to 100 years."),
+        Field(description="By default learned, and at most until the next deadline or 24 h."),
     ]
     stale_after: Annotated[
         Duration,
