@@ -217,7 +217,7 @@ def test_a_pause_asks_about_its_times_and_resuming_offers_to_run_them(look, node
     dialog.get_by_role("button", name="Pause").tap()
 
     def count_owed():
-        return sum(period["owed"] for period in node.get("/jobs/meter/periods")["items"])
+        return sum("owed" in period for period in node.get("/jobs/meter/periods")["items"])
 
     wait_until(lambda: count_owed() > 1, "two times pass")
     page.get_by_role("button", name="Resume").tap()

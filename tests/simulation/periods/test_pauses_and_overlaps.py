@@ -241,7 +241,7 @@ async def test_a_range_leaves_out_an_owed_time_that_a_trigger_may_have_done(site
     await site.trigger("bill")
     await pass_nights(site, 13)
     await site.act("/jobs/bill/resume")
-    offered = [item["period"] for item in await site.items("/undone") if item["period"]["owed"]]
+    offered = [item["period"] for item in await site.items("/undone") if "owed" in item["period"]]
     await site.act("/jobs/bill/repairs", {"periods": [{"period": "2027-01-12..2027-01-13"}]})
     assert (site.days("bill"), await site.undone()) == ([12, 13], [("bill", "01-12", "check")])
     assert [period["fire_time"][5:10] for period in offered] == ["01-13"]

@@ -1,6 +1,6 @@
 """The requests and responses about periods, and their rendering."""
 
-from typing import TYPE_CHECKING, Annotated, Literal
+from typing import TYPE_CHECKING, Annotated, Literal, NotRequired
 
 from pydantic import BaseModel, Field
 from typing_extensions import TypedDict
@@ -86,8 +86,8 @@ class JobPeriodOut(TypedDict):
     params: Annotated[dict[str, str] | None, Field(description="Those of a custom period.")]
     status: Annotated[Status, Field(description="What `state` and `reason` mean for a person.")]
     mark: PeriodMarkOut | None
-    owed: Annotated[
-        bool, Field(description="Whether a pause has left it owed, and no call can have done it.")
+    owed: NotRequired[
+        Annotated[bool, Field(description="Present if a pause left it owed, and no call did it.")]
     ]
     state: PeriodState
     reason: Cause | Reason
@@ -184,7 +184,7 @@ def period_json(subject: Job | Monitor, period: Period) -> JobPeriodOut:
     else:
         nominal = None if schedule is None else nominal_time(schedule, key.time)
     mark = period.mark if period.is_marked else None
-    return {
+    rendered: PeriodOut = {
         "id": key.id,
         "fire_time": format_instant(key.time),
         "nominal_time": format_instant(nominal or key.time),
@@ -196,7 +196,6 @@ def period_json(subject: Job | Monitor, period: Period) -> JobPeriodOut:
         "mark": None
         if mark is None
         else {"by": mark.by, "at": format_instant(mark.at), "note": mark.note},
-        "owed": period.owed_since is not None and not period.may_be_done,
         "state": period.state,
         "reason": period.reason,
         "description": describe_period(period),
@@ -212,6 +211,9 @@ def period_json(subject: Job | Monitor, period: Period) -> JobPeriodOut:
             for run in runs[:MAX_RUNS]
         ],
     }
+    if period.owed_since is not None and not period.may_be_done:
+        rendered["owed"] = True
+    return rendered
 
 
 def entry_json(entry: Entry) -> PeriodOfJobOut:

@@ -19,7 +19,7 @@ from tocsin.cli.display.output import (
 )
 from tocsin.cli.jobs.periods import MARKS_VERSION, count_periods, print_periods
 from tocsin.cli.remote.api import connect
-from tocsin.cli.remote.errors import requiring_version
+from tocsin.cli.remote.errors import ApiError, requiring_version
 from tocsin.cli.remote.operations import NEWEST_NOTE
 
 
@@ -50,9 +50,10 @@ def undone(
             print_json_lines(client.pages("/undone", limit=most, job=job))
             return
         counts = client.get("/undone", limit=1, job=job)
-        # An older server, whose periods lack `owed`, would refuse the parameter.
-        ranges = any("owed" in entry["period"] for entry in counts["items"]) or None
-        listed = list(client.pages("/undone", limit=most, job=job, ranges=ranges))
+        try:
+            listed = list(client.pages("/undone", limit=most, job=job, ranges=True))
+        except ApiError:  # Older servers refuse the parameter.
+            listed = list(client.pages("/undone", limit=most, job=job))
     print_line(f"undone work: {count_periods(counts['total']) if listed else 'none'}")
     if listed:
         print_entries(listed)
