@@ -25,7 +25,7 @@ from tocsin.domain.periods.monitors import list_standbys
 from tocsin.domain.periods.parents import CheckedNeed, NeedStatus, check_parents, needs_parents
 from tocsin.domain.periods.reader import PeriodReader
 from tocsin.domain.periods.reruns import Consent, ExclusionReason, find_exclusion_reason
-from tocsin.domain.periods.state import Cause, Period, PeriodState, Status
+from tocsin.domain.periods.state import Cause, DoubtKind, Period, PeriodState, Status
 from tocsin.domain.periods.tracking import Entry, is_extra
 from tocsin.domain.schedule.zones import format_local_time
 
@@ -217,6 +217,12 @@ class _Planner:
         chosen, how = (job.id, period.key) in self._selected, _how_to_run(job, period)
         consent = Consent(MAX_INSTANT, uncertain=chosen, unknown=chosen, in_doubt=chosen)
         exclusion = find_exclusion_reason(period, consent)
+        if period.doubt and period.doubt.kind is DoubtKind.TWIN and not chosen:
+            # A mark as done would start the children, which the other period starts too.
+            return (
+                f"Check whether the run for {period.doubt.twin} does this work. If so, mark this "
+                f"period as skipped, also for the jobs after it. If not, {how}."
+            )
         if period.may_be_done and not chosen:
             how = self._how_to_repeat(job, period)
             return f"Check whether the target did this work. If so, mark it as done. If not, {how}."

@@ -44,6 +44,7 @@ _DOUBTS: Mapping[DoubtKind, str] = {
     DoubtKind.LATER_WINDOW: "A later call, whose window included it, may have worked.",
     DoubtKind.EARLIER_SUCCESS: "It was done before that run.",
     DoubtKind.RUN_BY_HAND: "A later trigger with the same inputs may have done this work.",
+    DoubtKind.TWIN: "The schedule was edited, and the run for {twin} stands for the same work.",
 }
 
 
@@ -56,7 +57,8 @@ def describe_range(owed: OwedRange, timezone: str) -> str:
 def describe_period(period: Period) -> str:
     """Say why a period has its state, and which call may have done its work all the same."""
     doubt = None if period.reason is Cause.EXTRA_RUN else period.doubt
-    return _describe_state(period) + (f" {_DOUBTS[doubt.kind]}" if doubt else "")
+    state = _describe_state(period)
+    return f"{state} {_DOUBTS[doubt.kind].format(twin=doubt.twin)}" if doubt else state
 
 
 def _describe_state(period: Period) -> str:

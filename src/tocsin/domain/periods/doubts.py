@@ -23,8 +23,11 @@ from tocsin.domain.jobs.parameters import with_defaults
 from tocsin.domain.periods.identity import PeriodKey, find_trigger_id
 from tocsin.domain.periods.marks import MarkKind
 from tocsin.domain.periods.reader import PeriodReader
+from tocsin.domain.periods.spans import list_twins
+from tocsin.domain.periods.starts import find_timezone_of
 from tocsin.domain.periods.state import Cause, Doubt, DoubtKind, Period, PeriodState, Status
 from tocsin.domain.periods.tracking import find_track, tracks_schedule
+from tocsin.domain.schedule.zones import format_local_time
 
 _NOT_DONE = frozenset({PeriodState.OPEN, PeriodState.DROPPED})
 
@@ -73,6 +76,18 @@ class _History:
         """The unsuccessful runs that may have done the windows that follow the periods."""
         times = sorted(period.key.time for period in self._periods)
         return list(filter(can_have_worked, self.reader.list_failed_windows(self.job, times)))
+
+    @cached_property
+    def twins(self) -> Mapping[PeriodKey, Sequence[Period]]:
+        """For each scheduled period, those that another of the job's schedules has for its work."""
+        keys: dict[PeriodKey, list[PeriodKey]] = {}
+        if past := self.reader.list_past_schedules(self.job):
+            with suppress(ValueError):  # An unknown time zone must not fail the transaction.
+                for key in (period.key for period in self._periods if period.key.is_regular):
+                    keys[key] = list(map(PeriodKey, list_twins(self.job, past, key.time)))
+        wanted = {twin for twins in keys.values() for twin in twins}
+        found = self.reader.derive_periods(self.job, wanted) if wanted else {}
+        return {key: [found[twin] for twin in twins] for key, twins in keys.items()}
 
     @cached_property
     def _tracks_schedule(self) -> bool:
@@ -208,6 +223,24 @@ def _find_runs_by_hand(history: _History, period: Period) -> Iterator[Doubt]:
             yield Doubt(DoubtKind.RUN_BY_HAND, run.fire_time)
 
 
+def _find_twins(history: _History, period: Period) -> Iterator[Doubt]:
+    job = history.job
+    # The windows of a job with `{{ since }}` do not overlap, whatever its schedule.
+    if job.spec.target.uses_since or not (period.is_undone and history.is_strict(period)):
+        return
+    for twin in history.twins.get(period.key, ()):
+        past = history.reader.list_past_schedules(job)
+        runs = (run for run in twin.runs if run.live or can_have_worked(run))
+        times = [run.finished_at or min(run.fire_time, history.reader.now) for run in runs]
+        if twin.reason is Cause.EXPECTED:
+            times.append(past[-1].until)
+        elif twin.mark and twin.mark.kind is MarkKind.DONE:
+            times.append(twin.mark.at)
+        if times:
+            name = format_local_time(twin.key.time, find_timezone_of(job, past, twin.key.time))
+            yield Doubt(DoubtKind.TWIN, max(times), name)
+
+
 def _identify_inputs(job: Job, run: Execution | None) -> object:
     """Return a value that runs with the same parameters and body share; ``None`` is a usual run."""
     params = with_defaults(job.spec.params, run.context.params if run and run.context else None)
@@ -224,4 +257,5 @@ _FINDERS: Sequence[Callable[[_History, Period], Iterator[Doubt]]] = (
     _find_later_windows,
     _find_earlier_success,
     _find_runs_by_hand,
+    _find_twins,
 )

@@ -1,28 +1,19 @@
 """What an edit, a resume or a deletion does to a job's work, for warnings and marks."""
 
-from calendar import monthrange
 from collections.abc import Sequence
 from contextlib import suppress
-from datetime import UTC, date, datetime, timedelta
 from typing import NamedTuple
 
 from tocsin.domain.executions.job_changes import plan_revision, revise_waiting
 from tocsin.domain.executions.model import Execution
-from tocsin.domain.instant import DAY, HOUR, SECOND, Millis
+from tocsin.domain.instant import DAY, Millis
 from tocsin.domain.jobs.model import Job, JobStatus
 from tocsin.domain.periods.listing import find_unsettled, list_scheduled_keys
 from tocsin.domain.periods.reader import PeriodReader
+from tocsin.domain.periods.spans import MAX_RUNS, Span, find_date, find_span
 from tocsin.domain.periods.starts import find_timezone_of
 from tocsin.domain.periods.state import Cause, Status
 from tocsin.domain.periods.tracking import MAX_ENTRIES
-from tocsin.domain.schedule import Schedule
-from tocsin.domain.schedule.zones import local_day, to_local_datetime
-
-MAX_RUNS = 3
-"""The most runs in a day, week or month for which two schedules are compared.
-
-They are compared only if both have the same number of runs in it.
-"""
 
 _SCHEDULED = frozenset({JobStatus.ACTIVE, JobStatus.PAUSED})
 
@@ -40,27 +31,6 @@ class Effect(NamedTuple):
     """The times that an earlier edit made ``lost``, and whose runs are now in the future again."""
     entries: int = 0
     """How many periods are on the list of undone work, if the job is resumed or deleted."""
-
-
-class _Span(NamedTuple):
-    """A day, week or month. Both dates are included."""
-
-    name: str
-    first: date
-    last: date
-
-    def includes(self, time: Millis, timezone: str) -> bool:
-        return self.first <= _find_date(time, timezone) <= self.last
-
-    def find_start(self, timezone: str) -> Millis:
-        noon = datetime(*self.first.timetuple()[:3], 12, tzinfo=UTC)
-        offset = to_local_datetime(int(noon.timestamp()) * SECOND, timezone).utcoffset()
-        return local_day(int((noon - (offset or timedelta())).timestamp()) * SECOND, timezone)[0]
-
-    def list_times(self, schedule: Schedule) -> list[Millis]:
-        """List a schedule's times in it, up to one more than ``MAX_RUNS``."""
-        times = schedule.preview(self.find_start(schedule.timezone) - 1, MAX_RUNS + 1)
-        return [time for time in times if self.includes(time, schedule.timezone)]
 
 
 def may_have_effect(old: Job, new: Job) -> bool:
@@ -103,15 +73,15 @@ def _compare_schedules(reader: PeriodReader, old: Job, new: Job) -> Effect:
     """
     schedules = old.spec.schedule, new.spec.schedule
     gap = min(schedule.shortest_gap() or 0 for schedule in schedules)
-    days = sorted(_find_date(reader.now, schedule.timezone) for schedule in schedules)
-    spans = dict.fromkeys(_find_span(day, gap) for day in days)
+    days = sorted(find_date(reader.now, schedule.timezone) for schedule in schedules)
+    spans = dict.fromkeys(find_span(day, gap) for day in days)
     effects = (_compare_in_span(reader, old, new, span) for span in spans)
     return next(
         (found for found in effects if found.repeat or found.lost or found.restored), Effect()
     )
 
 
-def _compare_in_span(reader: PeriodReader, old: Job, new: Job, span: _Span) -> Effect:
+def _compare_in_span(reader: PeriodReader, old: Job, new: Job, span: Span) -> Effect:
     now = reader.now
     was, becomes = (span.list_times(job.spec.schedule) for job in (old, new))
     if not 0 < len(was) == len(becomes) <= MAX_RUNS:
@@ -136,18 +106,3 @@ def _compare_in_span(reader: PeriodReader, old: Job, new: Job, span: _Span) -> E
     expected = sum(now < time != old.skipped_fire_at for time in was)
     missing = min(expected - len(coming), len(past) - len(due))
     return Effect(span.name, lost=past[len(past) - missing :])
-
-
-def _find_span(day: date, gap: Millis) -> _Span:
-    """Return a date's day, week or month, whichever suits the shortest gap between runs."""
-    if gap > 8 * DAY:
-        last = monthrange(day.year, day.month)[1]
-        return _Span("this month", day.replace(day=1), day.replace(day=last))
-    if gap > 36 * HOUR:
-        monday = day - timedelta(days=day.weekday())
-        return _Span("this week", monday, monday + timedelta(days=6))
-    return _Span("today", day, day)
-
-
-def _find_date(time: Millis, timezone: str) -> date:
-    return to_local_datetime(time, timezone).date()

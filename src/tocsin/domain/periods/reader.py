@@ -48,6 +48,9 @@ class PeriodReader(Protocol):
         With ``for_children``, a period includes the custom runs for its time that children accept.
         """
 
+    def derive_periods(self, job: Job, keys: Collection[PeriodKey]) -> dict[PeriodKey, Period]:
+        """Return a job's periods without their doubts, which may depend on each other."""
+
     def find_periods_of(self, job: Job, runs: Sequence[Execution]) -> dict[str, PeriodKey]:
         """Return the period of each of a job's stored executions, by id."""
 

@@ -22,16 +22,21 @@ def find_schedule_at(job: Job, past: Sequence[PastSchedule], time: Millis) -> Sc
     return next((former.schedule for former in past if time <= former.until), job.spec.schedule)
 
 
-def find_timezone_of(job: Job, past: Sequence[PastSchedule], time: Millis) -> str:
-    """Return the time zone that gives a period its date: that of the schedule it came from.
+def find_schedule_of(job: Job, past: Sequence[PastSchedule], time: Millis) -> Schedule:
+    """Return the schedule that a period came from.
 
     That is a later schedule than the one at ``time`` if an edit has moved a run into the past.
     """
     with suppress(ValueError):  # An unknown time zone must not fail the transaction.
         for until, schedule in past:
             if time <= until and schedule.fires_at(time):
-                return schedule.timezone
-    return job.spec.schedule.timezone
+                return schedule
+    return job.spec.schedule
+
+
+def find_timezone_of(job: Job, past: Sequence[PastSchedule], time: Millis) -> str:
+    """Return the time zone that gives a period its date: that of the schedule it came from."""
+    return find_schedule_of(job, past, time).timezone
 
 
 def find_period_start(job: Job, past: Sequence[PastSchedule], end: Millis) -> Millis:

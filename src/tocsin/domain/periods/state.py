@@ -87,6 +87,8 @@ class DoubtKind(Enum):
     LATER_WINDOW = auto()
     EARLIER_SUCCESS = auto()
     RUN_BY_HAND = auto()
+    TWIN = auto()
+    """After an edit of the schedule, another period has done the same work, or is going to."""
 
 
 class Doubt(NamedTuple):
@@ -94,6 +96,8 @@ class Doubt(NamedTuple):
 
     kind: DoubtKind
     at: Millis
+    twin: str = ""
+    """The local time of the other period, for ``DoubtKind.TWIN``."""
 
 
 class Evidence(Value, frozen=True, kw_only=True):

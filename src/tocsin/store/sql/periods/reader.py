@@ -107,21 +107,28 @@ class SqlPeriodReader(PeriodReader):
     ) -> dict[PeriodKey, Period]:
         known = self._periods.setdefault((job.id, for_children), {})
         if missing := [key for key in keys if key not in known]:
-            preloaded, runs = self._runs.get(job.id, ((), ()))
-            if not all(key in preloaded for key in missing):
-                runs = load_runs(self._conn, job.id, missing)
-            derived = load_periods(
-                self._conn,
-                job,
-                missing,
-                runs,
-                for_children=for_children,
-                list_unstarted=self._list_unstarted,
-                upgraded_at=self.upgraded_at,
-                now=self.now,
+            known |= add_doubts(
+                self, job, self.derive_periods(job, missing, for_children=for_children)
             )
-            known |= add_doubts(self, job, derived)
         return {key: known[key] for key in keys}
+
+    @override
+    def derive_periods(
+        self, job: Job, keys: Collection[PeriodKey], *, for_children: bool = False
+    ) -> dict[PeriodKey, Period]:
+        preloaded, runs = self._runs.get(job.id, ((), ()))
+        if not all(key in preloaded for key in keys):
+            runs = load_runs(self._conn, job.id, keys)
+        return load_periods(
+            self._conn,
+            job,
+            keys,
+            runs,
+            for_children=for_children,
+            list_unstarted=self._list_unstarted,
+            upgraded_at=self.upgraded_at,
+            now=self.now,
+        )
 
     @override
     def find_periods_of(self, job: Job, runs: Sequence[Execution]) -> dict[str, PeriodKey]:

@@ -1,0 +1,89 @@
+"""The day, week or month that a run stands for, by which two schedules of a job are compared."""
+
+from calendar import monthrange
+from collections.abc import Iterator, Sequence
+from datetime import UTC, date, datetime, timedelta
+from typing import NamedTuple
+
+from tocsin.domain.calls.placeholders import DATE_NAMES
+from tocsin.domain.instant import DAY, HOUR, SECOND, Millis
+from tocsin.domain.jobs.model import Job
+from tocsin.domain.periods.starts import PastSchedule, find_schedule_of
+from tocsin.domain.schedule import Schedule
+from tocsin.domain.schedule.zones import local_day, to_local_datetime
+
+MAX_RUNS = 3
+"""The most runs in a day, week or month for which two schedules are compared.
+
+They are compared only if both have the same number of runs in it.
+"""
+
+_LONGEST_SPAN: Millis = 33 * DAY
+"""A month, and the difference between any two time zones."""
+
+
+class Span(NamedTuple):
+    """A day, week or month. Both dates are included."""
+
+    name: str
+    first: date
+    last: date
+
+    def includes(self, time: Millis, timezone: str) -> bool:
+        """Whether a time has one of its dates in a time zone."""
+        return self.first <= find_date(time, timezone) <= self.last
+
+    def find_start(self, timezone: str) -> Millis:
+        """Return the instant at which it begins in a time zone."""
+        noon = datetime(*self.first.timetuple()[:3], 12, tzinfo=UTC)
+        offset = to_local_datetime(int(noon.timestamp()) * SECOND, timezone).utcoffset()
+        return local_day(int((noon - (offset or timedelta())).timestamp()) * SECOND, timezone)[0]
+
+    def list_times(self, schedule: Schedule) -> list[Millis]:
+        """List a schedule's times in it, up to one more than ``MAX_RUNS``."""
+        times = schedule.preview(self.find_start(schedule.timezone) - 1, MAX_RUNS + 1)
+        return [time for time in times if self.includes(time, schedule.timezone)]
+
+
+def find_span(day: date, gap: Millis) -> Span:
+    """Return a date's day, week or month, whichever suits the shortest gap between runs."""
+    if gap > 8 * DAY:
+        last = monthrange(day.year, day.month)[1]
+        return Span("this month", day.replace(day=1), day.replace(day=last))
+    if gap > 36 * HOUR:
+        monday = day - timedelta(days=day.weekday())
+        return Span("this week", monday, monday + timedelta(days=6))
+    return Span("today", day, day)
+
+
+def find_date(time: Millis, timezone: str) -> date:
+    """Return the date that a time has in a time zone."""
+    return to_local_datetime(time, timezone).date()
+
+
+def list_twins(job: Job, past: Sequence[PastSchedule], time: Millis) -> Iterator[Millis]:
+    """Yield the times at which a job's other schedules do the same work as its period at ``time``.
+
+    Raises ``ValueError`` for an unknown time zone.
+    """
+    own, others, since = find_schedule_of(job, past, time), [job.spec.schedule], 0
+    for until, schedule in past:
+        if since - _LONGEST_SPAN < time < until + _LONGEST_SPAN and schedule not in others:
+            others.append(schedule)
+        since = until
+    for other in others:
+        for twin in _pair(job, time, own, other) if other != own else ():
+            if twin != time and find_schedule_of(job, past, twin) == other:
+                yield twin
+
+
+def _pair(job: Job, time: Millis, own: Schedule, other: Schedule) -> list[Millis]:
+    """Pair the runs of a span in their order, or else a day's only run with all of its date."""
+    day = find_date(time, own.timezone)
+    span = find_span(day, min(own.shortest_gap() or 0, other.shortest_gap() or 0))
+    ours, theirs = span.list_times(own), span.list_times(other)
+    if time in ours and len(ours) == len(theirs) <= MAX_RUNS:
+        return [theirs[ours.index(time)]]
+    span = find_span(day, 0)
+    sends_date = any(name.startswith(DATE_NAMES) for _, name in job.spec.target.placeholders())
+    return span.list_times(other) if sends_date and span.list_times(own) == [time] else []
