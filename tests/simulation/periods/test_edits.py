@@ -44,7 +44,7 @@ async def test_a_repair_lists_a_time_of_an_earlier_schedule_that_has_no_record(s
     await site.visit(NIGHT)
     await site.edit("load", schedule={"cron": "30 0 * * *"})
     await site.act("/jobs/load/resume")
-    await site.trigger("load", "2027-01-12")
+    await site.trigger("load", "2027-01-12T00:30")
     remaining = (await site.repair("load"))["remaining"]
     assert [entry["period"]["status"] for entry in remaining] == ["check", "not_done"]
     assert len(site.successes("load")) == 1

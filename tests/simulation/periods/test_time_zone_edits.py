@@ -76,3 +76,34 @@ async def test_a_period_keeps_its_date_through_an_edit_of_the_zone(site, remedy)
     else:
         await (site.press_repair("bill") if remedy == "repair" else site.retry_all())
     assert (billed(site), await site.undone()) == ([12, 13], [])
+
+
+async def miss_days_and_move_west(site):
+    await site.add_job("bill", NIGHTLY, **DATED)
+    await site.visit("01-12T02:00")
+    await site.world.kill()
+    await site.go("01-16T11:00")
+    await site.world.restart()
+    await site.visit("01-16T11:01")
+    await move(site, "America/Los_Angeles")
+
+
+@story
+async def test_the_date_that_a_missed_period_sends_names_it(site):
+    await miss_days_and_move_west(site)
+    (marked,) = (await site.mark("bill", "done", "2027-01-13"))["periods"]
+    assert marked["fire_time"].startswith("2027-01-13T02:00")
+    for period in ("2027-01-15", "2027-01-14..2027-01-14"):
+        await site.act("/jobs/bill/repairs", {"periods": [{"period": period}]})
+    assert (billed(site), await site.undone()) == ([12, 16, 15, 14], [])
+    await site.trigger("bill", "2027-01-14")
+    assert "which is done" in site.warning
+    assert "2027-01-14T02:00" in site.warning
+
+
+@story
+async def test_a_period_is_shown_in_the_zone_that_it_had(site):
+    await miss_days_and_move_west(site)
+    await site.visit("01-17T10:00")
+    periods = await site.items("/jobs/bill/periods")
+    assert [period.get("former_timezone") for period in periods] == [None, *["UTC"] * 5]

@@ -77,3 +77,24 @@ async def test_a_repair_of_two_owed_times_of_one_day_runs_only_the_first(site):
     await pause_and_move(site, resume_at="01-12T15:00")
     await repair(site, f"{TODAY}..{TODAY}")
     assert (site.days("bill"), await site.undone()) == ([12], [("bill", "01-12", "check")])
+
+
+@pytest.mark.parametrize("time", ["01-12T11:00", "01-12T15:00"])
+@pytest.mark.parametrize("remedy", ["repair", "mark"])
+@story
+async def test_a_date_names_its_only_undone_period(site, time, remedy):
+    await pause_and_move(site)
+    await site.mark("bill", "skipped", "2027-01-12T14:00")
+    await site.visit(time)
+    await (repair(site, TODAY) if remedy == "repair" else site.mark("bill", "done", TODAY))
+    assert await site.undone() == []
+    assert site.successes("bill") == (["01-12T02:00"] if remedy == "repair" else [])
+
+
+@story
+async def test_a_repeated_mark_of_a_date_leaves_its_other_period_alone(site):
+    await pause_and_move(site)
+    for _ in range(2):
+        await site.mark("bill", "skipped", TODAY)
+    await site.visit("01-12T14:00")
+    assert (site.days("bill"), await site.undone()) == ([12], [])

@@ -37,6 +37,13 @@ export function canRunPeriod(period: JobPeriodOut): boolean {
   return period.trigger_id === null && !period.custom && canMark(period);
 }
 
+/** A period's time with the date that it sends. A zone that the job no longer has is named. */
+export function formatPeriodOf({ fire_time, former_timezone }: JobPeriodOut, zone: string): string {
+  return former_timezone
+    ? `${formatPeriod(fire_time, former_timezone)} ${former_timezone}`
+    : formatPeriod(fire_time, zone);
+}
+
 /** A scheduled time in the job's zone, with seconds only if it has any. */
 export function formatPeriod(instant: string, zone: string): string {
   return toWallTime(Date.parse(instant), zone)

@@ -2,7 +2,7 @@ import type { UndoneOut } from "../api/schema";
 import { formatParams } from "../lib/runs";
 import { count } from "../lib/text";
 import { PeriodBadge } from "../periods/PeriodBadge";
-import { describePeriod, formatPeriod } from "../periods/states";
+import { describePeriod, formatPeriod, formatPeriodOf } from "../periods/states";
 import "./work.css";
 
 /** A period's time, status and reason, or those of the times that a pause has left owed. */
@@ -11,8 +11,8 @@ export function EntryText({ entry: { period, timezone, range } }: { entry: Undon
   return (
     <span className="work-entry">
       <span className="num">
-        {range && `${formatPeriod(range.first, timezone)} to `}
-        {formatPeriod(period.fire_time, timezone)}
+        {range && `${formatPeriod(range.first, period.former_timezone ?? timezone)} to `}
+        {formatPeriodOf(period, timezone)}
       </span>{" "}
       {!isNext && <PeriodBadge status={period.status} />}{" "}
       <span className="dim wrap">

@@ -6,7 +6,7 @@ import type { RepairOut } from "../api/schema";
 import { parentPage } from "../dependencies/parents";
 import { formatParams } from "../lib/runs";
 import { count } from "../lib/text";
-import { canRunPeriod, formatPeriod } from "../periods/states";
+import { canRunPeriod, formatPeriodOf } from "../periods/states";
 import { type Entry, entriesOf, groupEntries, jobOf, keyOf, without } from "./entries";
 import { WorkButton } from "./WorkButton";
 
@@ -19,7 +19,7 @@ export function RepairSteps({ repair, selected }: { repair: RepairOut; selected:
   const steps = repair.steps.map((step) => ({
     ...step,
     added: without(entriesOf(step), selected).map(({ period }) =>
-      formatPeriod(period.fire_time, step.timezone),
+      formatPeriodOf(period, step.timezone),
     ),
     values: [...new Set(step.params.map((params) => formatParams({ params })))].filter(Boolean),
   }));
@@ -93,7 +93,7 @@ function ObstacleGroup({ group }: { group: [Obstacle, ...Obstacle[]] }) {
       <div>
         <JobLink name={first.job_name} />{" "}
         <span className="dim">
-          {abbreviateList(group.map((entry) => formatPeriod(entry.period.fire_time, timezone)))}
+          {abbreviateList(group.map((entry) => formatPeriodOf(entry.period, timezone)))}
         </span>
       </div>
       <div>

@@ -14,7 +14,7 @@ import { BackfillForm } from "../job/BackfillForm";
 import type { Job } from "../lib/definition";
 import { periodOf } from "../lib/runs";
 import { fetchSummary } from "../periods/queries";
-import { CHECK_HELP, formatPeriod, needsAttention } from "../periods/states";
+import { CHECK_HELP, formatPeriod, formatPeriodOf, needsAttention } from "../periods/states";
 import type { RunRequest } from "./dialog";
 import { EntryText } from "./EntryText";
 import RepairForm from "./RepairForm";
@@ -60,7 +60,7 @@ function Modes({ job, summary, hasChildren, request: { time, repeat }, onClose }
     repair: isScheduled &&
       summary.lacks_parent &&
       mayRetry && ["Repair", "First runs the jobs that this one waits for."],
-    latest: isOwed && [`For ${formatPeriod(latest.fire_time, timezone)}`, "Makes up for that run."],
+    latest: isOwed && [`For ${formatPeriodOf(latest, timezone)}`, "Makes up for that run."],
     now: isScheduled
       ? [
           "Now",

@@ -89,6 +89,9 @@ class JobPeriodOut(TypedDict):
     owed: NotRequired[
         Annotated[bool, Field(description="Present if a pause left it owed, and no call did it.")]
     ]
+    former_timezone: NotRequired[
+        Annotated[str, Field(description="The zone of its date, if the job has another one now.")]
+    ]
     state: PeriodState
     reason: Cause | Reason
     description: Annotated[str, Field(description="The reason as a sentence.")]
@@ -184,7 +187,7 @@ def period_json(subject: Job | Monitor, period: Period) -> JobPeriodOut:
     else:
         nominal = None if schedule is None else nominal_time(schedule, key.time)
     mark = period.mark if period.is_marked else None
-    rendered: PeriodOut = {
+    rendered: JobPeriodOut = {
         "id": key.id,
         "fire_time": format_instant(key.time),
         "nominal_time": format_instant(nominal or key.time),
@@ -213,6 +216,8 @@ def period_json(subject: Job | Monitor, period: Period) -> JobPeriodOut:
     }
     if period.owed_since is not None and not period.may_be_done:
         rendered["owed"] = True
+    if period.former_timezone:
+        rendered["former_timezone"] = period.former_timezone
     return rendered
 
 

@@ -73,7 +73,7 @@ def _item_json(entry: Entry, page: UndonePage) -> UndoneOut:
         item["range"] = {
             "first": format_instant(owed.first),
             "count": owed.periods,
-            "description": describe_range(owed, item["timezone"]),
+            "description": describe_range(owed, entry.period.former_timezone or item["timezone"]),
         }
     return item
 

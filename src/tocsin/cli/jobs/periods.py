@@ -104,7 +104,7 @@ def print_periods(
     """Print periods with their state and its reason, which is wrapped and never cut."""
     rows = [
         (
-            Text(format_in_zone(period["fire_time"], zone)),
+            Text(_format_time(period, "fire_time", zone)),
             format_state(period.get("status") or period["state"]),
             Text(_explain_period(period, zone)),
             period,
@@ -137,6 +137,12 @@ def print_periods(
             out.print(line.append(f" {run['reason']}" if run["reason"] else ""), soft_wrap=True)
 
 
+def _format_time(period: Item, field: str, zone: tzinfo | None) -> str:
+    """Format one of a period's times in the zone in which it has the date that the job sends."""
+    former = period.get("former_timezone")
+    return format_in_zone(period[field], load_zone(former) if former else zone)
+
+
 def _explain_period(period: Item, zone: tzinfo | None) -> str:
     """Return why a period has its state, and what sets it apart from a scheduled one."""
     sentences = [period["description"]]
@@ -147,7 +153,7 @@ def _explain_period(period: Item, zone: tzinfo | None) -> str:
     elif period["trigger_id"]:
         sentences.append("From a trigger.")
     if period["nominal_time"] != period["fire_time"]:
-        sentences.append(f"Moved from {format_in_zone(period['nominal_time'], zone)}.")
+        sentences.append(f"Moved from {_format_time(period, 'nominal_time', zone)}.")
     return single_line(" ".join(sentences))
 
 

@@ -158,7 +158,8 @@ def add_latest_period(
 ) -> AttentionItem:
     """Complete the item of a job's undone work with its newest entry, or that entry's range."""
     if owed and owed.periods > 1:
-        return replace(item, error=describe_range(owed, job.spec.schedule.timezone))
+        zone = period.former_timezone or job.spec.schedule.timezone
+        return replace(item, error=describe_range(owed, zone))
     return replace(
         item,
         error=one_line_cause(describe_period(period)),

@@ -19,6 +19,7 @@ from tocsin.domain.instant import MAX_INSTANT, Millis
 from tocsin.domain.jobs.model import Job, JobStatus
 from tocsin.domain.monitors.model import Monitor
 from tocsin.domain.periods.chains import find_descendants
+from tocsin.domain.periods.descriptions import format_period
 from tocsin.domain.periods.identity import PeriodKey
 from tocsin.domain.periods.listing import find_unsettled
 from tocsin.domain.periods.monitors import list_standbys
@@ -27,7 +28,6 @@ from tocsin.domain.periods.reader import PeriodReader
 from tocsin.domain.periods.reruns import Consent, ExclusionReason, find_exclusion_reason
 from tocsin.domain.periods.state import Cause, DoubtKind, Period, PeriodState, Status
 from tocsin.domain.periods.tracking import Entry, is_extra
-from tocsin.domain.schedule.zones import format_local_time
 
 MAX_SEARCHED = 1_000
 """The maximum number of descendants, whether or not they have open periods."""
@@ -350,8 +350,7 @@ def _describe_block(node: _Node, need: Need) -> str:
 
 def _how_to_run(job: Job, period: Period) -> str:
     if period.key.is_regular or not period.runs:
-        time = format_local_time(period.key.time, job.spec.schedule.timezone)
-        return f"run `tocsin jobs trigger {job.name} --for {time}`"
+        return f"run `tocsin jobs trigger {job.name} --for {format_period(job, period)}`"
     run = period.runs[0]
     return f"{'cancel its run, and ' * run.live}run `tocsin executions retry {run.id}`"
 

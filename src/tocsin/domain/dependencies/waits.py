@@ -14,7 +14,7 @@ from tocsin.domain.jobs.model import DeliveryMode, Job, JobSpec
 from tocsin.domain.periods.identity import PeriodKey, find_trigger_id
 from tocsin.domain.periods.parents import NeedStatus, check_parents
 from tocsin.domain.periods.reader import PeriodReader
-from tocsin.domain.periods.starts import find_timezone_of
+from tocsin.domain.periods.starts import find_former_timezone
 from tocsin.domain.value import Value
 
 LAST_RUN_WAIT: Millis = DAY
@@ -145,8 +145,7 @@ def decide(reader: PeriodReader, run: Execution, job: Job) -> Decision:
 def _find_former_timezone(reader: PeriodReader, job: Job, key: PeriodKey) -> str | None:
     if job.updated_at < key.time:  # This saves a query for nearly every run.
         return None
-    zone = find_timezone_of(job, reader.list_past_schedules(job), key.time)
-    return None if zone == job.spec.schedule.timezone else zone
+    return find_former_timezone(job, reader.list_past_schedules(job), key.time)
 
 
 def _is_held(reader: PeriodReader, job: Job, key: PeriodKey, wait: ParentWait) -> bool:

@@ -4,6 +4,7 @@ from collections.abc import Mapping
 
 from tocsin.domain.dependencies.waits import describe_unmet, name_parents
 from tocsin.domain.executions.model import Reason, State
+from tocsin.domain.jobs.model import Job
 from tocsin.domain.periods.state import Cause, DoubtKind, Period, PeriodState
 from tocsin.domain.periods.tracking import OwedRange
 from tocsin.domain.schedule.zones import format_local_time
@@ -46,6 +47,11 @@ _DOUBTS: Mapping[DoubtKind, str] = {
     DoubtKind.RUN_BY_HAND: "A later trigger with the same inputs may have done this work.",
     DoubtKind.TWIN: "The schedule was edited, and the run for {twin} stands for the same work.",
 }
+
+
+def format_period(job: Job, period: Period) -> str:
+    """Format a period's time in the zone in which it has the date that the job sends."""
+    return format_local_time(period.key.time, period.former_timezone or job.spec.schedule.timezone)
 
 
 def describe_range(owed: OwedRange, timezone: str) -> str:

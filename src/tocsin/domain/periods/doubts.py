@@ -20,14 +20,13 @@ from tocsin.domain.executions.unknown_outcomes import may_have_worked, was_abort
 from tocsin.domain.instant import MAX_INSTANT, Millis
 from tocsin.domain.jobs.model import DeliveryMode, Job, JobStatus, Track
 from tocsin.domain.jobs.parameters import with_defaults
+from tocsin.domain.periods.descriptions import format_period
 from tocsin.domain.periods.identity import PeriodKey, find_trigger_id
 from tocsin.domain.periods.marks import MarkKind
 from tocsin.domain.periods.reader import PeriodReader
 from tocsin.domain.periods.spans import list_twins
-from tocsin.domain.periods.starts import find_timezone_of
 from tocsin.domain.periods.state import Cause, Doubt, DoubtKind, Period, PeriodState, Status
 from tocsin.domain.periods.tracking import find_track, tracks_schedule
-from tocsin.domain.schedule.zones import format_local_time
 
 _NOT_DONE = frozenset({PeriodState.OPEN, PeriodState.DROPPED})
 
@@ -229,16 +228,14 @@ def _find_twins(history: _History, period: Period) -> Iterator[Doubt]:
     if job.spec.target.uses_since or not (period.is_undone and history.is_strict(period)):
         return
     for twin in history.twins.get(period.key, ()):
-        past = history.reader.list_past_schedules(job)
         runs = (run for run in twin.runs if run.live or can_have_worked(run))
         times = [run.finished_at or min(run.fire_time, history.reader.now) for run in runs]
         if twin.reason is Cause.EXPECTED:
-            times.append(past[-1].until)
+            times.append(history.reader.list_past_schedules(job)[-1].until)
         elif twin.mark and twin.mark.kind is MarkKind.DONE:
             times.append(twin.mark.at)
         if times:
-            name = format_local_time(twin.key.time, find_timezone_of(job, past, twin.key.time))
-            yield Doubt(DoubtKind.TWIN, max(times), name)
+            yield Doubt(DoubtKind.TWIN, max(times), format_period(job, twin))
 
 
 def _identify_inputs(job: Job, run: Execution | None) -> object:

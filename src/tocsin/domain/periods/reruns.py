@@ -10,7 +10,7 @@ from tocsin.domain.executions.model import Execution, State, TriggerKind, execut
 from tocsin.domain.executions.run_context import RunContext, update_context
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.model import Job
-from tocsin.domain.periods.starts import PastSchedule, find_timezone_of
+from tocsin.domain.periods.starts import PastSchedule, find_former_timezone
 from tocsin.domain.periods.state import Period, PeriodState
 
 
@@ -107,10 +107,9 @@ def join_period(
     key, own = period.key, (before for before in period.runs if not before.skipped_count)
     first = execution_id(run.job_id, key.time, key.trigger_id + key.variant)
     is_repeat = period.state is PeriodState.DONE
-    zone = find_timezone_of(job, past, key.time)
     context = update_context(
         run.context,
         period_key=None if is_repeat else next((before.period_key for before in own), first),
-        timezone=None if zone == job.spec.schedule.timezone else zone,
+        timezone=find_former_timezone(job, past, key.time),
     )
     return replace(run, context=context)

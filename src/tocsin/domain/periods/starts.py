@@ -39,6 +39,12 @@ def find_timezone_of(job: Job, past: Sequence[PastSchedule], time: Millis) -> st
     return find_schedule_of(job, past, time).timezone
 
 
+def find_former_timezone(job: Job, past: Sequence[PastSchedule], time: Millis) -> str | None:
+    """Return the time zone that gives a period its date, unless that is the job's present one."""
+    zone = find_timezone_of(job, past, time)
+    return None if zone == job.spec.schedule.timezone else zone
+
+
 def find_period_start(job: Job, past: Sequence[PastSchedule], end: Millis) -> Millis:
     """Return the job's scheduled time before ``end``, or else when the job was created.
 

@@ -8,6 +8,7 @@ from tocsin.domain.executions.model import Execution
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.lifecycle import JobView
 from tocsin.domain.jobs.model import Job, JobStatus, Track
+from tocsin.domain.periods.descriptions import format_period
 from tocsin.domain.periods.effects import Effect
 from tocsin.domain.periods.identity import period_key
 from tocsin.domain.periods.reader import PeriodReader
@@ -31,7 +32,7 @@ def warn_of_repeats(
     if not repeats:
         return []
     (job, period), risk = repeats[0]
-    name = _name(job, [period.key.time])
+    name = f"the period {format_period(job, period)}"
     warning = f"this run repeats {name}" if is_single else f"this repeats {name} of {job.name}"
     warning += f", which {risk}"
     if more := len(repeats) - 1:

@@ -15,7 +15,8 @@ from tocsin.domain.periods.chains import find_descendants
 from tocsin.domain.periods.identity import PeriodKey
 from tocsin.domain.periods.marking import find_next_time, require_period
 from tocsin.domain.periods.reader import PeriodReader
-from tocsin.domain.periods.state import PeriodState, Status
+from tocsin.domain.periods.starts import find_timezone_of
+from tocsin.domain.periods.state import Period, PeriodState, Status
 from tocsin.domain.periods.tracking import Entry, find_latest_period, list_undone_between
 from tocsin.services.common.local_times import read_local_time
 from tocsin.services.executions.trigger_times import read_period_time
@@ -31,16 +32,36 @@ PeriodRef = Annotated[
 ]
 
 
-def read_span(subject: Job | Monitor, text: str) -> tuple[Millis, Millis] | None:
-    """Return the instants of a ``PeriodRef`` that is a range, or ``None`` for any other."""
+def read_span(subject: Job | Monitor, text: str, zone: str = "") -> tuple[Millis, Millis] | None:
+    """Return the instants of a ``PeriodRef`` that is a range, or ``None`` for any other.
+
+    It is read in ``zone``, or else in the zone of the subject's schedule.
+    """
     start, dots, end = text.partition("..")
     if not dots or subject.spec.schedule is None:
         return None
-    zone = subject.spec.schedule.timezone
+    zone = zone or subject.spec.schedule.timezone
     first, last = (read_local_time(bound, "periods", zone) for bound in (start, end))
     if last.last < first.first:
         raise InvalidInput.of("periods", f"the range {text!r} ends before it begins")
     return first.first, last.last
+
+
+def list_undone_in_range(reader: PeriodReader, job: Job, member: Job, text: str) -> list[Period]:
+    """Return the undone periods of a job, or of its descendant ``member``, in one of its ranges.
+
+    A period from before an edit of the job's time zone has the date that it had in the old zone.
+    """
+    past = reader.list_past_schedules(job)
+    zones = {job.spec.schedule.timezone, *(former.schedule.timezone for former in past)}
+    found = [
+        period
+        for zone in zones
+        if (span := read_span(job, text, zone))
+        for period in list_undone_between(reader, member, *span)
+        if find_timezone_of(job, past, period.key.time) == zone
+    ]
+    return sorted(found, key=lambda period: period.key)
 
 
 def read_period(reader: PeriodReader, subject: Job | Monitor, text: str) -> PeriodKey:
@@ -83,9 +104,9 @@ def read_past_periods(reader: PeriodReader, job: Job, texts: Sequence[str]) -> l
             raise InvalidInput.of("periods", "has one in the future; only past periods can run")
     return [Entry(job, period) for period in periods] + [
         Entry(member, period)
-        for span in filter(None, spans.values())
+        for text in filter(spans.get, spans)
         for member, _ in find_descendants(reader, job, MAX_SEARCHED) or ()
-        for period in list_undone_between(reader, member, *span)
+        for period in list_undone_in_range(reader, job, member, text)
         if period.status is Status.NOT_DONE or period.state is PeriodState.DROPPED
         if not period.may_be_done
     ]

@@ -4,6 +4,7 @@ from collections import defaultdict
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from functools import cached_property
 
+from msgspec.structs import replace
 from sqlalchemy import Connection, bindparam, select, text
 from typing_extensions import override
 
@@ -20,7 +21,7 @@ from tocsin.domain.periods.doubts import add_doubts
 from tocsin.domain.periods.identity import PeriodKey, group_by_period, period_key
 from tocsin.domain.periods.marks import Mark, Pause
 from tocsin.domain.periods.reader import KeyPage, MonitorRecord, PeriodReader
-from tocsin.domain.periods.starts import PastSchedule
+from tocsin.domain.periods.starts import PastSchedule, find_former_timezone
 from tocsin.domain.periods.state import Period, PeriodState
 from tocsin.domain.periods.windows import add_uncertain_times
 from tocsin.domain.resources.references import CAN_RUN
@@ -119,7 +120,7 @@ class SqlPeriodReader(PeriodReader):
         preloaded, runs = self._runs.get(job.id, ((), ()))
         if not all(key in preloaded for key in keys):
             runs = load_runs(self._conn, job.id, keys)
-        return load_periods(
+        periods = load_periods(
             self._conn,
             job,
             keys,
@@ -129,6 +130,13 @@ class SqlPeriodReader(PeriodReader):
             upgraded_at=self.upgraded_at,
             now=self.now,
         )
+        for key, period in periods.items():
+            # Only a period from before an edit can have another zone, which saves most queries.
+            if max(job.created_at + 1, key.time) <= job.updated_at and (
+                zone := find_former_timezone(job, self.list_past_schedules(job), key.time)
+            ):
+                periods[key] = replace(period, former_timezone=zone)
+        return periods
 
     @override
     def find_periods_of(self, job: Job, runs: Sequence[Execution]) -> dict[str, PeriodKey]:
