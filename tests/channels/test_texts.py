@@ -1,12 +1,14 @@
 """What alerts say, whatever the channel."""
 
+from dataclasses import replace
+
 import pytest
 
 from tests.support.alerts import HOSTILE, NOW, notice, subject
 from tocsin.channels import texts
 from tocsin.channels.links import collect_links
 from tocsin.channels.webhook import build_payload
-from tocsin.domain.alerts.incident import AlertType, Closing, Link
+from tocsin.domain.alerts.incident import AlertType, Closing, Link, SubjectKind
 from tocsin.domain.alerts.notification import NotificationType
 from tocsin.domain.instant import DAY, HOUR, MINUTE, SECOND
 
@@ -34,6 +36,17 @@ def test_a_condition_says_what_is_wrong_since_when_and_how_often(
 def test_a_subject_that_recovered_says_when_and_after_how_long() -> None:
     one = subject(recovered_at=NOW)
     assert texts.describe_subject_status(one, notice()) == "recovered Thu 01:40, after 10 min"
+
+
+def test_the_end_of_a_warning_about_undone_work_does_not_sound_settled() -> None:
+    ended = subject(
+        kind=SubjectKind.COMPONENT, tags=("work_dropped",), recovered_at=NOW, set_aside=True
+    )
+    closed = notice()
+    incident = replace(closed.incident, subjects=(ended,), closed_at=NOW, closing=Closing.PAUSED)
+    label = texts.get_status_label(replace(closed, incident=incident))
+    assert label == "Warning ended, work may still be undone"
+    assert texts.describe_subject_status(ended, closed) == "this warning ended Thu 01:40"
 
 
 def test_instants_are_in_the_zone_of_the_notice_and_as_near_as_people_say_them() -> None:

@@ -21,7 +21,7 @@ def test_preview_run_and_cancel(shell):
     )
     assert "2 of 2 periods succeeded" in shell.run("jobs", "backfill", "load", *RANGE, "--wait")
     again = shell.run("jobs", "backfill", "load", *RANGE, "--dry-run")
-    assert again == "would run 0 of 2 periods; left out: 2 succeeded\n"
+    assert again == "would run 0 of 2 periods; left out: 2 done or skipped\n"
     shell.run("jobs", "backfill", "load", "--cancel", status=5)
     shell.run("jobs", "backfill", "load", "--all", status=2)
 

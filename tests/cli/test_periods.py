@@ -212,6 +212,9 @@ def test_undone_work_is_shown_until_it_is_marked(shell, target):
     listed = shell.run("undone")
     assert listed.startswith("undone work: 2 periods\n")
     assert max(map(len, listed.splitlines())) <= 80
+    namespace = os.environ["TOCSIN_NAMESPACE"]
+    suggested = shell.run("undone", "--namespace", namespace).splitlines()[-3:]
+    assert all(line.endswith(f" --namespace {namespace}") for line in suggested)
     assert "2 periods; see 'tocsin undone'" in shell.run("status")
     assert "1 period; see 'tocsin undone dump'" in shell.run("jobs", "show", "dump")
     mark = ("jobs", "mark", "dump", "skipped", "2024-03-31")

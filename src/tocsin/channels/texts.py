@@ -21,6 +21,7 @@ from tocsin.domain.alerts.incident import (
     measure_downtime,
 )
 from tocsin.domain.alerts.notification import Notification, NotificationType, RunOutput
+from tocsin.domain.components.problem import WORK_DROPPED
 from tocsin.domain.executions.error_line import summary_line
 from tocsin.domain.instant import DAY, HOUR, MINUTE, SECOND, Millis, parse_instant
 from tocsin.domain.schedule.zones import to_local_datetime
@@ -307,7 +308,7 @@ def describe_subject_status(subject: Subject, notice: Notification) -> str:
     """Return a job's or monitor's status as text: ``failing since Thu 01:30, 2 in a row``."""
     if subject.recovered_at is not None:
         if subject.set_aside:
-            is_warning = subject.trouble is AlertType.UNPROVEN
+            is_warning = subject.trouble is AlertType.UNPROVEN or _is_undone_work(subject)
             ended = "this warning ended" if is_warning else "no longer expected since"
             return f"{ended} {format_time(subject.recovered_at, notice)}"
         what = (
@@ -321,6 +322,11 @@ def describe_subject_status(subject: Subject, notice: Notification) -> str:
     if subject.paused_by_rule:
         return f"{one_line(subject.changed or '')}; it does not run until it is resumed"
     return _describe_failure(subject, notice)
+
+
+def _is_undone_work(subject: Subject) -> bool:
+    """Whether a subject is the warning about undone work, which ends whether or not it is done."""
+    return subject.kind is SubjectKind.COMPONENT and subject.tags[:1] == (WORK_DROPPED.name,)
 
 
 def _describe_open_periods(count: int) -> str:
@@ -367,6 +373,8 @@ def get_status_label(notice: Notification) -> str:
         return "Test"
     if notice.superseded:
         return "Continued in a newer incident"
+    if incident.closing is Closing.PAUSED and any(map(_is_undone_work, incident.subjects)):
+        return "Warning ended, work may still be undone"
     if incident.closing is Closing.PAUSED and any(
         subject.kind is SubjectKind.COMPONENT for subject in incident.subjects
     ):

@@ -176,7 +176,7 @@ def _print_preview(preview: Item) -> None:
         print_line(format_in_zone(period, zone))
     if more := preview["total"] - len(periods):
         print_line(f"and {more:,} more")
-    reasons = {"succeeded": preview["succeeded"], "unfinished": preview["unfinished"]}
+    reasons = {"done or skipped": preview["succeeded"], "unfinished": preview["unfinished"]}
     left_out = ", ".join(f"{count:,} {word}" for word, count in reasons.items() if count)
     summary = f"would run {preview['total']:,} of {count_periods(preview['scheduled'])}"
     print_line(f"{summary}; left out: {left_out}" if left_out else summary)

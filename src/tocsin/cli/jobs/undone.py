@@ -7,6 +7,7 @@ import typer
 from rich.text import Text
 
 from tocsin.cli.common.failure import usage_error
+from tocsin.cli.common.identity import get_identity_option
 from tocsin.cli.common.parameters import DEFAULT_SERVER, AsJson, Limit, Server, ShowAll
 from tocsin.cli.common.times import load_zone
 from tocsin.cli.display.output import (
@@ -79,10 +80,16 @@ def print_remedies(entries: Sequence[Item]) -> None:
     """Print the commands that settle listed periods."""
     names = {entry["job_name"] for entry in entries}
     job = names.pop() if len(names) == 1 else "JOB"
+    namespace = get_identity_option("namespace")
+    option = f" --namespace {namespace}" if namespace else ""
+
+    def suggest(purpose: str, command: str) -> None:
+        print_line(f"{purpose:<31}tocsin jobs {command}{option}")
+
     print_line("")
     if any(entry["period"]["status"] == "not_done" for entry in entries):
-        print_line(f"To run all that are not done:  tocsin jobs repair {job} --undone")
+        suggest("To run all that are not done:", f"repair {job} --undone")
     if any("range" in entry for entry in entries):
-        print_line(f"To run a range:                tocsin jobs repair {job} --period DATE..DATE")
-    print_line(f"To run one:                    tocsin jobs repair {job} --period DATE|ID")
-    print_line(f"If it is done or not wanted:   tocsin jobs mark {job} done|skipped DATE|ID")
+        suggest("To run a range:", f"repair {job} --period DATE..DATE")
+    suggest("To run one:", f"repair {job} --period DATE|ID")
+    suggest("If it is done or not wanted:", f"mark {job} done|skipped DATE|ID")
