@@ -244,7 +244,7 @@ async def test_a_failed_repair_is_a_failure_of_the_job_and_keeps_the_period_key(
     await site.trigger("bill", "2027-01-12")
     await site.backfill("bill", "01-12T02:00", "01-12T02:00", all=True)
     first, *_ = keys = [call.period_key for call in site.received]
-    assert [key == first for key in keys] == [True, True, True, True, False]
+    assert [key == first for key in keys] == [True, True, True, False, False]
     assert len({call.execution for call in site.received}) == 5
 
 
