@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from tests.cli.test_stop_and_cancel import run_at_terminal
+from tests.cli.terminal import run_at_terminal
 from tests.support.process import wait_until
 from tests.unit.cli.fake_api import Answer, serving_fake
 

@@ -42,7 +42,7 @@
     prefetch("/readyz");
     prefetch("/api/v1/incidents?open=true&limit=50");
     prefetch("/api/v1/alerting");
-    prefetch("/api/v1/undone");
+    prefetch("/api/v1/undone?ranges=true");
     prefetch("/api/v1/monitors:count");
     prefetch("/api/v1/cluster");
     prefetch("/api/v1/jobs?last_result=failed&status=active&status=paused&limit=8&sort=name");

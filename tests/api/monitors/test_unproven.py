@@ -87,7 +87,7 @@ async def test_each_key_accepts_the_monitors_of_a_warning_that_it_may_edit(store
         assert [edit["after"].get("note") for edit in edits] == ["cron logs no results"] * 2 + [
             None
         ]
-        assert "already closed" in (await api.ask("POST", ACCEPT, status=409)).text
+        assert (await api.ask("POST", ACCEPT)).json()["accepted"] == 0
 
 
 async def test_the_library_accepts_a_warning(api):
@@ -99,4 +99,5 @@ async def test_the_library_accepts_a_warning(api):
 
 async def test_a_failure_cannot_be_accepted(api):
     await fail(api, "payroll", "finance")
-    assert "not about unproven runs" in (await api.ask("POST", ACCEPT, status=409)).text
+    assert (await api.ask("POST", ACCEPT)).json()["accepted"] == 0
+    assert (await api.get("/api/v1/incidents/1"))["closed_at"] is None

@@ -10,6 +10,8 @@ from tests.simulation.proof.site import run
 from tests.simulation.proof.ways import CRON, JOB_WAYS, OTHER_REASONS, PERIOD, PROGRAM_WAYS
 from tocsin.domain.executions.model import Reason
 
+pytestmark = pytest.mark.slow
+
 SEEDS = [0, *(pytest.param(seed, marks=pytest.mark.exhaustive) for seed in range(1, 20))]
 
 

@@ -176,7 +176,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         summary="Accept the unproven runs of an incident's monitors",
         description="Sets `accept_unproven` on up to 10,000 monitors, so that only their starts "
         "are checked. A key that is limited to tags edits only its own monitors.",
-        responses=response_docs(200, AcceptanceOut, "The number of monitors", 404, 409),
+        responses=response_docs(200, AcceptanceOut, "The number of monitors, which may be 0", 404),
         openapi_extra=note_docs(),
     )
     @requires(Action.DEFINE)

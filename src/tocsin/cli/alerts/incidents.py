@@ -7,6 +7,7 @@ import typer
 from rich.text import Text
 
 from tocsin.cli.alerts.display import print_incident, print_timeline
+from tocsin.cli.common.failure import CommandFailed
 from tocsin.cli.common.groups import create_command_group
 from tocsin.cli.common.parameters import (
     DEFAULT_SERVER,
@@ -123,6 +124,11 @@ def close(ref: IncidentRef, note: Note = None, server: Server = DEFAULT_SERVER) 
 def accept(ref: IncidentRef, note: Note = None, server: Server = DEFAULT_SERVER) -> None:
     """Accept the unproven runs of an incident's monitors, so that only starts are checked."""
     result = _post_action(server, ref, "accept", note_body(note))
+    if not result["accepted"]:
+        raise CommandFailed(
+            f"incident {ref} has no monitor with an open warning about unproven runs",
+            hint="acknowledge or close it, or run 'tocsin monitors update NAME --accept-unproven'",
+        )
     monitors = "1 monitor" if result["accepted"] == 1 else f"{result['accepted']:,} monitors"
     print_line(f"accepted the unproven runs of {monitors}; only starts are checked now")
     if result["more"]:

@@ -16,7 +16,7 @@ from tocsin.domain.components.tracking import (
     ProblemTracker,
     home_namespace,
 )
-from tocsin.domain.errors import StoreUnavailable
+from tocsin.domain.errors import StoreError, StoreUnavailable
 from tocsin.domain.instant import SECOND, Millis
 from tocsin.domain.value import Json
 from tocsin.engine.clock import Clock
@@ -101,6 +101,10 @@ class ComponentWatcher:
                 seen += [(problem, None) for problem in await check(known, now)]
             except StoreUnavailable:
                 raise
+            except StoreError as error:
+                # The message says what is damaged, so a traceback would add nothing.
+                log.error("component.check_failed", error=str(error))  # noqa: TRY400
+                complete = False
             except Exception:
                 log.exception("component.check_failed")
                 complete = False

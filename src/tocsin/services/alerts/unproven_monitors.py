@@ -8,8 +8,6 @@ from msgspec.structs import replace
 
 from tocsin.domain.access.audit import AuditSubject
 from tocsin.domain.alerts.incident import AlertType, Subject, SubjectKind
-from tocsin.domain.alerts.incident_state import IncidentState
-from tocsin.domain.errors import Conflict
 from tocsin.domain.instant import Millis
 from tocsin.domain.monitors.model import Monitor
 from tocsin.domain.monitors.pauses_and_edits import apply_edit
@@ -65,10 +63,10 @@ class UnprovenMonitorService(AuditedService[_Store]):
     async def accept(self, ref: str) -> Acceptance:
         """Edit the incident's monitors that the caller may see. It is safe to repeat.
 
-        Raises ``NotFound`` for an unknown incident, and ``Conflict`` if it has no such monitor.
+        Raises ``NotFound`` for an unknown incident.
         """
         state, subjects = await self._incidents.with_scope(self._scope).get_with_all_subjects(ref)
-        ids = [subject.id for subject in _select_monitors(state, subjects)]
+        ids = [subject.id for subject in subjects if state.open and _is_unproven_monitor(subject)]
         edited: list[MonitorWithState] = []
         for start in range(0, min(len(ids), MAX_ACCEPTED), BATCH_SIZE):
             batch = await self._store.change_monitors(ids[start : start + BATCH_SIZE], self._edit)
@@ -104,23 +102,6 @@ def _is_owned(ownership: Ownership, monitor: Monitor) -> bool:
     return bool(ownership.other_owners(MONITOR, monitor.name, resource))
 
 
-def _select_monitors(state: IncidentState, subjects: Sequence[Subject]) -> list[Subject]:
-    if not state.open:
-        raise Conflict(
-            f"incident {state.number} is already closed; set accept_unproven on each monitor"
-        )
-    unproven = [
-        subject
-        for subject in subjects
-        if subject.trouble is AlertType.UNPROVEN and subject.recovered_at is None
-    ]
-    if monitors := [subject for subject in unproven if subject.kind is SubjectKind.MONITOR]:
-        return monitors
-    if unproven:
-        raise Conflict(
-            f"incident {state.number} is about jobs, and only a monitor can accept unproven runs; "
-            "remove the cause, or pause the jobs"
-        )
-    raise Conflict(
-        f"incident {state.number} is not about unproven runs; acknowledge or close it instead"
-    )
+def _is_unproven_monitor(subject: Subject) -> bool:
+    is_down = subject.trouble is AlertType.UNPROVEN and subject.recovered_at is None
+    return is_down and subject.kind is SubjectKind.MONITOR
