@@ -309,7 +309,7 @@ def test_the_plan_warns_about_a_status_that_it_keeps(shell):
     shell.edit("tags: [old]\n", "status: paused\n")
     assert "is not paused" in shell.apply()
     _api(shell, "POST", "/jobs/yearly/cancel")
-    assert "yearly\n          stays cancelled" in shell.apply("--check")
+    assert "yearly\n          warning: stays cancelled" in shell.apply("--check")
 
 
 def test_jobs_apply_warns_that_it_ignores_the_owner(shell):
