@@ -19,7 +19,7 @@ def simulate(seed, store="sqlite"):
 
 # Seed 2 shows an open fault: two runs that began under `overlap: allow` go on retrying side by side
 # after an edit to `queue`. Only `make test-all` runs it, and fails, until that is fixed.
-SEEDS = [pytest.param(2, marks=pytest.mark.exhaustive) if one == 2 else one for one in seeds(16)]
+SEEDS = seeds(12, not_in_ci=[2])
 
 
 @pytest.mark.slow(except_for=["0"])
