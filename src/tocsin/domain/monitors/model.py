@@ -2,6 +2,7 @@
 
 from collections.abc import Mapping
 from enum import StrEnum
+from typing import Any
 
 from msgspec import field
 from msgspec.structs import replace
@@ -153,6 +154,11 @@ class MonitorSpec(Value, frozen=True, kw_only=True):
     def scheduler_limits(self) -> dict[str, Millis]:
         """The values of ``max_wait`` and ``max_duration``, by field name."""
         return {name: getattr(self, name) for name in SCHEDULER_LIMITS}
+
+    @property
+    def waivers(self) -> dict[str, Any]:
+        """The values of ``accept_unproven`` and ``any_host``, by field name."""
+        return {name: getattr(self, name) for name in WAIVERS}
 
     def with_limits_of(self, other: "MonitorSpec") -> "MonitorSpec":
         """Return this definition with the ``max_wait`` and ``max_duration`` of ``other``."""

@@ -12,7 +12,6 @@ from functools import cached_property
 import msgspec
 from msgspec.structs import replace
 
-from tocsin.domain.calls.placeholders import DATE_NAMES
 from tocsin.domain.executions.model import ErrorKind, Execution, State
 from tocsin.domain.executions.run_context import NO_CONTEXT
 from tocsin.domain.executions.since_windows import find_window, window_includes
@@ -26,7 +25,7 @@ from tocsin.domain.periods.marks import MarkKind
 from tocsin.domain.periods.reader import PeriodReader
 from tocsin.domain.periods.spans import list_twins
 from tocsin.domain.periods.state import Cause, Doubt, DoubtKind, Period, PeriodState, Status
-from tocsin.domain.periods.tracking import find_track, tracks_schedule
+from tocsin.domain.periods.tracking import find_track, is_dated, tracks_schedule
 
 _NOT_DONE = frozenset({PeriodState.OPEN, PeriodState.DROPPED})
 
@@ -98,8 +97,7 @@ class _History:
 
     @cached_property
     def _is_dated(self) -> bool:
-        names = (name for _, name in self.job.spec.target.placeholders())
-        return any(name.startswith(("fire_time", *DATE_NAMES)) for name in names)
+        return is_dated(self.job)
 
 
 def add_doubts(

@@ -81,6 +81,12 @@ def _find_track(reader: PeriodReader, job: Job, has_url: Callable[[Job], bool]) 
     return Track.LATEST
 
 
+def is_dated(job: Job) -> bool:
+    """Whether a job's call contains the time or date of its period."""
+    names = (name for _, name in job.spec.target.placeholders())
+    return any(name.startswith(("fire_time", *DATE_NAMES)) for name in names)
+
+
 def _needs_every_period(reader: PeriodReader, job: Job, has_url: Callable[[Job], bool]) -> bool:
     spec = job.spec
     if spec.schedule.is_once:
@@ -88,12 +94,11 @@ def _needs_every_period(reader: PeriodReader, job: Job, has_url: Callable[[Job],
     gap = spec.schedule.shortest_gap() or 0
     if spec.misfire.policy is MisfirePolicy.ALL or spec.target.uses_since or gap >= _MONTH:
         return True
-    names = (name for _, name in spec.target.placeholders())
     return has_url(job) or (
         gap >= HOUR
         and (
             spec.delivery is DeliveryMode.AT_MOST_ONCE
-            or any(name.startswith(("fire_time", *DATE_NAMES)) for name in names)
+            or is_dated(job)
             or bool(spec.after or reader.list_children(job.id, 1))
         )
     )

@@ -10,7 +10,7 @@ from tocsin.domain.calendars.binding import bind_calendar
 from tocsin.domain.errors import Conflict, InvalidInput
 from tocsin.domain.instant import Millis
 from tocsin.domain.monitors.codec import monitor_spec_to_json
-from tocsin.domain.monitors.model import WAIVERS, Monitor, MonitorOrigin
+from tocsin.domain.monitors.model import Monitor, MonitorOrigin
 from tocsin.domain.monitors.pauses_and_edits import apply_edit, initial_state, pause
 from tocsin.domain.monitors.state import MonitorUpdate
 from tocsin.domain.schedule.open_days import OpenDays
@@ -116,8 +116,7 @@ class MonitorService(MonitorControls):
         def decide(current: MonitorWithState, now: Millis) -> tuple[Monitor, MonitorUpdate] | None:
             if current.monitor.origin is MonitorOrigin.PERSON:
                 return None
-            waivers = {name: getattr(current.monitor.spec, name) for name in WAIVERS}
-            sent = waivers | require_object(data)
+            sent = current.monitor.spec.waivers | require_object(data)
             decided = self._plan_replacement(sent, calendars, current, now)
             creator = current.state.defined_by  # Version 0.1 did not record it.
             if creator == replaces:
@@ -197,8 +196,7 @@ class MonitorService(MonitorControls):
         require_source_fields(monitor, after)
         if after == monitor:
             return None
-        waivers = {name: getattr(monitor.spec, name) for name in WAIVERS}
-        if replace(after, spec=replace(spec, **waivers)) != monitor:
+        if replace(after, spec=replace(spec, **monitor.spec.waivers)) != monitor:
             after = replace(after, origin=MonitorOrigin.PERSON)
         after = replace(after, version=monitor.version + 1, updated_at=now)
         return after, apply_edit(after, monitor.spec, current.state, now)

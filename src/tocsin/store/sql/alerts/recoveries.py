@@ -15,10 +15,8 @@ from tocsin.domain.executions.model import Execution, Reason, State, TriggerKind
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.model import Job
 from tocsin.domain.periods.recovery import backfill_counts, can_recover, makes_up_for, stands_for
-from tocsin.store.sql.alerts.job_activity import RECENT, find_unrecovered
-from tocsin.store.sql.alerts.rows import SUBJECT
+from tocsin.store.sql.alerts.job_activity import RECENT, find_unrecovered, load_down_subjects
 from tocsin.store.sql.alerts.signals import add_signals, find_alerting_subjects
-from tocsin.store.sql.alerts.tables import STILL_DOWN, incident_subjects
 from tocsin.store.sql.backfills.tables import NO_BACKFILL
 from tocsin.store.sql.common.id_lists import in_ids
 from tocsin.store.sql.common.ids import min_id_at_time, sorted_chunks
@@ -47,9 +45,6 @@ _IN_RANGE = (
     _row.finished_at >= bindparam("since"),
 )
 _FAILING = select(health.c.job_id, health.c.since).where(in_ids(health.c.job_id), text(FAILING))
-_DOWN = select(incident_subjects.c.data).where(
-    incident_subjects.c.subject_id.in_(_IDS), text(STILL_DOWN)
-)
 _LATEST_FAILURES = (
     select(executions)
     .where(
@@ -115,7 +110,7 @@ def omit_custom_successes(tx: Transaction, results: Sequence[Execution]) -> Sequ
     now = max(run.finished_at or 0 for run in results)
     reader = read_periods_in(tx, now)
     for part in sorted_chunks(scheduled):
-        for subject in SUBJECT.load_readable(conn.scalars(_DOWN, {"ids": part})):
+        for subject in load_down_subjects(conn, part):
             run = reader.load_execution(subject.execution_id) if subject.execution_id else None
             if run is None or not run.is_custom:
                 troubled.add(subject.id)
