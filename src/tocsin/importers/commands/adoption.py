@@ -10,7 +10,7 @@ from tocsin.importers.errors import InvalidFile, SkippedEntry
 from tocsin.importers.options import ImportOptions
 from tocsin.importers.results import PAUSED_BECAUSE, ImportCollector
 from tocsin.standalone.adopt.command_files import STAGED_START
-from tocsin.standalone.cron.commands import fails_if_locked
+from tocsin.standalone.cron.statuses import fails_if_locked
 from tocsin.standalone.runner.config import MAX_COMMANDS
 
 

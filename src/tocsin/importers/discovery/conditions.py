@@ -4,8 +4,8 @@ import re
 
 from tocsin.importers.discovery.rewrite import SHELLS
 from tocsin.importers.shell.lists import split_list
-from tocsin.standalone.cron.commands import LEADING_TEST, fails_if_locked
 from tocsin.standalone.cron.lines import split_cron_stdin
+from tocsin.standalone.cron.statuses import LEADING_TEST, fails_if_locked
 
 SKIP_IF_FALSE = "|| exit $(($? > 1))"
 """Ends a script with success if the test before it is false, and with a failure if it is broken."""

@@ -7,9 +7,9 @@ import re
 from collections.abc import Iterator, Sequence
 from pathlib import Path
 
-from tocsin.standalone.cron.commands import find_guard
 from tocsin.standalone.cron.crontabs import HostCrontab, is_packaged
 from tocsin.standalone.cron.lines import read_setting
+from tocsin.standalone.cron.statuses import find_guard
 
 _OWNS_LINE = re.compile(r"# ?(Ansible|Puppet|Chef)(?: Name)?:")
 _OWNS_REST = re.compile(

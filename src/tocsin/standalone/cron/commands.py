@@ -1,4 +1,4 @@
-"""What the shell text of a crontab line does: its main program, and its guard."""
+"""The statements in the shell text of a crontab line, and its main program."""
 
 from __future__ import annotations
 
@@ -54,26 +54,20 @@ SCRIPT_EXTENSION = re.compile(r"\.(sh|bash|py|pl|php|rb|js|mjs|ts|jar|R|exe|phar
 _MAX_WORDS = 200
 """How many words of a command are examined to derive a job name."""
 
-LEADING_TEST = re.compile(r"\s*(?:\[\[?|(?:/usr/bin/)?test|expr|command -v) |\s*\(\(")
-
-_NONBLOCKING_LOCK = re.compile(r"\bflock(?: -\S+){0,3} (?:-[a-mo-z]*n|--nb|--non)")
-
-_LOCK_SUCCEEDS = re.compile(r"(?:-E|--conflict-exit-code)[ =]?0")
-_SUBSTITUTION = re.compile(r"\$\([^()]{0,200}\)|`[^`]*`")
-_HANDLES_STATUS = re.compile(r"\b(?:pipefail|set -e|exit [1-9$])")
+SUBSTITUTION = re.compile(r"\$\([^()]{0,200}\)|`[^`]*`")
 _WRAPPED = re.compile(r"\btocsin\s+exec\s(?:.{0,500}?\s)?--monitor[\s=]+([a-z0-9][a-z0-9._-]*)")
 
 
 def find_main_statement(command: str) -> list[str]:
     """Return the words of the first statement that does work, without wrappers such as ``sudo``."""
-    statements = [list(_strip_wrapper_commands(words)) for words in _split_statements(command)]
-    main = [words for words in statements if words and not _is_setup_command(words)]
+    statements = [list(strip_wrapper_commands(words)) for words in split_statements(command)]
+    main = [words for words in statements if words and not is_setup_command(words)]
     return next(iter(main or statements), [])
 
 
 def find_program(command: str) -> str:
     """Return the name of the main program or script, and never an argument or a variable."""
-    plain = _SUBSTITUTION.sub("_", command)
+    plain = SUBSTITUTION.sub("_", command)
     program, *rest = find_main_statement(plain) or [""]
     if INTERPRETERS.fullmatch(basename(program)):
         for index, word in enumerate(rest):
@@ -84,42 +78,6 @@ def find_program(command: str) -> str:
                 break
     is_name = re.fullmatch(r"([^\s=:]*/)?[A-Za-z0-9][\w.+-]*", program)
     return SCRIPT_EXTENSION.sub("", basename(program)) if is_name else "command"
-
-
-def find_guard(command: str) -> str:
-    """Return what makes a healthy command exit with 1: a "lock", a "test" or a "search"."""
-    if fails_if_locked(command):
-        return "lock"
-    if "&&" in command and (LEADING_TEST.match(command) or re.match(r"\S*(grep|pidof) ", command)):
-        return "test"
-    last = _strip_wrapper_commands(_split_statements(command)[-1]) if "grep" in command else []
-    return "search" if last and last[0].endswith("grep") else ""
-
-
-def fails_if_locked(command: str) -> bool:
-    """Whether a command exits with 1 if ``flock`` finds its lock taken."""
-    return bool(_NONBLOCKING_LOCK.search(command)) and not _LOCK_SUCCEEDS.search(command)
-
-
-def runs_in_background(command: str, shell: str) -> bool:
-    """Whether a command may leave its work running. Debian's ``sh`` does so after ``&>`` too."""
-    unquoted = _mask_literals(command)
-    if basename(shell) in {"bash", "zsh"}:
-        unquoted = unquoted.replace("&>", ">")
-    return bool(re.search(r"(?<![&<>|])&(?!&)", unquoted))
-
-
-def find_hiding_operator(command: str) -> str:
-    """Return the ``|``, ``;`` or ``||`` that discards the exit status of a command's work."""
-    plain = _SUBSTITUTION.sub("_", _mask_literals(command))
-    if _HANDLES_STATUS.search(plain):
-        return ""
-    parts = re.split(r"(\|\|?|;(?!\s*(?:$|[})]|fi\b|then\b)))", plain)
-    for before, operator in zip(parts[::2], parts[1::2]):
-        words = find_main_statement(before)
-        if words and not _is_setup_command(words) and not words[0].endswith(("grep", "pidof")):
-            return str(operator)
-    return ""
 
 
 def find_monitor_names(text: str) -> list[str]:
@@ -140,18 +98,14 @@ def basename(path: str) -> str:
     return path.rstrip("/").rpartition("/")[2]
 
 
-def _mask_literals(command: str) -> str:
-    """Replace what is quoted or escaped, and remove a comment, so that all operators are real."""
-    return re.sub(r"\s#.*", "", re.sub(r"""'[^']*'|"[^"]*"|\\.""", "_", command))
-
-
-def _is_setup_command(words: list[str]) -> bool:
+def is_setup_command(words: list[str]) -> bool:
+    """Whether a statement only prepares for the work, as ``cd`` and ``sleep`` do."""
     # Debian's cron files wait with: perl -e 'sleep int(rand(43200))'
     inline = words[1:2] in (["-e"], ["-c"]) and not basename(words[0]).endswith("sh")
     return words[0] in _SETUP_COMMANDS or (inline and "sleep" in "".join(words[2:3]))
 
 
-def _split_statements(command: str) -> list[list[str]]:
+def split_statements(command: str) -> list[list[str]]:
     """Split a command line into the words of each statement, tolerating syntax errors."""
     lexer = shlex.shlex(command, posix=True, punctuation_chars=True)
     lexer.commenters = ""
@@ -168,7 +122,7 @@ def _split_statements(command: str) -> list[list[str]]:
     return statements
 
 
-def _strip_wrapper_commands(words: list[str]) -> list[str]:
+def strip_wrapper_commands(words: list[str]) -> list[str]:
     """Strip leading assignments and wrapper programs such as ``sudo``."""
     while words:
         if re.match(r"\w+=", words[0]):
@@ -186,7 +140,7 @@ def _strip_wrapper_commands(words: list[str]) -> list[str]:
             words = words[1 + has_value :]
         words = words[between:]
         if words[:1] == ["-c"]:
-            return _strip_wrapper_commands(_split_statements(" ".join(words[1:2]))[0])
+            return strip_wrapper_commands(split_statements(" ".join(words[1:2]))[0])
     return words
 
 

@@ -13,20 +13,22 @@ from itertools import groupby
 from pathlib import Path
 
 import tocsin.client.tls  # noqa: F401  # an upgrade may replace the single file before it is needed
-from tocsin.domain.sources.names import SOURCE_PATTERN, monitor_name
-from tocsin.standalone.cron.commands import find_guard
+from tocsin.domain.sources.names import monitor_name
+from tocsin.standalone.cron.statuses import find_guard
 from tocsin.standalone.runner.addresses import find_servers
 from tocsin.standalone.runner.config import ConfigError
 from tocsin.standalone.runner.environment import given_variables, load_variables
 from tocsin.standalone.runner.failure import Failed, run_command, run_program
-from tocsin.standalone.runner.installer import Installer, ask, default_name, printable
+from tocsin.standalone.runner.installer import Installer, ask, printable
 from tocsin.standalone.runner.parser import create_parser
 from tocsin.standalone.runner.server import Refused
 from tocsin.standalone.runner.service import has_systemd, start_and_observe_service
 from tocsin.standalone.runner.templates import CONFIG, format_command
 from tocsin.standalone.watch import cron_logging
-from tocsin.standalone.watch.cron_entries import CronEntries, describe_hiding
+from tocsin.standalone.watch.cron_entries import CronEntries
+from tocsin.standalone.watch.cron_results import describe_hiding
 from tocsin.standalone.watch.entries import Entry
+from tocsin.standalone.watch.identity import identify
 from tocsin.standalone.watch.server import SourceClient
 from tocsin.standalone.watch.settings import (
     SETTINGS,
@@ -101,11 +103,7 @@ def _apply_options(saved: Settings, options: argparse.Namespace) -> Settings:
     settings = saved._replace(
         **{name: given[name] for name in Settings._fields if given[name] is not None}
     )
-    name = settings.name or default_name()[:40]
-    if not re.fullmatch(SOURCE_PATTERN, name):
-        raise ConfigError(f"--name: {name!r} must have up to 40 of a-z, 0-9, _ and -")
-    return settings._replace(
-        name=name,
+    return identify(settings)._replace(
         key=(options.key or os.environ.get("TOCSIN_KEY") or saved.key).strip(),
         namespace=settings.namespace or os.environ.get("TOCSIN_NAMESPACE", ""),
     )

@@ -10,12 +10,7 @@ from itertools import count
 from pathlib import Path
 from typing import Any
 
-from tocsin.standalone.cron.commands import (
-    find_guard,
-    find_hiding_operator,
-    find_monitor_names,
-    find_program,
-)
+from tocsin.standalone.cron.commands import find_monitor_names, find_program
 from tocsin.standalone.cron.crontabs import (
     HostCrontab,
     find_crontabs,
@@ -26,7 +21,8 @@ from tocsin.standalone.cron.crontabs import (
 from tocsin.standalone.cron.lines import CronLine, read_lines
 from tocsin.standalone.cron.refusals import IGNORED_NAME, find_uid, find_warning, is_backup
 from tocsin.standalone.timezone import system_timezone
-from tocsin.standalone.watch.entries import MIN_RUN_LIMIT, Entry
+from tocsin.standalone.watch.cron_results import describe_hiding, find_run_limit, find_shell
+from tocsin.standalone.watch.entries import Entry
 from tocsin.standalone.watch.settings import Settings, matches
 
 _DIRECTORIES = ("cron.hourly", "cron.daily", "cron.weekly", "cron.monthly", "cron.yearly")
@@ -87,7 +83,7 @@ class CronEntries:
     def _convert(self, lines: Sequence[tuple[HostCrontab, CronLine]]) -> Iterator[Entry]:
         keys, zone = assign_keys([line for _, line in lines], self._keys), system_timezone()
         for key, (crontab, line) in zip(keys, lines):
-            fields: dict[str, Any] = {"max_duration": MIN_RUN_LIMIT}
+            fields: dict[str, Any] = {"max_duration": find_run_limit(line)}
             own = line.settings if self._is_cronie else {}
             if line.when == "@reboot":  # It may start a program that never ends.
                 fields = {"longest_run": "36500d"}
@@ -95,11 +91,9 @@ class CronEntries:
                 fields["schedule"] = {"cron": line.when, "timezone": own.get("CRON_TZ") or zone}
                 if own.get("RANDOM_DELAY", "").isdecimal():
                     fields["max_wait"] = f"{own['RANDOM_DELAY']}m"
-                if find_guard(line.command) == "lock":
-                    fields["max_duration"] = "24h"
             fields["description"] = f"{crontab}, line {line.number}{describe_hiding(line.command)}"
             excluded = self._find_exclusion(key, crontab, line)
-            shell = os.path.realpath(line.settings.get("SHELL", "/bin/sh").replace("\0", ""))
+            shell = find_shell(line)
             yield Entry(key, str(crontab), fields, excluded, line.user, line.command, shell)
 
     def _find_exclusion(self, key: str, crontab: HostCrontab, line: CronLine) -> str:
@@ -112,12 +106,6 @@ class CronEntries:
         is_local = crontab.user or crontab.name == "/etc/crontab" or not is_packaged(crontab.path)
         is_wanted = is_local or matches(self._settings.include, key, crontab.name)
         return "" if is_wanted else "it belongs to a package"
-
-
-def describe_hiding(command: str) -> str:
-    """Return a clause to append if a command exits with 0 although its work has failed."""
-    operator = find_hiding_operator(command)
-    return operator and f"; a failure before its '{operator}' does not alert"
 
 
 def assign_keys(lines: Sequence[CronLine], known: dict[str, list[str]]) -> list[str]:

@@ -10,8 +10,8 @@ import re
 from collections.abc import Iterable, Iterator
 from typing import Any
 
-from tocsin.standalone.cron.commands import find_guard, runs_in_background
 from tocsin.standalone.cron.refusals import find_uid
+from tocsin.standalone.cron.statuses import find_guard, runs_in_background
 from tocsin.standalone.watch.entries import Entry, Report
 from tocsin.standalone.watch.journal import Message, logged_at
 
