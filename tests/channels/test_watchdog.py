@@ -11,12 +11,16 @@ async def test_only_a_node_without_problems_pings(transport: Transport, tmp_path
     receiver = Receiver(tmp_path)
     try:
         problems = ["its lease has lapsed"]
-        watchdog = Watchdog(receiver.url(), call=transport.call, problems=lambda: problems)
+
+        async def reasons(_now: int) -> list[str]:
+            return list(problems)
+
+        watchdog = Watchdog(receiver.url(), call=transport.call, reasons=reasons)
         assert not await watchdog.step(0)
         assert receiver.count() == 0
         problems.clear()
         assert await watchdog.step(0)
-        refused = Watchdog(receiver.url("/status?code=404"), call=transport.call, problems=list)
+        refused = Watchdog(receiver.url("/status?code=404"), call=transport.call, reasons=reasons)
         assert not await refused.step(0)
     finally:
         receiver.close()

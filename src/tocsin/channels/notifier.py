@@ -7,6 +7,8 @@ from tocsin.channels.resolved_settings import ResolvedSettings
 from tocsin.channels.transport import TransportFactory
 from tocsin.domain.alerts.notification import Notification
 from tocsin.domain.jobs.model import Json
+from tocsin.services.alerts.channel_secrets import ChannelSecrets
+from tocsin.services.alerts.channels import decrypted_settings, is_undecryptable
 from tocsin.services.secrets.cache import Vault
 from tocsin.services.secrets.master_key_encryption import Cipher
 from tocsin.store.port import DocumentStore
@@ -55,6 +57,13 @@ class ChannelNotifier:
         transport = self._transports.for_namespace(document.namespace)
         with settings.masking_errors():
             await self._kinds[str(document.data["kind"])].probe(settings.values, transport, connect)
+
+    def cannot_decrypt(self, document: Document) -> bool:
+        """Whether a channel's credentials, or a secret that it uses, need a missing master key."""
+        used = ChannelSecrets(decrypted_settings(document, self._cipher)).names
+        return is_undecryptable(document, self._cipher) or any(
+            (document.namespace, name) in self._vault.undecryptable for name in used
+        )
 
     async def _load_channel(self, namespace: str, name: str) -> Channel:
         # Read on every call, so that a new or repaired channel takes effect immediately.

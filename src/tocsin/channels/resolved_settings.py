@@ -9,7 +9,7 @@ from tocsin.domain.alerts.notification import Notification
 from tocsin.domain.secrets.references import SecretUnavailable
 from tocsin.domain.secrets.value_masking import Mask
 from tocsin.services.alerts.channel_secrets import ChannelSecrets
-from tocsin.services.alerts.channels import decrypted_settings
+from tocsin.services.alerts.channels import decrypted_settings, is_undecryptable
 from tocsin.services.secrets.cache import Vault
 from tocsin.services.secrets.master_key_encryption import Cipher
 from tocsin.store.port.documents import Document
@@ -20,6 +20,12 @@ class ResolvedSettings:
 
     def __init__(self, document: Document, cipher: Cipher | None, vault: Vault) -> None:
         """Raise ``NotificationError`` if this node knows no value of one of the secrets."""
+        if is_undecryptable(document, cipher):
+            raise NotificationError(
+                "no master key of this node decrypts the channel's credentials; add the key that "
+                "encrypted them to TOCSIN_SECRET_KEY, or enter them again",
+                permanent=True,
+            )
         self._written = ChannelSecrets(decrypted_settings(document, cipher))
         self._secrets = self._written.known_values(vault, document.namespace)
         for name in self._written.names:

@@ -12,28 +12,42 @@ log = structlog.stdlib.get_logger("tocsin.watchdog")
 PING_INTERVAL = 60.0
 """Seconds between two pings."""
 
+RECHECK_INTERVAL = 15.0
+"""Seconds until a node that withheld its ping checks the reasons again."""
+
 TIMEOUT = 20.0
+
+_MEANING = "the watchdog service will report this node as down"
 
 
 class Watchdog:
-    """Pings a URL while this node is healthy."""
+    """Pings a URL while ``reasons`` finds no reason to withhold the ping."""
 
     def __init__(
         self,
         url: str,
         *,
         call: Callable[[HttpRequest], Awaitable[HttpOutcome]],
-        problems: Callable[[], list[str]],
+        reasons: Callable[[Millis], Awaitable[list[str]]],
     ) -> None:
         self._url = url
         self._call = call
-        self._problems = problems
+        self._reasons = reasons
+        self._withheld: list[str] = []
         self._failed = False
+
+    def next_delay(self) -> float:
+        """Return the seconds until the next step."""
+        return RECHECK_INTERVAL if self._withheld else PING_INTERVAL
 
     async def step(self, now: Millis) -> bool:
         """Ping the watchdog URL if this node is healthy; return whether a ping succeeded."""
-        del now
-        if self._problems():
+        before, self._withheld = self._withheld, await self._reasons(now)
+        if self._withheld and self._withheld != before:
+            log.warning("watchdog.withheld", reason="; ".join(self._withheld), meaning=_MEANING)
+        elif before and not self._withheld:
+            log.info("watchdog.resumed")
+        if self._withheld:
             return False  # The missing ping raises the alert.
         outcome = await self._call(HttpRequest(method="GET", url=self._url, timeout=TIMEOUT))
         arrived = outcome.status is not None and 200 <= outcome.status < 300
@@ -41,7 +55,7 @@ class Watchdog:
             log.warning(
                 "watchdog.not_reached",
                 error=outcome.error or f"HTTP {outcome.status}",
-                meaning="the watchdog service will report this node as down",
+                meaning=_MEANING,
             )
         self._failed = not arrived
         return arrived

@@ -1,13 +1,20 @@
-"""Loading master keys from the settings or a file next to the database."""
+"""Loading master keys, and checking that they belong to the database."""
 
 import os
+from dataclasses import dataclass
 from pathlib import Path
+from typing import Protocol
 
 import structlog
 
 from tocsin.domain.errors import InvalidInput, StoreError
 from tocsin.node import databases
+from tocsin.node.settings import Settings
+from tocsin.services.alerts.channels import is_undecryptable
+from tocsin.services.secrets.cache import encryption_context
 from tocsin.services.secrets.master_key_encryption import Cipher, new_key, parse_master_keys
+from tocsin.store.port import DocumentStore, SecretStore
+from tocsin.store.port.documents import DocumentKind
 
 log = structlog.stdlib.get_logger("tocsin.secrets")
 
@@ -15,6 +22,61 @@ _HEAD = (
     "# The key that the secrets in the Tocsin database of this name are encrypted with.\n"
     "# Without it they are lost: keep a copy, elsewhere than the copies of the database.\n"
 )
+
+
+class EncryptedDataStore(DocumentStore, SecretStore, Protocol):
+    """The parts of the store that hold values which the master key encrypts."""
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class MasterKeyCheck:
+    """How the configured master keys fit the encrypted data of a database."""
+
+    encrypted: int
+    """The number of secrets, signing keys and channels with encrypted values."""
+    decrypted: int
+    """How many of them a configured key decrypts."""
+    problem: str | None
+    """If encrypted data exists and none of it decrypts: a clause that names the missing key."""
+
+
+async def check_master_key(store: EncryptedDataStore, settings: Settings) -> MasterKeyCheck:
+    """Try the master keys on all encrypted data, without creating a key or writing anything.
+
+    Raises like ``make_cipher`` if a key setting or the key file is unusable.
+    """
+    cipher, source = _find_cipher(settings)
+    readable = [
+        cipher is not None
+        and cipher.can_decrypt(secret.sealed, encryption_context(secret.namespace, secret.name))
+        for secret in await store.list_secrets()
+        if secret.source is None
+    ]
+    readable += (
+        not is_undecryptable(channel, cipher)
+        for channel in await store.list_documents(None, DocumentKind.CHANNEL)
+        if channel.sealed is not None
+    )
+    problem = None
+    if readable and not any(readable):
+        state = "is missing" if cipher is None else "decrypts none of them"
+        problem = (
+            "the database has encrypted secrets, signing keys or channels, and the master key "
+            f"{source} {state}"
+        )
+    return MasterKeyCheck(encrypted=len(readable), decrypted=sum(readable), problem=problem)
+
+
+def _find_cipher(settings: Settings) -> tuple[Cipher | None, str]:
+    """Return the cipher if a master key exists, and where that key is expected."""
+    key, key_file = settings.secret_key, settings.secret_key_file
+    if key is None and key_file is None:
+        if (path := databases.sqlite_path(settings.database)) is None:
+            return None, "TOCSIN_SECRET_KEY"
+        file = Path(f"{path}.key").absolute()
+        return _read_key_file(file) if file.exists() else None, str(file)
+    cipher = make_cipher(key=key, key_file=key_file, database=settings.database)
+    return cipher, "in TOCSIN_SECRET_KEY" if key_file is None else f"in {key_file}"
 
 
 def make_cipher(*, key: str | None, key_file: str | None, database: str) -> Cipher | None:
@@ -65,13 +127,24 @@ def _cipher_from_file(path: Path) -> Cipher:
             _create_key_file(path)
         if path.stat().st_mode & 0o077:
             log.warning("secrets.key_is_readable", file=str(path), remedy=f"chmod 600 {path}")
+    except OSError as error:
+        raise _key_file_error(path, error) from error
+    return _read_key_file(path)
+
+
+def _read_key_file(path: Path) -> Cipher:
+    try:
         return Cipher(parse_master_keys(path.read_text("utf-8")))
     except (OSError, ValueError, IndexError) as error:
-        reason = error.strerror if isinstance(error, OSError) else "it holds no key"
-        raise StoreError(
-            f"the file with the key of the secrets, {path}, cannot be used: {reason}; "
-            "restore it, or set TOCSIN_SECRET_KEY"
-        ) from error
+        raise _key_file_error(path, error) from error
+
+
+def _key_file_error(path: Path, error: Exception) -> StoreError:
+    reason = error.strerror if isinstance(error, OSError) else "it holds no key"
+    return StoreError(
+        f"the file with the key of the secrets, {path}, cannot be used: {reason}; "
+        "restore it, or set TOCSIN_SECRET_KEY"
+    )
 
 
 def _create_key_file(path: Path) -> None:

@@ -18,7 +18,6 @@ from tocsin.delivery.http import EgressGuard, SystemResolver
 from tocsin.delivery.queues.sqs_consumer import SqsConsumer
 from tocsin.delivery.secret_gate import SecretGate
 from tocsin.delivery.signing import SignerCache
-from tocsin.delivery.watchdog import PING_INTERVAL as WATCHDOG_EVERY
 from tocsin.delivery.watchdog import Watchdog
 from tocsin.domain.errors import Conflict
 from tocsin.domain.executions.model import Attempt
@@ -33,6 +32,7 @@ from tocsin.node.options import egress_rules, http_client
 from tocsin.node.settings import Settings
 from tocsin.node.sqs_inputs import make_consumers
 from tocsin.node.sqs_settings import parse_inputs
+from tocsin.node.watchdog_reasons import WatchdogReasons
 from tocsin.services.container import Services
 from tocsin.services.credentials.cache import CredentialCatalog
 from tocsin.services.secrets.cache import Vault
@@ -177,15 +177,14 @@ class OutboundComponents:
                 for consumer in self.sqs_consumers
             )
         if settings.watchdog_url:
-            watchdog = Watchdog(
-                settings.watchdog_url,
-                call=self.client.call,
-                problems=problems,
+            reasons = WatchdogReasons(
+                store=self._store, notifier=self.notifier, engine_problems=problems
             )
+            watchdog = Watchdog(settings.watchdog_url, call=self.client.call, reasons=reasons.find)
             tasks.append(
                 MaintenanceTask(
                     name="watchdog",
-                    interval=WATCHDOG_EVERY,
+                    interval=watchdog.next_delay,
                     step=watchdog.step,
                     has_work=lambda *_: not problems(),
                 )

@@ -584,7 +584,7 @@ class Settings(BaseSettings, SsoSettings, ExternalSecretSettings, RunnerSettings
     watchdog_url: Annotated[str, AfterValidator(checks.validate_http_url)] = Field(
         "",
         description="A ping URL of another monitoring service. The node calls it every minute "
-        "while it is able to run jobs, so that the service can alert you when Tocsin is down.",
+        "while it can run jobs and deliver alerts, so that the service alerts you otherwise.",
     )
     outage_alert_after: Duration = Field(
         60_000,

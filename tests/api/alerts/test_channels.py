@@ -78,9 +78,9 @@ async def test_credentials_move_to_a_new_master_key(api: Api) -> None:
     await api.ask("PUT", f"{CHANNELS}/ops", json={"kind": "webhook", "settings": HOOK}, status=201)
     channels = api.context.services.channels
     channels._cipher = Cipher([b"n" * 32, b"k" * 32])
-    assert await channels.reencrypt_all() == 1
+    assert await channels.reencrypt_all() == (1, [])
     assert (await stored(api, b"n"))["headers"] == HOOK["headers"]
-    assert await channels.reencrypt_all() == 0
+    assert await channels.reencrypt_all() == (0, [])
 
 
 MAIL = {"host": "mail.test", "from": "a@a.test", "to": "b@a.test", "user": "a"}

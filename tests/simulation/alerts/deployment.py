@@ -51,9 +51,8 @@ SLOW_POLLING = {
 
 @cache
 def _settings(name, **polling):
-    return Settings(
-        node_name=name, rate_limit="off", secret_key="ab" * 32, **{"auth": "off"} | polling
-    )
+    defaults = {"auth": "off", "secret_key": "ab" * 32}
+    return Settings(node_name=name, rate_limit="off", **defaults | polling)
 
 
 class _Clock:

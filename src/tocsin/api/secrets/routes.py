@@ -109,8 +109,8 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     @requires(Action.ADMIN, all_namespaces=True)
     async def rekey_secrets(request: Request) -> Response:
         secrets, _ = service_and_namespace(request)
-        done = await context.services.channels.reencrypt_all()
-        return json_response({"rekeyed": done + await secrets.reencrypt_all()})
+        done, unreadable = await context.services.channels.reencrypt_all()
+        return json_response({"rekeyed": await secrets.reencrypt_all(done, unreadable)})
 
     @app.get(
         SIGNING,

@@ -119,3 +119,8 @@ UNLIMITED = Grant(role=Role.ADMIN, namespace=ALL_NAMESPACES)
 def is_namespace(text: str) -> bool:
     """Whether a string is a valid namespace name."""
     return _NAMESPACE.fullmatch(text) is not None
+
+
+def namespace_suffix(namespace: str | None) -> str:
+    """Return what follows a name in a text about all namespaces, such as `` [shop]``."""
+    return "" if namespace in {None, DEFAULT_NAMESPACE} else f" [{namespace}]"

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Protocol
 from uuid import uuid4
 
 from tocsin.channels.port import NotificationError
-from tocsin.domain.access.permissions import DEFAULT_NAMESPACE
+from tocsin.domain.access.permissions import DEFAULT_NAMESPACE, namespace_suffix
 from tocsin.domain.alerts.daily_summary import gets_daily_summary
 from tocsin.domain.alerts.notification import make_test_notification
 from tocsin.domain.components.problem import Problem
@@ -44,14 +44,10 @@ class _Store(AccessStore, DeliveryStore, DocumentStore, NodeReader, Protocol): .
 
 def problem_finding(problem: Problem, where: str | None = None) -> Finding:
     """Present a problem of a component as a finding."""
-    subject = f"{problem.component} {problem.name}{_suffix(problem.namespace)}"
+    subject = f"{problem.component} {problem.name}{namespace_suffix(problem.namespace)}"
     subject += f" on {where}" if where else ""
     cause = mask_credentials(problem.cause)
     return Finding(code=problem.kind, problem=f"{subject}: {cause}", remedy=problem.remedy)
-
-
-def _suffix(namespace: str | None) -> str:
-    return "" if namespace in {None, DEFAULT_NAMESPACE} else f" [{namespace}]"
 
 
 async def check_channels(
@@ -83,7 +79,7 @@ async def check_channels(
             "correct its settings, the service or TOCSIN_EGRESS_ALLOW, then run "
             f"`tocsin channels test {name}{option}`"
         )
-        problem = f"channel {name}{_suffix(namespace)}: {error}"
+        problem = f"channel {name}{namespace_suffix(namespace)}: {error}"
         return None if error is None else Finding(code="channel", problem=problem, remedy=remedy)
 
     findings = [finding for finding in await asyncio.gather(*map(check, channels)) if finding]
@@ -100,7 +96,7 @@ async def check_channels(
     spare, unsummarized = [], []
     for namespace in sorted({channel.namespace for channel in channels}):
         unselected = await load_unselected_channels(store, namespace)
-        spare += [f"{name}{_suffix(namespace)}" for name in unselected]
+        spare += [f"{name}{namespace_suffix(namespace)}" for name in unselected]
         used = [
             channel
             for channel in channels
@@ -145,13 +141,15 @@ async def check_credentials(
             credential = Credential.from_json(document.data)
             await service.check_usable(document.namespace, credential)
         except InvalidInput as error:
-            problem = f"credential {document.name}{_suffix(document.namespace)}: {error}"
+            problem = f"credential {document.name}{namespace_suffix(document.namespace)}: {error}"
             remedy = "correct the credential or its secrets"
             findings.append(Finding(code="credential", problem=problem, remedy=remedy))
     names = {(document.namespace, document.name) for document in documents}
     for namespace, name, url in parse_inputs(settings.sqs_inputs):
         if (namespace, name) not in names:
-            problem = f"the SQS input {url} needs the credential {name}{_suffix(namespace)}"
+            problem = (
+                f"the SQS input {url} needs the credential {name}{namespace_suffix(namespace)}"
+            )
             remedy = "create the credential, or correct TOCSIN_SQS_INPUTS"
             findings.append(Finding(code="credential", problem=problem, remedy=remedy))
     if out.cipher is None:

@@ -7,7 +7,7 @@ from typing import Any, Protocol, TypeAlias
 import orjson
 from typing_extensions import override
 
-from tocsin.domain.access.permissions import Action
+from tocsin.domain.access.permissions import Action, namespace_suffix
 from tocsin.domain.alerts.notification import Notification, NotificationType, make_test_notification
 from tocsin.domain.errors import Conflict, FieldProblem, InvalidInput
 from tocsin.domain.formats import Feature
@@ -291,27 +291,30 @@ class ChannelService(DocumentService[_Store]):
             for name in names
         }
 
-    async def reencrypt_all(self) -> int:
-        """Re-encrypt all channel credentials with the current master key, and return the count.
+    async def reencrypt_all(self) -> tuple[int, list[str]]:
+        """Re-encrypt all channel credentials with the current master key.
 
-        Credentials that no available key decrypts are left unchanged.
+        Returns how many channels changed, and names those that no available key decrypts.
         """
-        if self._cipher is None:
-            return 0
-        done = 0
-        for document in await self._store.list_documents(None, self.kind):
-            if document.sealed is None or self._cipher.is_current(document.sealed):
-                continue
-            found = decrypt_credentials(document, self._cipher)
-            if found:
-                context = _encryption_context(document.namespace, document.name)
-                after = replace(
-                    document,
-                    version=document.version + 1,
-                    sealed=self._cipher.encrypt(_serialize_credentials(found), context),
-                )
-                done += await self._store.put_document(after, if_version=document.version)
-        return done
+        done, lost, cipher = 0, list[str](), self._cipher
+        # A concurrent edit can keep the old ciphertext, so read the channels until none has it.
+        while cipher is not None:
+            channels = await self._store.list_documents(None, self.kind)
+            old = [c for c in channels if c.sealed is not None and not cipher.is_current(c.sealed)]
+            lost = [
+                f"the channel {channel.name}{namespace_suffix(channel.namespace)}"
+                for channel in old
+                if is_undecryptable(channel, cipher)
+            ]
+            if len(lost) == len(old):
+                break
+            for channel in old:
+                if found := decrypt_credentials(channel, cipher):
+                    context = _encryption_context(channel.namespace, channel.name)
+                    sealed = cipher.encrypt(_serialize_credentials(found), context)
+                    after = replace(channel, version=channel.version + 1, sealed=sealed)
+                    done += await self._store.put_document(after, if_version=channel.version)
+        return done, lost
 
     def _encrypt_credentials(
         self, name: str, secret: Mapping[str, Json], before: Document | None
@@ -344,6 +347,11 @@ def decrypt_credentials(document: Document, cipher: Cipher | None) -> dict[str, 
         return {}
     found: dict[str, Json] = orjson.loads(decrypted)
     return found
+
+
+def is_undecryptable(document: Document, cipher: Cipher | None) -> bool:
+    """Whether a channel has encrypted credentials that no master key decrypts."""
+    return document.sealed is not None and not decrypt_credentials(document, cipher)
 
 
 def decrypted_settings(document: Document, cipher: Cipher | None) -> dict[str, Json]:

@@ -56,6 +56,14 @@ class Cipher:
         except (InvalidTag, ValueError, binascii.Error):
             raise DecryptionError("it was changed, or belongs to another name") from None
 
+    def can_decrypt(self, encrypted: str, name: str) -> bool:
+        """Whether ``decrypt`` succeeds."""
+        try:
+            self.decrypt(encrypted, name)
+        except DecryptionError:
+            return False
+        return True
+
     def is_current(self, encrypted: str) -> bool:
         """Whether a value is encrypted with the current master key rather than an older one."""
         return encrypted.startswith(f"{_FORM}.{self._first}.")

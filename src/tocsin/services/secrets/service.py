@@ -10,6 +10,7 @@ from dataclasses import dataclass, replace
 from typing import Protocol
 
 from tocsin.domain.access.audit import AuditEntry, AuditSubject
+from tocsin.domain.access.permissions import namespace_suffix
 from tocsin.domain.calls.placeholders import is_secret_name
 from tocsin.domain.credentials.model import Credential
 from tocsin.domain.errors import CapacityExceeded, Conflict, InvalidInput, NotFound
@@ -203,14 +204,15 @@ class SecretService(AuditedService[_Store]):
                 return credential
         return None
 
-    async def reencrypt_all(self) -> int:
+    async def reencrypt_all(self, done: int = 0, unreadable: Sequence[str] = ()) -> int:
         """Re-encrypt secrets with the current master key, and return how many changed.
 
-        Raises ``Conflict`` if there is no master key or, at the end, if any secret was unreadable.
+        ``done`` and ``unreadable`` are the result for the channels, which this one includes. Raises
+        ``Conflict`` if there is no master key or, at the end, if anything was unreadable.
         """
         cipher = self._require_cipher()
         await self._vault.refresh()
-        done, lost = 0, []
+        lost = [*unreadable]
         for stored in await self._store.list_secrets():
             if stored.source is not None:
                 continue
@@ -220,7 +222,8 @@ class SecretService(AuditedService[_Store]):
                 continue
             decrypted = self._vault.get(stored.namespace, stored.name)
             if decrypted is None or decrypted.version != stored.version:
-                lost.append(stored.name)
+                what = "signing key" if stored.name == SIGNING else f"secret {stored.name}"
+                lost.append(f"the {what}{namespace_suffix(stored.namespace)}")
                 continue
             name = encryption_context(stored.namespace, stored.name)
             again = replace(
@@ -238,7 +241,7 @@ class SecretService(AuditedService[_Store]):
         if lost:
             raise Conflict(
                 f"{done} were re-encrypted, but {', '.join(lost[:10])} cannot be decrypted with "
-                "the configured keys; add the key that they were encrypted with",
+                "the configured keys; add the key that they were encrypted with, or set them again",
                 code="secret_unreadable",
             )
         return done

@@ -181,6 +181,14 @@ class AlertStore(DeliveryStore, JobAlertStore, Protocol):
     async def count_open_incidents(self, namespace: str | None) -> int:
         """Count open incidents."""
 
+    async def is_alerting_stalled(self, due_before: Millis) -> bool:
+        """Whether an alert has waited since ``due_before``, and no channel has delivered since.
+
+        Covers all namespaces. An alert counts if its channel is enabled, and so does any other
+        message about an incident that failed, except the edit of an earlier one. Deliveries of any
+        kind count from the time at which that message became due.
+        """
+
     async def undeliverable_incidents(self, namespace: str | None) -> Mapping[str, int]:
         """Return ``{id: number}`` for open, unmuted incidents that have no working channel."""
 

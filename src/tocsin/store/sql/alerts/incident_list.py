@@ -27,7 +27,7 @@ from tocsin.store.sql.alerts.incidents import load_incident_views, query_inciden
 from tocsin.store.sql.alerts.rows import DELIVERY, SUBJECT
 from tocsin.store.sql.alerts.tables import OPEN, deliveries, incident_subjects, incidents, notices
 from tocsin.store.sql.common.ids import FIRST_ID, LAST_ID, is_id, min_id_at_time
-from tocsin.store.sql.common.json_fields import json_equals, json_includes
+from tocsin.store.sql.common.json_fields import json_equals, json_has_field, json_includes
 from tocsin.store.sql.common.rows import dump_json
 from tocsin.store.sql.common.scans import build_page, find_scan_end
 
@@ -213,6 +213,14 @@ def delivery_history_query(namespace: str, channel: str) -> Select[Any]:
         .where(deliveries.c.namespace == namespace, deliveries.c.channel == channel)
         .order_by(deliveries.c.id.desc())
     )
+
+
+def has_delivered(conn: Connection, namespace: str, channel: str, since: Millis) -> bool:
+    """Whether a channel has delivered a message at or after an instant."""
+    query = delivery_history_query(namespace, channel).where(
+        deliveries.c.id >= min_id_at_time(since), ~json_has_field(deliveries.c.data, "error")
+    )
+    return conn.scalar(query.limit(1)) is not None
 
 
 def last_deliveries(

@@ -5,10 +5,14 @@ from collections.abc import Collection
 from typing import Any
 
 from msgspec.structs import replace
-from sqlalchemy import Connection, bindparam, or_, select, text, update
+from sqlalchemy import Connection, bindparam, func, or_, select, text, update
 
 from tocsin.domain.alerts.channel_rate_limit import ChannelState
-from tocsin.domain.alerts.due_notifications import OutboxEntry, build_notified_state
+from tocsin.domain.alerts.due_notifications import (
+    MessagePriority,
+    OutboxEntry,
+    build_notified_state,
+)
 from tocsin.domain.alerts.incident_state import IncidentState
 from tocsin.domain.alerts.notification import NotificationType
 from tocsin.domain.instant import Millis
@@ -116,6 +120,19 @@ def load_alert_times(
         for data in conn.scalars(query.where(notices.c.incident_id.in_(part)))
     )
     return {entry.incident_id: entry.alerted_at for entry in _ENTRY.load_readable(rows)}
+
+
+def load_waiting_alerts(conn: Connection, due_before: Millis) -> dict[tuple[str, str], Millis]:
+    """Return when each channel's newest alert or failed message before an instant became due."""
+    row = notices.c
+    failed = row.error.is_not(None) & (row.priority != MessagePriority.UPDATE.value)
+    query = (
+        select(row.namespace, row.channel, func.max(row.since))
+        .where(text(HAS_PENDING), row.since <= due_before)
+        .where(or_(row.priority == MessagePriority.ALERT.value, failed))
+        .group_by(row.namespace, row.channel)
+    )
+    return {(namespace, channel): since for namespace, channel, since in conn.execute(query)}
 
 
 def load_channels(conn: Connection, namespace: str) -> dict[str, ChannelState]:

@@ -39,6 +39,7 @@ from tocsin.store.sql.alerts.incident_list import (
     delivery_history_query,
     find_deliveries,
     find_incidents,
+    has_delivered,
     last_deliveries,
     store_delivery,
 )
@@ -49,7 +50,7 @@ from tocsin.store.sql.alerts.incidents import (
     query_incidents,
     save_incidents,
 )
-from tocsin.store.sql.alerts.outbox_rows import retry_failed_messages
+from tocsin.store.sql.alerts.outbox_rows import load_waiting_alerts, retry_failed_messages
 from tocsin.store.sql.alerts.policies import StoredPolicies, load_policies
 from tocsin.store.sql.alerts.rows import DELIVERY
 from tocsin.store.sql.alerts.signals import (
@@ -327,6 +328,15 @@ class SqlAlerts(StoreBase, AlertStore):
                 if delivery.error is not None:
                     found[space, name] = delivery.error
         return found
+
+    @override
+    @read_transaction
+    def is_alerting_stalled(self, conn: Connection, due_before: Millis) -> bool:
+        channels = load_documents(conn, None, DocumentKind.CHANNEL)
+        enabled = [(channel.namespace, channel.name) for channel in channels if channel.enabled]
+        waiting = load_waiting_alerts(conn, due_before)
+        since = max((waiting[key] for key in enabled if key in waiting), default=None)
+        return since is not None and not any(has_delivered(conn, *key, since) for key in enabled)
 
     @override
     @write_transaction
