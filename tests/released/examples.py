@@ -109,6 +109,7 @@ EXAMPLES = {
     ("key", "actions=acknowledge"): {"actions": ["acknowledge"]},
     ("key", "actions=command"): {"actions": ["command"]},
     ("monitor", "accept_unproven"): {"accept_unproven": True},
+    ("monitor", "accept_status_1"): {"accept_status_1": True},
     ("monitor", "any_host"): {"any_host": True},
     ("monitor", "failure_keywords"): {"failure_keywords": ["ERROR"]},
     ("monitor", "ignore_keywords"): {"ignore_keywords": True},

@@ -290,10 +290,10 @@ def format_context(notice: Notification) -> list[str]:
             plural, more = "s" if texts[1:] else "", " and others" if texts[3:] else ""
             lines.append(f"{label}{plural}: {listed}{more}")
     if hinted := next((subject for subject in down if subject.hint), None):
-        label, length = ("Remedy", 400) if hinted.kind is SubjectKind.COMPONENT else ("Hint", 250)
+        label = "Remedy" if hinted.kind is SubjectKind.COMPONENT else "Hint"
         if notice.incident.subject_count > 1:
             label += f" for {format_subject_name(hinted)}"
-        lines.append(f"{label}: {truncate(one_line(hinted.hint or ''), length)}")
+        lines.append(f"{label}: {truncate(one_line(hinted.hint or ''), 400)}")
     return lines
 
 

@@ -137,6 +137,7 @@ class MonitorFields(ScheduleFields, total=False):
     resume_on_report: bool
     post_only: bool
     accept_unproven: bool
+    accept_status_1: bool
     any_host: bool
     shortest_run: Duration
     success_codes: Iterable[int]

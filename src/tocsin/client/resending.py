@@ -35,6 +35,8 @@ _SERVER_STATUSES = frozenset({401, 404, 405, 407, 408, 421, 425, 429})
 
 _INVALID_STATUSES = frozenset({400, 413, 415, 422})
 
+_NEW_FIELDS = ("skip_reason", "guarded", "hint")
+
 
 class Verdict(Enum):
     """What happens to a report that got an error."""
@@ -141,12 +143,12 @@ class Round:
 def strip_refused_fields(report: Mapping[str, object], refusal: Refusal) -> dict[str, object]:
     """Return a report without the fields that may have caused its refusal, or else nothing.
 
-    A server before 0.6.0 knows no ``skip_reason``. Firewalls refuse long bodies, SQL and
+    A server before 0.6.0 knows none of ``_NEW_FIELDS``. Firewalls refuse long bodies, SQL and
     tracebacks, and a failure's alert matters more than its output. A success keeps its output, in
     which the monitor's keywords may find a failure.
     """
-    if report.get("skip_reason") and refusal.code and refusal.status in _INVALID_STATUSES:
-        return {name: report[name] for name in report if name != "skip_reason"}
+    if any(map(report.get, _NEW_FIELDS)) and refusal.code and refusal.status in _INVALID_STATUSES:
+        return {name: report[name] for name in report if name not in _NEW_FIELDS}
     is_from_proxy = not refusal.code and refusal.verdict is Verdict.HOLD_REPORT
     has_output = report.get("error") or report.get("message")
     if not (is_from_proxy and has_output and report.get("status") == "failed"):

@@ -37,7 +37,7 @@ async def test_the_history_has_hosts_and_skip_reasons_but_no_namings(api):
     await api.ask("POST", f"{SYNC}/reports", status=422, json=report | {"status": "succeeded"})
 
 
-@pytest.mark.parametrize("switch", ["accept_unproven", "any_host"])
+@pytest.mark.parametrize("switch", ["accept_unproven", "accept_status_1", "any_host"])
 async def test_a_switch_survives_the_definitions_of_programs_which_still_apply(api, switch):
     async def define(every):
         schedule = {"schedule": {"every": every}}
@@ -70,7 +70,11 @@ async def test_each_key_accepts_the_monitors_of_a_warning_that_it_may_edit(store
         viewer = await server.of(name="viewer", role="operator")
         assert (await viewer.post(ACCEPT)).status_code == 403
         limited = await server.of(role="editor", tags=["backup"])
-        assert (await limited.post(ACCEPT)).json() == {"accepted": 1, "more": False}
+        assert (await limited.post(ACCEPT)).json() == {
+            "setting": "accept_unproven",
+            "accepted": 1,
+            "more": False,
+        }
         assert (await api.get("/api/v1/incidents/1"))["down_count"] == 2
         response = await api.ask("POST", ACCEPT, json={"note": "cron logs no results"})
         assert response.json()["accepted"] == 2

@@ -49,6 +49,7 @@ const incident = (overrides: Partial<IncidentOut>): IncidentOut => ({
   closed_at: null,
   closing: null,
   downtime_ms: null,
+  accept_sets: "accept_unproven",
   acknowledged_at: null,
   acknowledged_by: null,
   channels: [],

@@ -5,16 +5,28 @@ import { messageOf } from "../api/problem";
 import { useSession } from "../api/session";
 import { Guarded } from "../components/Guarded";
 import { count } from "../lib/text";
-import { MONITORS } from "./queries";
+import { MONITORS, type Waiver } from "./queries";
 
-/** The button that accepts unproven runs. `accept` resolves to the number of edited monitors. */
-export function AcceptUnproven({ accept }: { accept: () => Promise<number> }) {
+const TEXTS = {
+  accept_unproven: { label: "Accept unproven runs", done: "Only starts are checked for" },
+  accept_status_1: { label: "Status 1 is normal here", done: "Status 1 counts as skipped for" },
+};
+
+/** The button that accepts a warning. `accept` resolves to the number of edited monitors. */
+export function AcceptUnproven({
+  setting,
+  accept,
+}: {
+  setting: Waiver;
+  accept: () => Promise<number>;
+}) {
+  const { label, done } = TEXTS[setting];
   const client = useQueryClient();
   const { refusal } = useSession();
   const mutation = useMutation({
     mutationFn: accept,
     onSuccess: (accepted) =>
-      notifications.show({ message: `Only starts are checked for ${count(accepted, "monitor")}` }),
+      notifications.show({ message: `${done} ${count(accepted, "monitor")}` }),
     onError: (error) =>
       notifications.show({ color: "red", title: "Action failed", message: messageOf(error) }),
     onSettled: () =>
@@ -31,7 +43,7 @@ export function AcceptUnproven({ accept }: { accept: () => Promise<number> }) {
           loading={mutation.isPending}
           onClick={() => mutation.mutate()}
         >
-          Accept unproven runs
+          {label}
         </Button>
       )}
     </Guarded>

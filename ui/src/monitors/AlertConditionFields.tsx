@@ -8,6 +8,7 @@ const CONDITIONS = [
   "failures",
   "misses",
   "accept_unproven",
+  "accept_status_1",
   "any_host",
 ] as const;
 
@@ -47,6 +48,11 @@ export function AlertConditionFields({ editor }: { editor: MonitorEditor }) {
         label="Accept unproven runs"
         description="Unknown results and skips do not warn."
         {...editor.toggle("accept_unproven", 6)}
+      />
+      <Switch
+        label="Status 1 is normal here"
+        description="For a watched crontab line with a guard."
+        {...editor.toggle("accept_status_1", 6)}
       />
       <Switch
         label="Allow several hosts"

@@ -88,6 +88,7 @@ function optionalSettings(monitor: MonitorOut) {
   ];
   const rows: Row[] = [
     ["Unproven runs", monitor.accept_unproven && "Accepted"],
+    ["Exit status 1", monitor.accept_status_1 && "Normal for a guarded line"],
     ["Hosts", monitor.any_host && "Several may report each run"],
     ["Minimum duration", monitor.shortest_run],
     ["Success codes", monitor.success_codes.join(", ")],

@@ -18,6 +18,7 @@ export function MonitorState({ monitor }: { monitor: MonitorOut }) {
   const { tone } = healthDisplay(monitor.health);
   const [run] = monitor.runs;
   const overdue = monitor.due_at !== null && Date.parse(monitor.due_at) < serverTime.now();
+  const waiver = monitor.can_accept;
   const down = monitor.health === "down";
   return (
     <section className="panel" aria-label="Health">
@@ -47,9 +48,10 @@ export function MonitorState({ monitor }: { monitor: MonitorOut }) {
             </div>
           )}
         </div>
-        {monitor.reason === "unproven" && (
+        {waiver && (
           <AcceptUnproven
-            accept={() => monitorMutations.acceptUnproven(monitor.id).then(() => 1)}
+            setting={waiver}
+            accept={() => monitorMutations.accept(monitor.id, waiver).then(() => 1)}
           />
         )}
         <OpenIncident subject={monitor.id} />

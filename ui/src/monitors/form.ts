@@ -32,6 +32,7 @@ const MONITOR_READ_ONLY: Record<Exclude<keyof MonitorOut, keyof MonitorIn>, true
   source: true,
   entry: true,
   no_result: true,
+  can_accept: true,
   warning: true,
 };
 
@@ -58,6 +59,7 @@ const PLAIN_FIELDS = plainFields({
   ignore_keywords: FLAG,
   post_only: FLAG,
   accept_unproven: FLAG,
+  accept_status_1: FLAG,
   any_host: FLAG,
   resume_on_report: FLAG,
   ...ADVANCED_SETTINGS,

@@ -108,6 +108,9 @@ export function outputQuery(monitor: string, report: string) {
   });
 }
 
+/** A setting that accepts what a warning is about. */
+export type Waiver = NonNullable<MonitorOut["can_accept"]>;
+
 export const monitorMutations = {
   pause: (ref: string, until?: string, note: string | null = null) =>
     unwrap(
@@ -116,11 +119,11 @@ export const monitorMutations = {
         body: until ? { until, note } : { note },
       }),
     ),
-  acceptUnproven: (ref: string) =>
+  accept: (ref: string, setting: Waiver) =>
     unwrap(
       api.PATCH("/api/v1/monitors/{ref}", {
         params: { path: { ref } },
-        body: { accept_unproven: true },
+        body: { [setting]: true },
       }),
     ),
   resume: (ref: string) =>

@@ -151,6 +151,7 @@ function IncidentHeader({ incident }: { incident: IncidentOut }) {
         )}
         {open && down.some(({ kind, trouble }) => kind === "monitor" && trouble === "unproven") && (
           <AcceptUnproven
+            setting={incident.accept_sets}
             accept={() => incidentMutations.accept(incident.id).then(({ accepted }) => accepted)}
           />
         )}

@@ -29,6 +29,7 @@ from tocsin.api.http.warnings import quote_names, warn
 from tocsin.api.jobs.hidden_parents import concealed_response
 from tocsin.domain.access.permissions import Action
 from tocsin.domain.alerts.incident import Severity
+from tocsin.domain.monitors.proof import Waiver
 from tocsin.services.alerts.incident_retries import IncidentRetriesIn
 from tocsin.store.port.alerts import IncidentView
 
@@ -60,7 +61,8 @@ class IncidentFilter(BaseModel):
 class AcceptanceOut(TypedDict):
     """The outcome of accepting an incident's unproven runs."""
 
-    accepted: Annotated[int, Field(description="How many monitors now have `accept_unproven`.")]
+    setting: Annotated[Waiver, Field(description="The setting that the warning offers.")]
+    accepted: Annotated[int, Field(description="How many monitors now have it.")]
     more: Annotated[bool, Field(description="Whether some remain; repeat the request.")]
 
 
@@ -175,7 +177,8 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         f"{PREFIX}/{{ref}}/accept",
         summary="Accept the unproven runs of an incident's monitors",
         description="Sets `accept_unproven` on up to 10,000 monitors, so that only their starts "
-        "are checked. A key that is limited to tags edits only its own monitors.",
+        "are checked. If the warning is about a guarded line's exit status 1, it sets "
+        "`accept_status_1` instead. A key that is limited to tags edits only its own monitors.",
         responses=response_docs(200, AcceptanceOut, "The number of monitors, which may be 0", 404),
         openapi_extra=note_docs(),
     )
@@ -189,10 +192,12 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         if result.owned:
             warn(
                 request,
-                "the next apply undoes this change, unless you add accept_unproven: true to the "
+                f"the next apply undoes this change, unless you add {result.setting}: true to the "
                 f"files that define {quote_names(result.owned)}",
             )
-        return json_response({"accepted": result.accepted, "more": result.more})
+        return json_response(
+            {"setting": result.setting, "accepted": result.accepted, "more": result.more}
+        )
 
     @app.post(
         f"{PREFIX}/{{ref}}/retry",

@@ -10,6 +10,7 @@ from tocsin.domain.alerts.incident import Subject, measure_downtime
 from tocsin.domain.alerts.rules_and_silences import FOREVER
 from tocsin.domain.components.tracking import OpenProblem
 from tocsin.domain.instant import Millis, format_instant, format_optional
+from tocsin.domain.monitors.proof import find_offer
 from tocsin.domain.secrets.credential_patterns import mask_credentials
 from tocsin.services.alerts.active_silences import ActiveSilence
 from tocsin.services.alerts.channels import ChannelState
@@ -42,6 +43,7 @@ def incident_json(
         "muted": state.muted,
         "suppressed": state.silenced,
         "silences": [active_silence_json(silence) for silence in silences],
+        "accept_sets": find_offer(state.cause),
         "told_at": format_optional(state.notified_at),
         "subject_count": state.subjects,
         "down_count": state.down,

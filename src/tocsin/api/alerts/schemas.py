@@ -11,6 +11,7 @@ from tocsin.api.resources.documents import DocumentOut
 from tocsin.domain.alerts.incident import AlertType, Closing, Severity, SubjectKind
 from tocsin.domain.alerts.notification import NotificationType
 from tocsin.domain.alerts.timeline import IncidentEventKind
+from tocsin.domain.monitors.proof import Waiver
 from tocsin.services.alerts.schemas import AlertTypeName
 
 
@@ -112,6 +113,9 @@ class IncidentOut(TypedDict):
             description="Those of the listed subjects that are down. Once it is closed, the quick "
             "silences of its subjects that began before then and have not ended."
         ),
+    ]
+    accept_sets: Annotated[
+        Waiver, Field(description="The setting that `accept` gives its unproven monitors, if any.")
     ]
     unfinished_retries: NotRequired[
         Annotated[int, Field(description="Manual retries that wait or run; absent in lists.")]

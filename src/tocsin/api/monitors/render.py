@@ -8,7 +8,7 @@ from tocsin.domain.instant import Millis, format_instant, format_optional
 from tocsin.domain.monitors.codec import monitor_spec_to_json, scheduler_limits_to_json
 from tocsin.domain.monitors.due_times import report_deadline
 from tocsin.domain.monitors.model import Health, MonitorSpec, SourceEntry
-from tocsin.domain.monitors.proof import is_acceptable
+from tocsin.domain.monitors.proof import find_waiver
 from tocsin.domain.monitors.state import Report, Transition
 from tocsin.services.monitors.self_registration import RegisteredProgram, read_details, status_name
 from tocsin.store.port.monitors import HealthCount, MonitorWithState
@@ -24,7 +24,7 @@ def monitor_json(record: MonitorWithState, now: Millis, *, ping_base: str | None
     due = state.due_at
     paused = state.health is Health.PAUSED
     health = state.health_at(now)
-    can_accept = state.has_warned and is_acceptable(state)
+    can_accept = find_waiver(state) if state.has_warned else None
     return {
         "id": monitor.id,
         "name": monitor.name,
@@ -40,6 +40,7 @@ def monitor_json(record: MonitorWithState, now: Millis, *, ping_base: str | None
         "reason": state.trouble or (AlertType.UNPROVEN if can_accept else None),
         "error": state.error,
         "no_result": state.no_result if state.health is Health.UNKNOWN else None,
+        "can_accept": can_accept,
         "failures_in_a_row": state.failures,
         "due_at": format_optional(due),
         "deadline_at": None if due is None else format_instant(report_deadline(spec, due)),

@@ -9,6 +9,7 @@ from tocsin.api.http.schemas import Instant, LinkOut, page_schema
 from tocsin.api.jobs.schemas import ScheduleOut
 from tocsin.domain.alerts.incident import AlertType
 from tocsin.domain.monitors.model import Health
+from tocsin.domain.monitors.proof import Waiver
 from tocsin.domain.monitors.state import SkipReason
 
 
@@ -61,6 +62,7 @@ class MonitorOut(TypedDict):
     resume_on_report: bool
     post_only: bool
     accept_unproven: bool
+    accept_status_1: bool
     any_host: bool
     shortest_run: str | None
     success_codes: list[int]
@@ -85,6 +87,9 @@ class MonitorOut(TypedDict):
     reason: Annotated[AlertType | None, Field(description="Why it is down, or unknown.")]
     error: Annotated[str | None, Field(description="Of the last failure.")]
     no_result: Annotated[str | None, Field(description="Why the last run has left it `unknown`.")]
+    can_accept: Annotated[
+        Waiver | None, Field(description="The setting that would end its warning, if any.")
+    ]
     failures_in_a_row: int
     due_at: Annotated[Instant | None, Field(description="When the next report is due.")]
     deadline_at: Annotated[Instant | None, Field(description="The deadline for that report.")]

@@ -122,7 +122,7 @@ def close(ref: IncidentRef, note: Note = None, server: Server = DEFAULT_SERVER) 
 
 @app.command("accept")
 def accept(ref: IncidentRef, note: Note = None, server: Server = DEFAULT_SERVER) -> None:
-    """Accept the unproven runs of an incident's monitors, so that only starts are checked."""
+    """Accept the unproven runs of an incident's monitors, or their exit status 1."""
     result = _post_action(server, ref, "accept", note_body(note))
     if not result["accepted"]:
         raise CommandFailed(
@@ -130,7 +130,10 @@ def accept(ref: IncidentRef, note: Note = None, server: Server = DEFAULT_SERVER)
             hint="acknowledge or close it, or run 'tocsin monitors update NAME --accept-unproven'",
         )
     monitors = "1 monitor" if result["accepted"] == 1 else f"{result['accepted']:,} monitors"
-    print_line(f"accepted the unproven runs of {monitors}; only starts are checked now")
+    if result.get("setting") == "accept_status_1":
+        print_line(f"status 1 is normal for {monitors}; such runs count as skipped now")
+    else:
+        print_line(f"accepted the unproven runs of {monitors}; only starts are checked now")
     if result["more"]:
         print_line("more remain; run this again")
 

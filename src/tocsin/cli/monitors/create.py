@@ -125,6 +125,13 @@ def create(
             help="Whether only starts are checked, so that unknown results and skips do not warn.",
         ),
     ] = None,
+    accept_status_1: Annotated[
+        bool | None,
+        _expectation(
+            "--accept-status-1/--warn-status-1",
+            help="Whether exit status 1 of a watched line with a guard is a skipped run.",
+        ),
+    ] = None,
     any_host: Annotated[
         bool | None,
         _expectation("--any-host/--one-host", help="Whether several hosts may report each run."),

@@ -141,6 +141,8 @@ def _add_limit_rows(table: DetailView, monitor: Item) -> None:
 def _add_success_rule_rows(table: DetailView, monitor: Item) -> None:
     if monitor.get("accept_unproven"):
         table.add("Unproven runs", "accepted: only starts are checked; reported failures alert")
+    if monitor.get("accept_status_1"):
+        table.add("Status 1", "normal here: a guarded run that exits with 1 counts as skipped")
     if codes := monitor.get("success_codes"):
         table.add("Success codes", ", ".join(map(str, sorted({0, *codes}))))
     rules = [

@@ -40,6 +40,7 @@ class Incidents:
     def accept(self, ref: int | str, *, note: str | None = None) -> int:
         """Set ``accept_unproven`` on the monitors that an incident warns of; return how many.
 
+        A warning about a guarded line's exit status 1 sets ``accept_status_1`` instead.
         Returns 0 if the incident is closed or has no monitor with unproven runs.
         """
         return int((self._post(ref, "accept", note=note))["accepted"])

@@ -28,6 +28,7 @@ from tocsin.domain.alerts.rules_and_silences import (
 )
 from tocsin.domain.alerts.safety_net import (
     find_share_limit,
+    is_guard_cause,
     is_net_cause,
     is_net_warning,
     is_share_too_high,
@@ -320,7 +321,10 @@ class _IncidentGrouper:
     def _assign_to_incident(self, info: SubjectInfo, alert: Alert, cause: str | None) -> None:
         """Add a newly failing job or monitor to a matching incident, or open a new incident."""
         previous, is_warning = self._find_recent_incident(info), is_net_warning(alert.subject)
-        if previous is not None and is_net_cause(previous.cause) is not is_warning:
+        if previous is not None and (
+            is_net_cause(previous.cause) is not is_warning
+            or is_guard_cause(previous.cause) is not is_guard_cause(cause)
+        ):
             previous = None
         if previous is not None and not previous.open:
             before = self._memberships[info.id][previous.id]

@@ -8,6 +8,7 @@ subject that fails in a way that has a name leaves its warning for an incident o
 
 from dataclasses import replace
 from enum import StrEnum
+from hashlib import blake2b
 
 from tocsin.domain.alerts.incident import AlertType, Closing, Subject, SubjectKind
 from tocsin.domain.alerts.signal import Signal, SignalKind
@@ -25,6 +26,9 @@ SHARE_WINDOW = 20
 DEFAULT_FAILED_PERCENT = 40
 """The limit for that share if a threshold keeps single failures from alerting."""
 
+MAX_HINT = 300
+"""The length of a cure that a report gives."""
+
 _SHARE = "failed_share"
 
 
@@ -32,6 +36,7 @@ class Outcome(StrEnum):
     """What happened at a scheduled time in place of a proven success."""
 
     UNKNOWN = "unknown"
+    GUARDED = "guarded"
     LOCKED = "locked"
     SKIPPED = "skipped"
     FAILED = "failed"
@@ -41,6 +46,7 @@ class Outcome(StrEnum):
 
 _DESCRIPTIONS = {
     Outcome.UNKNOWN: "ended with an unknown result",
+    Outcome.GUARDED: "ended with exit status 1, from its guard or from its work",
     Outcome.LOCKED: "found its lock taken",
     Outcome.SKIPPED: "was skipped",
     Outcome.FAILED: "failed",
@@ -52,6 +58,9 @@ _ACCEPT = "If that is as intended, accept unproven results on the incident's pag
 _MONITOR_CURES = {
     Outcome.UNKNOWN: "Tocsin sees the job start, but not whether it works. Have it report its "
     f"result, for example with `tocsin exec`. {_ACCEPT}",
+    Outcome.GUARDED: "If the work has failed, repair it. If the guard only found nothing to do, "
+    'choose "Status 1 is normal here" on the incident\'s page, or run `tocsin incidents accept` '
+    "with the incident's number.",
     Outcome.LOCKED: "Find the process that holds the lock and end it, or remove a stale lock. "
     + _ACCEPT,
     Outcome.SKIPPED: f"Check the lock or condition that keeps the job from running. {_ACCEPT}",
@@ -74,10 +83,18 @@ def unproven_signal(
     count: int,
     outcome: Outcome,
     detail: str | None,
+    hint: str | None = None,
+    line: str = "",
 ) -> Signal:
-    """Build the warning that ``count`` scheduled times have passed without proof."""
+    """Build the warning that ``count`` scheduled times have passed without proof.
+
+    Subjects share a warning, and are accepted together, only if ``hint`` and ``line`` are equal.
+    """
     times = "The last scheduled run" if count == 1 else f"Of {count:,} scheduled runs, the last"
     cure = _JOB_CURE if kind is SubjectKind.JOB else _MONITOR_CURES.get(outcome, _MONITOR_CURE)
+    cause = f"{AlertType.UNPROVEN}:{kind}:{outcome}"
+    if hint or line:
+        cause += ":" + blake2b(f"{hint} {line}".encode(), digest_size=6).hexdigest()
     return Signal(
         kind=kind,
         id=subject_id,
@@ -87,8 +104,8 @@ def unproven_signal(
         since=since,
         count=count,
         error=": ".join(filter(None, [f"{times} {_DESCRIPTIONS[outcome]}", detail]))[:500],
-        hint=cure,
-        cause=f"{AlertType.UNPROVEN}:{kind}:{outcome}",
+        hint=f"{hint} {_ACCEPT}" if hint else cure,
+        cause=cause,
     )
 
 
@@ -148,6 +165,11 @@ def is_net_warning(problem: Subject | Signal) -> bool:
 def is_net_cause(cause: str | None) -> bool:
     """Whether an incident with this grouping key holds warnings of the safety net."""
     return (cause or "").startswith((AlertType.UNPROVEN, _SHARE))
+
+
+def is_guard_cause(cause: str | None) -> bool:
+    """Whether an incident with this grouping key warns of a guarded line's exit status 1."""
+    return (cause or "").startswith(f"{AlertType.UNPROVEN}:{SubjectKind.MONITOR}:{Outcome.GUARDED}")
 
 
 def without_net(signal: Signal) -> Signal | None:

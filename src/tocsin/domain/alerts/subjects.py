@@ -161,7 +161,7 @@ def monitor_info(monitor: Monitor, parent: str | None) -> SubjectInfo:
         namespace=monitor.namespace,
         name=monitor.name,
         title=spec.title,
-        line=monitor.name.removeprefix(source or ""),
+        line=monitor.line,
         source=source,
         description=mask_credentials(spec.description)[:MAX_DETAIL],
         tags=spec.tags,

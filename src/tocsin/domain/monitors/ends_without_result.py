@@ -4,18 +4,18 @@ import dataclasses
 
 from msgspec.structs import replace
 
-from tocsin.domain.alerts.incident import AlertType, Closing
-from tocsin.domain.alerts.safety_net import Outcome
+from tocsin.domain.alerts.incident import AlertType, Closing, SubjectKind
+from tocsin.domain.alerts.safety_net import Outcome, proof_signal
 from tocsin.domain.alerts.signal import Signal, SignalKind
 from tocsin.domain.instant import Millis
-from tocsin.domain.monitors.diagnosis import describe_failure
 from tocsin.domain.monitors.due_times import (
     expect_from,
     is_hanging,
 )
+from tocsin.domain.monitors.guards import count_status_1, is_status_1
 from tocsin.domain.monitors.model import Health, Monitor
 from tocsin.domain.monitors.proof import (
-    count_unproven_run,
+    count_run_without_result,
     find_outcome,
     warn,
 )
@@ -28,12 +28,15 @@ from tocsin.domain.monitors.state import (
     MonitorUpdate,
     Report,
     ReportStatus,
+    SkipReason,
 )
 from tocsin.domain.monitors.transitions import (
     build_signal,
     set_health,
     update_state_only,
 )
+
+_STATUS_1 = "exit status 1, from its guard or from its work"
 
 
 def apply_end_without_result(
@@ -57,10 +60,12 @@ def apply_end_without_result(
         began = at if run is None else run.last_start
         after = record_run(monitor, after, report, began, at)
         after, text = replace(after, misses=0, wait_until=None), "ran, result unknown"
-    if outcome is None:
+    if outcome is Outcome.GUARDED:
+        after, text = count_status_1(spec, after, report, began), _STATUS_1
+    elif outcome is not None:
+        after = count_run_without_result(spec, after, report, began, outcome)
+    elif not (state.has_warned and is_status_1(state.unproven) and spec.accept_unproven):
         after = replace(after, unproven=None, excused_run_at=at)
-    elif not report.manual:
-        after = count_unproven_run(spec, after, began, outcome, describe_failure(report)[0])
     is_overlong = state.trouble is AlertType.OVERRUN and any(run.expired for run in after.runs)
     keeps_alert = state.alerting and (
         outcome is Outcome.LOCKED or (is_skipped and is_overlong) or is_hanging(spec, after, at)
@@ -68,14 +73,21 @@ def apply_end_without_result(
     if is_skipped and outcome is None and not (state.alerting or spec.accept_unproven):
         return set_health(monitor, state, replace(after, no_result=None), Health.UP, at)
     changes_nothing = is_skipped and not state.alerting and state.has_warned is after.has_warned
+    # No run is doing the work of one that a false condition has skipped.
+    if report.skip_reason is SkipReason.INFERRED and outcome and state.health is Health.UP:
+        changes_nothing = False
     if state.trouble is AlertType.FAILED or keeps_alert or changes_nothing:
         return update_state_only(monitor, state, after)
     text = ": ".join(filter(None, ["skipped" if is_skipped else text, report.error]))
     signals = (_end_alert_without_proof(monitor, after, at),) if state.alerting else ()
     after = replace(after, alerting=False, held_since=None, no_result=text)
     update = set_health(monitor, state, after, Health.UNKNOWN, at, detail=text, signals=signals)
-    is_replaced = state.alerting and after.has_warned
-    return update.followed_by(warn(monitor, update.state, at)) if is_replaced else update
+    if not (after.has_warned and (state.alerting or report.guarded)):
+        return update
+    if report.guarded and state.has_warned and not is_status_1(state.unproven):
+        leaving = proof_signal(SubjectKind.MONITOR, monitor.id, at, Closing.SUPERSEDED)
+        update = replace(update, warnings=(leaving,))
+    return update.followed_by(warn(monitor, update.state, at))
 
 
 def _end_alert_without_proof(monitor: Monitor, state: MonitorState, at: Millis) -> Signal:

@@ -38,7 +38,7 @@ REPORTS_KEPT = 1_000
 SCHEDULER_LIMITS = ("max_wait", "max_duration")
 """The fields of ``MonitorSpec`` that only a source's inventory sets. Users cannot define them."""
 
-WAIVERS = ("accept_unproven", "any_host")
+WAIVERS = ("accept_unproven", "accept_status_1", "any_host")
 """The fields of ``MonitorSpec`` with which a user declines a warning.
 
 Setting one does not take the definition over from the program that sends it, and that program's
@@ -124,6 +124,8 @@ class MonitorSpec(Value, frozen=True, kw_only=True):
     """Whether only POST pings count, so that link scanners cannot report."""
     accept_unproven: bool = False
     """Whether unknown results, and skips for any reason, count as proof that the work is done."""
+    accept_status_1: bool = False
+    """Whether a guarded line's exit status 1 counts as a run that had nothing to do."""
     any_host: bool = False
     """Whether several hosts may report each run, without a warning that one hides another."""
     shortest_run: Duration | None = None
@@ -157,7 +159,7 @@ class MonitorSpec(Value, frozen=True, kw_only=True):
 
     @property
     def waivers(self) -> dict[str, Any]:
-        """The values of ``accept_unproven`` and ``any_host``, by field name."""
+        """The values of the ``WAIVERS``, by field name."""
         return {name: getattr(self, name) for name in WAIVERS}
 
     def with_limits_of(self, other: "MonitorSpec") -> "MonitorSpec":
@@ -223,6 +225,11 @@ class Monitor(Value, frozen=True, kw_only=True):
     def source(self) -> str | None:
         """The name of the source that maintains the monitor, if any."""
         return None if self.entry is None else self.entry.source
+
+    @property
+    def line(self) -> str:
+        """Its name without its source, which the same job has on every host."""
+        return self.name.removeprefix(source_of(self.name)) if self.has_adapter else self.name
 
     @property
     def has_adapter(self) -> bool:

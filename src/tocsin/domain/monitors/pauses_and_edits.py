@@ -16,7 +16,7 @@ from tocsin.domain.monitors.due_times import (
     report_deadline,
 )
 from tocsin.domain.monitors.model import Health, Monitor, MonitorSpec
-from tocsin.domain.monitors.proof import end_warning, is_acceptable
+from tocsin.domain.monitors.proof import end_warning, find_waiver
 from tocsin.domain.monitors.start_end_pairing import record_run_ends
 from tocsin.domain.monitors.state import MonitorState, MonitorUpdate, RunEnd, Transition
 from tocsin.domain.monitors.transitions import (
@@ -89,7 +89,7 @@ def apply_edit(
     monitor: Monitor, before: MonitorSpec, state: MonitorState, now: Millis
 ) -> MonitorUpdate:
     """Update a monitor's state after an edit of its definition."""
-    update = _review_proof(monitor, state, now)
+    update = _review_proof(monitor, before, state, now)
     update = update.followed_by(_apply_schedule(monitor, before, update.state, now))
     spec, state = monitor.spec, update.state
     if state.alerting or state.health is Health.PAUSED:
@@ -107,17 +107,20 @@ def apply_edit(
     )
 
 
-def _review_proof(monitor: Monitor, state: MonitorState, now: Millis) -> MonitorUpdate:
+def _review_proof(
+    monitor: Monitor, before: MonitorSpec, state: MonitorState, now: Millis
+) -> MonitorUpdate:
     """Forget the times without proof if the monitor's new definition needs none."""
-    spec, unproven = monitor.spec, state.unproven
-    if unproven is not None and spec.schedule is None:
+    spec, waiver = monitor.spec, find_waiver(state)
+    if state.unproven is not None and spec.schedule is None and before.schedule is not None:
         dismissal = Closing.RESCHEDULED
-    elif spec.accept_unproven and is_acceptable(state):
+    elif waiver and spec.waivers[waiver]:
         dismissal = Closing.ACCEPTED
     else:
         return MonitorUpdate(state=state)
     is_accepted = dismissal is Closing.ACCEPTED and state.has_warned
-    no_result = "unproven runs are accepted" if is_accepted else state.no_result
+    accepted = "status 1 is" if waiver == "accept_status_1" else "unproven runs are"
+    no_result = f"{accepted} accepted" if is_accepted else state.no_result
     update = update_state_only(monitor, state, replace(state, unproven=None, no_result=no_result))
     return end_warning(monitor, state, update, now, dismissal)
 

@@ -5,6 +5,7 @@ passes during a run, an outage of Tocsin or a pause has neither, and so is never
 """
 
 import dataclasses
+from typing import Literal
 
 from msgspec.structs import replace
 
@@ -13,10 +14,12 @@ from tocsin.domain.alerts.safety_net import (
     SHARE_WINDOW,
     Outcome,
     count_allowed_times,
+    is_guard_cause,
     proof_signal,
     unproven_signal,
 )
 from tocsin.domain.instant import Millis
+from tocsin.domain.monitors.diagnosis import describe_failure
 from tocsin.domain.monitors.due_times import (
     due_after_report,
     earliest_report_time,
@@ -24,6 +27,7 @@ from tocsin.domain.monitors.due_times import (
     next_due_time,
     report_deadline,
 )
+from tocsin.domain.monitors.guards import is_status_1
 from tocsin.domain.monitors.model import Health, Monitor, MonitorSpec
 from tocsin.domain.monitors.state import (
     MonitorState,
@@ -35,11 +39,15 @@ from tocsin.domain.monitors.state import (
 )
 from tocsin.domain.monitors.transitions import set_health, update_state_only
 
+Waiver = Literal["accept_unproven", "accept_status_1"]
+
 _OUTCOMES = {SkipReason.LOCKED: Outcome.LOCKED, SkipReason.INFERRED: Outcome.SKIPPED}
 
 
 def find_outcome(monitor: Monitor, report: Report) -> Outcome | None:
     """Return what an ``ended`` or ``skipped`` report says, or ``None`` if it counts as proof."""
+    if report.guarded:
+        return Outcome.GUARDED
     if monitor.spec.accept_unproven:
         return None
     if report.status is ReportStatus.ENDED:
@@ -49,10 +57,38 @@ def find_outcome(monitor: Monitor, report: Report) -> Outcome | None:
     return _OUTCOMES.get(report.skip_reason or default)
 
 
-def is_acceptable(state: MonitorState) -> bool:
-    """Whether the last run lacks proof in a way that ``accept_unproven`` accepts."""
+def find_waiver(state: MonitorState) -> Waiver | None:
+    """Return the setting that accepts the way in which the last run lacks proof, if any."""
+    if is_status_1(state.unproven):
+        return "accept_status_1"
     acceptable = {Outcome.UNKNOWN, *_OUTCOMES.values()}
-    return state.unproven is not None and state.unproven.outcome in acceptable
+    return "accept_unproven" if state.unproven and state.unproven.outcome in acceptable else None
+
+
+def find_offer(cause: str | None) -> Waiver:
+    """Return the setting that accepting an incident with this grouping key gives its monitors."""
+    return "accept_status_1" if is_guard_cause(cause) else "accept_unproven"
+
+
+def count_run_without_result(
+    spec: MonitorSpec, state: MonitorState, report: Report, began: Millis, outcome: Outcome
+) -> MonitorState:
+    """Count an ``ended`` or ``skipped`` run, and keep the reason and cure of its report.
+
+    Without a schedule, only an unknown result that comes with a cure counts. It is then no passing
+    doubt, and the next run may be far away, so the warning is due at once.
+    """
+    if state.has_warned and is_status_1(state.unproven):
+        return state  # The open warning must stay the one that it offers to accept.
+    detail, at = describe_failure(report)[0], report.happened_at
+    if spec.schedule is None and report.hint and outcome is Outcome.UNKNOWN:
+        before = state.unproven or Unproven(count=0, since=began, at=began, outcome=outcome)
+        last = replace(before, count=before.count + 1, at=began, outcome=outcome, detail=detail)
+        return replace(state, unproven=replace(last, hint=report.hint, warn_at=at))
+    after = count_unproven_run(spec, state, began, outcome, detail)
+    if after is state or after.unproven is None:
+        return after
+    return replace(after, unproven=replace(after.unproven, hint=report.hint))
 
 
 def count_unproven_run(
@@ -91,7 +127,7 @@ def count_unproven_times(
     is_due = count >= max(allowed, spec.failures, spec.misses)
     warn_at = (before.warn_at or report_deadline(spec, last)) if is_due else None
     after = replace(before, count=count, at=last, outcome=outcome, detail=detail, warn_at=warn_at)
-    return replace(state, unproven=after)
+    return replace(state, unproven=replace(after, output=None, hint=None))
 
 
 def warn(monitor: Monitor, state: MonitorState, at: Millis) -> MonitorUpdate:
@@ -106,7 +142,11 @@ def warn(monitor: Monitor, state: MonitorState, at: Millis) -> MonitorUpdate:
         count=unproven.count,
         outcome=unproven.outcome,
         detail=unproven.detail,
+        hint=unproven.hint,
+        # Status 1 may be normal for one line and a failure for the next.
+        line=monitor.line if is_status_1(unproven) else "",
     )
+    signal = dataclasses.replace(signal, host=state.host, output=unproven.output)
     after = replace(state, unproven=replace(unproven, warn_at=None, has_warned=True))
     if state.alerting or state.health not in {Health.UP, Health.NEW}:
         update = update_state_only(monitor, state, after)
@@ -114,7 +154,7 @@ def warn(monitor: Monitor, state: MonitorState, at: Millis) -> MonitorUpdate:
         text = f"no proven success. {signal.error}"
         after = replace(after, no_result=text)
         update = set_health(monitor, state, after, Health.UNKNOWN, at, detail=text)
-    return replace(update, warnings=(dataclasses.replace(signal, host=state.host),))
+    return replace(update, warnings=(signal,))
 
 
 def warn_if_alerting(monitor: Monitor, update: MonitorUpdate, at: Millis) -> MonitorUpdate:

@@ -6,7 +6,7 @@ from tocsin.domain.duration import format_duration
 from tocsin.domain.executions.keywords import describe_mismatch, find_keyword
 from tocsin.domain.instant import Millis
 from tocsin.domain.monitors.model import MonitorSpec, UnmatchedPolicy
-from tocsin.domain.monitors.state import NO_RESULTS, Report, ReportStatus
+from tocsin.domain.monitors.state import NO_RESULTS, Report, ReportStatus, SkipReason
 
 
 def classify_report(spec: MonitorSpec, report: Report) -> Report:
@@ -14,8 +14,12 @@ def classify_report(spec: MonitorSpec, report: Report) -> Report:
     if spec.post_only and report.method != "POST":
         return _mark_ignored(report, f"sent by {report.method}, and only POST counts")
     code = report.exit_status
-    if code and code in spec.success_codes and report.status is ReportStatus.FAILED:
-        report = replace(report, status=ReportStatus.SUCCEEDED, error=None)
+    has_failed = report.status is ReportStatus.FAILED or report.guarded
+    if code and code in spec.success_codes and has_failed:
+        report = replace(report, status=ReportStatus.SUCCEEDED, error=None, guarded=False)
+    if report.guarded and spec.accept_status_1:
+        reason = SkipReason.NOTHING_TO_DO
+        return replace(report, status=ReportStatus.SKIPPED, skip_reason=reason, guarded=False)
     return _classify_by_keywords(spec, report) if spec.has_keyword_filters else report
 
 

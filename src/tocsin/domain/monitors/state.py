@@ -86,6 +86,10 @@ class Report(Value, frozen=True, kw_only=True):
     new_parts: tuple[str, ...] = ()
     """The ids of the parts that the reported part has started, which must succeed too."""
     skip_reason: SkipReason | None = None
+    guarded: bool = False
+    """Whether the run ended with status 1, which may come from a guard or from the work."""
+    hint: str | None = None
+    """What a person can do so that such runs prove their work."""
     manual: bool = False
     """Whether a person started the run, which therefore says nothing about the schedule."""
     ignored: bool = False
@@ -186,7 +190,9 @@ class Unproven(Value, frozen=True, kw_only=True, omit_defaults=True):
     """The first and the last of them."""
     outcome: Outcome
     detail: str | None = None
-    """What happened at the last of them."""
+    output: str | None = None
+    hint: str | None = None
+    """What happened at the last of them, and the cure that its report gave."""
     warn_at: Millis | None = None
     has_warned: bool = False
     has_waited: bool = False
@@ -288,6 +294,8 @@ class MonitorState(Value, frozen=True, kw_only=True, omit_defaults=True, rename=
     unproven: Unproven | None = None
     excused_run_at: Millis = 0
     """When the last run ended that counts as proof although it is no success."""
+    guard_warned_at: Millis = 0
+    """When the last run began whose status 1 raised or continued a warning."""
     failed_runs: int = 0
     """A bit for each of the latest results, set for a failure. The lowest is for the newest."""
     durations: Durations | None = None

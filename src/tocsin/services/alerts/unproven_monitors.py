@@ -2,6 +2,7 @@
 
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
+from functools import partial
 from typing import Protocol
 
 from msgspec.structs import replace
@@ -11,6 +12,7 @@ from tocsin.domain.alerts.incident import AlertType, Subject, SubjectKind
 from tocsin.domain.instant import Millis
 from tocsin.domain.monitors.model import Monitor
 from tocsin.domain.monitors.pauses_and_edits import apply_edit
+from tocsin.domain.monitors.proof import Waiver, find_offer
 from tocsin.domain.resources.kinds import MONITOR
 from tocsin.services.alerts.incidents import IncidentService
 from tocsin.services.common.scope import AuditedService
@@ -32,6 +34,7 @@ class _Store(AuditStore, MonitorStore, Protocol): ...
 class Acceptance:
     """The monitors whose unproven runs a request has accepted."""
 
+    setting: Waiver
     accepted: int
     more: bool
     """Whether the incident has more than ``MAX_ACCEPTED`` such monitors."""
@@ -42,9 +45,9 @@ class Acceptance:
 
 
 class UnprovenMonitorService(AuditedService[_Store]):
-    """Sets ``accept_unproven`` on an incident's monitors.
+    """Sets ``accept_unproven`` or ``accept_status_1`` on an incident's monitors.
 
-    It checks no format, because the safety net warns only once every node knows that field.
+    It checks no format, because the safety net warns only once every node knows these fields.
     """
 
     def __init__(
@@ -68,11 +71,14 @@ class UnprovenMonitorService(AuditedService[_Store]):
         state, subjects = await self._incidents.with_scope(self._scope).get_with_all_subjects(ref)
         ids = [subject.id for subject in subjects if state.open and _is_unproven_monitor(subject)]
         edited: list[MonitorWithState] = []
+        setting = find_offer(state.cause)
+        edit = partial(self._edit, setting)
         for start in range(0, min(len(ids), MAX_ACCEPTED), BATCH_SIZE):
-            batch = await self._store.change_monitors(ids[start : start + BATCH_SIZE], self._edit)
+            batch = await self._store.change_monitors(ids[start : start + BATCH_SIZE], edit)
             edited += filter(self._may_edit, batch)
         ownership = await Ownership.load(self._resources, self._scope, None)
         return Acceptance(
+            setting=setting,
             accepted=len(edited),
             more=len(ids) > MAX_ACCEPTED,
             still_warning=[found.monitor.name for found in edited if found.state.has_warned],
@@ -83,16 +89,14 @@ class UnprovenMonitorService(AuditedService[_Store]):
         """Whether the caller's tags cover a monitor now. The incident may have its former tags."""
         return self._scope.grant.allows_tags(found.monitor.spec.tags)
 
-    def _edit(self, found: MonitorWithState) -> MonitorEdit | None:
+    def _edit(self, setting: Waiver, found: MonitorWithState) -> MonitorEdit | None:
         before, now = found.monitor, self._now()
-        if before.spec.accept_unproven or not self._may_edit(found):
+        if before.spec.waivers[setting] or not self._may_edit(found):
             return None
-        spec = replace(before.spec, accept_unproven=True)
+        spec = replace(before.spec, **{setting: True})
         after = replace(before, spec=spec, version=before.version + 1, updated_at=now)
         subject = AuditSubject(type="monitor", id=after.id, name=after.name)
-        entry = self._new_audit_entry(
-            "monitor.update", subject, {"accept_unproven": False}, {"accept_unproven": True}
-        )
+        entry = self._new_audit_entry("monitor.update", subject, {setting: False}, {setting: True})
         step = apply_edit(after, before.spec, found.state, now)
         return MonitorEdit(monitor=after, step=step, audit=[entry])
 

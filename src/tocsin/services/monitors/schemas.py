@@ -126,6 +126,10 @@ class MonitorIn(TypedDict, total=False):
         bool | None,
         Field(description="Check only that runs start: unknown results and skips do not warn."),
     ]
+    accept_status_1: Annotated[
+        bool | None,
+        Field(description="Count a guarded crontab line's exit status 1 as a skipped run."),
+    ]
     any_host: Annotated[
         bool | None, Field(description="Do not warn if several hosts report the same runs.")
     ]
@@ -234,6 +238,21 @@ class ReportIn(TypedDict, total=False):
             "It is the default, except for a source's monitor, where the default is `inferred`."
         ),
     ]
+    guarded: Annotated[
+        bool | None,
+        Field(
+            description="With `ended`: the exit status was 1, from a guard or from the work. It "
+            "warns at once, unless the monitor has `accept_status_1`."
+        ),
+    ]
+    hint: Annotated[
+        str | None,
+        Field(
+            max_length=10_000,
+            description="With `ended` or `skipped`: the cure, for the warning about unproven runs. "
+            "The first 300 characters are kept.",
+        ),
+    ]
     will_retry: Annotated[
         bool | None,
         Field(description="The failed attempt is no result: it is logged, and its run goes on."),
@@ -335,6 +354,7 @@ READ_ONLY: Final = frozenset(
         "error",
         "failures_in_a_row",
         "no_result",
+        "can_accept",
         "paused_until",
         "ignored_fields",
         "source",

@@ -36,3 +36,7 @@ class Report(NamedTuple):
     exit_status: int | None = None
     message: str | None = None
     skip_reason: str | None = None
+    guarded: bool = False
+    """Whether an ``ended`` run had the status 1, from its line's guard or from its work."""
+    hint: str | None = None
+    """The cure for a run without a result."""

@@ -1,0 +1,122 @@
+"""The warnings about what a host's watcher cannot decide: status 1, and hidden results."""
+
+import asyncio
+
+import pytest
+
+from tests.simulation.alerts.clock import DAY, HOUR
+from tests.simulation.components.installation import STORES
+from tests.simulation.proof.site import run
+from tests.simulation.proof.test_stories import HOURLY, headlines, report_hourly
+
+STATUS_1 = {"guarded": True, "exit_status": 1}
+PIPE = {"error": "its pipe hides the status", "hint": "Begin the line with set -o pipefail."}
+
+
+async def exit_with_1(site, name, **fields):
+    await site.work(name, "ended", seconds=0, **STATUS_1, **fields)
+    await asyncio.sleep(3)
+
+
+@pytest.mark.parametrize("store", STORES)
+def test_status_1_warns_once_and_counts_as_skipped_after_it_is_accepted(store):
+    async def story(site):
+        await site.add_monitor("payouts", HOURLY)
+        await report_hourly(site, ["payouts"], ["succeeded"])
+        await site.jump(2 * HOUR)
+        await exit_with_1(site, "payouts", message="connecting\nconnection refused")
+        ((_, _, text),) = site.inbox
+        assert "exit status 1, from its guard or from its work: connection refused" in text
+        assert "connecting" in text
+        assert '"Status 1 is normal here"' in text
+        await report_hourly(site, ["payouts"], ["ended"] * 2, **STATUS_1)
+        await report_hourly(site, ["payouts"], ["ended"], **PIPE)
+        monitor = await site.api("GET", "/monitors/payouts")
+        assert (monitor["health"], monitor["can_accept"]) == ("unknown", "accept_status_1")
+        (warning,) = await site.incidents()
+        assert (warning["severity"], warning["accept_sets"]) == ("warning", "accept_status_1")
+
+        await site.api("POST", f"/incidents/{warning['id']}/accept")
+        await report_hourly(site, ["payouts"], ["ended"] * 4, **STATUS_1)
+        monitor = await site.api("GET", "/monitors/payouts")
+        assert (monitor["health"], monitor["accept_unproven"]) == ("up", False)
+        assert (await site.api("GET", "/monitors/payouts/reports"))["items"][0][
+            "status"
+        ] == "skipped"
+        assert (len(site.inbox), await site.open_incidents()) == (1, [])
+        await report_hourly(site, ["payouts"], ["failed"], exit_status=2)
+        assert site.subjects()[1:] == ["Failed: payouts"]
+
+    run(story, store)
+
+
+def test_a_line_whose_guard_is_often_false_warns_once_a_day():
+    async def story(site):
+        await site.add_monitor("import", HOURLY, misses=100)
+        for _ in range(3):
+            await report_hourly(site, ["import"], ["ended"], **STATUS_1)
+            assert await site.health("import") == "unknown"
+            await report_hourly(site, ["import"], ["succeeded"])
+        assert headlines(site) == ["No proven success: import", "Recovered: import"]
+        await site.jump(DAY + HOUR)
+        await exit_with_1(site, "import")
+        assert site.subjects()[-1] == "No proven success: import"
+
+    run(story)
+
+
+def test_only_the_same_line_on_other_hosts_is_accepted_with_it():
+    async def story(site):
+        for name in ("web-1.close", "web-2.close", "web-1.pay"):
+            await site.report(name, "ended", **STATUS_1, monitor={"tags": [f"source:{name[:5]}"]})
+        await asyncio.sleep(3)
+        assert sorted(
+            sorted(subject["name"] for subject in incident["subjects"])
+            for incident in await site.incidents()
+        ) == [["web-1.close", "web-2.close"], ["web-1.pay"]]
+
+    run(story)
+
+
+def test_accepted_unknown_results_do_not_cover_status_1():
+    async def story(site):
+        for name in ("dump", "other"):
+            await site.add_monitor(name, HOURLY)
+        await report_hourly(site, ["dump", "other"], ["ended"] * 3, **PIPE)
+        await exit_with_1(site, "dump")
+        offers = {one["accept_sets"]: one for one in await site.open_incidents()}
+        assert [one["down_count"] for one in offers.values()] == [1, 1]
+        await site.api("PATCH", "/monitors/dump", {"accept_unproven": True})
+        await report_hourly(site, ["dump", "other"], ["ended"], **PIPE)
+        assert len(await site.open_incidents()) == 2
+
+    run(story)
+
+
+def test_a_warning_shows_the_reason_and_cure_and_is_shared_only_for_the_same_cure():
+    async def story(site):
+        await site.add_monitor("dump", HOURLY)
+        await site.api("PUT", "/monitors/daily", {})
+        await site.work("daily", "ended", error="the journal has a gap")
+        await report_hourly(site, ["dump"], ["ended"] * 3, **PIPE)
+        ((_, _, text),) = site.inbox
+        assert "unknown result: its pipe hides the status" in text
+        assert "Hint: Begin the line with set -o pipefail. If that is as intended" in text
+        cure = "Give the script a line of its own. " + "And so on. " * 24
+        await site.work("daily", "ended", error="run-parts hides the status", hint=cure)
+        await site.api("PATCH", "/monitors/daily", {"owner": "ops"})
+        await asyncio.sleep(5)
+        assert len(await site.open_incidents()) == 2
+        assert f"{cure}If that is as intended, accept unproven results on" in site.inbox[1][2]
+
+    run(story)
+
+
+def test_a_monitor_is_not_up_after_a_false_condition():
+    async def story(site):
+        await site.add_monitor("backup", HOURLY)
+        await report_hourly(site, ["backup"], ["succeeded"])
+        await report_hourly(site, ["backup"], ["skipped"], skip_reason="inferred")
+        assert (await site.health("backup"), site.inbox) == ("unknown", [])
+
+    run(story)
