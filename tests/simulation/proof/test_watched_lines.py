@@ -68,7 +68,8 @@ def test_a_line_whose_guard_is_often_false_warns_once_a_day():
 def test_only_the_same_line_on_other_hosts_is_accepted_with_it():
     async def story(site):
         for name in ("web-1.close", "web-2.close", "web-1.pay"):
-            await site.report(name, "ended", **STATUS_1, monitor={"tags": [f"source:{name[:5]}"]})
+            monitor = {"tags": [f"source:{name[:5]}"]}
+            await site.report(name, "ended", run="1", monitor=monitor, **STATUS_1)
         await asyncio.sleep(3)
         assert sorted(
             sorted(subject["name"] for subject in incident["subjects"])
