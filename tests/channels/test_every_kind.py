@@ -106,6 +106,16 @@ async def test_a_monitor_failure_has_enough_detail_to_act_on(recipient):
     )
 
 
+async def test_failing_crontab_lines_are_given_with_file_line_and_schedule(recipient):
+    places = [f'/etc/cron.d/shop, line {line}, schedule "0 {line} * * *"' for line in (2, 3, 4)]
+    down = [
+        subject(name=f"web-1.root.job{number}", tags=("source:web-1",), description=place)
+        for number, place in enumerate(places)
+    ]
+    texts = await recipient.receives(notice(NotificationType.OPENED, *down))
+    assert_mentions(texts, "cron.d/shop", *(f"line {line}, schedule" for line in (2, 3, 4)), "0 4 ")
+
+
 async def test_a_job_failure_says_what_it_is_who_owns_it_and_where_to_look(recipient):
     down = subject(
         kind=SubjectKind.JOB,

@@ -5,7 +5,7 @@ from dataclasses import replace
 import pytest
 
 from tests.support.alerts import HOSTILE, NOW, notice, subject
-from tocsin.channels import texts
+from tocsin.channels import alert_body, texts
 from tocsin.channels.links import collect_links
 from tocsin.channels.webhook import build_payload
 from tocsin.domain.alerts.incident import AlertType, Closing, Link, SubjectKind
@@ -104,7 +104,7 @@ def test_the_cause_leads_the_message_about_children_that_joined_later() -> None:
     child = subject("billing", trouble=AlertType.LATE, since=NOW, caused_by=(cause.id,))
     grew = notice(NotificationType.GREW, cause, child)
     assert texts.format_headline(grew) == "Down: orders and 1 more"
-    assert texts.body_text(grew).splitlines()[0].endswith("HTTP 500")
+    assert alert_body.body_text(grew).splitlines()[0].endswith("HTTP 500")
 
 
 def test_a_late_notice_tells_how_things_are_not_how_they_were() -> None:
@@ -127,7 +127,7 @@ def test_a_paragraph_lists_what_is_down_first_and_counts_the_rest() -> None:
     well = subject("backup", recovered_at=NOW)
     many = [subject(f"job-{number}", error=None) for number in range(3)]
     notified = notice(NotificationType.OPENED, well, subject(), *many, acknowledged_at=NOW)
-    assert texts.body_text(notified, limit=3).splitlines() == [
+    assert alert_body.body_text(notified, limit=3).splitlines() == [
         "nightly-import: failed Thu 01:30. exit status 3: disk full",
         "job-0: failed Thu 01:30",
         "job-1: failed Thu 01:30",
@@ -138,13 +138,13 @@ def test_a_paragraph_lists_what_is_down_first_and_counts_the_rest() -> None:
 
 def test_a_paragraph_on_one_subject_does_not_repeat_the_headline() -> None:
     one = subject(count=2, changed="schedule, by ana, Wed 17:02", owner="data team")
-    assert texts.body_text(notice(NotificationType.OPENED, one)).splitlines() == [
+    assert alert_body.body_text(notice(NotificationType.OPENED, one)).splitlines() == [
         "Failing since Thu 01:30, 2 in a row. exit status 3: disk full",
         "Changed last: schedule, by ana, Wed 17:02",
         "Owner: data team",
     ]
     well = notice(NotificationType.CLOSED, subject(recovered_at=NOW), closed_at=NOW)
-    assert texts.body_text(well).splitlines() == [
+    assert alert_body.body_text(well).splitlines() == [
         "Recovered Thu 01:40, after 10 min",
         "Before: failed Thu 01:30",
     ]
@@ -154,7 +154,7 @@ def test_a_paragraph_on_one_subject_does_not_repeat_the_headline() -> None:
 def test_what_users_typed_stays_on_its_line_and_is_never_too_long(text: str) -> None:
     one = subject(text, title=text, error=text, id="job-1")
     notified = notice(NotificationType.ACKNOWLEDGED, one, acknowledged_at=NOW, acknowledged_by=text)
-    headline, paragraph = texts.format_headline(notified), texts.body_text(notified)
+    headline, paragraph = texts.format_headline(notified), alert_body.body_text(notified)
     assert len(headline.splitlines()) == 1
     assert len(headline) <= 300
     assert len(paragraph.splitlines()) == 2
@@ -202,7 +202,7 @@ def test_links_are_complete_pages_each_once_and_the_incident_first() -> None:
 def test_subjects_that_a_notice_only_counts_are_counted() -> None:
     many = notice(NotificationType.OPENED, subject("a"), subject("b"), more=998, more_down=900)
     assert texts.format_headline(many) == "Failed: a and 901 more"
-    assert texts.body_text(many).endswith("and 998 more")
+    assert alert_body.body_text(many).endswith("and 998 more")
     assert "'subject_count': 1000, 'down_count': 902" in str(build_payload(many))
 
 
@@ -211,7 +211,7 @@ def test_the_last_change_and_a_broken_channel_are_told() -> None:
     notified = notice(
         NotificationType.OPENED, edited, unreached=(("pager", "the key was revoked"),)
     )
-    assert texts.body_text(notified).splitlines()[1:] == [
+    assert alert_body.body_text(notified).splitlines()[1:] == [
         "Changed last: Wed 17:05 by deploy (schedule)",
         "Could not notify pager: the key was revoked",
     ]
@@ -222,5 +222,5 @@ def test_what_was_paused_has_not_recovered_and_wakes_nobody() -> None:
     notified = notice(
         NotificationType.CLOSED, paused, closed_at=NOW, closing=Closing.PAUSED, notified=True
     )
-    assert texts.body_text(notified).startswith("No longer expected since Thu 01:40")
+    assert alert_body.body_text(notified).startswith("No longer expected since Thu 01:40")
     assert notified.quiet

@@ -12,7 +12,8 @@ from tests.api.harness import Api, serving
 from tests.reliability.world import World
 from tests.support import build
 from tests.support.build import DAY, HOUR, MINUTE, NOW
-from tocsin.channels.texts import body_text, format_headline
+from tocsin.channels.alert_body import body_text
+from tocsin.channels.texts import format_headline
 from tocsin.channels.webhook import build_payload
 from tocsin.domain.alerts.notification import ReportSummary
 from tocsin.domain.executions.retry_policy import RetryPolicy

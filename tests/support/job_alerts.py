@@ -6,7 +6,7 @@ from tests.api.harness import serving
 from tests.support import build
 from tests.support.alert_desk import AlertDesk
 from tests.support.build import MINUTE, SECOND
-from tocsin.channels import texts
+from tocsin.channels import alert_body, texts
 from tocsin.domain.executions.after_attempt import settle_attempt
 from tocsin.domain.executions.model import ErrorKind
 from tocsin.engine.maintenance.alert_timers import AlertTimers
@@ -91,7 +91,7 @@ class JobAlerts:
         """The headline and body of each message since the last call, except for silent edits."""
         notices = [one.notice for one in self._desk.channels.news if not one.notice.quiet]
         self._desk.channels.news.clear()
-        return [f"{texts.format_headline(one)}\n{texts.body_text(one)}" for one in notices]
+        return [f"{texts.format_headline(one)}\n{alert_body.body_text(one)}" for one in notices]
 
 
 @pytest.fixture(

@@ -10,7 +10,7 @@ import re
 from collections.abc import Mapping
 from typing import Final
 
-from tocsin.channels import texts
+from tocsin.channels import alert_body, texts
 from tocsin.channels.links import format_links
 from tocsin.channels.port import ChannelKind, NotificationError, Transport
 from tocsin.channels.settings import Setting, SettingValues, daily_summary_setting
@@ -109,7 +109,7 @@ class AppriseChannel:
             return
         body = "\n".join(
             [
-                texts.disable_mentions(texts.body_text(notice, error=200)),
+                texts.disable_mentions(alert_body.body_text(notice, error=200)),
                 *format_links(notice),
                 texts.format_footer(notice),
             ]

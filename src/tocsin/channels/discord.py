@@ -8,7 +8,7 @@ from dataclasses import replace
 from typing import Final
 from urllib.parse import quote, urlsplit, urlunsplit
 
-from tocsin.channels import texts
+from tocsin.channels import alert_body, texts
 from tocsin.channels.json_client import JsonClient, ResponseError
 from tocsin.channels.links import collect_links
 from tocsin.channels.port import ChannelKind, NotificationError, Transport
@@ -142,7 +142,7 @@ def _render_headline(notice: Notification) -> str:
 
 
 def _render_message(notice: Notification) -> dict[str, Json]:
-    text = texts.body_text(notice, limit=MAX_SUBJECTS, error=MAX_ERROR)
+    text = alert_body.body_text(notice, limit=MAX_SUBJECTS, error=MAX_ERROR)
     embed: dict[str, Json] = {
         "description": escape_markdown(texts.truncate(text, MAX_DESCRIPTION)) or "\u200b",
         "color": COLOURS[choose_style(notice)],

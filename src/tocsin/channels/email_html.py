@@ -4,7 +4,7 @@ from collections.abc import Sequence
 from html import escape
 from typing import Final
 
-from tocsin.channels import texts
+from tocsin.channels import alert_body, texts
 from tocsin.channels.links import collect_links
 from tocsin.channels.style import COLOURS, choose_style
 from tocsin.domain.alerts.incident import Subject
@@ -75,11 +75,13 @@ font-size:18px;line-height:1.4;font-weight:600;overflow-wrap:anywhere">{title}</
 def _render_body(notice: Notification) -> Sequence[str]:
     incident = notice.incident
     if notice.is_test_or_report:
-        return [_render_paragraph(line) for line in texts.body_text(notice, excerpt=0).splitlines()]
+        return [
+            _render_paragraph(line) for line in alert_body.body_text(notice, excerpt=0).splitlines()
+        ]
     if len(incident.subjects) == 1:
         (subject,) = incident.subjects
         # The error and the output get their own blocks.
-        lines = texts.body_text(notice, error=0, excerpt=0).splitlines()
+        lines = alert_body.body_text(notice, error=0, excerpt=0).splitlines()
         return [
             *map(_render_paragraph, lines[:1]),
             *_render_error(subject, MAX_ERROR),
@@ -89,8 +91,8 @@ def _render_body(notice: Notification) -> Sequence[str]:
     rows = [_render_incident_subject(subject, notice) for subject in subjects]
     if omitted:
         rows.append(_render_paragraph(f"and {omitted:,} more"))
-    rows += map(_render_paragraph, texts.format_user_action(notice))
-    notes = [*texts.format_context(notice), *texts.format_channel_errors(notice)]
+    rows += map(_render_paragraph, alert_body.format_user_action(notice))
+    notes = [*alert_body.format_context(notice), *alert_body.format_channel_errors(notice)]
     return [*rows, *map(_render_paragraph, notes)]
 
 
@@ -114,7 +116,7 @@ def _render_error(subject: Subject, max_length: int) -> Sequence[str]:
 def _render_output(notice: Notification) -> Sequence[str]:
     if notice.output is not None:
         return [_render_preformatted(texts.clean_lines(notice.output.text))]
-    if labelled := texts.get_output_excerpt(notice, MAX_OUTPUT):
+    if labelled := alert_body.get_output_excerpt(notice, MAX_OUTPUT):
         return [_render_paragraph(f"{labelled[0]}:"), _render_preformatted(labelled[1])]
     return []
 

@@ -11,7 +11,7 @@ from email.utils import format_datetime
 
 import idna
 
-from tocsin.channels import texts
+from tocsin.channels import alert_body, texts
 from tocsin.channels.email_html import MAX_OUTPUT, render_html
 from tocsin.channels.links import format_links
 from tocsin.domain.alerts.notification import Notification
@@ -98,7 +98,7 @@ def _render_plain_text(notice: Notification) -> str:
     run = notice.output
     parts = [
         texts.format_headline(notice),
-        texts.body_text(notice, limit=50, error=500, excerpt=0 if run else MAX_OUTPUT),
+        alert_body.body_text(notice, limit=50, error=500, excerpt=0 if run else MAX_OUTPUT),
         "" if run is None else texts.clean_lines(run.text),
         "\n".join(format_links(notice)),
         texts.format_footer(notice),

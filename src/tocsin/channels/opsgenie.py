@@ -12,7 +12,7 @@ from urllib.parse import quote
 
 from typing_extensions import override
 
-from tocsin.channels import texts
+from tocsin.channels import alert_body, texts
 from tocsin.channels.json_client import JsonClient, ResponseError
 from tocsin.channels.links import format_links
 from tocsin.channels.on_call import PagerChannel
@@ -61,7 +61,7 @@ class OpsgenieChannel(PagerChannel):
     @override
     async def acknowledge(self, key: str, notice: Notification) -> None:
         user = texts.truncate(texts.one_line(notice.incident.acknowledged_by or ""), MAX_USER)
-        fields = {"user": user, "note": _disable_html(texts.format_note(notice))}
+        fields = {"user": user, "note": _disable_html(alert_body.format_note(notice))}
         await self._send(
             key, notice, "acknowledge", {name: text for name, text in fields.items() if text}
         )
@@ -72,7 +72,7 @@ class OpsgenieChannel(PagerChannel):
             "Replaced by a newer alert"
             if notice.incident.open
             else _disable_html(
-                "\n".join([texts.format_headline(notice), *texts.format_user_action(notice)])
+                "\n".join([texts.format_headline(notice), *alert_body.format_user_action(notice)])
             )
         )
         await self._send(key, notice, "close", {"note": note})
@@ -95,7 +95,7 @@ class OpsgenieChannel(PagerChannel):
         test = notice.notification_type is NotificationType.TEST
         text = "\n".join(
             [
-                texts.body_text(notice, limit=50, excerpt=2_000),
+                alert_body.body_text(notice, limit=50, excerpt=2_000),
                 "",
                 *format_links(notice),
                 texts.format_footer(notice),

@@ -8,7 +8,7 @@ from typing import Final
 
 from typing_extensions import override
 
-from tocsin.channels import texts
+from tocsin.channels import alert_body, texts
 from tocsin.channels.json_client import JsonClient
 from tocsin.channels.links import collect_links
 from tocsin.channels.on_call import PagerChannel
@@ -106,12 +106,12 @@ def _build_alert(notice: Notification) -> Mapping[str, Json]:
         )
     if omitted:
         details["more"] = f"{omitted:,} more"
-    if labelled := texts.get_output_excerpt(notice, MAX_OUTPUT):
+    if labelled := alert_body.get_output_excerpt(notice, MAX_OUTPUT):
         details[labelled[0]] = labelled[1]
     if lines := [
         *([texts.format_incident_label(notice)] if notice.digest else []),
-        *texts.format_context(notice),
-        *texts.format_channel_errors(notice),
+        *alert_body.format_context(notice),
+        *alert_body.format_channel_errors(notice),
     ]:
         details["Context"] = "\n".join(lines)
     test = notice.notification_type is NotificationType.TEST

@@ -4,7 +4,7 @@ from collections.abc import Iterable, Sequence
 from dataclasses import replace
 from typing import Final
 
-from tocsin.channels import texts
+from tocsin.channels import alert_body, texts
 from tocsin.channels.links import collect_links
 from tocsin.channels.slack_text import (
     BulletList,
@@ -44,11 +44,13 @@ def incident_message(notice: Notification, default_mention: Mention | None) -> M
     ``default_mention`` is used for a critical incident if no affected job or monitor has a mention.
     """
     if notice.is_test_or_report:
-        text = texts.body_text(notice, excerpt=0)
+        text = alert_body.body_text(notice, excerpt=0)
         lines: list[Line] = [[Text(line)] for line in text.splitlines()]
         links = _render_links(notice, first=" · ") if notice.is_report else []
         headline = [*_render_headline(notice), *links]
-        return build_message([Paragraph([headline, *lines]), Quote(texts.run_output_end(notice))])
+        return build_message(
+            [Paragraph([headline, *lines]), Quote(alert_body.run_output_end(notice))]
+        )
     if not notice.incident.open:
         return brief_message(notice)
     return _render_open_incident(
@@ -63,13 +65,13 @@ def brief_message(notice: Notification) -> Message:
 
 
 def _render_note(notice: Notification) -> list[Line]:
-    return [[Text(f"Note: {note}")]] if (note := texts.format_note(notice)) else []
+    return [[Text(f"Note: {note}")]] if (note := alert_body.format_note(notice)) else []
 
 
 def _render_acknowledgement(notice: Notification) -> list[Line]:
     if (at := notice.incident.acknowledged_at) is None:
         return []
-    who = texts.format_user_action(notice)[0]
+    who = alert_body.format_user_action(notice)[0]
     return [[Text("👀 "), *_localize_time(who, at, notice)], *_render_note(notice)]
 
 
@@ -102,14 +104,14 @@ def _render_open_incident(
             for similar in _group_subjects(subjects, notice, _MAX_LISTED_ERROR)
         ]
         parts.append(BulletList([*listed, [Text(f"and {omitted:,} more")]] if omitted else listed))
-    if labelled := texts.get_output_excerpt(notice, _MAX_OUTPUT):
+    if labelled := alert_body.get_output_excerpt(notice, _MAX_OUTPUT):
         label, output = labelled
         parts += [Paragraph([[Text(f"{label}:")]]), Quote(output)]
-    tail: list[Line] = [[Text(line)] for line in texts.format_context(notice)]
+    tail: list[Line] = [[Text(line)] for line in alert_body.format_context(notice)]
     if changed := _describe_common_job_edit(notice):
         tail.append([Text(f"Changed last: {changed}")])
     tail += _render_acknowledgement(notice)
-    tail += [[Text(failure)] for failure in texts.format_channel_errors(notice)]
+    tail += [[Text(failure)] for failure in alert_body.format_channel_errors(notice)]
     tail.append([Text(texts.format_incident_label(notice)), *_render_links(notice, first=" · ")])
     return build_message([*parts, Paragraph(tail)])
 
@@ -249,7 +251,9 @@ def _short_error(subject: Subject, error: int) -> str:
 
 
 def _describe_common_job_edit(notice: Notification) -> str:
-    found = {texts.describe_last_edit(subject, notice) for subject in notice.incident.down} - {""}
+    found = {alert_body.describe_last_edit(subject, notice) for subject in notice.incident.down} - {
+        ""
+    }
     return found.pop() if len(found) == 1 else ""
 
 

@@ -7,12 +7,13 @@ from collections.abc import Mapping
 from typing import Final
 from urllib.parse import parse_qsl, urlsplit
 
+from tocsin.channels.alert_body import body_text
 from tocsin.channels.json_client import JsonClient, encode_json
 from tocsin.channels.links import collect_links
 from tocsin.channels.port import ChannelKind, Transport
 from tocsin.channels.settings import Setting, SettingType, SettingValues, daily_summary_setting
 from tocsin.channels.style import MessageStyle, choose_style, get_status_emoji
-from tocsin.channels.texts import body_text, format_footer, format_headline
+from tocsin.channels.texts import format_footer, format_headline
 from tocsin.domain.alerts.notification import Notification
 from tocsin.domain.jobs.model import Json
 

@@ -8,7 +8,7 @@ from dataclasses import replace
 from html import escape
 from typing import Final
 
-from tocsin.channels import texts
+from tocsin.channels import alert_body, texts
 from tocsin.channels.json_client import JsonClient, ResponseError
 from tocsin.channels.links import collect_links
 from tocsin.channels.port import ChannelKind, NotificationError, Transport
@@ -173,7 +173,9 @@ def _render_headline(notice: Notification) -> str:
 
 
 def _render_message(notice: Notification) -> str:
-    text = texts.truncate(texts.body_text(notice, limit=MAX_SUBJECTS, error=MAX_ERROR), MAX_BODY)
+    text = texts.truncate(
+        alert_body.body_text(notice, limit=MAX_SUBJECTS, error=MAX_ERROR), MAX_BODY
+    )
     parts = [_render_headline(notice), escape_text(text)]
     link_texts = [
         f'<a href="{escape(link.url)}">{escape_text(link.title)}</a>'

@@ -7,7 +7,6 @@ removed from user text.
 import re
 import unicodedata
 from collections.abc import Mapping, Sequence
-from contextlib import suppress
 from datetime import datetime
 from functools import lru_cache
 from typing import Final
@@ -20,10 +19,10 @@ from tocsin.domain.alerts.incident import (
     causes_first,
     measure_downtime,
 )
-from tocsin.domain.alerts.notification import Notification, NotificationType, RunOutput
+from tocsin.domain.alerts.notification import Notification, NotificationType
 from tocsin.domain.components.problem import WORK_DROPPED
 from tocsin.domain.executions.error_line import summary_line
-from tocsin.domain.instant import DAY, HOUR, MINUTE, SECOND, Millis, parse_instant
+from tocsin.domain.instant import DAY, HOUR, MINUTE, SECOND, Millis
 from tocsin.domain.schedule.zones import to_local_datetime
 from tocsin.domain.secrets.credential_patterns import mask_credentials
 from tocsin.domain.sources.names import source_of, source_tag
@@ -31,12 +30,7 @@ from tocsin.domain.sources.names import source_of, source_tag
 MAX_NAME: Final = 80
 """Maximum length of a job's or monitor's name within a line."""
 
-MAX_NOTE: Final = 500
-
-_OUTPUT_LINES = 20
-_CHAT_OUTPUT, _CHAT_OUTPUT_LINES = 1_400, 40
-"""How much of a run's output fits in a message of every chat service."""
-_TRACEBACK = "Traceback (most recent call last)"
+TRACEBACK = "Traceback (most recent call last)"
 
 _DAYS = ("Mon", "Tue", "Wed", "Thu", "Fri", "Sat", "Sun")
 _MONTHS = ("Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec")
@@ -77,8 +71,6 @@ _REPEATED_FAILURE: Mapping[AlertType, str] = {
     AlertType.FAILED: "failing since {}, {} in a row",
     AlertType.MISSED: "missing since {}, {} runs in a row",
 }
-
-_RUN_ENDS = {"succeeded": "succeeded", "failed": "failed", "cancelled": "was cancelled"}
 
 _CLOSED: Mapping[Closing, str] = {
     Closing.RECOVERED: "Recovered",
@@ -204,9 +196,13 @@ def _format_day(then: datetime, now: datetime) -> str:
 def format_subject_name(subject: Subject) -> str:
     """Return the display name of a job or monitor, and its source, truncated to fit a line."""
     name = one_line(subject.display_name) or one_line(subject.name) or one_line(subject.id)
-    source = source_of(subject.name)
-    suffix = f" ({source})" if subject.title and source_tag(source) in subject.tags else ""
+    suffix = f" ({source_of(subject.name)})" if subject.title and has_source(subject) else ""
     return truncate(name, MAX_NAME - len(suffix)) + suffix
+
+
+def has_source(subject: Subject) -> bool:
+    """Whether a subject is the monitor of another scheduler's entry, such as a crontab line."""
+    return source_tag(source_of(subject.name)) in subject.tags
 
 
 @lru_cache(maxsize=256)
@@ -221,47 +217,7 @@ def error_text(subject: Subject) -> str:
     A Python traceback is reduced to its exception line.
     """
     error = clean_lines(mask_credentials_cached(subject.error))
-    return summary_line(error) if _TRACEBACK in error else error
-
-
-def get_output_excerpt(notice: Notification, length: int) -> tuple[str, str] | None:
-    """Return a label and an output excerpt for the first failing job or monitor that has output.
-
-    The excerpt is the start of an HTTP response or the end of a program's output, where the cause
-    of a failure usually appears.
-    """
-    for subject in _list_failing_subjects(notice):
-        text = clean_lines(mask_credentials_cached(subject.output))
-        if one_line(text) in truncate(one_line(error_text(subject)), 100):
-            continue
-        lines = [line for line in text.splitlines() if line]
-        of = format_of_subject(subject, notice)
-        if subject.kind is SubjectKind.JOB and not subject.from_worker and _TRACEBACK not in text:
-            return f"Response{of}", truncate("\n".join(lines[:_OUTPUT_LINES]), length)
-        return f"Output{of}", truncate_start("\n".join(lines[-_OUTPUT_LINES:]), length)
-    return None
-
-
-def run_output_end(notice: Notification) -> str:
-    """Return as much of a run's output as a chat message holds; empty for other messages."""
-    lines = clean_lines("" if notice.output is None else notice.output.text).split("\n")
-    if len(lines) > _CHAT_OUTPUT_LINES:
-        lines = ["…", *lines[-_CHAT_OUTPUT_LINES:]]
-    return truncate_start("\n".join(lines), _CHAT_OUTPUT)
-
-
-def _describe_run(run: RunOutput, notice: Notification) -> list[str]:
-    lines = [
-        f"The run of {format_time(run.fire_time, notice)} {_RUN_ENDS.get(run.state, 'ended')}."
-    ]
-    if run.cause:
-        lines[0] += f" {truncate(one_line(run.cause), 200)}"
-    if run.host:
-        lines.append(f"Host: {truncate(one_line(run.host), 200)}")
-    if run.dropped:
-        runs = f"{run.dropped:,} earlier run{'s' if run.dropped > 1 else ''}"
-        lines.append(f"Too many messages were waiting, so the output of {runs} was not sent.")
-    return lines
+    return summary_line(error) if TRACEBACK in error else error
 
 
 def format_of_subject(subject: Subject, notice: Notification) -> str:
@@ -269,35 +225,8 @@ def format_of_subject(subject: Subject, notice: Notification) -> str:
     return f" of {format_subject_name(subject)}" if notice.incident.subject_count > 1 else ""
 
 
-def format_context(notice: Notification) -> list[str]:
-    """Return lines on what fails: last successes, a description, targets, hosts, owners, a hint."""
-    down = _list_failing_subjects(notice)
-    lines = [
-        f"Last success{format_of_subject(subject, notice)}: {format_time(at, notice)}"
-        for subject in down
-        if (at := subject.last_success_at) is not None
-    ]
-    if described := next((subject for subject in down if one_line(subject.description)), None):
-        label = f"Description{format_of_subject(described, notice)}"
-        lines.append(f"{label}: {truncate(one_line(described.description), 300)}")
-    for label, values in (
-        ("Target", [subject.target for subject in down]),
-        ("Host", [subject.host for subject in down]),
-        ("Owner", [subject.owner for subject in down]),
-    ):
-        if texts := [*dict.fromkeys(filter(None, (one_line(text or "") for text in values)))]:
-            listed = ", ".join(truncate(text, MAX_NAME if texts[1:] else 200) for text in texts[:3])
-            plural, more = "s" if texts[1:] else "", " and others" if texts[3:] else ""
-            lines.append(f"{label}{plural}: {listed}{more}")
-    if hinted := next((subject for subject in down if subject.hint), None):
-        label = "Remedy" if hinted.kind is SubjectKind.COMPONENT else "Hint"
-        if notice.incident.subject_count > 1:
-            label += f" for {format_subject_name(hinted)}"
-        lines.append(f"{label}: {truncate(one_line(hinted.hint or ''), 400)}")
-    return lines
-
-
-def _list_failing_subjects(notice: Notification) -> list[Subject]:
+def list_failing_subjects(notice: Notification) -> list[Subject]:
+    """Return the listed subjects that are down in an open incident, causes first."""
     subjects, _ = subjects_to_list(notice, len(notice.incident.subjects))
     return [
         subject for subject in subjects if notice.incident.open and subject.recovered_at is None
@@ -312,7 +241,7 @@ def describe_subject_status(subject: Subject, notice: Notification) -> str:
             ended = "this warning ended" if is_warning else "no longer expected since"
             return f"{ended} {format_time(subject.recovered_at, notice)}"
         what = (
-            _add_person("marked as done", subject.marked_by) + ","
+            add_person("marked as done", subject.marked_by) + ","
             if subject.marked_by
             else "recovered"
         )
@@ -321,7 +250,7 @@ def describe_subject_status(subject: Subject, notice: Notification) -> str:
         return f"{what} {at}, after {after}{_describe_open_periods(subject.open_periods)}"
     if subject.paused_by_rule:
         return f"{one_line(subject.changed or '')}; it does not run until it is resumed"
-    return _describe_failure(subject, notice)
+    return describe_failure(subject, notice)
 
 
 def _is_undone_work(subject: Subject) -> bool:
@@ -335,7 +264,8 @@ def _describe_open_periods(count: int) -> str:
     return f"; {count} earlier runs are still listed as undone work"
 
 
-def _describe_failure(subject: Subject, notice: Notification) -> str:
+def describe_failure(subject: Subject, notice: Notification) -> str:
+    """Return how a job or monitor failed, even if it has recovered since."""
     since = format_time(subject.since, notice)
     if subject.count > 1 and subject.trouble in _REPEATED_FAILURE:
         return _REPEATED_FAILURE[subject.trouble].format(since, subject.count)
@@ -380,9 +310,9 @@ def get_status_label(notice: Notification) -> str:
     ):
         return "Closed, no longer checked"
     if not incident.open:
-        return _add_person(_CLOSED[incident.closing or Closing.RECOVERED], incident.closed_by)
+        return add_person(_CLOSED[incident.closing or Closing.RECOVERED], incident.closed_by)
     if notice.notification_type is NotificationType.ACKNOWLEDGED:
-        return _add_person("Acknowledged", incident.acknowledged_by)
+        return add_person("Acknowledged", incident.acknowledged_by)
     if _count_paused(notice) == incident.down_count > 0:
         return "Failed and paused"
     if is_reminder(notice):
@@ -393,7 +323,8 @@ def get_status_label(notice: Notification) -> str:
     return _STATES[alert_types.pop()] if len(alert_types) == 1 else "Down"
 
 
-def _add_person(action: str, by: str | None) -> str:
+def add_person(action: str, by: str | None) -> str:
+    """Return an action with who did it, if known: ``Acknowledged by Ada``."""
     name = truncate(one_line(by or ""), MAX_NAME)
     return f"{action} by {name}" if name else action
 
@@ -421,7 +352,7 @@ def _summarize_incident(notice: Notification) -> str:
         return f"Output of {truncate(one_line(run.job_name), MAX_NAME)}{where}{state}"
     if notice.notification_type is NotificationType.TEST:
         return "Test: alerts from Tocsin arrive here"
-    down = _list_failing_subjects(notice) or incident.down or incident.subjects
+    down = list_failing_subjects(notice) or incident.down or incident.subjects
     count = incident.down_count or incident.subject_count
     if not incident.down_count:
         # Count only the subjects that ended as the label says: no paused or marked job recovered.
@@ -450,91 +381,6 @@ def _summarize_incident(notice: Notification) -> str:
     if len(down) == 1 and down[0].count > 1 and down[0].trouble in _REPEATED_FAILURE:
         return f"{text}, {down[0].count:,} in a row"
     return text
-
-
-def body_text(
-    notice: Notification, *, limit: int = 10, error: int = 300, excerpt: int = 500
-) -> str:
-    """Build the message body: a line per affected job or monitor, then context and output.
-
-    ``error`` and ``excerpt`` limit the length of each error and of the output; 0 omits them.
-    """
-    if notice.summary is not None:
-        return "\n".join(map(one_line, notice.summary.lines))
-    if notice.output is not None:
-        output = ["", run_output_end(notice)] if excerpt else []
-        return "\n".join([*_describe_run(notice.output, notice), *output])
-    if notice.notification_type is NotificationType.TEST:
-        return "This is a test message. Nothing is wrong."
-    subjects, omitted = subjects_to_list(notice, limit)
-    if len(notice.incident.subjects) == 1:
-        lines = _single_subject_lines(subjects[0], notice, error)
-    else:
-        lines = [
-            _append_error(
-                f"{format_subject_name(subject)}: {describe_subject_status(subject, notice)}",
-                subject,
-                error,
-            )
-            for subject in subjects
-        ]
-    if omitted:
-        lines.append(f"and {omitted:,} more")
-    lines += format_user_action(notice)
-    lines += [*format_context(notice), *format_channel_errors(notice)]
-    if excerpt and (labelled := get_output_excerpt(notice, excerpt)):
-        lines.append(":\n".join(labelled))
-    return "\n".join(lines)
-
-
-def format_channel_errors(notice: Notification) -> list[str]:
-    """Return an error line for each of up to three channels that an open incident did not reach."""
-    failures = notice.incident.unreached[:3] if notice.incident.open else ()
-    return [
-        truncate(one_line(f"Could not notify {channel}: {error}"), 200)
-        for channel, error in failures
-    ]
-
-
-def describe_last_edit(subject: Subject, notice: Notification) -> str:
-    """Return text saying when and by whom a job or monitor was edited; empty if not recently."""
-    text = "" if subject.paused_by_rule else one_line(subject.changed or "")
-    first, space, rest = text.partition(" ")
-    with suppress(ValueError):
-        text = format_time(parse_instant(first), notice) + space + rest
-    return truncate(text, 200)
-
-
-def _single_subject_lines(subject: Subject, notice: Notification, error: int) -> list[str]:
-    description = describe_subject_status(subject, notice)
-    lines = [_append_error(description[0].upper() + description[1:], subject, error)]
-    if subject.recovered_at is not None:
-        lines.append(f"Before: {_describe_failure(subject, notice)}")
-    if changed := describe_last_edit(subject, notice):
-        lines.append(f"Changed last: {changed}")
-    return lines
-
-
-def _append_error(description: str, subject: Subject, error: int) -> str:
-    reason = truncate(one_line(error_text(subject)), error)
-    return f"{description}. {reason}" if reason and subject.recovered_at is None else description
-
-
-def format_user_action(notice: Notification) -> list[str]:
-    """Return lines on who acknowledged an open incident, and that or the closing person's note."""
-    incident, note = notice.incident, format_note(notice)
-    lines = [f"Note: {note}"] if note else []
-    if not incident.open or incident.acknowledged_at is None:
-        return lines
-    by, at = incident.acknowledged_by, format_time(incident.acknowledged_at, notice)
-    return [f"{_add_person('Acknowledged', by)}{',' if by else ''} {at}", *lines]
-
-
-def format_note(notice: Notification) -> str:
-    """Return the note of the person who acknowledged an open incident, or closed a closed one."""
-    incident = notice.incident
-    note = incident.acknowledged_note if incident.open else incident.closed_note
-    return truncate(one_line(mask_credentials_cached(note)), MAX_NOTE)
 
 
 def format_incident_label(notice: Notification) -> str:

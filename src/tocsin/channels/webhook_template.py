@@ -8,7 +8,7 @@ from collections.abc import Callable, Mapping
 from typing import Final
 from urllib.parse import quote_plus
 
-from tocsin.channels import texts
+from tocsin.channels import alert_body, texts
 from tocsin.domain.alerts.notification import Notification, NotificationType
 from tocsin.domain.calls.placeholders import SECRET, SECRET_REFERENCE, percent_encode
 from tocsin.domain.instant import format_instant
@@ -43,7 +43,7 @@ def _status(notice: Notification) -> str:
 
 _VALUES: Mapping[str, Callable[[Notification], object]] = {
     "title": texts.format_headline,
-    "text": texts.body_text,
+    "text": alert_body.body_text,
     "url": lambda notice: notice.url or "",
     "type": event_type,
     "status": _status,

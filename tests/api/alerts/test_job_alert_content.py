@@ -9,8 +9,8 @@ from tests.api.runners.commands import lab, quick
 from tests.support import build
 from tests.support.alert_desk import AlertDesk
 from tests.support.stores import InMemory
+from tocsin.channels.alert_body import body_text
 from tocsin.channels.links import format_links
-from tocsin.channels.texts import body_text
 from tocsin.cli.jobs.details import print_execution
 from tocsin.domain.alerts.incident import Link
 from tocsin.domain.claims.misfire_and_overlap import plan_fires

@@ -6,7 +6,8 @@ from tests.api.harness import JOB, JOBS
 from tests.api.runners.commands import lab, quick
 from tests.support import build
 from tests.support.alert_desk import AlertDesk
-from tocsin.channels.texts import body_text, format_headline
+from tocsin.channels.alert_body import body_text
+from tocsin.channels.texts import format_headline
 from tocsin.domain.alerts import notify_output as run_output
 from tocsin.domain.executions.model import ResponseExcerpt, State, close_execution
 from tocsin.domain.instant import MINUTE, SECOND

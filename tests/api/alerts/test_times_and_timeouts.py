@@ -5,7 +5,8 @@ import pytest
 from tests.support import build
 from tests.support.alert_desk import AlertDesk
 from tests.support.alerts import notice, subject
-from tocsin.channels.texts import body_text, format_footer, get_timezone
+from tocsin.channels.alert_body import body_text
+from tocsin.channels.texts import format_footer, get_timezone
 from tocsin.domain.alerts.notification import NotificationType
 from tocsin.domain.executions.after_attempt import settle_attempt
 from tocsin.domain.executions.model import ErrorKind, Timings

@@ -2,9 +2,6 @@
 
 import pytest
 
-from tocsin.standalone.cron.commands import find_program
-from tocsin.standalone.cron.lines import read_lines
-from tocsin.standalone.watch.cron_entries import assign_keys
 from tocsin.standalone.watch.cron_runs import CronRuns
 from tocsin.standalone.watch.entries import Entry
 
@@ -12,36 +9,6 @@ START, END = "(root) CMD ([8] {})", "(root) END ([8] {})"
 EARLIER = "(root) CMD ([5] {})"
 EXIT_1 = "(CRON) error (grandchild #8 failed with exit status 1)"
 LOCKED = "flock -n /run/lock work"
-
-
-@pytest.mark.parametrize(
-    ("command", "name"),
-    [
-        ("PGPASSWORD=hunter2 pg_dump hunter2", "pg_dump"),
-        ("curl https://example.com/hunter2", "curl"),
-        ("/bin/bash -l -c 'cd /srv/releases/7 && bin/rails hunter2'", "rails"),
-        (r"[ $(date +\%d) -le 7 ] && /usr/share/mdadm/checkarray --all", "checkarray"),
-        ("nice -n 5 python3 -u /opt/report.py hunter2", "report"),
-        ("php -r hunter2", "php"),
-        ("echo hunter2 | gpg", "gpg"),
-        ("docker run --env A=1 --env B=hunter2 image", "command"),
-        ("'hunter2", "command"),
-    ],
-)
-def test_only_the_name_of_a_program_or_script_is_sent(command, name):
-    assert find_program(command) == name
-
-
-def test_a_line_keeps_its_key_through_edits():
-    known = {}
-
-    def keys(*lines):
-        return assign_keys(list(read_lines("\n".join(lines), "root")), known)
-
-    first, second = keys("@daily v1/rake a", "@hourly v1/rake b")
-    assert keys("@hourly v2/rake b", "@daily v2/rake a") == [second, first]
-    assert keys("@daily v2/rake b") == [second]
-    assert keys("@weekly rake c", "@daily v2/rake a", "@daily v2/rake b")[1:] == [first, second]
 
 
 @pytest.mark.parametrize(

@@ -62,3 +62,9 @@ def test_a_monitor_says_that_its_line_hides_failures(crontab, command, operator)
     [entry] = cron_entries.CronEntries(Settings(), {}).read()
     note = entry.fields["description"].partition("; ")[2]
     assert note == (operator and f"a failure before its '{operator}' does not alert")
+
+
+def test_a_description_has_the_file_line_schedule_and_job(crontab):
+    crontab.write_text("# Billing\n0 2 * * * root bundle exec rake bill:all TOKEN=hunter2\n")
+    [entry] = cron_entries.CronEntries(Settings(), {}).read()
+    assert entry.fields["description"] == f'{crontab}, line 2, schedule "0 2 * * *": rake bill:all'

@@ -43,11 +43,17 @@ _WRAPPERS = {
     "xvfb-run": ("ensf", 0),
 }
 
+_LONG_OPTIONS = re.compile(
+    "--(adjustment|chdir|class|classdata|conflict-exit-code|format|group|kill-after|output|shell"
+    "|signal|timeout|unset|user|wait)"
+)
+"""The wrappers' long options that take a value."""
+
 INTERPRETERS = re.compile(
     r"(ba|da|k|z)?sh|python[\d.]*|perl|php[\d.]*|ruby|node|java|Rscript|run-parts"
 )
 
-_CONTAINERS = re.compile(r"(docker|podman|nerdctl)(-compose)?")
+CONTAINERS = re.compile(r"(docker|podman|nerdctl)(-compose)?")
 
 SCRIPT_EXTENSION = re.compile(r"\.(sh|bash|py|pl|php|rb|js|mjs|ts|jar|R|exe|phar)$")
 
@@ -66,7 +72,7 @@ def find_main_statement(command: str) -> list[str]:
 
 
 def find_program(command: str) -> str:
-    """Return the name of the main program or script, and never an argument or a variable."""
+    """Return the name of the main program or script. In a container, it may be an argument."""
     plain = SUBSTITUTION.sub("_", command)
     program, *rest = find_main_statement(plain) or [""]
     if INTERPRETERS.fullmatch(basename(program)):
@@ -76,8 +82,13 @@ def find_program(command: str) -> str:
             if not word.startswith("-"):  # After an option, it may be its value.
                 program = word if not index or SCRIPT_EXTENSION.search(word) else program
                 break
-    is_name = re.fullmatch(r"([^\s=:]*/)?[A-Za-z0-9][\w.+-]*", program)
-    return SCRIPT_EXTENSION.sub("", basename(program)) if is_name else "command"
+    return name_program(program)
+
+
+def name_program(path: str) -> str:
+    """Return a program's name without its directory and extension, or else "command"."""
+    is_name = re.fullmatch(r"([^\s=:]*/)?[A-Za-z0-9][\w.+-]*", path)
+    return SCRIPT_EXTENSION.sub("", basename(path)) if is_name else "command"
 
 
 def find_monitor_names(text: str) -> list[str]:
@@ -89,7 +100,7 @@ def is_common_program(word: str) -> bool:
     """Return whether a word names a shell keyword or a program that crontabs often run."""
     name = basename(word)
     return name in {*_WRAPPERS, *_SETUP_COMMANDS, "curl", "wget", "find", "for"} or bool(
-        INTERPRETERS.fullmatch(name) or _CONTAINERS.fullmatch(name)
+        INTERPRETERS.fullmatch(name) or CONTAINERS.fullmatch(name)
     )
 
 
@@ -122,7 +133,7 @@ def split_statements(command: str) -> list[list[str]]:
     return statements
 
 
-def strip_wrapper_commands(words: list[str]) -> list[str]:
+def strip_wrapper_commands(words: list[str], *, enter_containers: bool = True) -> list[str]:
     """Strip leading assignments and wrapper programs such as ``sudo``."""
     while words:
         if re.match(r"\w+=", words[0]):
@@ -130,18 +141,25 @@ def strip_wrapper_commands(words: list[str]) -> list[str]:
             continue
         base = basename(words[0])
         takes_value, between = _WRAPPERS.get(base, ("", -1))
-        if _CONTAINERS.fullmatch(base) and (verb := _index_of_any(words, "exec", "run")):
+        is_container = enter_containers and CONTAINERS.fullmatch(base)
+        if is_container and (verb := _index_of_any(words, "exec", "run")):
             takes_value, between, words = "uewvpf", 1, words[verb:]
         if between < 0:
             break
         words = words[1:]
         while words and words[0].startswith("-"):
-            has_value = len(words[0]) == 2 and words[0][1] in takes_value
-            words = words[1 + has_value :]
+            words = words[1 + _takes_next_word(words[0], takes_value) :]
         words = words[between:]
         if words[:1] == ["-c"]:
-            return strip_wrapper_commands(split_statements(" ".join(words[1:2]))[0])
+            words = split_statements(" ".join(words[1:2]))[0]
     return words
+
+
+def _takes_next_word(option: str, letters: str) -> bool:
+    """Whether a wrapper's option, such as ``-iu`` or ``--user``, is followed by its value."""
+    if option.startswith("--"):
+        return bool(_LONG_OPTIONS.fullmatch(option))
+    return bool(letters and re.fullmatch(f"-[^{letters}]*[{letters}]", option))
 
 
 def _index_of_any(words: list[str], *candidates: str) -> int:

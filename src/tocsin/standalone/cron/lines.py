@@ -7,6 +7,7 @@ from collections.abc import Iterator, Mapping
 from typing import NamedTuple
 
 _SETTING = re.compile(r"""\s*(?:"([^"]*)"|'([^']*)'|([^\s=#]+))[ \t]*=(.*)""", re.ASCII)
+_LABEL = re.compile(r"\s*#(?:Ansible:(?! None$)|\s*(?i:tocsin):)(.*)")
 JOB_LINE = re.compile(
     r"""(?P<when>[ \t]*-?(?:@\w+|(?:[^\s@#][^\s]*[ \t]+){4}[^\s]+)[ \t]+)(?P<command>\S.*)""",
     re.DOTALL | re.ASCII,
@@ -25,6 +26,8 @@ class CronLine(NamedTuple):
     command: str
     """Without the standard input that follows a ``%``."""
     settings: Mapping[str, str]
+    label: str = ""
+    """The name from a ``# tocsin:`` or ``#Ansible:`` comment directly above it."""
 
     @property
     def summary(self) -> str:
@@ -35,7 +38,12 @@ class CronLine(NamedTuple):
 def read_lines(text: str, user: str) -> Iterator[CronLine]:
     """Yield the commands of a user's crontab, or without a user those of a system crontab."""
     settings: dict[str, str] = {}
+    above = ""
     for number, line in enumerate(text.split("\n"), 1):
+        # Ansible needs its comment directly above the line, so a person's comes first, and wins.
+        label, above = above, ""
+        if comment := _LABEL.fullmatch(line):
+            above = label or comment[1].strip()
         if line.lstrip().startswith("#"):
             continue
         if setting := read_setting(line):
@@ -44,7 +52,7 @@ def read_lines(text: str, user: str) -> Iterator[CronLine]:
             rest := job if user else USER_COLUMN.fullmatch(job["command"])
         ):
             when, command = " ".join(job["when"].split()), split_cron_stdin(rest["command"])[0]
-            yield CronLine(number, when, user or rest["user"], command, settings)
+            yield CronLine(number, when, user or rest["user"], command, settings, label)
 
 
 def read_setting(line: str) -> dict[str, str]:

@@ -6,11 +6,10 @@ import os
 import re
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
-from itertools import count
 from pathlib import Path
 from typing import Any
 
-from tocsin.standalone.cron.commands import find_monitor_names, find_program
+from tocsin.standalone.cron.commands import find_monitor_names
 from tocsin.standalone.cron.crontabs import (
     HostCrontab,
     find_crontabs,
@@ -19,10 +18,11 @@ from tocsin.standalone.cron.crontabs import (
     is_packaged,
 )
 from tocsin.standalone.cron.lines import CronLine, read_lines
-from tocsin.standalone.cron.refusals import IGNORED_NAME, find_uid, find_warning, is_backup
+from tocsin.standalone.cron.refusals import IGNORED_NAME, find_warning, is_backup
 from tocsin.standalone.timezone import system_timezone
 from tocsin.standalone.watch.cron_results import describe_hiding, find_run_limit, find_shell
 from tocsin.standalone.watch.entries import Entry
+from tocsin.standalone.watch.line_keys import assign_keys, find_line_job
 from tocsin.standalone.watch.settings import Settings, matches
 
 _DIRECTORIES = ("cron.hourly", "cron.daily", "cron.weekly", "cron.monthly", "cron.yearly")
@@ -91,7 +91,7 @@ class CronEntries:
                 fields["schedule"] = {"cron": line.when, "timezone": own.get("CRON_TZ") or zone}
                 if own.get("RANDOM_DELAY", "").isdecimal():
                     fields["max_wait"] = f"{own['RANDOM_DELAY']}m"
-            fields["description"] = f"{crontab}, line {line.number}{describe_hiding(line.command)}"
+            fields["description"] = f"{_describe(crontab, line)}{describe_hiding(line.command)}"
             excluded = self._find_exclusion(key, crontab, line)
             shell = find_shell(line)
             yield Entry(key, str(crontab), fields, excluded, line.user, line.command, shell)
@@ -108,33 +108,11 @@ class CronEntries:
         return "" if is_wanted else "it belongs to a package"
 
 
-def assign_keys(lines: Sequence[CronLine], known: dict[str, list[str]]) -> list[str]:
-    """Name each line after its user and program. ``known`` has the line that each key had last.
-
-    A deployment may change a line's command, schedule or position, and must not change its key.
-    """
-    wanted = [[_find_stem(line), line.command, line.when] for line in lines]
-    keys, free = [""] * len(lines), dict(known)
-    for compared in ((0, 1, 2), (0, 1), (0, 2), (0,)):
-        candidates: dict[object, list[str]] = {}
-        for key, old in free.items():
-            candidates.setdefault(tuple(old[part] for part in compared), []).append(key)
-        for index, new in enumerate(wanted):
-            if not keys[index] and (same := candidates.get(tuple(new[part] for part in compared))):
-                keys[index] = same.pop(0)
-                del free[keys[index]]
-    for index, new in enumerate(wanted):
-        names = (new[0] + f"-{number}" * (number > 1) for number in count(1))
-        keys[index] = keys[index] or next(name for name in names if name not in known)
-        known[keys[index]] = new
-    return keys
-
-
-def _find_stem(line: CronLine) -> str:
-    if find_uid(line.user) is None:  # If the user is missing, either word may be a password.
-        return "unknown.command"
-    words = (line.user, find_program(line.command))
-    return ".".join(re.sub(r"[^a-z0-9_]+", "-", word.lower())[:28].strip("-_") for word in words)
+def _describe(crontab: HostCrontab, line: CronLine) -> str:
+    """Return where a line is, when it runs and what it runs, for its alerts."""
+    job = find_line_job(line)
+    what = "" if job.program == "command" else f": {job.program} {job.subcommand}".rstrip()
+    return f'{crontab}, line {line.number}, schedule "{line.when}"{what[:100]}'
 
 
 def _list_directories(

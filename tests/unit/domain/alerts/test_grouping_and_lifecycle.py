@@ -8,8 +8,8 @@ from tests.support import build, drive
 from tests.support.alert_desk import AlertDesk
 from tests.support.build import DAY, HOUR, MINUTE, NOW, SECOND, at, cron, every
 from tests.support.stores import InMemory
+from tocsin.channels.alert_body import body_text
 from tocsin.channels.port import NotificationError
-from tocsin.channels.texts import body_text
 from tocsin.domain.alerts.incident import AlertType, Closing, Severity, SubjectKind
 from tocsin.domain.alerts.incident_lifecycle import close_manually
 from tocsin.domain.alerts.selectors import SubjectSelector
