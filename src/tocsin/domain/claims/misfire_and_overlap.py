@@ -315,6 +315,11 @@ def _list_due_fires(
     fixed_grace = job.spec.misfire.grace
     fire_time: Millis | None = timer.fire_at
     due = timer.due_at
+    if timer.fire_at < job.created_at <= window.now and not schedule.is_once:
+        # The timer was planned while the clock was behind, and the clock is right again. The job
+        # did not exist at these times, so it has missed none of them.
+        fire_time = schedule.next_after(job.created_at)
+        due = due if fire_time is None else schedule.due(fire_time, job.id)
     while fire_time is not None and due <= window.until and len(seen) < MAX_FIRES_PER_PLAN:
         late = window.now - due
         # The default grace period is slow to compute. It never exceeds `MAX_GRACE`, so compare with
