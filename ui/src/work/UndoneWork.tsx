@@ -8,8 +8,10 @@ import { ErrorNote } from "../components/ErrorNote";
 import { Guarded } from "../components/Guarded";
 import { LoadMore } from "../components/LoadMore";
 import { Panel } from "../components/Panel";
+import { RelTime } from "../components/Time";
 import { parentPage } from "../dependencies/parents";
 import { count } from "../lib/text";
+import { DAY } from "../lib/time";
 import { PERIODS, POLL_INTERVAL_MS } from "../periods/queries";
 import { CHECK_HELP } from "../periods/states";
 import { EntryText } from "./EntryText";
@@ -19,8 +21,10 @@ import { WorkButton } from "./WorkButton";
 
 const FIRST_JOBS = 5;
 const FIRST_ENTRIES = 3;
+/** For how long after an upgrade an empty list is shown, because it may lack earlier work. */
+const NEW_FOR = 7 * DAY;
 
-/** The list of undone work, of one job or of all. It is absent while it is empty. */
+/** The list of undone work, of one job or of all. It is absent while nothing is undone. */
 export function UndoneWork({ job }: { job?: string }) {
   const [expanded, setExpanded] = useState(false);
   const list = useInfiniteQuery({
@@ -33,7 +37,10 @@ export function UndoneWork({ job }: { job?: string }) {
   const { total = 0, expired = 0 } = list.data?.pages[0] ?? {};
   if (!list.data && list.error instanceof ApiError && !list.error.unreachable)
     return <ErrorNote error={`Could not list undone work: ${list.error.message}`} />;
-  if (total + expired === 0) return null;
+  const upgrading = list.data?.pages[0]?.upgrading ?? false;
+  const since = list.data?.pages[0]?.complete_since;
+  const isNew = upgrading || (since != null && list.dataUpdatedAt - Date.parse(since) < NEW_FOR);
+  if (total + expired === 0 && !isNew) return null;
   const entries = list.data?.pages.flatMap((page) => page.items) ?? [];
   const groups = groupEntries(entries);
   const shown = expanded
@@ -72,6 +79,21 @@ export function UndoneWork({ job }: { job?: string }) {
           />
         )}
         {expired > 0 && <Expired runs={expired} ofOneJob={job !== undefined} />}
+        {(upgrading || since) && (
+          <div className="work-head undone-note">
+            <div className="grow dim">
+              {total === 0 && "Nothing is listed. "}
+              {since ? (
+                <>
+                  This list is complete since the upgrade <RelTime at={since} />.
+                </>
+              ) : (
+                "This list may be incomplete until the upgrade has finished."
+              )}{" "}
+              Look for earlier failures on each job's page.
+            </div>
+          </div>
+        )}
       </Panel>
     </div>
   );

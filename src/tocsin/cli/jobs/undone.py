@@ -9,7 +9,7 @@ from rich.text import Text
 from tocsin.cli.common.failure import usage_error
 from tocsin.cli.common.identity import get_identity_option
 from tocsin.cli.common.parameters import DEFAULT_SERVER, AsJson, Limit, Server, ShowAll
-from tocsin.cli.common.times import load_zone
+from tocsin.cli.common.times import format_in_zone, load_zone
 from tocsin.cli.display.output import (
     Item,
     console,
@@ -63,6 +63,11 @@ def undone(
         print_note(NEWEST_NOTE.format(limit))
     if expired := counts["expired"]:
         print_note(f"{count_periods(expired)} expired undone; --dismiss-expired removes this note")
+    if counts.get("upgrading"):
+        print_note("the list may be incomplete until the upgrade has finished")
+    elif since := counts.get("complete_since"):
+        print_note(f"the list is complete since the upgrade at {format_in_zone(since, None)}")
+        print_note("for earlier work, see: tocsin jobs periods JOB")
 
 
 def print_entries(entries: Iterable[Item]) -> None:

@@ -26,6 +26,7 @@ from tocsin.store.sql.common.base import (
 from tocsin.store.sql.common.ids import sorted_chunks
 from tocsin.store.sql.common.transaction import Transaction
 from tocsin.store.sql.jobs.streaming import load_jobs
+from tocsin.store.sql.nodes.formats import load_upgrade_time
 from tocsin.store.sql.periods import entries
 from tocsin.store.sql.periods.reader import SqlPeriodReader
 from tocsin.store.sql.periods.tables import undone_warnings
@@ -63,6 +64,7 @@ class SqlPeriods(StoreBase, PeriodStore):
             tuple(rows[-2]) if len(rows) > query.limit else None,
             entries.count_entries(conn, query),
             {job_id: entries.load_ranges(conn, job_id) for job_id in jobs if query.ranges},
+            load_upgrade_time(conn, 7),
         )
 
     @override
