@@ -23,7 +23,8 @@ from tests.support.process import (
 )
 from tests.support.vault import running_vault
 from tocsin.node import databases
-from tocsin.node.doctor import database, machine
+from tocsin.node.checks import machine
+from tocsin.node.doctor import database
 from tocsin.node.settings import Settings
 from tocsin.store import sqlite
 
@@ -66,6 +67,7 @@ async def test_a_running_node_checks_itself_and_sends_nothing_unless_asked(tmp_p
             assert await check() == ({}, "")
             report = node.client.post("/api/v1/doctor", json={}).text
             assert "nobody gets the daily summary of default" in report
+            assert "not set, so nobody hears if Tocsin is down" in report
             node.client.delete("/api/v1/channels/hook").raise_for_status()
             smtp = {"host": "127.0.0.1", "port": box.port, "security": "none"}
             addresses = {"from": "tocsin@example.com", "to": ["ops@example.com"]}
@@ -153,6 +155,20 @@ async def test_the_remedy_for_an_unreadable_signing_key_works(tmp_path, doctor):
     _, text = await asyncio.to_thread(doctor, "--local", SECRET_KEY="bm90" * 10 + "bm8=")
     assert "`tocsin signing rotate --namespace shop`" in text
     assert "secrets set" not in text
+
+
+@pytest.mark.slow
+def test_a_watchdog_is_connected_to_but_not_pinged_and_a_blocked_one_is_a_finding(file, doctor):
+    with socket.create_server(("127.0.0.1", 0)) as watchdog:
+        url = f"http://127.0.0.1:{watchdog.getsockname()[1]}/ping/s3cr3t"
+        settings = {"WATCHDOG_URL": url, "SECRET_KEY": "ab" * 32}
+        assert "watchdog" not in doctor("--local", **settings)[0]
+        with watchdog.accept()[0] as connection:
+            assert connection.recv(100) == b""
+        codes, text = doctor("--local", **settings, EGRESS_ALLOW="")
+    assert codes["watchdog"] == ["watchdog"]
+    assert "TOCSIN_EGRESS_ALLOW" in text
+    assert "s3cr3t" not in text
 
 
 @pytest.mark.exhaustive

@@ -7,7 +7,8 @@ from tests.postgres.roles import GRANTS, as_new_role, sql
 from tests.support.postgres import PostgresServer
 from tests.support.process import wait_until
 from tocsin.node import databases
-from tocsin.node.doctor.database import check_blockers, check_database
+from tocsin.node.databases import check_snapshots
+from tocsin.node.doctor.database import check_database
 from tocsin.store.postgres import schema, snapshots
 
 pytestmark = pytest.mark.needs("postgres")
@@ -66,14 +67,14 @@ def test_oldest_snapshot_is_named_and_needs_attention_once_it_is_old(url, monkey
     with psycopg.connect(url, autocommit=True, application_name="report") as report:
         report.execute(SNAPSHOT)
         pass_transactions(url)
-        session, young = f"session {report.info.backend_pid} (report", check_blockers(url)
+        session, young = f"session {report.info.backend_pid} (report", check_snapshots(url)
         assert young.status == "ok"
         assert session in young.detail
         monkeypatch.setattr(snapshots, "OLD_SECONDS", 0)
-        (finding,) = check_blockers(url).findings
+        (finding,) = check_snapshots(url).findings
         assert session in finding.problem
         report.execute("ROLLBACK")
-        assert check_blockers(url).status == "ok"
+        assert check_snapshots(url).status == "ok"
 
 
 @pytest.mark.parametrize(
@@ -90,9 +91,9 @@ def test_session_of_another_role_is_reported_if_it_holds_back_vacuum(
     limited = as_new_role(url, GRANTS)
     with psycopg.connect(server.url() if elsewhere else url, autocommit=True) as other:
         other.execute(statement)
-        assert check_blockers(limited).status == "ok"
+        assert check_snapshots(limited).status == "ok"
         pass_transactions(url)
-        findings = check_blockers(limited).findings
+        findings = check_snapshots(limited).findings
         assert (f"pg_terminate_backend({other.info.backend_pid})" in str(findings)) is is_reported
 
 
@@ -100,9 +101,9 @@ def test_session_of_another_role_is_reported_if_it_holds_back_vacuum(
 def test_prepared_transaction_is_reported_with_a_remedy_that_works(url, monkeypatch):
     monkeypatch.setattr(snapshots, "OLD_SECONDS", 0)
     sql(url, "BEGIN; PREPARE TRANSACTION 'order-7'")
-    (finding,) = check_blockers(url).findings
+    (finding,) = check_snapshots(url).findings
     sql(url, finding.remedy.partition(" run ")[2])
-    assert check_blockers(url).status == "ok"
+    assert check_snapshots(url).status == "ok"
 
 
 @pytest.mark.exhaustive
@@ -116,6 +117,6 @@ def test_slot_of_a_lost_standby_is_reported_with_a_remedy_that_works(server, url
     finally:
         standby.remove()
     pass_transactions(url)
-    (finding,) = check_blockers(url).findings
+    (finding,) = check_snapshots(url).findings
     sql(url, finding.remedy.partition(" run ")[2])
-    assert check_blockers(url).status == "ok"
+    assert check_snapshots(url).status == "ok"

@@ -61,8 +61,9 @@ class ChannelNotifier:
     def cannot_decrypt(self, document: Document) -> bool:
         """Whether a channel's credentials, or a secret that it uses, need a missing master key."""
         used = ChannelSecrets(decrypted_settings(document, self._cipher)).names
+        keys = {(document.namespace, name) for name in used} - self._vault.external.secrets.keys()
         return is_undecryptable(document, self._cipher) or any(
-            (document.namespace, name) in self._vault.undecryptable for name in used
+            self._vault.get(*key) is None for key in keys
         )
 
     async def _load_channel(self, namespace: str, name: str) -> Channel:

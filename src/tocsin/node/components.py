@@ -2,6 +2,7 @@
 
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from functools import partial
+from pathlib import Path
 from urllib.parse import urlsplit
 
 from tocsin.domain.access.permissions import DEFAULT_NAMESPACE
@@ -11,9 +12,13 @@ from tocsin.domain.components.problem import Problem
 from tocsin.domain.instant import Millis
 from tocsin.domain.secrets.references import SIGNING
 from tocsin.engine.engine import Engine
+from tocsin.engine.loop import MaintenanceTask
 from tocsin.engine.maintenance.components import PUBLISHED_AS, ComponentWatcher
 from tocsin.node.certificates import CertificateFiles, check_stored_certificates
-from tocsin.node.databases import database_kind
+from tocsin.node.checks.registry import list_checks
+from tocsin.node.checks.repeater import CheckRepeater
+from tocsin.node.daily_backup import DailyBackup
+from tocsin.node.databases import database_kind, sqlite_path
 from tocsin.node.outbound import OutboundComponents
 from tocsin.node.saturation import SaturationCheck
 from tocsin.node.settings import Settings
@@ -30,8 +35,10 @@ from tocsin.services.periods.problems import check_undone_work
 from tocsin.services.runners.problems import find_runner_problems
 from tocsin.services.secrets.external import ExternalSecrets, SecretKey
 from tocsin.services.sources.service import find_source_problems
+from tocsin.services.stats.problems import check_lost_nodes, check_members, check_outages
 from tocsin.store.port import JobStore, Store  # noqa: TID251
 from tocsin.store.port.operations import OperationKind, OperationStore
+from tocsin.store.port.replication import Membership
 
 _RETENTION_TASKS = {
     "retention": "executions",
@@ -40,6 +47,24 @@ _RETENTION_TASKS = {
     "finished_jobs": "jobs",
 }
 """The history that each of these maintenance tasks deletes."""
+
+
+def add_background_checks(
+    watcher: ComponentWatcher,
+    settings: Settings,
+    *,
+    store: Store,
+    now: Callable[[], Millis],
+    out: OutboundComponents,
+) -> list[MaintenanceTask]:
+    """Give a watcher the problems of tasks that run by themselves, and return those tasks."""
+    workers: list[CheckRepeater | DailyBackup] = [
+        CheckRepeater(check) for check in list_checks(settings, now, store, out)
+    ]
+    if settings.backup_dir and (path := sqlite_path(settings.database)):
+        workers.append(DailyBackup(path, Path(settings.backup_dir), store))
+    watcher.node_checks += (worker.problems for worker in workers)
+    return [worker.maintenance_task() for worker in workers]
 
 
 def add_checks(
@@ -51,6 +76,7 @@ def add_checks(
     engine: Engine,
     out: OutboundComponents,
     tls: ServerTls | None,
+    membership: Membership | None,
 ) -> None:
     """Give a watcher all checks, and have the node's heartbeats publish its own problems."""
     watcher.stored_checks += [
@@ -65,6 +91,10 @@ def add_checks(
         partial(_check_batches, store),
         MisfireCheck(store),
         partial(check_twin_hosts, store),
+        partial(check_outages, store, settings.alert_timezone),
+        partial(check_lost_nodes, store, settings.alert_timezone)
+        if membership is None
+        else partial(check_members, store, membership),
     ]
     refused_rules = check_role_rules(settings)
     watcher.node_checks += [

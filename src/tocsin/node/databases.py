@@ -1,5 +1,7 @@
 """Selection of the store by database URL. The PostgreSQL driver is imported lazily."""
 
+from contextlib import nullcontext
+from importlib.metadata import version
 from pathlib import Path
 from typing import TYPE_CHECKING, Literal
 
@@ -10,6 +12,7 @@ from tocsin.domain.errors import InvalidInput
 from tocsin.domain.instant import Millis
 from tocsin.store import sqlite
 from tocsin.store.port import Store  # noqa: TID251
+from tocsin.store.sqlite.automatic_backups import backup_before_migration
 
 if TYPE_CHECKING:
     from tocsin.store.postgres import PostgresNotifications
@@ -88,18 +91,26 @@ def make_event_transport(database: str) -> "PostgresNotifications | None":
 
 
 def _log_finding(finding: Finding) -> None:
-    event = "database.blocker" if finding.code == "blocker" else "database.unsuitable"
+    if finding.code == "backup":
+        log.info("backup.made", result=finding.problem, remedy=finding.remedy)
+        return
+    events = {"blocker": "database.blocker", "no_backup": "backup.skipped"}
+    event = events.get(finding.code, "database.unsuitable")
     log.warning(event, problem=finding.problem, remedy=finding.remedy)
 
 
-def migrate(database: str, report: FindingReporter = _log_finding) -> bool:
+def migrate(database: str, report: FindingReporter = _log_finding, *, back_up: bool = True) -> bool:
     """Check the database, migrate it, and return whether it changed.
 
     ``report`` receives whoever blocks the migration, and what is unsuitable about an existing
     installation. Raises ``StoreError`` on failure, and for an unsuitable new database.
+
+    With ``back_up``, an outdated SQLite file is backed up first, which is reported too.
     """
     if database_kind(database) == "sqlite":
-        return sqlite.migrate(_non_replica_path(database), report)
+        path = _non_replica_path(database)
+        with backup_before_migration(path, version("tocsin"), report) if back_up else nullcontext():
+            return sqlite.migrate(path, report)
     from tocsin.store import postgres
 
     return postgres.migrate(database, report)

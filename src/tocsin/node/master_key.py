@@ -1,12 +1,15 @@
 """Loading master keys, and checking that they belong to the database."""
 
 import os
+from collections.abc import Callable
 from dataclasses import dataclass
+from functools import partial
 from pathlib import Path
 from typing import Protocol
 
 import structlog
 
+from tocsin.domain.doctor_findings import CheckResult, Finding
 from tocsin.domain.errors import InvalidInput, StoreError
 from tocsin.node import databases
 from tocsin.node.settings import Settings
@@ -45,38 +48,76 @@ async def check_master_key(store: EncryptedDataStore, settings: Settings) -> Mas
 
     Raises like ``make_cipher`` if a key setting or the key file is unusable.
     """
-    cipher, source = _find_cipher(settings)
+    return await _check_cipher(store, settings, partial(_find_cipher, settings))
+
+
+async def require_master_key(store: EncryptedDataStore, settings: Settings) -> None:
+    """Raise ``InvalidInput`` if no encrypted data decrypts, unless the key is declared lost."""
+    if not settings.secret_key_lost and (check := await check_master_key(store, settings)).problem:
+        raise InvalidInput.of(
+            "secret_key" if settings.secret_key_file is None else "secret_key_file",
+            f"{check.problem}; restore the key that encrypted them, or set "
+            "TOCSIN_SECRET_KEY_LOST=true to go on without them",
+            "missing_key",
+        )
+
+
+async def check_key_in_use(
+    store: EncryptedDataStore, settings: Settings, cipher: Cipher | None
+) -> CheckResult:
+    """Report it if the cipher that a node has loaded decrypts nothing."""
+    if (problem := (await _check_cipher(store, settings, lambda: cipher)).problem) is None:
+        return CheckResult()
+    remedy = (
+        "restore the key that encrypted them and restart the node, or set the secrets and "
+        "channels again and run `tocsin signing rotate`"
+    )
+    return CheckResult(findings=[Finding(code="master_key", problem=problem, remedy=remedy)])
+
+
+async def _check_cipher(
+    store: EncryptedDataStore, settings: Settings, load_cipher: Callable[[], Cipher | None]
+) -> MasterKeyCheck:
+    secrets = await store.list_secrets()
+    channels = await store.list_documents(None, DocumentKind.CHANNEL)
+    # Look for the key last. At the first start, another process may be creating it, and then the
+    # signing key.
+    cipher = load_cipher()
     readable = [
         cipher is not None
         and cipher.can_decrypt(secret.sealed, encryption_context(secret.namespace, secret.name))
-        for secret in await store.list_secrets()
+        for secret in secrets
         if secret.source is None
     ]
-    readable += (
-        not is_undecryptable(channel, cipher)
-        for channel in await store.list_documents(None, DocumentKind.CHANNEL)
-        if channel.sealed is not None
-    )
+    readable += (not is_undecryptable(channel, cipher) for channel in channels if channel.sealed)
     problem = None
     if readable and not any(readable):
         state = "is missing" if cipher is None else "decrypts none of them"
         problem = (
             "the database has encrypted secrets, signing keys or channels, and the master key "
-            f"{source} {state}"
+            f"{_locate_key(settings)} {state}"
         )
     return MasterKeyCheck(encrypted=len(readable), decrypted=sum(readable), problem=problem)
 
 
-def _find_cipher(settings: Settings) -> tuple[Cipher | None, str]:
-    """Return the cipher if a master key exists, and where that key is expected."""
+def find_key_file(settings: Settings) -> Path | None:
+    """Return the file beside a SQLite database that has the key, unless a setting supplies it."""
+    path = databases.sqlite_path(settings.database)
+    is_set = settings.secret_key is not None or settings.secret_key_file is not None
+    return None if is_set or path is None else Path(f"{path}.key").absolute()
+
+
+def _locate_key(settings: Settings) -> str:
+    return str(find_key_file(settings) or settings.secret_key_file or "TOCSIN_SECRET_KEY")
+
+
+def _find_cipher(settings: Settings) -> Cipher | None:
+    if (file := find_key_file(settings)) is not None:
+        return _read_key_file(file) if file.exists() else None
     key, key_file = settings.secret_key, settings.secret_key_file
     if key is None and key_file is None:
-        if (path := databases.sqlite_path(settings.database)) is None:
-            return None, "TOCSIN_SECRET_KEY"
-        file = Path(f"{path}.key").absolute()
-        return _read_key_file(file) if file.exists() else None, str(file)
-    cipher = make_cipher(key=key, key_file=key_file, database=settings.database)
-    return cipher, "in TOCSIN_SECRET_KEY" if key_file is None else f"in {key_file}"
+        return None
+    return make_cipher(key=key, key_file=key_file, database=settings.database)
 
 
 def make_cipher(*, key: str | None, key_file: str | None, database: str) -> Cipher | None:

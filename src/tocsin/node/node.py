@@ -34,6 +34,7 @@ from tocsin.delivery.preview import preview_request
 from tocsin.domain.access.keys import Rate
 from tocsin.domain.access.permissions import ALL_NAMESPACES, DEFAULT_NAMESPACE
 from tocsin.domain.alerts.grouping import JobPauseRequest
+from tocsin.domain.components.lost_nodes import STAYS
 from tocsin.domain.doctor_findings import CheckResult, Finding
 from tocsin.domain.errors import Conflict, NotFound, StoreError
 from tocsin.domain.schedule.zones import active_rules
@@ -44,7 +45,7 @@ from tocsin.engine.loop import MaintenanceTask
 from tocsin.engine.maintenance.components import ComponentWatcher
 from tocsin.engine.maintenance.silent_sources import SilentSources
 from tocsin.node import databases
-from tocsin.node.components import add_checks
+from tocsin.node.components import add_background_checks, add_checks
 from tocsin.node.demo import CALENDAR, demo_calendar, demo_jobs
 from tocsin.node.first_key import create_key_directly, ensure_first_key
 from tocsin.node.listening import find_public_url_problem, link_base
@@ -175,6 +176,9 @@ class Node:
                 ),
                 *self._job_expiry_tasks(),
                 self.components.maintenance_task(),
+                *add_background_checks(
+                    self.components, self._configured, store=store, now=clock.now, out=self._out
+                ),
                 SilentSources(store=store, clock=clock).maintenance_task(),
                 *self._out.maintenance_tasks(
                     lambda: self.engine.problems(),  # noqa: PLW0108  # not made yet
@@ -212,7 +216,12 @@ class Node:
             engine=self.engine,
             out=self._out,
             tls=self._tls,
+            membership=None if participant is None else participant.members,
         )
+        # Only nodes on PostgreSQL form a cluster by their leases. An embedded node (which has an
+        # alias) comes and goes with its application's processes.
+        if alias is None and databases.database_kind(settings.database) == "postgresql":
+            self.engine.published[STAYS] = lambda: not self._stopping.is_set()
         self._context = self._make_context()
         api = create_api(self._context)
         routes = RouteLabels(api)
@@ -378,6 +387,7 @@ class Node:
             external=self._out.vault.external,
             sso=self._sso,
             own_problems=self.components.own_problems,
+            engine_problems=self.engine.problems,
             store=self._store,
             out=self._out,
         ).run(send_test=send_test)

@@ -104,6 +104,12 @@ class Settings(BaseSettings, SsoSettings, ExternalSecretSettings, RunnerSettings
         le=3_600_000,
         description="How long a starting node waits for PostgreSQL to respond before it exits.",
     )
+    backup_dir: str | None = Field(
+        None,
+        min_length=1,
+        description="A directory in which a node on SQLite makes a verified backup every day, and "
+        "keeps the last seven. You get an alert if a backup fails.",
+    )
     redis: Annotated[str | None, AfterValidator(checks.validate_redis_url)] = Field(
         None,
         description="The URL of an optional Redis server: `redis://:PASSWORD@HOST:6379/0`, "
@@ -428,6 +434,11 @@ class Settings(BaseSettings, SsoSettings, ExternalSecretSettings, RunnerSettings
         description="A file with the master keys, one on each line, as an alternative to "
         "`secret_key`.",
     )
+    secret_key_lost: bool = Field(
+        default=False,
+        description="Whether a node starts although no master key decrypts any of the stored "
+        "secrets and channels. Turn this on only if the key is lost for good, and set them again.",
+    )
 
     # --- Job defaults
     default_timeout: Duration = Field(
@@ -712,6 +723,8 @@ class Settings(BaseSettings, SsoSettings, ExternalSecretSettings, RunnerSettings
             raise ValueError(
                 "poll_interval must be at most half of claim_horizon, or runs are claimed late"
             )
+        if self.backup_dir and self.database.startswith("postgres"):
+            raise ValueError("backup_dir is only for SQLite; back up PostgreSQL with pg_dump")
         if self.metrics_port == self.port and self.metrics_host in {None, self.host}:
             raise ValueError("metrics_port must differ from the port of the API")
         if self.max_in_flight > self.max_held:

@@ -22,6 +22,7 @@ from tocsin.engine.clock import SharedClock, SystemClock
 from tocsin.engine.maintenance.clock_sync import create_store_clock
 from tocsin.node import databases
 from tocsin.node.listening import listen, listener_url
+from tocsin.node.master_key import require_master_key
 from tocsin.node.node import Node
 from tocsin.node.processes.launch import child_command
 from tocsin.node.processes.role import ProcessRole, pop_process_role
@@ -121,6 +122,7 @@ async def _serve(
             # Fail now if the database is read-only. A full disk is tolerated, as at run time.
             with contextlib.suppress(StoreFull):
                 await store.ping()
+            await require_master_key(store, settings)
             cluster = None
             if settings.redis is not None:
                 cluster = await ensure_cluster_id(store, lambda: str(uuid.uuid4()))

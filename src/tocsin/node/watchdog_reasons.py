@@ -14,6 +14,8 @@ from tocsin.store.port.documents import DocumentKind
 
 MAX_ALERT_WAIT: Millis = 10 * MINUTE
 
+EMPTY = "the installation has no job and no monitor, as if its data were lost"
+
 
 class WatchdogStore(AlertStore, DocumentStore, JobStore, MonitorStore, Protocol):
     """What ``WatchdogReasons`` reads."""
@@ -32,10 +34,8 @@ class WatchdogReasons:
         if reasons := self.engine_problems():
             return reasons  # The database may be what is wrong.
         store = self.store
-        if not (
-            (await store.storage_usage()).jobs or (await store.count_monitors(None, now)).total
-        ):
-            reasons.append("the installation has no job and no monitor, as if its data were lost")
+        if await is_empty(store, now):
+            reasons.append(EMPTY)
         channels = await store.list_documents(None, DocumentKind.CHANNEL)
         # An installation without channels may alert through Prometheus.
         enabled = [channel for channel in channels if channel.enabled]
@@ -46,3 +46,8 @@ class WatchdogReasons:
                 "an alert has waited for ten minutes, and no channel has delivered anything since"
             )
         return reasons
+
+
+async def is_empty(store: WatchdogStore, now: Millis) -> bool:
+    """Whether no namespace has a job or a monitor."""
+    return not ((await store.storage_usage()).jobs or (await store.count_monitors(None, now)).total)

@@ -9,7 +9,8 @@ from tests.support.stores import STORES
 from tocsin.domain.errors import StoreError
 from tocsin.domain.formats import FORMAT
 from tocsin.engine.maintenance.format_upgrade import FormatUpgrade
-from tocsin.node.doctor.database import check_upgrade
+from tocsin.node.checks.services import check_upgrade
+from tocsin.store.port.periods import UndoneQuery
 from tocsin.store.sql.nodes.formats import store_format
 
 OLD = replace(node("inc-old"), name="old", load={"format": FORMAT - 1})
@@ -53,3 +54,11 @@ async def test_an_old_node_cannot_register_afterwards(upgrading):
     with pytest.raises(StoreError, match="a newer Tocsin has upgraded it"):
         await upgrading.register(OLD)
     assert [registered.format for registered in await upgrading.nodes()] == [FORMAT]
+
+
+async def test_the_list_of_undone_work_is_complete_since_the_end_of_the_upgrade(upgrading):
+    query = UndoneQuery(namespace="default")
+    assert (await upgrading.list_undone(query, now=NOW)).complete_since is None
+    await upgrading.leave(OLD.incarnation)
+    await upgrading.raise_format(NOW)
+    assert (await upgrading.list_undone(query, now=NOW)).complete_since == NOW

@@ -27,6 +27,7 @@ MESSAGES_PER_MINUTE = 20
 
 COMPONENT = ("runner/", "runner ", "backfill/", "backfill ")
 """How the subjects begin that tests/simulation/components and backfills.py check."""
+OUTAGE = ("outage/", "outage ")
 UNDONE = ("undone/", "undone ")
 """How the warning begins that a job has lost work without an incident."""
 UNDELIVERABLE = "tocsin_incidents_undeliverable"
@@ -214,6 +215,9 @@ class Oracle:
         for name in sorted(named):
             if name.startswith(UNDONE):
                 self._check_has_lost_work(namespace.subjects[name.removeprefix("undone/")])
+            elif name.startswith(OUTAGE):
+                if self._restarted_at == -inf:
+                    self.violated("false alert", "Tocsin has always been up, but reports an outage")
             elif not name.startswith(COMPONENT):
                 self._check_not_healthy(namespace.subjects[name], "an open incident")
         down = [
@@ -267,7 +271,7 @@ class Oracle:
                 over = message.incident not in namespace.open_incidents and all(
                     namespace.subjects[name].healthy_since < now()
                     for name in message.down - {"tocsin"}
-                    if not name.startswith(COMPONENT + UNDONE)
+                    if not name.startswith(COMPONENT + OUTAGE + UNDONE)
                 )
                 # A pager cannot distinguish a digest, which lasts as long as any of its incidents.
                 over &= channel.kind == "webhook" or not namespace.open_incidents

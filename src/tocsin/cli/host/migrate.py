@@ -38,4 +38,4 @@ def migrate(
 
 def _print_finding(finding: Finding) -> None:
     label = "waiting" if finding.code in {"blocker", "indexing"} else "warning"
-    print_note(f"{label}: {finding}")
+    print_note(str(finding) if finding.code == "backup" else f"{label}: {finding}")

@@ -5,7 +5,7 @@ from collections.abc import Iterable
 from uuid import UUID, uuid5
 
 from tocsin.domain.alerts.incident import SubjectKind
-from tocsin.domain.instant import MINUTE, Millis
+from tocsin.domain.instant import MINUTE, SECOND, Millis
 from tocsin.domain.value import Value
 
 _ID_SPACE = UUID("6f0c6f0e-7c1b-4f57-9d5e-3b0a5c1d8e42")
@@ -166,3 +166,15 @@ PARENT_INCOMPLETE = _register("parent_incomplete", "dependency", critical=False)
 RUNS_DROPPED = _register("runs_dropped", "job", critical=False, by_host=True)
 TWIN_HOSTS = _register("twin_hosts", "monitor", critical=False)
 TWIN_HOST_GONE = _register("twin_host_gone", "monitor", critical=False)
+DISK_LOW = _register("disk_low", "disk", critical=False)
+OPEN_FILES_LOW = _register("open_files_low", "limit", critical=False)
+CLOCK_SKEWED = _register("clock_skewed", "clock", critical=False)
+REDIS_FAILING = _register("redis_failing", "redis", critical=False)
+UPGRADE_UNFINISHED = _register("upgrade_unfinished", "upgrade", critical=False)
+VACUUM_BLOCKED = _register("vacuum_blocked", "database", critical=False)
+MASTER_KEY_MISSING = _register("master_key_missing", "key", critical=True)
+BACKUP_FAILING = _register("backup_failing", "backup", critical=False)
+# The delay lets a service manager restart the node, or a machine reboot.
+NODE_LOST = _register("node_lost", "node", critical=False, after=90 * SECOND)
+# The delay lets the nodes work through the overdue jobs, so that the numbers are complete.
+OUTAGE_SKIPPED_RUNS = _register("outage_skipped_runs", "outage", critical=False, after=10 * SECOND)

@@ -1,7 +1,8 @@
 """Runs all checks at once, so that one that fails or hangs does not hide the others."""
 
 import asyncio
-from collections.abc import Awaitable, Callable, Iterable, Mapping
+from collections import defaultdict
+from collections.abc import Awaitable, Callable, Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Protocol
 
@@ -12,20 +13,17 @@ from tocsin.domain.components.problem import Problem
 from tocsin.domain.doctor_findings import CheckResult, Finding
 from tocsin.domain.errors import TocsinError
 from tocsin.domain.instant import Millis
+from tocsin.node.checks.registry import CheckStore, list_checks
 from tocsin.node.components import check_secrets
-from tocsin.node.doctor import database, integrations, machine
+from tocsin.node.doctor import addresses, database, integrations
 from tocsin.node.doctor.namespaces import NamespaceCheckStore, check_namespaces
 from tocsin.node.doctor.workers import check_worker
 from tocsin.node.options import worker_limits
 from tocsin.node.outbound import OutboundComponents
 from tocsin.node.settings import Settings
+from tocsin.node.watchdog_reasons import WatchdogReasons, WatchdogStore
 from tocsin.services.secrets.external import ExternalSecrets
-from tocsin.store.port import (
-    ComponentStore,
-    DeliveryStore,
-    DocumentStore,
-    NodeStore,
-)
+from tocsin.store.port import ComponentStore
 
 if TYPE_CHECKING:
     from tocsin.services.access.sso import SingleSignOn
@@ -35,6 +33,21 @@ log = structlog.stdlib.get_logger("tocsin")
 TIMEOUT = 25.0
 """Seconds for each check; less than the time that proxies wait for a response."""
 
+_HEADINGS = (
+    "database",
+    "blockers",
+    "upgrade",
+    "clock",
+    "open files",
+    "disk space",
+    "workers",
+    "public URL",
+    "channels",
+    "watchdog",
+    "integrations",
+    "components",
+    "namespaces",
+)
 _INTEGRATION_KINDS = frozenset(
     kind.name
     for kind in (
@@ -47,9 +60,7 @@ _INTEGRATION_KINDS = frozenset(
 _NEEDS_DATABASE = CheckResult(skipped=True, detail="needs the database")
 
 
-class _Store(
-    NamespaceCheckStore, ComponentStore, DeliveryStore, DocumentStore, NodeStore, Protocol
-): ...
+class _Store(CheckStore, NamespaceCheckStore, WatchdogStore, ComponentStore, Protocol): ...
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -62,44 +73,56 @@ class Examination:
     sso: "SingleSignOn | None"
     own_problems: Callable[[], Iterable[Problem]]
     """The problems in this process's memory, including those that have only just begun."""
+    engine_problems: Callable[[], list[str]] = list
     store: _Store | None = None
     out: OutboundComponents | None = None
 
     async def run(self, *, send_test: bool) -> Mapping[str, CheckResult]:
         """Return the results by the name of the check, in the order in which they are shown."""
         settings = self.settings
-        checks = {
-            "database": asyncio.to_thread(database.check_database, settings.database),
-            "blockers": self._check_blockers(),
-            "upgrade": self._check_upgrade(),
-            "clock": self._check_clocks(),
-            "open files": asyncio.to_thread(machine.check_open_files, settings),
-            "disk space": asyncio.to_thread(machine.check_disks, settings),
-            "workers": check_worker(worker_limits(settings)),
-            "public URL": asyncio.to_thread(machine.check_public_url, settings),
-            "channels": self._check_channels(send_test=send_test),
-            "integrations": self._check_integrations(),
-            "components": self._check_components(),
-            "namespaces": self._check_namespaces(),
+        shared = list_checks(settings, self.now, self.store, self.out)
+        checks = [
+            *((check.heading, check.run()) for check in shared),
+            ("database", asyncio.to_thread(database.check_database, settings.database)),
+            ("blockers", self._check_locks()),
+            ("workers", check_worker(worker_limits(settings))),
+            ("public URL", asyncio.to_thread(addresses.check_public_url, settings)),
+            ("channels", self._check_channels(send_test=send_test)),
+            ("watchdog", self._check_watchdog()),
+            ("namespaces", self._check_namespaces()),
+            ("integrations", self._check_integrations()),
+        ]
+        results = await asyncio.gather(*(_complete(check) for _, check in checks))
+        by_heading = defaultdict(list)
+        for (heading, _), result in zip(checks, results, strict=True):
+            by_heading[heading].append(result)
+        # The stored problem of a check that has just failed would say the same again.
+        repeated = {
+            check.kind.name
+            for check, result in zip(shared, results, strict=False)
+            if result.findings
         }
-        results = await asyncio.gather(*map(_complete, checks.values()))
-        return dict(zip(checks, results, strict=True))
+        by_heading["components"].append(await _complete(self._check_components(repeated)))
+        return {heading: _combine(by_heading[heading]) for heading in _HEADINGS}
 
-    async def _check_blockers(self) -> CheckResult:
+    async def _check_locks(self) -> CheckResult:
         # A lock may be the very reason why the store could not be opened.
         if self.store is None and not await asyncio.to_thread(
             database.exists, self.settings.database
         ):
             return _NEEDS_DATABASE
-        return await asyncio.to_thread(database.check_blockers, self.settings.database)
+        return await asyncio.to_thread(database.check_locks, self.settings.database)
 
-    async def _check_upgrade(self) -> CheckResult:
-        return _NEEDS_DATABASE if self.store is None else await database.check_upgrade(self.store)
-
-    async def _check_clocks(self) -> CheckResult:
-        if self.store is None:
+    async def _check_watchdog(self) -> CheckResult:
+        if not (url := self.settings.watchdog_url):
+            detail = "not set, so nobody hears if Tocsin is down; see TOCSIN_WATCHDOG_URL"
+            return CheckResult(skipped=True, detail=detail)
+        if self.store is None or self.out is None:
             return _NEEDS_DATABASE
-        return await database.check_clocks(self.store, self.settings.node_name, self.now())
+        reasons = WatchdogReasons(
+            store=self.store, notifier=self.out.notifier, engine_problems=self.engine_problems
+        )
+        return await integrations.check_watchdog(url, self.out, await reasons.find(self.now()))
 
     async def _check_channels(self, *, send_test: bool) -> CheckResult:
         if self.store is None or self.out is None:
@@ -113,14 +136,13 @@ class Examination:
 
     async def _check_integrations(self) -> CheckResult:
         settings, out = self.settings, self.out
-        redis, sso, _ = await asyncio.gather(
-            integrations.check_redis(settings.redis),
+        sso, _ = await asyncio.gather(
             integrations.check_sso(self.sso),
             integrations.read_external_secrets(self.external),
         )
         undecryptable = () if out is None else out.vault.undecryptable
         own = [*self.own_problems(), *check_secrets(settings, self.external, undecryptable)]
-        findings = [*redis, *sso, *await self._list_problems(own, integration=True)]
+        findings = [*sso, *await self._list_problems(own, integration=True)]
         if self.store is not None and out is not None:
             findings += await integrations.check_credentials(settings, self.store, out)
         configured = {
@@ -133,8 +155,9 @@ class Examination:
         detail = ", ".join(name for name, value in configured.items() if value)
         return CheckResult(findings=findings, detail=detail or "none", skipped=not detail)
 
-    async def _check_components(self) -> CheckResult:
-        findings = await self._list_problems(self.own_problems(), integration=False)
+    async def _check_components(self, omitted: Collection[str]) -> CheckResult:
+        listed = await self._list_problems(self.own_problems(), integration=False)
+        findings = [finding for finding in listed if finding.code not in omitted]
         detail = "certificates, runners, limits, retention, results"
         return CheckResult(findings=findings, detail=detail if self.store else "certificate files")
 
@@ -149,6 +172,17 @@ class Examination:
             for problem, nodes in found.values()
             if (problem.kind in _INTEGRATION_KINDS) is integration
         ]
+
+
+def _combine(results: Sequence[CheckResult]) -> CheckResult:
+    """Merge the results that share a heading; there are none if the database is missing."""
+    if not results:
+        return _NEEDS_DATABASE
+    return CheckResult(
+        findings=[finding for result in results for finding in result.findings],
+        detail="; ".join(result.detail for result in results if result.detail),
+        skipped=any(result.skipped for result in results),
+    )
 
 
 async def _complete(check: Awaitable[CheckResult]) -> CheckResult:

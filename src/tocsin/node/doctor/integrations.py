@@ -1,9 +1,10 @@
 """Checks of channels and of the other services that a node depends on."""
 
 import asyncio
-from collections.abc import Awaitable
+from collections.abc import Awaitable, Sequence
 from contextlib import suppress
 from typing import TYPE_CHECKING, Protocol
+from urllib.parse import urlsplit
 from uuid import uuid4
 
 from tocsin.channels.port import NotificationError
@@ -20,6 +21,7 @@ from tocsin.domain.secrets.references import SecretUnavailable
 from tocsin.node.outbound import OutboundComponents
 from tocsin.node.settings import Settings
 from tocsin.node.sqs_settings import parse_inputs
+from tocsin.node.watchdog_reasons import EMPTY
 from tocsin.services.access.sso_errors import ProviderUnavailable
 from tocsin.services.alerts.channel_selection import load_unselected_channels
 from tocsin.services.credentials.service import CredentialService
@@ -111,6 +113,32 @@ async def check_channels(
     return CheckResult(findings=findings, detail=f"{len(channels):,} checked: {done}")
 
 
+async def check_watchdog(url: str, out: OutboundComponents, reasons: Sequence[str]) -> CheckResult:
+    """Connect to the watchdog without pinging it, and report why pings are withheld."""
+    host = urlsplit(url).hostname
+    findings = [
+        Finding(
+            code="watchdog",
+            problem=f"the watchdog gets no pings, because {reason}",
+            remedy="resolve that; the pings then resume by themselves",
+        )
+        for reason in reasons
+        if reason != EMPTY  # Every installation begins like this.
+    ]
+    try:
+        error = await asyncio.wait_for(out.client.probe(url), TIMEOUT)
+    except TimeoutError:
+        error = f"no response within {TIMEOUT:g} s"
+    if error is not None:
+        problem = f"the watchdog at {host} cannot be reached: {error}"
+        remedy = "correct TOCSIN_WATCHDOG_URL, or allow its address in TOCSIN_EGRESS_ALLOW"
+        findings.append(Finding(code="watchdog", problem=problem, remedy=remedy))
+    if EMPTY in reasons:
+        detail = f"{host} gets no pings while there is no job and no monitor"
+        return CheckResult(findings=findings, skipped=True, detail=detail)
+    return CheckResult(findings=findings, detail=f"connected to {host}, and sent no ping")
+
+
 async def _find_error(attempt: Awaitable[object]) -> str | None:
     try:
         await asyncio.wait_for(attempt, TIMEOUT)
@@ -174,21 +202,3 @@ async def check_sso(sso: "SingleSignOn | None") -> list[Finding]:
             remedy = "check the issuer's URL, and that this machine reaches and trusts it"
             findings.append(Finding(code="sso", problem=problem, remedy=remedy))
     return findings
-
-
-async def check_redis(url: str | None) -> list[Finding]:
-    """Ping Redis, if it is configured."""
-    if url is None:
-        return []
-    from redis.asyncio import Redis  # slow to import, and optional
-    from redis.exceptions import RedisError
-
-    from tocsin.cluster.redis_pool import make_pool
-
-    try:
-        async with Redis.from_pool(make_pool(url, connect_timeout=5, read_timeout=5)) as client:
-            await client.execute_command("PING")  # type: ignore[no-untyped-call]
-    except (RedisError, OSError) as error:
-        problem = f"Redis does not respond, so rate limits apply per node: {error}"
-        return [Finding(code="redis", problem=problem, remedy="start it, or correct TOCSIN_REDIS")]
-    return []

@@ -4,7 +4,6 @@ import asyncio
 from collections.abc import Iterator, Mapping
 from contextlib import AsyncExitStack, contextmanager, suppress
 from importlib.metadata import version
-from pathlib import Path
 
 import structlog
 
@@ -13,9 +12,10 @@ from tocsin.domain.errors import InvalidInput, StoreError, TocsinError
 from tocsin.engine.clock import Clock, SystemClock
 from tocsin.node import databases
 from tocsin.node.certificates import CertificateFiles
-from tocsin.node.doctor import machine
+from tocsin.node.doctor import addresses
 from tocsin.node.doctor.examination import TIMEOUT, Examination
 from tocsin.node.external_secrets import make_external_secrets
+from tocsin.node.master_key import EncryptedDataStore, find_key_file, require_master_key
 from tocsin.node.outbound import OutboundComponents
 from tocsin.node.settings import Settings
 from tocsin.node.sso import check_role_rules, make_sso
@@ -23,7 +23,7 @@ from tocsin.node.tls import ServerTls
 from tocsin.services.access.authentication import SignInService
 from tocsin.services.common.ids import Uuid7
 from tocsin.services.secrets.external import ExternalSecrets
-from tocsin.store.port import SecretStore, Store  # noqa: TID251
+from tocsin.store.port import Store  # noqa: TID251
 from tocsin.store.sqlite import SqliteStore
 
 
@@ -39,7 +39,7 @@ def examine(settings: Settings, *, send_test: bool) -> Mapping[str, CheckResult]
 
 
 async def _examine(settings: Settings, *, send_test: bool) -> Mapping[str, CheckResult]:
-    findings, clock = await asyncio.to_thread(machine.check_port, settings), SystemClock()
+    findings, clock = await asyncio.to_thread(addresses.check_port, settings), SystemClock()
     async with AsyncExitStack() as stack:
         store, out, tls, sso = await _open_store(settings, stack), None, None, None
         external = ExternalSecrets()
@@ -91,18 +91,12 @@ async def _open_store(settings: Settings, stack: AsyncExitStack) -> Store | None
     return None
 
 
-async def _has_master_key(settings: Settings, store: SecretStore) -> bool:
+async def _has_master_key(settings: Settings, store: EncryptedDataStore) -> bool:
     """Return ``False`` if a node would create the key's file, which the checks must not do."""
-    path = databases.sqlite_path(settings.database)
-    if settings.secret_key or settings.secret_key_file or not path:
+    file = find_key_file(settings)
+    if file is None or await asyncio.to_thread(file.exists):
         return True
-    if await asyncio.to_thread(Path(f"{path}.key").exists):
-        return True
-    if any(secret.source is None for secret in await store.list_secrets()):
-        raise StoreError(
-            f"{path}.key is missing, so the stored secrets cannot be decrypted; "
-            "restore it, or set TOCSIN_SECRET_KEY"
-        )
+    await require_master_key(store, settings)
     return False
 
 

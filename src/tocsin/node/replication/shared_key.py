@@ -7,13 +7,17 @@ from tocsin.domain.access.permissions import DEFAULT_NAMESPACE
 from tocsin.domain.errors import InvalidInput, StoreUnavailable
 from tocsin.domain.secrets.references import SIGNING
 from tocsin.engine.clock import SystemClock
-from tocsin.node.master_key import make_cipher
+from tocsin.node.master_key import (
+    EncryptedDataStore,
+    check_master_key,
+    make_cipher,
+    require_master_key,
+)
 from tocsin.node.replication.directory import NodeDirectory
 from tocsin.node.replication.snapshots import KeyFetchingClient
 from tocsin.node.settings import Settings
 from tocsin.services.secrets.cache import Vault
 from tocsin.services.secrets.master_key_encryption import Cipher, DecryptionError
-from tocsin.store.port import SecretStore
 from tocsin.store.replicated.status import ReplicaStatus
 
 PROBE = "cluster probe"
@@ -33,7 +37,9 @@ class SharedMasterKey:
 
     def read_key_file(self) -> str | None:
         """Return the key file's text for a joining node."""
-        self._load_cipher()  # makes the file
+        if self.file is not None and not self.file.exists():
+            # Only `verify` can tell whether a new key may be created.
+            raise StoreUnavailable("this node is starting")
         return None if self.file is None else self.file.read_text()
 
     async def make_test_ciphertext(self) -> str:
@@ -45,18 +51,22 @@ class SharedMasterKey:
         return self._load_cipher().encrypt("", PROBE)
 
     async def verify(
-        self, store: SecretStore, status: ReplicaStatus, peers: KeyFetchingClient
+        self, store: EncryptedDataStore, status: ReplicaStatus, peers: KeyFetchingClient
     ) -> None:
         """Raise ``InvalidInput`` if this node's master key differs from the cluster's."""
         is_leaders = await self._matches_leader(status, peers)
+        is_excused = is_leaders or self._settings.secret_key_lost
+        if not is_excused:
+            with suppress(StoreUnavailable):
+                await self._require_key(store)
         vault = Vault(store=store, cipher=self._load_cipher(), now=SystemClock().now)
         with suppress(StoreUnavailable, OSError):
             await vault.refresh()
             signing = DEFAULT_NAMESPACE, SIGNING
             fits = not vault.has(*signing) or vault.get(*signing) is not None
             # A cluster that was founded after the loss of the key goes on without its secrets.
-            if not (fits or is_leaders) and self._home.metadata.get("key_fits"):
-                raise self._missing_key_error("that it last ran with")
+            if not (fits or is_excused) and self._home.metadata.get("key_fits"):
+                raise self._lost_key_error()
             self._home.update_metadata(key_fits=fits)
         self._tried.set()
 
@@ -79,11 +89,22 @@ class SharedMasterKey:
             raise self._missing_key_error(f"of {status.roster.leader.name}") from None
         return True
 
-    def _missing_key_error(self, which: str) -> InvalidInput:
+    async def _require_key(self, store: EncryptedDataStore) -> None:
+        """Refuse a key that decrypts nothing, before a missing one would be created."""
+        if not self._home.metadata.get("key_fits"):
+            await require_master_key(store, self._settings)
+        elif (await check_master_key(store, self._settings)).problem:
+            raise self._lost_key_error()
+
+    def _lost_key_error(self) -> InvalidInput:
+        advice = ", or set TOCSIN_SECRET_KEY_LOST=true if no node has it any more"
+        return self._missing_key_error("that it last ran with", advice)
+
+    def _missing_key_error(self, which: str, advice: str = "") -> InvalidInput:
         return InvalidInput.of(
             "secret_key",
             f"this node lacks the master key {which}; give all nodes the same setting, or the same "
-            f"{self._home.key.name}",
+            f"{self._home.key.name}{advice}",
         )
 
     def _load_cipher(self) -> Cipher:

@@ -4,6 +4,7 @@ from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Protocol
 
+from tocsin.domain.components.lost_nodes import LostNode
 from tocsin.domain.components.misfires import Drop
 from tocsin.domain.components.tracking import OpenProblem, ProblemChanges
 from tocsin.domain.instant import Millis
@@ -17,6 +18,16 @@ class StoredProblems:
     problems: Sequence[OpenProblem]
     incident_ends: Mapping[str, Millis]
     """See ``Observation.incident_ends``."""
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class MisfireCounts:
+    """The number of scheduled times that were skipped as misfires."""
+
+    by_namespace: Mapping[str, Mapping[str, int]]
+    """By namespace and the name of the job."""
+    is_partial: bool
+    """Whether the limit was reached."""
 
 
 class ComponentStore(Protocol):
@@ -38,6 +49,22 @@ class ComponentStore(Protocol):
 
         Besides the given jobs, the result has those of the newest 500 misfires, except jobs that
         are down in an incident. Jobs without such a misfire are omitted.
+        """
+
+    async def count_misfires(self, since: Millis, until: Millis, *, limit: int) -> MisfireCounts:
+        """Count the misfires of the first ``limit`` records that begin in ``[since, until)``.
+
+        Jobs that have alerted by themselves are left out: those in an incident that opened after
+        ``since``, and those with undone work from that misfire on.
+        """
+
+    async def list_lost_nodes(self) -> Sequence[LostNode]:
+        """List the nodes that ``revoke_expired_leases`` has recorded, oldest loss first."""
+
+    async def update_lost_nodes(self, listed: Sequence[LostNode], kept: Sequence[LostNode]) -> None:
+        """Replace listed nodes by their versions in ``kept``, and delete the others.
+
+        A record that has changed since it was listed stays as it is.
         """
 
     async def find_monitors_by_name(

@@ -83,7 +83,10 @@ class NodeStore(NodeReader, Protocol):
         """Unregister a node at shutdown, if it is still registered."""
 
     async def revoke_expired_leases(self, *, now: Millis, by: str) -> Sequence[Node]:
-        """Delete the rows of nodes, other than ``by``, whose lease ended before ``now``."""
+        """Delete the rows of nodes, other than ``by``, whose lease ended before ``now``.
+
+        Those that published ``STAYS`` are recorded as lost, once the stored format is 7.
+        """
 
     async def rescue(
         self, *, now: Millis, decide: Rescuer, limit: int = 1_000

@@ -7,6 +7,7 @@
 - ``schema``: migration and schema checks
 - ``checks``, ``integrity``: whether a file is suitable and intact, and who locks it
 - ``backup_and_compaction``: backup and compaction
+- ``automatic_backups``: the daily backups, and the one before a migration
 - ``errors``: error translation
 """
 

@@ -1,16 +1,19 @@
 """The search for jobs whose runs have lately been dropped as misfires."""
 
-from collections import defaultdict
+from collections import Counter, defaultdict
 from collections.abc import Collection
 
-from sqlalchemy import Connection, bindparam, func, literal_column, select, text
+from sqlalchemy import Connection, bindparam, exists, func, literal_column, or_, select, text
 
 from tocsin.domain.components.misfires import Drop
 from tocsin.domain.instant import MINUTE, Millis
+from tocsin.store.port.components import MisfireCounts
 from tocsin.store.sql.alerts.signals import find_alerting_subjects
+from tocsin.store.sql.alerts.tables import incident_subjects
 from tocsin.store.sql.common.id_lists import in_ids
 from tocsin.store.sql.common.ids import min_id_at_time, sorted_chunks
 from tocsin.store.sql.executions.tables import UNSUCCESSFUL, executions
+from tocsin.store.sql.periods.tables import undone_periods
 
 SAMPLE = 500
 """How many of the newest misfires are read to find their jobs, which bounds the cost."""
@@ -34,6 +37,33 @@ _BY_MINUTE = (
     .group_by(_run.job_id, literal_column(f"finished_at / {MINUTE}"))
     .with_hint(executions, "INDEXED BY executions_notable_job", "sqlite")
 )
+_HAS_ALERTED = or_(
+    exists().where(
+        incident_subjects.c.subject_id == _run.job_id,
+        incident_subjects.c.incident_id >= bindparam("first"),
+    ),
+    exists().where(
+        undone_periods.c.job_id == _run.job_id, undone_periods.c.fire_time >= _run.fire_time
+    ),
+)
+_OLDEST = (
+    select(_run.namespace, _run.job_name, _run.skipped_count, _HAS_ALERTED)
+    .where(*_RECENT)
+    .order_by(_run.id)
+    .limit(bindparam("limit"))
+    .with_hint(executions, "INDEXED BY executions_notable", "sqlite")
+)
+
+
+def count_misfires(conn: Connection, since: Millis, until: Millis, *, limit: int) -> MisfireCounts:
+    """Implement ``ComponentStore.count_misfires``."""
+    within = {"first": min_id_at_time(since), "before": min_id_at_time(until), "limit": limit}
+    rows = conn.execute(_OLDEST, within).all()
+    counts: defaultdict[str, Counter[str]] = defaultdict(Counter)
+    for namespace, job_name, skipped_count, has_alerted in rows:
+        if not has_alerted:
+            counts[namespace][job_name] += skipped_count or 1
+    return MisfireCounts(by_namespace=dict(counts), is_partial=len(rows) == limit)
 
 
 def list_drops(

@@ -1,12 +1,15 @@
 """The SQL implementation of ``ComponentStore``."""
 
+from collections.abc import Sequence
+
 from sqlalchemy import Connection, delete, select
 from typing_extensions import override
 
+from tocsin.domain.components.lost_nodes import LostNode
 from tocsin.domain.components.tracking import ProblemChanges
 from tocsin.domain.instant import Millis
 from tocsin.store.port.components import ComponentStore, StoredProblems
-from tocsin.store.sql.alerts.misfires import list_drops
+from tocsin.store.sql.alerts.misfires import count_misfires, list_drops
 from tocsin.store.sql.alerts.rows import PROBLEM
 from tocsin.store.sql.alerts.signals import add_signals, lock_incidents
 from tocsin.store.sql.alerts.sweep import last_incident_end
@@ -21,6 +24,7 @@ from tocsin.store.sql.common.ids import sorted_chunks
 from tocsin.store.sql.common.transaction import Transaction
 from tocsin.store.sql.common.upsert import upsert_rows
 from tocsin.store.sql.components.tables import component_problems
+from tocsin.store.sql.nodes import lost_nodes
 
 _ALL = select(component_problems, last_incident_end(component_problems.c.id).label("left_at"))
 
@@ -29,7 +33,16 @@ class SqlComponents(StoreBase, ComponentStore):
     """The SQL implementation of ``ComponentStore``."""
 
     list_drops = read_method(list_drops)
+    count_misfires = read_method(count_misfires)
     find_monitors_by_name = read_method(find_monitors_by_name)
+    list_lost_nodes = read_method(lost_nodes.list_lost_nodes)
+
+    @override
+    @engine_transaction
+    def update_lost_nodes(
+        self, tx: Transaction, listed: Sequence[LostNode], kept: Sequence[LostNode]
+    ) -> None:
+        lost_nodes.update_lost_nodes(tx.conn, listed, kept)
 
     @override
     @read_transaction

@@ -29,6 +29,7 @@ from tocsin.store.sql.common.transaction import Transaction
 from tocsin.store.sql.executions.held_executions import load_claimed_rows, load_jobs_for_rows
 from tocsin.store.sql.maintenance.pending_work import list_claim_owners
 from tocsin.store.sql.nodes import formats
+from tocsin.store.sql.nodes.lost_nodes import record_lost_nodes
 from tocsin.store.sql.nodes.tables import nodes
 from tocsin.store.sql.results.finished_runs import record_outcomes
 
@@ -94,6 +95,7 @@ class SqlNodes(StoreBase, NodeStore):
         now = self._statements.time(tx.conn) or now
         rows = tx.conn.execute(_EXPIRED, {"now": now, "by": by})
         lapsed = [node_from_row(row._asdict()) for row in rows]
+        record_lost_nodes(tx.conn, lapsed)
         for node in lapsed:
             tx.conn.execute(delete(nodes).where(nodes.c.incarnation == node.incarnation))
         self._statements.terminate_stalled_sessions(tx.conn, now)

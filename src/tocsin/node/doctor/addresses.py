@@ -1,7 +1,5 @@
-"""Checks of the machine and its addresses."""
+"""Checks of the node's addresses."""
 
-import shutil
-from pathlib import Path
 from urllib.parse import urlsplit
 
 import httpx
@@ -9,42 +7,10 @@ import httpx
 from tocsin.client.tls import create_context, default_context
 from tocsin.domain.calls.private_addresses import is_loopback_host
 from tocsin.domain.doctor_findings import CheckResult, Finding
-from tocsin.node import databases
 from tocsin.node.listening import find_public_url_problem, listen
-from tocsin.node.open_files import find_shortage, raise_open_file_limit
 from tocsin.node.settings import Settings
 
-GIB = 2**30
 TIMEOUT = 10.0
-
-
-def check_open_files(settings: Settings) -> CheckResult:
-    """Compare this process's limit on open files with what the settings may need."""
-    shortage, detail = find_shortage(settings), f"the limit is {raise_open_file_limit():,}"
-    return CheckResult(findings=[shortage] if shortage else [], detail=detail)
-
-
-def check_disks(settings: Settings) -> CheckResult:
-    """Require 5 % free space, but between 0.25 and 10 GiB, wherever the node writes."""
-    state = settings.runner_file and settings.runner_state_dir
-    paths = {"database": databases.sqlite_path(settings.database), "log": settings.log_file}
-    findings, details = [], []
-    for what, path in (paths | {"runner's state": state}).items():
-        if path:
-            resolved = Path(path).resolve()
-            usage = shutil.disk_usage(next(p for p in (resolved, *resolved.parents) if p.exists()))
-            details.append(f"{usage.free / GIB:,.1f} GiB free for the {what}")
-            if usage.free < min(max(usage.total / 20, GIB / 4), 10 * GIB):
-                problem = f"only {usage.free / GIB:.2f} GiB are free for {resolved}"
-                remedy = "make room or enlarge the disk"
-                if what == "database":
-                    remedy += "; a shorter TOCSIN_RETENTION keeps the database from growing"
-                findings.append(Finding(code="disk", problem=problem, remedy=remedy))
-    if paths["database"] is None:
-        details.append("PostgreSQL does not reveal its free space")
-    return CheckResult(
-        findings=findings, detail="; ".join(details), skipped=not (any(paths.values()) or state)
-    )
 
 
 def check_public_url(settings: Settings) -> CheckResult:

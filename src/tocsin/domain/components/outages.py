@@ -1,0 +1,38 @@
+"""The notice that follows an outage of Tocsin in which runs were skipped."""
+
+from collections.abc import Mapping
+
+from tocsin.domain.components.problem import OUTAGE_SKIPPED_RUNS, Problem
+from tocsin.domain.instant import MINUTE, SECOND, Millis
+from tocsin.domain.monitors.state import Outage
+from tocsin.domain.schedule.zones import format_local_time
+
+NOTICE_LASTS: Millis = 15 * MINUTE
+"""Further outages within this time, as in a crash loop, add no incident."""
+
+MAX_READ = 2_000
+"""The most records of skipped runs that are counted, since each round of checks reads them."""
+
+MAX_NAMED = 3
+
+
+def outage_problem(
+    outage: Outage, namespace: str, skipped: Mapping[str, int], timezone: str, *, is_partial: bool
+) -> Problem:
+    """Describe an outage, given the number of skipped runs of a namespace's jobs by name."""
+    start, end = (
+        format_local_time(time // SECOND * SECOND, timezone) for time in (outage.start, outage.end)
+    )
+    runs, names = sum(skipped.values()), sorted(skipped, key=lambda name: (-skipped[name], name))
+    jobs = ", ".join(names[:MAX_NAMED])
+    if len(names) > MAX_NAMED:
+        jobs = f"{len(names):,} jobs, such as {jobs}"
+    return OUTAGE_SKIPPED_RUNS.problem(
+        "tocsin",
+        namespace=namespace,
+        since=outage.start,
+        cause=f"Tocsin was down from {start} to {end}, and skipped "
+        f"{'at least ' if is_partial else ''}{runs:,} {'run' if runs == 1 else 'runs'} of {jobs}",
+        remedy="It is running again. Look for the cause in the node's log, and retry the skipped "
+        "runs that are still needed. Set TOCSIN_WATCHDOG_URL to hear of an outage while it lasts.",
+    )

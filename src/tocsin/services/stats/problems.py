@@ -1,0 +1,97 @@
+"""The periodic checks for nodes that are gone, and for outages of the whole installation."""
+
+from collections.abc import Sequence
+from typing import Protocol
+
+from msgspec.structs import replace
+
+from tocsin.domain.alerts.rules_and_silences import FOREVER
+from tocsin.domain.components import outages
+from tocsin.domain.components.lost_nodes import (
+    LostNode,
+    NodeStart,
+    find_still_lost,
+    lost_node_problem,
+    silent_member_problem,
+)
+from tocsin.domain.components.problem import NODE_LOST, OUTAGE_SKIPPED_RUNS, Problem
+from tocsin.domain.instant import DAY, Millis
+from tocsin.store.port import ComponentStore, MonitorStore, NodeReader
+from tocsin.store.port.replication import Membership
+
+FORGET_AFTER: Millis = 30 * DAY
+"""How long a lost node is reported if nobody closes its incident."""
+
+
+class _Store(ComponentStore, MonitorStore, NodeReader, Protocol): ...
+
+
+async def check_lost_nodes(
+    store: _Store, timezone: str, _known: Sequence[Problem], now: Millis
+) -> list[Problem]:
+    """Report the nodes that died, until they return, are replaced, or their incident is closed."""
+    if not (stored := await store.list_lost_nodes()):
+        return []
+    running = [
+        NodeStart(node.name, node.started_at)
+        for node in await store.nodes()
+        if node.lease_until >= now
+    ]
+    open_problems = await store.list_problems()
+    closed = {
+        tracked.problem.id
+        for tracked in open_problems.problems
+        if tracked.opened_at <= open_problems.incident_ends[tracked.problem.id] < FOREVER
+    }
+    found, kept = list[Problem](), list[LostNode]()
+    for node in find_still_lost(stored, running):
+        problem = lost_node_problem(node, timezone)
+        is_dismissed = problem.id in closed or now - node.last_seen >= FORGET_AFTER
+        found.append(replace(problem, dismissed=is_dismissed))
+        if not is_dismissed:
+            kept.append(node)
+    if kept != list(stored):
+        await store.update_lost_nodes(stored, kept)
+    return found
+
+
+async def check_members(
+    store: NodeReader, membership: Membership, known: Sequence[Problem], _now: Millis
+) -> list[Problem]:
+    """Report the silent members of a replicated cluster. One that has left causes no recovery."""
+    roles = {copy.name: copy.role for copy in membership.overview().copies}
+    found = [silent_member_problem(name) for name, role in roles.items() if role == "silent"]
+    # A node of the previous version would end these problems, because it does not see them.
+    if found and await store.stored_format() < 7:
+        return []
+    return found + [
+        replace(problem, dismissed=True)
+        for problem in known
+        if problem.kind == NODE_LOST.name and problem.name not in roles
+    ]
+
+
+async def check_outages(
+    store: _Store, timezone: str, known: Sequence[Problem], now: Millis
+) -> list[Problem]:
+    """Report each namespace's last outage that cost runs. The notice ends without a recovery."""
+    found = {
+        problem.id: replace(problem, dismissed=True)
+        for problem in known
+        if problem.kind == OUTAGE_SKIPPED_RUNS.name
+    }
+    recent = [
+        outage
+        for outage in await store.outages(now - outages.NOTICE_LASTS)
+        if outage.exceeds_threshold() and outage.end <= now
+    ]
+    # A node of the previous version would end these problems, because it does not see them.
+    if recent and await store.stored_format() >= 7:
+        for outage in recent:
+            skipped = await store.count_misfires(outage.start, outage.end, limit=outages.MAX_READ)
+            for namespace, counts in skipped.by_namespace.items():
+                problem = outages.outage_problem(
+                    outage, namespace, counts, timezone, is_partial=skipped.is_partial
+                )
+                found[problem.id] = problem
+    return list(found.values())

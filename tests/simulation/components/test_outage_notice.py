@@ -1,0 +1,59 @@
+"""After an outage that cost runs, Tocsin says that it was down."""
+
+from asyncio import sleep
+
+import pytest
+
+from tests.simulation.components.installation import MINUTE, STORES, simulate
+
+TARGET = {"url": "https://example.com/job"}
+
+
+async def go_down(site, seconds):
+    await sleep(20)
+    await site.kill("node-1")
+    await sleep(seconds)
+    await site.start("node-1")
+    await sleep(MINUTE)
+
+
+@pytest.mark.parametrize("store", STORES)
+def test_skipped_runs_cause_one_message_in_their_namespace(store):
+    async def story(site):
+        await site.add_channel("team", "shop")
+        job = {"schedule": {"every": "1m"}, "target": TARGET}
+        await site.api("PUT", "/jobs/poll", job, namespace="shop")
+        await go_down(site, 4 * MINUTE + 20)
+        runs = await site.api("GET", "/executions?state=skipped", namespace="shop")
+        skipped = sum(run["skipped_count"] or 1 for run in runs["items"])
+        (problem,) = await site.problems("shop")
+        assert problem["kind"] == "outage_skipped_runs"
+        assert problem["cause"].endswith(f"and skipped {skipped} runs of poll")
+        await site.api("DELETE", "/jobs/poll", namespace="shop")
+        await site.fast_forward(15 * MINUTE)
+        assert await site.problems("shop") == []
+        assert (site.events("team"), site.events("ops")) == (["opened", "closed"], [])
+        assert (await site.incidents("shop"))[0]["closing"] != "recovered"
+
+    simulate(story, store)
+
+
+def test_an_outage_whose_runs_are_all_caught_up_is_quiet():
+    async def story(site):
+        job = {"schedule": {"every": "2m"}, "target": TARGET}
+        await site.api("PUT", "/jobs/poll", job)
+        await go_down(site, 2 * MINUTE)
+        assert (await site.problems(), site.events()) == ([], [])
+
+    simulate(story)
+
+
+def test_a_job_whose_undone_work_warns_is_not_reported_twice():
+    async def story(site):
+        job = {"schedule": {"every": "1m"}, "target": TARGET, "track": "every"}
+        await site.api("PUT", "/jobs/bill", job)
+        await go_down(site, 4 * MINUTE + 20)
+        await sleep(MINUTE)
+        assert [problem["kind"] for problem in await site.problems()] == ["work_dropped"]
+
+    simulate(story)
