@@ -117,6 +117,12 @@ def test_untranslatable_lines_are_reported(
     assert f"Not translated: {crontab}, line 2: {reason}" in shown.err
 
 
+def test_the_watchers_script_stands_for_its_shell(crontab: Path, capsys: Captured) -> None:
+    crontab.write_text("SHELL=/usr/local/lib/tocsin/bin/bash\n@daily dump | gzip\n")
+    assert discover(crontab, "--tables") == 0
+    assert "-- /bin/bash -c 'dump | gzip'" in capsys.readouterr().out
+
+
 def test_random_delay_becomes_jitter(crontab: Path, capsys: Captured) -> None:
     crontab.write_text("RANDOM_DELAY=45\n@daily x\n")
     assert discover(crontab) == 0

@@ -12,6 +12,7 @@ import pytest
 from tests.hosts.host import Host
 from tests.hosts.installation import copy_checkout, download_wheels
 from tests.hosts.server import Authority, Server
+from tests.suite.needs import SystemdHost
 from tests.support.network import isolated
 from tests.support.runner_host import small_disk
 
@@ -28,15 +29,15 @@ def network() -> Iterator[Path]:
 
 
 @pytest.fixture
-def boot(tmp_path: Path, network: Path) -> Iterator[Callable[[str], Host]]:
+def boot(tmp_path: Path, network: Path) -> Iterator[Callable[..., Host]]:
     """Boots a fresh host with the given name. A failed test shows the end of each journal."""
     with ExitStack() as stack:
 
-        def boot_host(name: str) -> Host:
+        def boot_host(name: str, tree: Path = SystemdHost.tree) -> Host:
             # In a container, tmp_path is on an overlay, which cannot hold another one's changes.
             disk = stack.enter_context(small_disk(tmp_path / name, megabytes=4_096))
             assert disk, "a tmpfs cannot be mounted"
-            host = Host(disk, name)
+            host = Host(disk, name, tree)
             stack.callback(host.power_off)
             stack.callback(lambda: host.is_running and host.run("journalctl -n 60", check=False))
             host.boot()

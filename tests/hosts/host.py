@@ -1,4 +1,4 @@
-"""A Debian 12 host: a container that boots its own systemd, on an overlay of a shared tree."""
+"""A Debian host: a container that boots its own systemd, on an overlay of a shared tree."""
 
 import secrets
 import shlex
@@ -44,8 +44,9 @@ _REMOVE_CGROUP = f"""{_FIND_CGROUP}
 class Host:
     """It shares the network of the thread that boots it. ``folder`` stores its changed files."""
 
-    def __init__(self, folder: Path, name: str) -> None:
+    def __init__(self, folder: Path, name: str, tree: Path = SystemdHost.tree) -> None:
         self.name = name
+        self._tree = tree
         self._folder = folder
         self._cgroup = f"tocsin-test-{secrets.token_hex(6)}"
         self._container: subprocess.Popen[bytes] | None = None
@@ -63,7 +64,7 @@ class Host:
     def boot(self) -> None:
         """Return when systemd has started all enabled units."""
         unshare = ("unshare", "--mount-proc", "--pid", "--kill-child")
-        script = ("sh", "-ec", _BOOT, "sh", self._cgroup, SystemdHost.tree.resolve(), self.name)
+        script = ("sh", "-ec", _BOOT, "sh", self._cgroup, self._tree.resolve(), self.name)
         with (self._folder / "console.log").open("ab") as console:
             self._container = subprocess.Popen(
                 [*die_together(), *unshare, *script],
@@ -81,6 +82,13 @@ class Host:
         assert self._container.wait(2 * WAIT_TIMEOUT) == _REBOOT_STATUS
         self.power_off()
         self.boot()
+
+    def shut_down(self) -> None:
+        """Stop its services in order. The files remain for the next `boot`."""
+        assert self._container
+        self.run("systemctl poweroff", check=False)
+        self._container.wait(2 * WAIT_TIMEOUT)
+        self.power_off()
 
     def power_off(self) -> None:
         """Kill all its processes. The files remain for the next `boot`."""

@@ -3,15 +3,20 @@
 import json
 import time
 
-import pytest
-
 from tests.hosts.guide import TIMEOUT, write_script
-from tests.hosts.installation import install_ansible
-from tests.manual.pages import ROOT, blocks, commands
+from tests.hosts.watching import (
+    UNDO,
+    alerted,
+    ansible,
+    expect_healths,
+    install,
+    monitors,
+    peak_memory,
+)
 from tests.support.process import wait_until
 
-GUIDE = (ROOT / "docs/monitoring/host.md").read_text()
-CREATE_KEY, DOWNLOAD, INSTALL, UNDO = (line for block in blocks(GUIDE) for line in commands(*block))
+__all__ = ["ansible"]
+
 PASSWORD = "s3cr3t-of-the-shop"
 LINES = {
     "sync": (f"/bin/bash -c 'cd /tmp && /opt/sync RELEASE {PASSWORD}'", "up"),
@@ -31,11 +36,6 @@ SERVICES = {
 }
 
 
-@pytest.fixture(scope="session")
-def ansible(tmp_path_factory):
-    return install_ansible(tmp_path_factory.mktemp("ansible"))
-
-
 def deploy(host, release, names):
     tasks = [{"cron": {"name": name, "job": LINES[name][0]}} for name in names]
     play = [{"hosts": "localhost", "gather_facts": False, "tasks": tasks}]
@@ -47,36 +47,6 @@ def add_timer(host, name, service, calendar="minutely"):
     timer = f"[Timer]\nOnCalendar={calendar}\nAccuracySec=1\n[Install]\nWantedBy=timers.target\n"
     host.write(f"/etc/systemd/system/{name}.service", f"[Service]\n{service}\n")
     host.write(f"/etc/systemd/system/{name}.timer", timer)
-
-
-def install(host, server, authority, options="", replies=""):
-    host.trust(authority.certificate)
-    key = server.cli(CREATE_KEY.partition("$(")[2][:-1]).stdout.strip()
-    host.run(f"KEY={key}; {DOWNLOAD} && {INSTALL} {options}", stdin=replies, timeout=TIMEOUT)
-
-
-def monitors(server):
-    listed = server.get("/monitors", limit=500)["items"]
-    return {monitor["name"].removeprefix("db-1."): monitor for monitor in listed}
-
-
-def alerted(server):
-    """Return everything that has ever been in an incident."""
-    ids = [incident["id"] for incident in server.get("/incidents")["items"]]
-    subjects = (subject for id_ in ids for subject in server.get(f"/incidents/{id_}")["subjects"])
-    return {subject["name"].removeprefix("db-1.") for subject in subjects}
-
-
-def expect_healths(server, expected):
-    deadline = time.monotonic() + TIMEOUT
-    while True:
-        found = {
-            name: seen["health"] for name, seen in monitors(server).items() if name in expected
-        }
-        if found == expected or time.monotonic() > deadline:
-            break
-        time.sleep(3)
-    assert found == expected
 
 
 def test_failures_and_a_stopped_cron_alert_but_no_deployment_or_reboot(
@@ -140,9 +110,8 @@ def test_without_consent_results_are_unknown_and_200_entries_cost_little(host, s
     used, began = usage()
     time.sleep(120)
     total, ended = usage()
-    status = host.run("grep VmHWM /proc/$(systemctl show -P MainPID tocsin-watch)/status").stdout
     print(f"the watcher used {(total - used) / (ended - began):.2%} of a core")
-    assert int(status.split()[1]) * 1_024 < 30_000_000
+    assert peak_memory(host) < 30_000_000
     failing = monitors(server)["root.false"]
     assert failing["no_result"].startswith("ran, result unknown: this cron logs no results")
     assert (failing["health"], alerted(server)) == ("unknown", set())

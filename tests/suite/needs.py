@@ -340,13 +340,20 @@ class SystemdHost(Program):
         return f"sudo {Need.remedy(self)}"
 
     def _build(self) -> None:
-        print("Installing Debian 12 with debootstrap", flush=True)
+        print(f"Installing Debian {self.tree.name} with debootstrap", flush=True)
         partial = self.tree.with_suffix(".partial")
         shutil.rmtree(partial, ignore_errors=True)
         options = ("--variant=minbase", f"--include={self.packages}")
         # In a mount namespace, so that an interrupted run leaves nothing mounted.
         if _succeeds("unshare", "--mount", "debootstrap", *options, self.tree.name, partial):
             partial.rename(self.tree)
+
+
+class CronieHost(SystemdHost):
+    """The same with Red Hat's cron, which Debian packages since version 13."""
+
+    tree = TOOLS / "cronie-host/trixie"
+    packages = SystemdHost.packages.replace(",cron,", ",cronie,")
 
 
 class DebianTree(SystemdHost):
@@ -387,6 +394,11 @@ NEEDS: dict[str, Need] = {
         Cron("cron", apt="cron libfaketime"),
         SystemdHost(
             "systemd-host",
+            "debootstrap systemd-nspawn ip pgrep",
+            apt="debootstrap debian-archive-keyring systemd-container iproute2 procps",
+        ),
+        CronieHost(
+            "cronie-host",
             "debootstrap systemd-nspawn ip pgrep",
             apt="debootstrap debian-archive-keyring systemd-container iproute2 procps",
         ),

@@ -43,6 +43,11 @@ async def test_cron_tz_applies_only_if_the_cron_of_the_host_follows_it(runner, c
     assert settings(line)["schedule"]["timezone"] == zone
 
 
+async def test_the_watchers_script_is_adopted_as_the_shell_that_it_starts(runner):
+    (line,) = await convert(runner, "SHELL=/usr/local/lib/tocsin/bin/bash\n0 2 * * * /opt/a\n")
+    assert settings(line)["shell"] == "/bin/bash"
+
+
 async def test_an_invalid_line_keeps_a_whole_system_crontab_in_cron(runner):
     valid, _ = await convert(runner, "0 2 * * * root /opt/a\n61 2 * * * root /opt/b\n", user="")
     assert "because of line 2" in valid["obstacle"]

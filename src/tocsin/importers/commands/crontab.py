@@ -15,6 +15,7 @@ from tocsin.importers.results import ImportCollector
 from tocsin.importers.shell.lists import find_outside_variables
 from tocsin.standalone.cron.commands import find_program
 from tocsin.standalone.cron.lines import split_cron_stdin
+from tocsin.standalone.cron.shells import DEFAULT_SHELL, real_shell
 
 AT_BOOT = "it runs when the machine starts; leave it in cron"
 
@@ -55,8 +56,8 @@ def _add_job(line: ScheduledCommand, table: Crontab, collector: ImportCollector)
     if line.schedule is None:
         raise Untranslatable(AT_BOOT)
     options = collector.options
-    shell = line.settings.get("SHELL")
-    command, warnings = adapt_shell_conditions(line.command, shell or "/bin/sh")
+    shell = real_shell(line.settings.get("SHELL", "")) or None
+    command, warnings = adapt_shell_conditions(line.command, shell or DEFAULT_SHELL)
     script, standard_input = split_cron_stdin(command)
     script = script.replace("\\%", "%")
     if not script.rstrip(" \t").endswith("\\"):

@@ -21,6 +21,7 @@ from tocsin.importers.errors import InvalidFile, SkippedEntry, Untranslatable
 from tocsin.standalone.cron.commands import is_common_program
 from tocsin.standalone.cron.crontabs import is_portable_name
 from tocsin.standalone.cron.lines import JOB_LINE, USER_COLUMN, read_setting
+from tocsin.standalone.cron.shells import DEFAULT_SHELL, real_shell
 
 DEFAULT_PATH = "/usr/bin:/bin"
 """Cron's PATH unless the crontab sets one."""
@@ -179,7 +180,7 @@ def _parse_entry(
     replacement = None
     warnings: tuple[str, ...] = ()
     if name is None and name_monitor is not None:
-        shell = environment["SHELL"] or "/bin/sh"
+        shell = real_shell(environment["SHELL"] or DEFAULT_SHELL)
         name = name_monitor(command)
         monitored, warnings = adapt_shell_conditions(command, shell)
         replacement = before + wrap_command(

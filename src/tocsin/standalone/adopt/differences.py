@@ -9,7 +9,7 @@ from pathlib import Path
 
 from tocsin.standalone.cron.crontabs import HostCrontab, is_packaged
 from tocsin.standalone.cron.lines import read_setting
-from tocsin.standalone.cron.statuses import find_guard
+from tocsin.standalone.cron.statuses import analyze
 
 _OWNS_LINE = re.compile(r"# ?(Ansible|Puppet|Chef)(?: Name)?:")
 _OWNS_REST = re.compile(
@@ -32,7 +32,7 @@ def find_differences(crontab: HostCrontab, above: Sequence[str], script: str) ->
         yield "it does nothing under systemd, where a timer does its work"
     elif "anacron" in script and os.access("/usr/sbin/anacron", os.X_OK):
         yield "it does nothing here, because anacron does its work"
-    elif (guard := find_guard(script)) and "|| exit" not in script:
+    elif (guard := analyze(script).guard) and "|| exit" not in script:
         yield _GUARDS[guard]
 
 

@@ -1,62 +1,289 @@
-"""What the exit status of a crontab line can mean: its guard, and what hides a failure."""
+"""What the exit status of a crontab line can mean: its guard, and what hides a failure.
+
+``analyze`` follows every path through the shell text. On these paths a program that does work
+succeeds or fails, a test is true or false, and a lock is free or taken. ``dump | gzip`` has a path
+on which ``dump`` fails and the line exits with 0, so its status 0 proves nothing. ``[ -f x ] &&
+work`` has a path on which nothing fails and the line exits with 1, so it has a guard.
+"""
 
 from __future__ import annotations
 
 import re
+from collections import deque
+from collections.abc import Iterable
+from typing import NamedTuple
 
 from tocsin.standalone.cron.commands import (
-    SUBSTITUTION,
     basename,
-    find_main_statement,
     is_setup_command,
-    split_statements,
     strip_wrapper_commands,
 )
 
 LEADING_TEST = re.compile(r"\s*(?:\[\[?|(?:/usr/bin/)?test|expr|command -v) |\s*\(\(")
 
 _NONBLOCKING_LOCK = re.compile(r"\bflock(?: -\S+){0,3} (?:-[a-mo-z]*n|--nb|--non)")
-
 _LOCK_SUCCEEDS = re.compile(r"(?:-E|--conflict-exit-code)[ =]?0")
-_HANDLES_STATUS = re.compile(r"\b(?:pipefail|set -e|exit [1-9$])")
+
+_LOCK_OPTIONS = re.compile(r"(?:^| |/)flock((?: (?:-\S+|[\d.]+(?= )))+)")
+_LOCK_MAY_FAIL = re.compile(r" (?:-[a-z]*[nw]|--(?:nb|non|wait|timeout))")
+_LOCK_STATUS = re.compile(r" (?:-[a-z]*E|--conflict-exit-code)[ =]?(\d{1,3})")
+_TEST = re.compile(
+    r"(?:\[\[?|test|expr|command -v|which|pidof|pgrep|mountpoint|systemctl (?:-\S+ )*is-\w+)(?: |$)"
+)
+_SHELL_CALL = re.compile(r"(?:^|[ /])((?:ba|da|k|z)?sh)((?: -[a-z]*o \w+| --?[a-z]+)+)$")
+_OPTIONS = r"(?: -s /\S+| -\S*| [\d.]+)"
+_WRAPPER_CALL = re.compile(rf"(?:^|[ /])(flock|su|runuser){_OPTIONS}* [^-\s]\S*{_OPTIONS}+$")
+_SETS_PIPEFAIL = re.compile(r" -[a-z]*o pipefail")
+_SETS_ERREXIT = re.compile(r" -[a-z]*(?:e|o errexit)")
+_AS_GUARD = {"false": "test", "search": "test"}
+"""A test is a guard only if it skips a command. At the end of a line, it checks the work."""
+_NEVER_FAILING = frozenset({"date", "hostname", "logger", "ps", "seq", "yes"})
+"""They only feed or record the work."""
+
+_QUOTED = r"""'[^']*'|"(?:\\.|[^"\\])*"|\\.|`[^`]*`"""
+_PARENTHESES = r"\((?:[^()]|\((?:[^()]|\([^()]*\))*\))*\)"
+_TOKEN = re.compile(
+    rf"#.*|\[\[ .*? \]\]|(?=\(\([^;]*\)\)){_PARENTHESES}|&&|\|\||\|&|&>>?|;;|[;&|()]"
+    rf"|(?:{_QUOTED}|[$<>]{_PARENTHESES}|[<>][&|]|[^\s;&|()])+"
+)
+_CLOSERS = frozenset({")", "}", "then", "elif", "else", "fi", "do", "done"})
+_ENDS_COMMAND = frozenset({"&&", "||", "|", "|&", ";", ";;", "&", "&>", "(", ")"})
+_MAX_LENGTH = 2_000
+"""Twice what cron runs. It limits the time that another user's line can cost."""
+_MAX_DEPTH = 8
 
 
-def find_guard(command: str) -> str:
-    """Return what makes a healthy command exit with 1: a "lock", a "test" or a "search"."""
-    if fails_if_locked(command):
-        return "lock"
-    if "&&" in command and (LEADING_TEST.match(command) or re.match(r"\S*(grep|pidof) ", command)):
-        return "test"
-    last = strip_wrapper_commands(split_statements(command)[-1]) if "grep" in command else []
-    return "search" if last and last[0].endswith("grep") else ""
+class Meaning(NamedTuple):
+    """What the exit statuses of a command do not say."""
+
+    hidden_by: str = ""
+    """What lets it exit with 0 after a failure: ``|``, ``;``, ``||``, ``if``, ``&`` or ``&>``.
+
+    It is ``-E 0`` if ``flock`` exits with 0 although it could not run the work.
+    """
+    guard: str = ""
+    """What lets it exit with 1 when nothing has failed: a "lock", a "test" or a "search"."""
+    lock_status: int | None = None
+    """Its exit status if its lock is taken."""
+
+
+def analyze(command: str, shell: str = "/bin/bash") -> Meaning:
+    """Return the meaning of a command's statuses. ``shell`` has no symbolic link left."""
+    script = _Script(command[:_MAX_LENGTH], shell, "", 0)
+    ends = script.run({_Path()})
+    hidden = {path.hidden_by for path in ends if path.status == "ok"}
+    guards = {path.status for path in ends}
+    if script.lock_status != 1:
+        guards.discard("lock")
+    return Meaning(
+        next(filter(hidden.__contains__, ("&>", "&", "|", ";", "||", "if", "-E 0")), ""),
+        next(filter(guards.__contains__, ("lock", "test", "search")), ""),
+        script.lock_status,
+    )
 
 
 def fails_if_locked(command: str) -> bool:
-    """Whether a command exits with 1 if ``flock`` finds its lock taken."""
+    """Whether a command exits with 1 at once if ``flock`` finds its lock taken."""
     return bool(_NONBLOCKING_LOCK.search(command)) and not _LOCK_SUCCEEDS.search(command)
 
 
-def runs_in_background(command: str, shell: str) -> bool:
-    """Whether a command may leave its work running. Debian's ``sh`` does so after ``&>`` too."""
-    unquoted = _mask_literals(command)
-    if basename(shell) in {"bash", "zsh"}:
-        unquoted = unquoted.replace("&>", ">")
-    return bool(re.search(r"(?<![&<>|])&(?!&)", unquoted))
+class _Path(NamedTuple):
+    """One way in which the commands so far may have gone."""
+
+    status: str = "ok"
+    """Or "failed", or "false" after a test, or the kind of a guard."""
+    hidden_by: str = ""
+    has_exited: bool = False
+    was_tested: bool = False
+    """The status has skipped a command after ``&&``, so ``set -e`` ignores it."""
+
+    def discard(self, operator: str) -> _Path:
+        """Return the path after an operator has dropped its status."""
+        if self.has_exited or self.status != "failed":
+            return self
+        return _Path("ok", self.hidden_by or operator)
 
 
-def find_hiding_operator(command: str) -> str:
-    """Return the ``|``, ``;`` or ``||`` that discards the exit status of a command's work."""
-    plain = SUBSTITUTION.sub("_", _mask_literals(command))
-    if _HANDLES_STATUS.search(plain):
-        return ""
-    parts = re.split(r"(\|\|?|;(?!\s*(?:$|[})]|fi\b|then\b)))", plain)
-    for before, operator in zip(parts[::2], parts[1::2]):
-        words = find_main_statement(before)
-        if words and not is_setup_command(words) and not words[0].endswith(("grep", "pidof")):
-            return str(operator)
-    return ""
+class _Script:
+    """Reads shell text once from left to right, with the set of paths that reach each command."""
+
+    def __init__(self, text: str, shell: str, options: str, depth: int) -> None:
+        self._shell, self._options, self._depth = shell, options, depth
+        # Dash reads "work &> log" as "work &" and "> log".
+        plain = "&>" if basename(shell) in {"dash", "ash"} else ">"
+        tokens = (token for token in _TOKEN.findall(text) if not token.startswith("#"))
+        self._tokens = deque(plain if token.startswith("&>") else token for token in tokens)
+        self.lock_status: int | None = None
+
+    def run(self, paths: set[_Path]) -> set[_Path]:
+        """Return the paths at the end of the text. What it cannot parse separates commands."""
+        paths = self._list(paths)
+        while self._tokens:
+            self._tokens.popleft()
+            paths = self._list(paths)
+        return paths
+
+    def _take(self, *tokens: str) -> str:
+        return self._tokens.popleft() if self._tokens and self._tokens[0] in tokens else ""
+
+    def _list(self, paths: set[_Path]) -> set[_Path]:
+        while self._tokens and self._tokens[0] not in _CLOSERS:
+            paths = self._and_or(paths)
+            if operator := self._take("&", "&>"):
+                paths = {path.discard(operator)._replace(status="ok") for path in paths}
+                if operator == "&>":
+                    self._tokens.appendleft(">")
+            elif _SETS_ERREXIT.search(self._options):
+                paths = {
+                    path._replace(has_exited=True)
+                    if path.status != "ok" and not path.was_tested
+                    else path
+                    for path in paths
+                }
+            self._take(";", ";;")
+        return paths
+
+    def _and_or(self, paths: set[_Path]) -> set[_Path]:
+        paths = self._pipeline(paths, ";")
+        while operator := self._take("&&", "||"):
+            going = {path for path in paths if (path.status == "ok") == (operator == "&&")}
+            skipping = {
+                path._replace(status=_AS_GUARD.get(path.status, path.status), was_tested=True)
+                for path in paths - going
+            }
+            paths = skipping | self._pipeline(going, operator)
+        return paths
+
+    def _pipeline(self, paths: set[_Path], after: str) -> set[_Path]:
+        exited = {path for path in paths if path.has_exited}
+        is_negated = self._take("!")
+        paths = self._command(paths - exited, after)
+        while self._take("|", "|&"):
+            kept = {path for path in paths if path.status in {"failed", "lock"}}
+            kept = kept if _SETS_PIPEFAIL.search(self._options) else set()
+            going = {path._replace(has_exited=False).discard("|") for path in paths - kept}
+            paths = kept | self._command(going, "|")
+        if is_negated:
+            paths = _end_with(paths, "ok", "false")
+        return exited | paths
+
+    def _command(self, paths: set[_Path], after: str) -> set[_Path]:
+        """``after`` is the operator that drops the status of the paths, unless this is ``exit``."""
+        opener = self._depth < _MAX_DEPTH and self._take("(", "{", "if", "for", "while", "until")
+        if not opener:
+            return self._simple_command(self._take_words(), paths, after)
+        self._depth += 1
+        if opener == "if":
+            paths = self._conditional({path.discard(after) for path in paths})
+        elif opener in {"(", "{"}:
+            paths = self._list({path.discard(after) for path in paths})
+            if self._take(")", "}") == ")":
+                paths = {path._replace(has_exited=False) for path in paths}
+        else:
+            paths = self._loop({path.discard(after) for path in paths})
+        self._depth -= 1
+        self._take_words()  # These are redirections.
+        return paths
+
+    def _conditional(self, paths: set[_Path]) -> set[_Path]:
+        ends: set[_Path] = set()
+        while True:
+            tested = self._list(paths)
+            self._take("then")
+            ends |= self._list({path for path in tested if path.status == "ok"})
+            paths = _end_with((path.discard("if") for path in tested if path.status != "ok"), "ok")
+            if not self._take("elif"):
+                break
+        if self._take("else"):
+            paths = self._list(paths)
+        self._take("fi")
+        return ends | paths
+
+    def _loop(self, paths: set[_Path]) -> set[_Path]:
+        while self._tokens and not self._take("do"):
+            self._tokens.popleft()
+        paths = self._list(paths)
+        self._take("done")
+        return paths | {path.discard(";") for path in paths}  # The next round follows a failure.
+
+    def _take_words(self) -> list[str]:
+        words = []
+        while self._tokens and self._tokens[0] not in _ENDS_COMMAND:
+            words.append(self._tokens.popleft())
+        if not words:
+            self._take("(")  # It is nested too deeply.
+        return words
+
+    def _simple_command(self, tokens: list[str], paths: set[_Path], after: str) -> set[_Path]:
+        words = [_unquote(token) for token in tokens]
+        if words[:1] == ["exit"]:
+            return {_exit(path, "".join(words[1:2]), after) for path in paths}
+        paths = {path.discard(after) for path in paths}
+        if words[:1] == ["set"]:
+            self._options += f" {' '.join(words)}"
+        ends = self._run_program(words, paths)
+        lock = _LOCK_OPTIONS.search(" ".join(word for word in words if " " not in word))
+        if lock and _LOCK_MAY_FAIL.search(lock[1]):
+            self.lock_status = int([1, *_LOCK_STATUS.findall(lock[1])][-1])
+            if self.lock_status == 0:
+                return ends | {_Path("ok", path.hidden_by or "-E 0") for path in paths}
+            return ends | _end_with(paths, "lock")
+        return ends
+
+    def _run_program(self, words: list[str], paths: set[_Path]) -> set[_Path]:
+        if (inner := self._find_inner_script(words)) is not None:
+            ends = {path._replace(has_exited=False) for path in inner.run(paths)}
+            self.lock_status = inner.lock_status if self.lock_status is None else self.lock_status
+            return ends
+        main = strip_wrapper_commands(words)
+        # /opt/export is a program of the user's, and not the shell's command of that name.
+        program = re.sub(r"^(/usr)?/s?bin/", "", main[0]) if main else ""
+        text = " ".join([program, *main[1:]])
+        if _TEST.match(text) or "".join(words[:1]).startswith(("[[", "((")):
+            return _end_with(paths, "ok", "false")
+        if program.endswith("grep"):
+            return _end_with(paths, "ok", "search")
+        if program == "false":
+            return _end_with(paths, "failed")
+        is_work = program and not re.match(r"\d*[<>]", program) and program not in _NEVER_FAILING
+        if is_work and not is_setup_command([program, *main[1:]]):
+            return _end_with(paths, "ok", "failed")
+        return _end_with(paths, "ok")
+
+    def _find_inner_script(self, words: list[str]) -> _Script | None:
+        """Return the text that a command such as ``bash -c`` or ``flock FILE -c`` runs."""
+        for at, word in enumerate(words[:-1]):
+            if self._depth < _MAX_DEPTH and re.fullmatch(r"-[a-z]*c|--command", word):
+                head = " ".join(words[: at + 1])
+                if found := _SHELL_CALL.search(head):
+                    shell = self._shell if found[1] == "sh" else found[1]
+                    return _Script(words[at + 1], shell, found[2], self._depth + 1)
+                if found := _WRAPPER_CALL.search(head):
+                    shell = self._shell if found[1] == "flock" else ""
+                    return _Script(words[at + 1], shell, "", self._depth + 1)
+        return None
 
 
-def _mask_literals(command: str) -> str:
-    """Replace what is quoted or escaped, and remove a comment, so that all operators are real."""
-    return re.sub(r"\s#.*", "", re.sub(r"""'[^']*'|"[^"]*"|\\.""", "_", command))
+def _end_with(paths: Iterable[_Path], *statuses: str) -> set[_Path]:
+    return {_Path(status, path.hidden_by) for path in paths for status in statuses}
+
+
+def _exit(path: _Path, argument: str, after: str) -> _Path:
+    if argument == "0":
+        path = path.discard(after)._replace(status="ok")
+    elif argument.isdecimal():  # "flock -n 9 || exit 1" is the idiom for a lock on a descriptor.
+        path = path if (path.status, argument) == ("lock", "1") else _Path("failed")
+    elif "PIPESTATUS" in argument or (argument not in {"", "$?"} and path.hidden_by != "|"):
+        path = _Path("failed") if path.hidden_by else path  # It exits with a saved status.
+    elif path.status == "false" and after == "||":
+        path = path._replace(status="test")
+    return path._replace(has_exited=True)
+
+
+def _unquote(token: str) -> str:
+    def plain(quoted: re.Match[str]) -> str:
+        if quoted[0].startswith('"'):
+            return re.sub(r'\\(["$`\\])', r"\1", quoted[0][1:-1])
+        return {"'": quoted[0][1:-1], "\\": quoted[0][1:]}.get(quoted[0][0], quoted[0])
+
+    return re.sub(_QUOTED, plain, token)

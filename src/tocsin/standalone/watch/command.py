@@ -6,6 +6,7 @@ import argparse
 import json
 import os
 import re
+import shlex
 import shutil
 import textwrap
 from collections.abc import Sequence
@@ -14,7 +15,7 @@ from pathlib import Path
 
 import tocsin.client.tls  # noqa: F401  # an upgrade may replace the single file before it is needed
 from tocsin.domain.sources.names import monitor_name
-from tocsin.standalone.cron.statuses import find_guard
+from tocsin.standalone.cron.shells import is_script
 from tocsin.standalone.runner.addresses import find_servers
 from tocsin.standalone.runner.config import ConfigError
 from tocsin.standalone.runner.environment import given_variables, load_variables
@@ -24,9 +25,9 @@ from tocsin.standalone.runner.parser import create_parser
 from tocsin.standalone.runner.server import Refused
 from tocsin.standalone.runner.service import has_systemd, start_and_observe_service
 from tocsin.standalone.runner.templates import CONFIG, format_command
-from tocsin.standalone.watch import cron_logging
+from tocsin.standalone.watch import cron_logging, shell_setup
 from tocsin.standalone.watch.cron_entries import CronEntries
-from tocsin.standalone.watch.cron_results import describe_hiding
+from tocsin.standalone.watch.cron_results import describe_hiding, find_meaning
 from tocsin.standalone.watch.entries import Entry
 from tocsin.standalone.watch.identity import identify
 from tocsin.standalone.watch.server import SourceClient
@@ -70,8 +71,10 @@ def _build_parser() -> argparse.ArgumentParser:
     ):
         add(name, metavar="PATTERN", action="append", help=f"{text} Repeatable.")
     add("--cron-logging", action=switch, help="Make Debian's cron log results, and restart it.")
-    add("--strict-guards", action=switch, help="Alert when a guard such as flock -n exits with 1.")
-    add("--output", action=switch, help="Send the last lines of a timer's failed service.")
+    add(
+        "--strict-guards", action=switch, help="Treat status 1 of a line with a guard as a failure."
+    )
+    add("--output", action=switch, help="Send the last lines of output of a failed run.")
     add("--allow-http", action=switch, help="Connect to another machine without TLS.")
     add("--yes", action="store_true", help="Do not ask. This does not imply --cron-logging.")
     add = parser.add_mutually_exclusive_group().add_argument
@@ -121,7 +124,7 @@ def _install(settings: Settings, options: argparse.Namespace, variables: dict[st
         SourceClient(settings).put(complete=True)
     except Refused as error:
         raise Failed(str(error)) from None
-    has_lines = _print_preview(settings)
+    lines = _print_preview(settings)
     if not (options.yes or ask(f"Install {UNIT_NAME}?")):
         raise Failed("nothing was changed; reply y, or pass --yes")
     _choose_cron_logging(options)
@@ -129,7 +132,9 @@ def _install(settings: Settings, options: argparse.Namespace, variables: dict[st
     try:
         installer.replace(SETTINGS, json.dumps(settings._asdict(), indent=2).encode(), 0o600)
         installer.save_variables(variables)
-        command = format_command([*installer.install_program(), "watch", "host", "--foreground"])
+        shell_setup.install_scripts(installer, output=settings.output)
+        program = [*installer.install_program(), "watch", "host"]
+        command = format_command([*program, "--foreground"])
         if not is_upgrade:
             installer.write(UNIT, UNIT_TEXT.format(command=command).encode(), 0o644)
         start_and_observe_service(UNIT_NAME, STATE_DIRECTORY)
@@ -138,9 +143,13 @@ def _install(settings: Settings, options: argparse.Namespace, variables: dict[st
             installer.roll_back(UNIT_NAME)
         raise
     print(f"Tocsin watches this host as the source {settings.name}.")
-    if has_lines and cron_logging.find_log_level() != cron_logging.RESULTS:
+    is_unseen = any(line.shell and not is_script(line.shell) for line in lines)
+    if is_unseen and cron_logging.find_log_level() != cron_logging.RESULTS:
         print("Cron logs no results, so its missed runs alert, but its failures do not.")
-    print("To go back: sudo tocsin watch host --undo")
+    for text in shell_setup.describe_use(lines):
+        print(text)
+    # On Red Hat, sudo does not search /usr/local/bin.
+    print(f"To go back: sudo {shlex.join(program)} --undo")
 
 
 def _choose_cron_logging(options: argparse.Namespace) -> None:
@@ -165,14 +174,15 @@ def _undo(settings: Settings) -> None:
         print(f"removed {path}")
     run_program("systemctl", "daemon-reload")
     shutil.rmtree(STATE_DIRECTORY, ignore_errors=True)
+    shell_setup.disable_scripts(Installer(Path("/")))
     if cron_logging.set_result_logging(enabled=False):
         print(f"restored {cron_logging.DEFAULTS}, and restarted cron")
     print("The server will alert that this source is silent, unless you delete it there:")
     print(f"  tocsin sources delete {settings.name}")
 
 
-def _print_preview(settings: Settings) -> bool:
-    """Print all entries; return whether cron has any."""
+def _print_preview(settings: Settings) -> list[Entry]:
+    """Print all entries; return those of cron that are watched."""
     crontabs = CronEntries(settings, load_state().get("keys", {}))
     lines, timers = crontabs.read(), [entry for entry, _ in read_timers(settings)]
     for place, entries in groupby([*lines, *timers], key=lambda entry: entry.place):
@@ -185,18 +195,24 @@ def _print_preview(settings: Settings) -> bool:
     print(
         f"Each watched entry gets a monitor, such as {monitor_name(settings.name, 'root.backup')}."
     )
-    return not all(entry.excluded for entry in lines)
+    return [line for line in lines if not _find_exclusion(line, settings)]
+
+
+def _find_exclusion(entry: Entry, settings: Settings) -> str:
+    return "--exclude" if matches(settings.exclude, entry.key) else entry.excluded
 
 
 def _describe(entry: Entry, settings: Settings) -> str:
-    if reason := "--exclude" if matches(settings.exclude, entry.key) else entry.excluded:
+    if reason := _find_exclusion(entry, settings):
         return f"not watched: {reason}"
-    if not (schedule := entry.fields.get("schedule")):
-        return "alerts only on failure"
-    text = schedule.get("cron") or schedule.get("oncalendar") or f"every {schedule['every']}"
-    text += describe_hiding(entry.command)
-    is_guarded = entry.user and find_guard(entry.command) and not settings.strict_guards
-    return text.replace("\n", ", ") + "; its guard's status 1 does not alert" * bool(is_guarded)
+    text = "alerts only on failure"
+    if schedule := entry.fields.get("schedule"):
+        text = schedule.get("cron") or schedule.get("oncalendar") or f"every {schedule['every']}"
+    if entry.user:
+        text += describe_hiding(entry.command, entry.shell)
+        if find_meaning(entry.command, entry.shell).guard and not settings.strict_guards:
+            text += "; it has a guard, so status 1 is only a warning"
+    return text.replace("\n", ", ")
 
 
 def _print_wrapped(text: str, indent: int) -> None:

@@ -91,7 +91,8 @@ class CronEntries:
                 fields["schedule"] = {"cron": line.when, "timezone": own.get("CRON_TZ") or zone}
                 if own.get("RANDOM_DELAY", "").isdecimal():
                     fields["max_wait"] = f"{own['RANDOM_DELAY']}m"
-            fields["description"] = f"{_describe(crontab, line)}{describe_hiding(line.command)}"
+            hiding = describe_hiding(line.command, find_shell(line))
+            fields["description"] = _describe(crontab, line) + hiding
             excluded = self._find_exclusion(key, crontab, line)
             shell = find_shell(line)
             yield Entry(key, str(crontab), fields, excluded, line.user, line.command, shell)
@@ -118,8 +119,8 @@ def _describe(crontab: HostCrontab, line: CronLine) -> str:
 def _list_directories(
     scripts: dict[str, list[str]], lines: Sequence[CronLine], *, has_anacron: bool
 ) -> Iterator[Entry]:
-    commands = {
-        found[1]: line.command
+    callers = {
+        found[1]: (line.command, find_shell(line))
         for line in lines
         if (found := _RUN_PARTS.search(line.command))
         and not (has_anacron and "anacron" in line.command)
@@ -127,4 +128,4 @@ def _list_directories(
     for name, own in scripts.items():
         if own:
             fields = {"description": f"All scripts in /etc/{name}, such as {', '.join(own[:5])}"}
-            yield Entry(name, f"/etc/{name}", fields, "", "root", commands.get(name, name))
+            yield Entry(name, f"/etc/{name}", fields, "", "root", *callers.get(name, (name, "")))

@@ -1,25 +1,161 @@
-"""What the watcher can know about the results of a crontab line."""
+"""What the watcher can know about the results of a crontab line, and how it could know more.
+
+Monitors with the same cure share a warning, so a cure has nothing of a single line in it.
+"""
 
 from __future__ import annotations
 
 import os
+import shutil
+from collections.abc import Iterable
+from contextlib import suppress
+from functools import lru_cache
+from pathlib import Path
+from typing import NamedTuple
 
+from tocsin.standalone.cron.commands import basename
 from tocsin.standalone.cron.lines import CronLine
-from tocsin.standalone.cron.statuses import find_guard, find_hiding_operator
-from tocsin.standalone.watch.entries import MIN_RUN_LIMIT
+from tocsin.standalone.cron.shells import (
+    DEFAULT_SHELL,
+    PLAIN_PATH,
+    is_script,
+    real_shell,
+    script_for,
+)
+from tocsin.standalone.cron.statuses import Meaning, analyze
+from tocsin.standalone.watch.entries import MIN_RUN_LIMIT, Entry
+
+_BEFORE = "hides a failure of the command before it"
+_HIDDEN = {
+    "|": (f"its '|' {_BEFORE}", "Begin the line's command with 'set -o pipefail;'."),
+    ";": (
+        f"its ';' {_BEFORE}",
+        "Join the line's commands with && instead of ';'. In a loop, put '|| exit' after the work.",
+    ),
+    "||": (
+        f"its '||' {_BEFORE}",
+        "Keep the failure: change 'work || other' to 'work || { other; exit 1; }'.",
+    ),
+    "if": (
+        "its 'if' hides a failure of the command that it tests",
+        "End the branch for a failure with 'exit 1'.",
+    ),
+    "&": (
+        "its '&' leaves the work in the background",
+        "Remove the '&'. Cron does not wait for one job before it starts another.",
+    ),
+    "&>": (
+        "its shell reads '&>' as '&', and leaves the work in the background",
+        "Write '> FILE 2>&1' instead of '&> FILE', or '>> FILE 2>&1' instead of '&>> FILE'.",
+    ),
+    "-E 0": (
+        "its 'flock -E 0' hides a lock that is never released",
+        "Write 'flock -E 75' instead. A run that finds an earlier one still going is then skipped.",
+    ),
+}
+
+
+class Doubt(NamedTuple):
+    """Why a run has no result, and what the user can do about that."""
+
+    reason: str
+    cure: str | None = None
+
+
+_RUN_PARTS = Doubt(
+    "this host's run-parts exits with 0 even if a script fails",
+    "Move each of your scripts out of the directory, and give it a crontab line of its own.",
+)
 
 
 def find_shell(line: CronLine) -> str:
-    """Return the path of the shell that runs a line."""
-    return os.path.realpath(line.settings.get("SHELL", "/bin/sh").replace("\0", ""))
+    """Return a line's ``SHELL``, which may be one of the watcher's scripts."""
+    return line.settings.get("SHELL", DEFAULT_SHELL).replace("\0", "")
+
+
+@lru_cache(maxsize=2_000)
+def find_meaning(command: str, shell: str) -> Meaning:
+    """Return what the statuses of a command mean under a ``SHELL`` on this host."""
+    return analyze(command, os.path.realpath(real_shell(shell)))
 
 
 def find_run_limit(line: CronLine) -> str:
     """Return how long a run may always take. A line with a lock expects to overlap."""
-    return "24h" if find_guard(line.command) == "lock" else MIN_RUN_LIMIT
+    has_lock = find_meaning(line.command, find_shell(line)).lock_status is not None
+    return "24h" if has_lock else MIN_RUN_LIMIT
 
 
-def describe_hiding(command: str) -> str:
+def describe_hiding(command: str, shell: str) -> str:
     """Return a clause to append if a command exits with 0 although its work has failed."""
-    operator = find_hiding_operator(command)
-    return operator and f"; a failure before its '{operator}' does not alert"
+    doubt = find_hiding(command, shell)
+    return f"; {doubt.reason}" if doubt else ""
+
+
+def find_hiding(command: str, shell: str) -> Doubt | None:
+    """Return why status 0 proves nothing. Without a shell, the command is a job of anacron."""
+    if (not shell or _calls_run_parts(command)) and _run_parts_hides_failures():
+        return _RUN_PARTS
+    if not (operator := find_meaning(command, shell).hidden_by):
+        return None
+    reason, cure = _HIDDEN[operator]
+    if operator == "|" and basename(os.path.realpath(real_shell(shell))) not in {"bash", "zsh"}:
+        bash = script_for("/bin/bash") if is_script(shell) else "/bin/bash"
+        cure = f"Put SHELL={bash} above the line, and begin its command with 'set -o pipefail;'."
+    return Doubt(reason, cure)
+
+
+def _calls_run_parts(command: str) -> bool:
+    """Whether a command calls ``run-parts``."""
+    return any(basename(word) == "run-parts" for word in command.split())
+
+
+def explain_no_result(shell: str) -> Doubt:
+    """Return why neither cron nor a script has logged the result of a line."""
+    if is_script(shell):
+        return Doubt(
+            "the script in its SHELL logged no result",
+            "If the job was not killed, run the watcher's installation again to repair the script.",
+        )
+    if is_selinux_enforcing():
+        cure = "Run the job from a systemd timer, whose results the watcher always sees."
+    elif can_use_script(shell):
+        cure = (
+            f"Put the line SHELL={script_for(shell)} above the job in its crontab, "
+            f"in place of SHELL={shell} if that is there."
+        )
+    else:
+        cure = (
+            "Run the watcher's installation again. It prints a SHELL line if root owns the shell."
+        )
+    return Doubt("this cron logs no results", cure)
+
+
+def find_missing_scripts(entries: Iterable[Entry]) -> list[str]:
+    """Return a problem for each crontab whose ``SHELL`` is a script that this host lacks."""
+    scripts = {(entry.place, entry.shell) for entry in entries if is_script(entry.shell)}
+    return [
+        f"{place}: cron cannot start its jobs, because its SHELL, {script}, is missing; "
+        "run the watcher's installation again"
+        for place, script in sorted(scripts)
+        if not os.access(script, os.X_OK)
+    ]
+
+
+def can_use_script(shell: str) -> bool:
+    """Whether a crontab with this ``SHELL`` may be told to name its script."""
+    is_installed = PLAIN_PATH.fullmatch(shell) and shutil.which(script_for(shell))
+    return bool(is_installed) and not is_selinux_enforcing()
+
+
+def is_selinux_enforcing() -> bool:
+    """SELinux may forbid cron to start the script, and the crontab would then run no job."""
+    with suppress(OSError):
+        return Path("/sys/fs/selinux/enforce").read_text() == "1"
+    return False
+
+
+def _run_parts_hides_failures() -> bool:
+    """Red Hat's is a shell script that always exits with 0. Debian's is a compiled program."""
+    with suppress(OSError), Path(shutil.which("run-parts") or "").open("rb") as program:
+        return program.read(2) == b"#!"
+    return False

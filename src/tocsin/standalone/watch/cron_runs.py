@@ -1,6 +1,8 @@
-"""The runs of crontab lines, from the messages of cron and anacron.
+"""The runs of crontab lines, from the messages of cron, anacron and the script for ``SHELL``.
 
-Cron logs no success. It is inferred from a start and an end without an error or a gap in between.
+A run begins only with cron's message, which has the process id of the job. The script's message
+has the same id, so a run counts once. Cron logs no success: without the script, it is inferred from
+a start and an end without an error or a gap in between.
 """
 
 from __future__ import annotations
@@ -8,41 +10,43 @@ from __future__ import annotations
 import os
 import re
 from collections.abc import Iterable, Iterator
+from pathlib import Path
 from typing import Any
 
 from tocsin.standalone.cron.refusals import find_uid
-from tocsin.standalone.cron.statuses import find_guard, runs_in_background
+from tocsin.standalone.cron.shells import is_script
+from tocsin.standalone.watch.cron_results import Doubt, explain_no_result, find_hiding, find_meaning
 from tocsin.standalone.watch.entries import Entry, Report
 from tocsin.standalone.watch.journal import Message, logged_at
-
-GUARD_SECONDS = 5
-"""A line that fails later than this has got past its leading guard."""
+from tocsin.standalone.watch.shell_script import IDENTIFIER, Result, parse_result, take_output
 
 LOST = "the journal has lost messages"
-_NOT_LOGGED = (
-    "this cron logs no results. To get them, write the line as "
-    "'/usr/local/bin/tocsin exec --monitor NAME --cron SCHEDULE -- COMMAND', or on Debian and "
-    "Ubuntu run 'tocsin watch host --cron-logging'"
-)
-_GUARDED = (
-    "exit status 1 can come from the line's guard or from its work. To alert on it, run "
-    "'tocsin watch host --strict-guards'"
-)
 
-_COMMAND = re.compile(r"\((\S+)\) (CMD|END) \((?:\[(\d+)\] )?(.*?)\)?", re.DOTALL)
+REORDERING = 1
+"""Seconds within which the messages of two processes may be logged in the wrong order."""
+
+_COMMAND = re.compile(r"\((\S+)\) (CMD|END|CMDEND) \((?:\[(\d+)\] )?(.*?)\)?", re.DOTALL)
 _ERROR = re.compile(r"\(CRON\) error \(grandchild #(\d+) \D+? (status|signal) (\d+)")
 _ANACRON = re.compile(r"Job `(\S+)' (started|terminated)(.*)")
+_MAX_PID = 2**22
+_MAX_EARLY_RESULTS = 100
+
+Run = dict[str, Any]
+"""It is saved as JSON, and may come from an older watcher, which knew fewer keys."""
 
 
 class CronRuns:
     """Pairs the messages of each run. ``running`` is saved with the position in the journal."""
 
-    def __init__(self, running: dict[str, dict[str, Any]], *, strict_guards: bool) -> None:
+    def __init__(self, running: dict[str, Run], *, strict_guards: bool, output: bool) -> None:
         self.running = running
         self.logs_results = False
-        self._strict_guards = strict_guards
+        self.logs_ends = False
+        """Cronie logs when a run ends, but not how."""
+        self._strict_guards, self._output = strict_guards, output
         self._lines: dict[tuple[str, bytes], list[Entry]] = {}
         self._former_lines = self._lines
+        self._early_results: dict[tuple[str, str], tuple[Result, float]] = {}
 
     def set_entries(self, entries: Iterable[Entry]) -> None:
         """Replace the watched lines. Cron's log cannot separate twins, so they share their runs."""
@@ -54,21 +58,26 @@ class CronRuns:
         """Yield the reports for a message. Any user can log under cron's name."""
         text, at, is_root = message.get("MESSAGE", ""), logged_at(message), message["_UID"] == "0"
         process = f"{message['_BOOT_ID']}-{message['_PID']}"
-        if logged := _COMMAND.fullmatch(text):
+        if message.get("SYSLOG_IDENTIFIER") == IDENTIFIER:
+            yield from self._read_result(message)
+        elif logged := _COMMAND.fullmatch(text):
             user, event, child, command = logged.groups()
             run_id = f"{process}-{child or int(at)}"
             if event == "END":
                 yield from self._finish(run_id, at) if is_root else ()
             elif is_root or message["_UID"] == str(find_uid(user)):
-                yield from self._start(run_id, user, command, message)
-                if not (is_root and child and self.logs_results):
-                    yield from self.abandon(run_id, at, _NOT_LOGGED)
+                twins = self._find_entries(user, command)
+                if event == "CMDEND":
+                    yield from self._read_end(twins, message)
+                elif twins:
+                    yield from self._read_start(run_id, twins, child, message)
         elif is_root and (error := _ERROR.match(text)):
             self.running.get(f"{process}-{error[1]}", {})[error[2]] = int(error[3])
         elif is_root and (job := _ANACRON.match(text)):
             run_id = f"{process}-{job[1]}"
             if job[2] == "started":
-                yield from self._start(run_id, "root", job[1], message)
+                if twins := self._find_entries("root", job[1]):
+                    yield from self._start(run_id, twins, message)
                 return
             if cause := re.search(r"(status|signal):? (\d+)|abnormally", job[3]):
                 self.running.get(run_id, {})[cause[1] or "status"] = int(cause[2] or 1)
@@ -84,51 +93,129 @@ class CronRuns:
         for run in self.running.values():
             run["doubt"] = LOST
 
-    def abandon(self, run_id: str, at: float, reason: str) -> Iterator[Report]:
-        """End a run whose end will not be logged."""
-        self.running.get(run_id, {})["doubt"] = reason
+    def abandon(self, run_id: str, at: float, boot: str) -> Iterator[Report]:
+        """End a run whose result will not be logged. ``boot`` is the present one."""
+        if run := self.running.get(run_id):
+            if run["boot"] != boot:
+                run["unlogged"] = Doubt("the host restarted before its end was logged")
+            run["doubt"] = run["doubt"] or "its end is not in the journal"
         return self._finish(run_id, at)
 
-    def _start(self, run_id: str, user: str, command: str, message: Message) -> Iterator[Report]:
-        line, at = (user, _as_logged(command)), logged_at(message)
-        if not (twins := self._lines.get(line) or self._former_lines.get(line)):
+    def _find_entries(self, user: str, command: str) -> list[Entry]:
+        line = (user, _as_logged(command))
+        return self._lines.get(line) or self._former_lines.get(line) or []
+
+    def _read_start(
+        self, run_id: str, twins: list[Entry], child: str | None, message: Message
+    ) -> Iterator[Report]:
+        """With ``-L 15``, the job's parent logs the start, and names the job as its ``child``."""
+        yield from self._start(run_id, twins, message)
+        run, at = self.running[run_id], logged_at(message)
+        run["job"], run["uid"] = child or message["_PID"], str(find_uid(twins[0].user))
+        shell = next((twin.shell for twin in twins if is_script(twin.shell)), twins[0].shell)
+        run["has_script"] = is_script(shell)
+        if not (child and self.logs_results and message["_UID"] == "0"):
+            run["unlogged"] = explain_no_result(shell)
+        early = self._early_results.get((run["uid"], run["job"]))
+        if early and abs(at - early[1]) < REORDERING:
+            yield from self._apply_result(run_id, early[0], at)
+        elif "unlogged" in run and not (run["has_script"] or self.logs_ends):
+            yield from self._finish(run_id, at)
+
+    def _read_end(self, twins: list[Entry], message: Message) -> Iterator[Report]:
+        """Cronie's message has only the process id of the job's parent, which is a little lower."""
+        keys, parent = [entry.key for entry in twins], int(message["_PID"])
+        distances = {
+            run_id: (int(run["pid"]) - parent) % _MAX_PID
+            for run_id, run in self.running.items()
+            if (run["keys"], run["boot"]) == (keys, message["_BOOT_ID"])
+            and not (run.get("has_script") or Path("/proc", run["pid"]).exists())
+        }
+        if distances:
+            yield from self._finish(min(distances, key=distances.__getitem__), logged_at(message))
+
+    def _read_result(self, message: Message) -> Iterator[Report]:
+        """The journal knows the sender's user id, so a user can end only that user's runs."""
+        if not (result := parse_result(message.get("MESSAGE", ""))):
             return
-        keys = [entry.key for entry in twins]
-        in_background = runs_in_background(command, twins[0].shell)
-        guard = "" if self._strict_guards else find_guard(command)
-        earlier = (other for other, run in self.running.items() if run["keys"] == keys)
-        self.running[run_id] = {
+        uid, at = message["_UID"], logged_at(message)
+        for run_id, run in reversed(self.running.items()):
+            if (run.get("uid"), run.get("job"), run["boot"]) == (
+                uid,
+                result.pid,
+                message["_BOOT_ID"],
+            ):
+                yield from self._apply_result(run_id, result, at)
+                return
+        # With -L 15, a short job may end before cron has logged its start.
+        self._early_results[uid, result.pid] = (result, at)
+        if len(self._early_results) > _MAX_EARLY_RESULTS:  # Its line is not watched.
+            owner, _ = oldest = next(iter(self._early_results))
+            take_output(self._early_results.pop(oldest)[0].output, int(owner))
+
+    def _apply_result(self, run_id: str, result: Result, at: float) -> Iterator[Report]:
+        run = self.running[run_id]
+        run.update(status=result.status, doubt="", unlogged=None)
+        output = take_output(result.output, int(run["uid"]))
+        return self._finish(run_id, at, output if self._output else "")
+
+    def _start(self, run_id: str, twins: list[Entry], message: Message) -> Iterator[Report]:
+        keys, at = [entry.key for entry in twins], logged_at(message)
+        command, shell = twins[0].command, twins[0].shell
+        meaning = find_meaning(command, shell)
+        run = self.running[run_id] = {
             "keys": keys,
             "at": at,
             "boot": message["_BOOT_ID"],
             "pid": message["_PID"],
-            "guard": guard,
-            "locked": guard == "lock" and next(earlier, ""),
-            "doubt": "its & leaves the work in the background" if in_background else "",
+            "guard": meaning.guard,
+            "lock_status": meaning.lock_status,
+            "hidden": find_hiding(command, shell),
+            "doubt": "",
         }
+        run["locked"] = self._has_earlier_run(run)
         yield from (Report(key, "started", run_id, at) for key in keys)
 
-    def _finish(self, run_id: str, at: float) -> Iterator[Report]:
-        if run := self.running.pop(run_id, None):
-            status, error = _judge(run, at, is_still_locked=run["locked"] in self.running)
-            code = run.get("status") if status == "failed" else None
-            reason = "locked" if status == "skipped" else None
-            for key in run["keys"]:
-                yield Report(key, status, run_id, at, error, code, skip_reason=reason)
-
-
-def _judge(run: dict[str, Any], at: float, *, is_still_locked: bool) -> tuple[str, str | None]:
-    if "signal" in run:
-        return "failed", f"killed by signal {run['signal']}"
-    if "status" not in run:
-        return ("ended", run["doubt"]) if run["doubt"] else ("succeeded", None)
-    # A line may sleep before it tries its lock.
-    is_in_time = is_still_locked or run["guard"] == "search" or at - run["at"] < GUARD_SECONDS
-    if run["status"] == 1 and run["guard"] and is_in_time:
-        return (
-            ("skipped", "an earlier run holds its lock") if run["locked"] else ("ended", _GUARDED)
+    def _has_earlier_run(self, run: Run) -> bool:
+        return any(
+            (other["keys"], other["boot"]) == (run["keys"], run["boot"]) and other["at"] < run["at"]
+            for other in self.running.values()
         )
-    return "failed", f"exit status {run['status']}"
+
+    def _finish(self, run_id: str, at: float, output: str = "") -> Iterator[Report]:
+        if not (run := self.running.pop(run_id, None)):
+            return
+        # The earlier run may have ended between this one's attempt to lock and its message.
+        was_locked = run.get("locked") and at - run["at"] < REORDERING
+        is_locked = bool(was_locked or self._has_earlier_run(run))
+        report = self._judge(run, Report("", "", run_id, at), is_locked=is_locked)
+        if report.exit_status:
+            report = report._replace(message=output or None)
+        yield from (report._replace(key=key) for key in run["keys"])
+
+    def _judge(self, run: Run, end: Report, *, is_locked: bool) -> Report:
+        """``is_locked`` says that an earlier run of the line is still going."""
+        status = run.get("status", 0)
+        if "signal" in run:
+            return end._replace(status="failed", error=f"killed by signal {run['signal']}")
+        doubt = run.get("unlogged") or (run["doubt"] and Doubt(run["doubt"]))
+        if (
+            is_locked
+            and status == run.get("lock_status", 1 if run["guard"] == "lock" else None)
+            and (status or not doubt)
+        ):
+            error = "an earlier run holds its lock"
+            return end._replace(status="skipped", error=error, skip_reason="locked")
+        if status == 1 and run["guard"] and not self._strict_guards:
+            return end._replace(status="ended", exit_status=1, guarded=True)
+        if status:
+            return end._replace(status="failed", error=f"exit status {status}", exit_status=status)
+        doubts = [Doubt(*found) for found in (doubt, run.get("hidden")) if found]
+        if not doubts:
+            return end._replace(status="succeeded")
+        reason = ", and ".join(doubt.reason for doubt in doubts)
+        cure = next(filter(None, (doubt.cure for doubt in doubts)), None)
+        return end._replace(status="ended", error=reason, hint=cure)
 
 
 def _as_logged(command: str) -> bytes:

@@ -23,6 +23,7 @@ class Entry(NamedTuple):
     command: str = ""
     """What the journal calls it: a line's command, anacron's job or a timer's service."""
     shell: str = ""
+    """A line's ``SHELL``."""
 
 
 class Report(NamedTuple):

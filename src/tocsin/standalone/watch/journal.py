@@ -7,16 +7,19 @@ import os
 import subprocess
 import tempfile
 from collections.abc import Iterator, Mapping
+from pathlib import Path
 
 from tocsin.standalone.runner.failure import Failed
+from tocsin.standalone.watch.shell_script import IDENTIFIER
 
 Message = Mapping[str, str]
 
 DROPPED = "a596d6fe7bfa4994828e72309e95d61e"
 """The id of the notice that a service has exceeded the journal's rate limit."""
 
+_SENDERS = ("CRON", "/USR/SBIN/CRON", "CROND", "anacron", IDENTIFIER)
 _MATCHES = (
-    *(f"SYSLOG_IDENTIFIER={name}" for name in ("CRON", "/USR/SBIN/CRON", "CROND", "anacron")),
+    *(f"SYSLOG_IDENTIFIER={name}" for name in _SENDERS),
     *("+", "_PID=1", "_UID=0"),
     *("+", f"MESSAGE_ID={DROPPED}", "_TRANSPORT=driver"),
 )
@@ -34,10 +37,18 @@ def read_messages(cursor: str, since: float) -> Iterator[Message]:
     with tempfile.TemporaryFile(dir="/run") as errors:
         with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=errors) as reader:  # noqa: S603
             for line in reader.stdout or ():
+                if not line.endswith(b"\n"):  # Stopping the service has also killed journalctl.
+                    break
                 yield {name: _to_text(value) for name, value in json.loads(line).items()}
         errors.seek(0)
-        if reader.returncode and (reason := os.fsdecode(errors.read(500))):
+        reason = os.fsdecode(errors.read(500)) or "journalctl was killed" * (reader.returncode < 0)
+        if reader.returncode and reason:
             raise Failed(f"the journal cannot be read: {reason}")
+
+
+def current_boot() -> str:
+    """Return the journal's id of the present boot."""
+    return Path("/proc/sys/kernel/random/boot_id").read_text().strip().replace("-", "")
 
 
 def logged_at(message: Message) -> float:

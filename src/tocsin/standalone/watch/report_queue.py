@@ -80,6 +80,11 @@ class ReportQueue(Generic[R]):
         self._ready.extendleft(reversed(self.held))
         self.held, self._round, self._refusals = [], Round(), {}
 
+    def hold_all(self, now: float) -> None:
+        """Set everything aside, so that ``held`` has all that a restart must not lose."""
+        self.held += [(report, since or now) for report, since in self._ready]
+        self._ready.clear()
+
     def flush(self, now: float) -> Refusal | None:
         """Send what is ready. If all reports must wait, stop and return why."""
         while self._ready:

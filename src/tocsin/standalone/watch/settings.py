@@ -23,6 +23,7 @@ UNIT_TEXT = """\
 Description=Tocsin watcher
 Wants=network-online.target
 After=network-online.target nss-user-lookup.target timers.target cron.service crond.service
+After=cronie.service
 StartLimitIntervalSec=0
 
 [Service]

@@ -14,6 +14,7 @@ from typing import Any
 from tocsin.client.naming import Namings
 from tocsin.client.resending import LOSS_SHOWN_FOR
 from tocsin.files import write_private_file
+from tocsin.standalone.cron.crontabs import is_cronie
 from tocsin.standalone.runner.failure import Failed, run_program
 from tocsin.standalone.runner.log import log
 from tocsin.standalone.runner.server import Refused, Unavailable
@@ -21,9 +22,10 @@ from tocsin.standalone.runner.service import record_connection
 from tocsin.standalone.units import RUN_PROPERTIES, find_failure, show_units
 from tocsin.standalone.watch.cron_entries import CronEntries
 from tocsin.standalone.watch.cron_logging import RESULTS, STARTS, find_log_level
+from tocsin.standalone.watch.cron_results import find_missing_scripts
 from tocsin.standalone.watch.cron_runs import LOST, CronRuns
 from tocsin.standalone.watch.entries import Entry, Report
-from tocsin.standalone.watch.journal import Message, logged_at, read_messages
+from tocsin.standalone.watch.journal import Message, current_boot, logged_at, read_messages
 from tocsin.standalone.watch.report_queue import ReportQueue
 from tocsin.standalone.watch.server import SourceClient, format_time
 from tocsin.standalone.watch.settings import STATE, Settings, load_state, matches
@@ -33,6 +35,10 @@ from tocsin.standalone.watch.unit_runs import UnitRuns
 INTERVAL = 15
 TIMERS_INTERVAL = 600
 """Seconds. Timers are also read after systemd has logged a change."""
+STOP_ATTEMPTS = 5
+"""For a moment after SIGTERM, systemd also kills each program that the watcher starts."""
+MAX_SAVED_REPORTS = 5_000
+"""A watcher that stops during an outage of the server leaves further ones in the journal."""
 
 
 class Watcher:
@@ -42,7 +48,12 @@ class Watcher:
         self._settings, self._client = settings, SourceClient(settings)
         self._state = state = {"cursor": "", "at": time.time(), "level": STARTS, **load_state()}
         self._crontabs = CronEntries(settings, state.setdefault("keys", {}))
-        self._cron = CronRuns(state.setdefault("cron", {}), strict_guards=settings.strict_guards)
+        self._cron = CronRuns(
+            state.setdefault("cron", {}),
+            strict_guards=settings.strict_guards,
+            output=settings.output,
+        )
+        self._cron.logs_ends = is_cronie()
         self._units = UnitRuns(state.setdefault("units", {}))
         held = ((Report(*fields), since) for fields, since in state.get("held", ()))
         self._reports = ReportQueue(settings.name, self._client.send_report, self._note_loss, held)
@@ -52,12 +63,13 @@ class Watcher:
         self._last_runs: dict[str, dict[str, Any]] = {}
         self._timers_due = self._trouble_until = 0.0
         self._trouble = self._logged = self._saved = ""
-        self._has_gap = False
+        self._has_gap = state.get("has_gap", False)
+        self._is_stopping = False
 
     def run(self) -> None:
-        """Take a step at each interval."""
-        signal.signal(signal.SIGTERM, signal.SIG_DFL)
-        while True:
+        """Take a step at each interval, until SIGTERM."""
+        signal.signal(signal.SIGTERM, self._stop)
+        while not self._is_stopping:
             began = time.monotonic()
             try:
                 self._step()
@@ -65,10 +77,34 @@ class Watcher:
             except (Unavailable, Refused) as error:
                 self._log(str(error))
             except (Failed, OSError) as error:  # The source's silence holds its deadlines.
-                self._log(str(error))
-                with suppress(Unavailable, Refused):
-                    self._client.put(error=str(error))
-            time.sleep(max(1, began + INTERVAL - time.monotonic()))
+                self._report_error(str(error))
+            self._sleep(max(1, began + INTERVAL - time.monotonic()))
+        self._save_last_runs()
+
+    def _save_last_runs(self) -> None:
+        """Keep them for the next start, because a journal in memory does not survive a reboot."""
+        for _ in range(STOP_ATTEMPTS):
+            with suppress(Failed, OSError):
+                self._read_crontabs()
+                self._read_timers()
+                self._read_journal()
+                break
+            time.sleep(0.2)
+        self._save()
+
+    def _stop(self, *_: object) -> None:
+        self._is_stopping = True
+
+    def _sleep(self, seconds: float) -> None:
+        until = time.monotonic() + seconds
+        while not self._is_stopping and time.monotonic() < until:
+            time.sleep(0.25)
+
+    def _report_error(self, error: str) -> None:
+        if not self._is_stopping:  # The signal has also reached the programs that a step runs.
+            self._log(error)
+            with suppress(Unavailable, Refused):
+                self._client.put(error=error)
 
     def _step(self) -> None:
         self._reports.retry_held()
@@ -78,8 +114,10 @@ class Watcher:
         read_at, vanished = time.time(), self._find_vanished_runs()
         self._read_journal()
         self._read_timers()
+        if self._is_stopping:
+            return
         for run_id in vanished:
-            self._send(self._cron.abandon(run_id, read_at, "its end is not in the journal"))
+            self._send(self._cron.abandon(run_id, read_at, current_boot()))
         services = show_units(self._units.list_unsettled(), RUN_PROPERTIES)
         self._send(self._units.settle(services, read_at))
         entries = [*self._lines, *self._timers]
@@ -88,7 +126,7 @@ class Watcher:
             self._send(Report(entry.key, "ended", "", read_at, LOST) for entry in scheduled)
             self._has_gap = False
         self._save()
-        if self._reports.is_catching_up:
+        if self._reports.is_catching_up or self._is_stopping:
             self._log(self._reports.problem)
             return
         self._namings.step([*self._cron.list_live(), *self._units.list_live()], time.monotonic())
@@ -113,10 +151,11 @@ class Watcher:
         if (level := find_log_level()) is not None:
             self._state["level"] = level
         self._cron.logs_results = self._state["level"] == RESULTS
+        problems = [*self._crontabs.problems, *find_missing_scripts(lines)]
         if not lines or (level or 0) & STARTS:
-            return [*self._crontabs.problems]
+            return problems
         cause = "cron is not running" if level is None else f"cron logs no starts with -L {level}"
-        return [cause, *self._crontabs.problems]
+        return [cause, *problems]
 
     def _read_timers(self) -> None:
         if time.monotonic() < self._timers_due:
@@ -134,9 +173,9 @@ class Watcher:
 
     def _find_vanished_runs(self) -> list[str]:
         """Return the runs whose process was gone at the last step too, so its messages are in."""
-        boot, vanished = Path("/proc/sys/kernel/random/boot_id").read_text(), []
+        boot, vanished = current_boot(), []
         for run_id, run in self._cron.running.items():
-            if run.get("gone") or run["boot"] != boot.strip().replace("-", ""):
+            if run.get("gone") or run["boot"] != boot:
                 vanished.append(run_id)
             run["gone"] = not Path("/proc", run["pid"]).exists()
         return vanished
@@ -145,11 +184,16 @@ class Watcher:
         state = self._state
         messages = read_messages(state["cursor"], state["at"])
         if state["cursor"] and next(messages, {}).get("__CURSOR") != state["cursor"]:
-            self._note_gap()
+            # The last watcher read an earlier boot to its end, and nothing ran while the host was
+            # off. To call that a gap would excuse the runs that it missed.
+            if f"b={current_boot()}" in state["cursor"]:
+                self._note_gap()
             state["cursor"], messages = "", read_messages("", state["at"])
         for message in messages:
             self._read_message(message)
             state["cursor"], state["at"] = message["__CURSOR"], logged_at(message)
+            if self._is_stopping and len(self._reports.held) >= MAX_SAVED_REPORTS:
+                return
 
     def _read_message(self, message: Message) -> None:
         text = message.get("MESSAGE", "")
@@ -172,9 +216,11 @@ class Watcher:
     def _send(self, reports: Iterable[Report]) -> None:
         """Send reports, and wait out an outage. The journal keeps what happens meanwhile."""
         self._reports.add(map(self._add_output, reports))
-        while refusal := self._reports.flush(time.time()):
+        while not self._is_stopping and (refusal := self._reports.flush(time.time())):
             self._log(str(refusal))
-            time.sleep(INTERVAL / 3)
+            self._sleep(INTERVAL / 3)
+        if self._is_stopping:
+            self._reports.hold_all(time.time())
 
     def _add_output(self, report: Report) -> Report:
         if self._settings.output and report.status == "failed" and report.key.endswith(".timer"):
@@ -187,6 +233,7 @@ class Watcher:
     def _save(self) -> None:
         # The cursor has passed these reports, so the journal would not bring them back.
         self._state["held"] = self._reports.held
+        self._state["has_gap"] = self._has_gap
         if (text := json.dumps(self._state)) != self._saved:
             try:
                 write_private_file(STATE, text.encode())

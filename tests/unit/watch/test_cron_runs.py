@@ -1,0 +1,150 @@
+"""What the watcher makes of the messages about a run. tests/hosts has real crons."""
+
+import json
+
+import pytest
+
+from tocsin.standalone.watch import cron_results
+from tocsin.standalone.watch.cron_runs import CronRuns
+from tocsin.standalone.watch.entries import Entry
+
+START, END = "(root) CMD ([8] {})", "(root) END ([8] {})"
+EARLIER, EARLIER_END = "(root) CMD ([5] {})", "(root) END ([5] {})"
+PLAIN_START, CRONIE_END = "(root) CMD ({})", "(root) CMDEND ({})"
+EXIT_1 = "(CRON) error (grandchild #8 failed with exit status 1)"
+EXIT_75 = "(CRON) error (grandchild #8 failed with exit status 75)"
+LOCKED = "flock -n /run/lock work"
+SCRIPT = "/usr/local/lib/tocsin/bin/dash"
+NO_PROCESS = 2**22 - 100
+
+
+def replay(command, events, *, shell="/bin/dash", cron="-L 15", strict=False):
+    """Return the reports. An event is a message, or changes who logs the next ones, and when."""
+    runs, reports = CronRuns({}, strict_guards=strict, output=False), []
+    runs.set_entries([Entry("key", "", user="root", command=command, shell=shell)])
+    runs.logs_results, runs.logs_ends = cron == "-L 15", cron == "cronie"
+    fields, now = {"_BOOT_ID": "b", "_PID": "8", "_UID": "0"}, 10**9
+    for event in events:
+        now += 60_000_000 if event == "later" else 1
+        if event == "gap":
+            runs.note_gap()
+        elif event == "user":
+            fields["_UID"] = "1000"
+        elif isinstance(event, int):
+            fields["_PID"] = str(NO_PROCESS + event)
+        else:
+            sender = "tocsin-shell" if event.startswith("pid=") else "CRON"
+            message = {"MESSAGE": event.format(command), "SYSLOG_IDENTIFIER": sender}
+            reports += runs.read(fields | message | {"__REALTIME_TIMESTAMP": str(now)})
+        runs.running = json.loads(json.dumps(runs.running))  # The watcher may restart at any time.
+    return reports
+
+
+def outcome(report):
+    return "guarded" if report.guarded else report.skip_reason or report.status
+
+
+@pytest.mark.parametrize(
+    ("command", "events", "expected"),
+    [
+        ("work", [START, END], "succeeded"),
+        ("work", [START, EXIT_1, END], "failed"),
+        ("work", [START, "gap", END], "ended"),
+        ("work", [START, "gap", EXIT_1, END], "failed"),
+        ("work", [START, "(CRON) error (grandchild #9 terminated by signal 13)", END], "succeeded"),
+        ("work", [START, "(CRON) error (grandchild #8 terminated by signal 9)", END], "failed"),
+        ("work", [PLAIN_START], "ended"),
+        ("work", ["user", START, END], None),
+        ("work", [START, "user", END], "started"),
+        ("work &>log", [START, END], "ended"),
+        ("dump | gzip", [START, END], "ended"),
+        ("dump | gzip", [START, EXIT_1, END], "failed"),
+        (LOCKED, [START, EXIT_1, END], "guarded"),
+        (LOCKED, [START, "later", EXIT_1, END], "guarded"),
+        (LOCKED, [START, EXIT_75, END], "failed"),
+        (LOCKED, [EARLIER, START, EXIT_1, END], "locked"),
+        (LOCKED, [EARLIER, START, EARLIER_END, EXIT_1, END], "locked"),
+        (LOCKED, [EARLIER, START, "later", EXIT_1, END], "locked"),
+        (LOCKED, [EARLIER, START, "later", EARLIER_END, EXIT_1, END], "guarded"),
+        (LOCKED, [START, EARLIER, EXIT_1, END], "guarded"),
+        ("flock -n -E 75 lock work", [EARLIER, START, EXIT_75, END], "locked"),
+        ("flock -n -E 75 lock work", [START, EXIT_75, END], "failed"),
+        ("flock -n -E 75 lock work", [START, EXIT_1, END], "failed"),
+        ("flock -n -E 0 lock work", [EARLIER, START, END], "locked"),
+        ("flock -n -E 0 lock work", [START, END], "ended"),
+        ("[ -f x ] && work", [EARLIER, START, EXIT_1, END], "guarded"),
+        ("work", [EARLIER, START, EXIT_1, END], "failed"),
+        ("cron.daily", ["Job `{}' started", "Job `{}' terminated"], "succeeded"),
+        ("cron.daily", ["Job `{}' started", "Job `{}' terminated (exit status: 1)"], "failed"),
+    ],
+)
+def test_a_success_needs_evidence(command, events, expected):
+    assert [None, *map(outcome, replay(command, events))][-1] == expected
+
+
+def test_strict_guards_make_status_1_a_failure_but_not_a_run_behind_its_lock():
+    assert outcome(replay(LOCKED, [START, EXIT_1, END], strict=True)[-1]) == "failed"
+    assert outcome(replay(LOCKED, [EARLIER, START, EXIT_1, END], strict=True)[-1]) == "locked"
+
+
+@pytest.mark.parametrize(
+    ("cron", "events", "expected"),
+    [
+        ("-L 15", [START, "pid=8 status=1", EXIT_1, END], "failed"),
+        ("-L 15", [START, "gap", "pid=8 status=0", END], "succeeded"),
+        ("-L 15", ["pid=8 status=0", START, END], "succeeded"),
+        ("-L 15", [START, EXIT_1, END], "failed"),
+        ("-L 1", [PLAIN_START, "pid=8 status=0"], "succeeded"),
+        ("-L 1", ["pid=8 status=0", "later", PLAIN_START, "pid=8 status=3"], "failed"),
+        ("cronie", [PLAIN_START, "pid=8 status=3", CRONIE_END], "failed"),
+    ],
+)
+def test_a_run_under_the_script_counts_once(cron, events, expected):
+    reports = replay("work", events, shell=SCRIPT, cron=cron)
+    assert [report.status for report in reports] == ["started", expected]
+
+
+@pytest.mark.parametrize(
+    "events",
+    [["user", "pid=8 status=0"], ["pid=9 status=0"], ["pid=8 status=0 output=../../etc/shadow"]],
+)
+def test_only_the_user_of_a_run_can_report_its_result(events):
+    reports = replay("work", [PLAIN_START, *events], shell=SCRIPT, cron="-L 1")
+    assert [report.status for report in reports] == ["started"]
+
+
+def test_under_cronie_a_hung_run_stays_open_while_a_later_one_ends():
+    events = [11, PLAIN_START, "later", 21, PLAIN_START, 20, CRONIE_END]
+    _, second, end = replay("work", events, cron="cronie")
+    assert (end.run, end.status, end.error) == (second.run, "ended", "this cron logs no results")
+
+
+@pytest.mark.parametrize(
+    ("command", "shell", "events"),
+    [
+        ("cron.daily", "", ["Job `{}' started", "Job `{}' terminated"]),
+        ("cd / && run-parts /etc/cron.daily", "/bin/sh", [START, END]),
+    ],
+)
+def test_red_hats_run_parts_proves_nothing(tmp_path, monkeypatch, command, shell, events):
+    (tmp_path / "run-parts").write_text("#!/bin/bash\n")
+    (tmp_path / "run-parts").chmod(0o755)
+    monkeypatch.setenv("PATH", str(tmp_path))
+    end = replay(command, events, shell=shell)[-1]
+    assert (end.status, "run-parts exits with 0" in end.error) == ("ended", True)
+
+
+@pytest.mark.parametrize(
+    ("is_installed", "is_enforcing", "advice"),
+    [
+        (True, False, "Put the line SHELL=/usr/local/lib/tocsin/bin/dash above"),
+        (False, False, "Run the watcher's installation again"),
+        (True, True, "Run the job from a systemd timer"),
+    ],
+)
+def test_the_script_is_offered_only_where_cron_can_start_it(
+    monkeypatch, is_installed, is_enforcing, advice
+):
+    monkeypatch.setattr(cron_results.shutil, "which", lambda path: path * is_installed)
+    monkeypatch.setattr(cron_results, "is_selinux_enforcing", lambda: is_enforcing)
+    assert replay("work", [PLAIN_START], cron="-L 1")[-1].hint.startswith(advice)
