@@ -12,3 +12,11 @@ def test_a_source_is_listed_shown_and_deleted_with_its_monitors(shell, server):
     assert "shop: sun (enabled)" in shell.run("monitors", "show", "shop.sun")
     assert shell.run("sources", "delete", "shop") == "deleted shop\n"
     assert "shop.sun" not in shell.run("monitors", "list")
+
+
+def test_sources_in_trouble_are_listed_first(shell, server):
+    headers = {"Tocsin-Namespace": os.environ["TOCSIN_NAMESPACE"]}
+    for name, fields in (("a", {"retired": True}), ("b", {"entries": [{"key": "x"}]})):
+        body = {"kind": "host", "instance": "a", **fields}
+        server.client.put(f"/api/v1/sources/{name}", json=body, headers=headers).raise_for_status()
+    assert [line[0] for line in shell.run("sources", "list").splitlines()[1:]] == ["b", "a"]

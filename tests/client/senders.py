@@ -140,10 +140,10 @@ class Host:
         self._clock = SkippingClock(monkeypatch, watcher)
         machine = folder / "machine-id"
         machine.write_text("machine")
-        monkeypatch.setattr("tocsin.standalone.watch.server.Path", lambda _: machine)
+        monkeypatch.setattr("tocsin.standalone.watch.identity.Path", lambda _: machine)
         monkeypatch.setattr("tocsin.standalone.watch.settings.STATE", folder / "state.json")
         monkeypatch.setattr(watcher, "STATE", folder / "state.json")
-        monkeypatch.setattr(watcher, "read_timers", lambda _: [])
+        monkeypatch.setattr(watcher, "read_timers", lambda *_: [])
         monkeypatch.setattr(watcher, "find_log_level", lambda: watcher.RESULTS)
         monkeypatch.setattr(watcher.CronEntries, "read", self._list_lines)
         monkeypatch.setattr(watcher.Watcher, "_read_journal", lambda _: self._read_journal())

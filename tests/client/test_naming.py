@@ -106,7 +106,7 @@ async def test_a_monitored_function_says_why_it_did_no_work(node, admin, reason)
 def test_a_server_of_version_0_5_gets_skips_without_their_reason(tmp_path, monkeypatch):
     machine = tmp_path / "machine-id"
     machine.write_text("machine")
-    monkeypatch.setattr("tocsin.standalone.watch.server.Path", lambda _: machine)
+    monkeypatch.setattr("tocsin.standalone.watch.identity.Path", lambda _: machine)
     node = Tocsin(tmp_path, env=released_code("0037", tmp_path))
     try:
         node.start()
@@ -116,6 +116,9 @@ def test_a_server_of_version_0_5_gets_skips_without_their_reason(tmp_path, monke
             Run(client, "web", "task", "1", environment="", part="").skip(Skipped.LOCKED)
             watcher = SourceClient(Settings(name="web", servers=[url], key=KEY))
             assert not watcher.send_report(Report("line", "skipped", "1", 1, skip_reason="locked"))
+            assert not watcher.send_report(
+                Report("line", "ended", "3", 1, guarded=True, hint="Do.")
+            )
             assert "accept_unproven" not in watcher.name_run(("line", "2"))
             watcher._connections[0].close()
             for name in ("function", "task", "line"):

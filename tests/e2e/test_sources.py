@@ -21,6 +21,7 @@ def test_monitors_are_grouped_by_source_with_its_status(visit, node):
         {"key": "sunrise", "enabled": False, "problem": "solar schedules cannot be translated"},
         error="cannot watch /api/v1/events: 403 events is forbidden",
     )
+    send("archive", "10m", retired=True)
     node.post("/monitors", {"name": "backup"})
     look = visit()
     page = look.open("/monitors")
@@ -29,6 +30,8 @@ def test_monitors_are_grouped_by_source_with_its_status(visit, node):
     expect(rows).to_have_count(4)
     expect(shop).to_contain_text("Online")
     expect(shop).to_contain_text("1 new1 paused")
+    expect(groups.locator("strong").nth(2)).to_have_text("archive")
+    expect(groups.get_by_role("button", name="archive")).to_contain_text("Retired")
 
     shop.click()
     expect(rows).to_contain_text(["Close books", "disabled in its scheduler"])
@@ -48,3 +51,23 @@ def test_monitors_are_grouped_by_source_with_its_status(visit, node):
     page.get_by_role("button", name="Save").click()
     expect(page.get_by_text("legacy, which sets schedule")).to_be_visible()
     assert node.get("/monitors/legacy.purge")["title"] == "Purge"
+
+
+def test_a_watched_lines_page_offers_status_1_and_no_ping_snippets(visit, node):
+    entries = [{"key": "root.pay", "schedule": {"every": "1h"}}]
+    body = {"kind": "host", "instance": "a", "interval": "10m", "entries": entries}
+    node.client.put("/api/v1/sources/web-1", json=body).raise_for_status()
+    report = {"status": "ended", "run": "1", "exit_status": 1, "guarded": True}
+    node.client.post("/api/v1/monitors/web-1.root.pay/reports", json=report).raise_for_status()
+    look = visit()
+    page = look.open("/monitors/web-1.root.pay")
+    state = page.locator("[data-run=ended] > .state")
+    expect(state).to_have_text("Result unknown")
+    assert state.evaluate("label => label.scrollWidth <= label.clientWidth")
+    expect(page.get_by_role("button", name="Status 1 is normal here")).to_be_visible()
+    expect(page.get_by_text("curl")).to_have_count(0)
+
+    look.open(f"/incidents/{node.get('/incidents')['items'][0]['id']}")
+    page.get_by_role("button", name="Status 1 is normal here").click()
+    expect(page.get_by_text("Status 1 counts as skipped for 1 monitor")).to_be_visible()
+    assert node.get("/monitors/web-1.root.pay")["accept_status_1"]

@@ -126,6 +126,7 @@ EXAMPLES = {
     ("rule", "when.kinds=component"): {"when": {"kinds": ["component"]}},
     ("silence", "when.kinds=component"): {"when": {"kinds": ["component"]}},
     ("source", "complete"): {"complete": True},
+    ("source", "retired"): {"retired": True},
     ("source", "error"): {"error": "no access"},
     ("source", "environment"): {"environment": "a"},
     **{

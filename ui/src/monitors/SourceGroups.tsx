@@ -1,4 +1,10 @@
-import { IconCheck, IconCircleDashed, IconQuestionMark, IconX } from "@tabler/icons-react";
+import {
+  IconCheck,
+  IconCircleDashed,
+  IconMinus,
+  IconQuestionMark,
+  IconX,
+} from "@tabler/icons-react";
 import type { ReactNode } from "react";
 import type { HealthCountOut, SourceOut } from "../api/schema";
 import { RelTime } from "../components/Time";
@@ -11,6 +17,7 @@ const STATUSES = {
   online: { label: "Online", tone: "good", Icon: IconCheck },
   silent: { label: "Silent", tone: "warn", Icon: IconQuestionMark },
   offline: { label: "Offline", tone: "bad", Icon: IconX },
+  retired: { label: "Retired", tone: "quiet", Icon: IconMinus },
 };
 
 /** Counts a group's monitors by health. A key that is limited to tags has no `total`. */
@@ -30,7 +37,7 @@ export function countsOfGroup(
   return rest;
 }
 
-/** The monitors by source, with each source's status. Selecting a group lists only its monitors. */
+/** The monitors by source, most trouble first. Selecting a group lists only its monitors. */
 export function SourceGroups({
   sources,
   total,
@@ -43,6 +50,7 @@ export function SourceGroups({
   onSelect: (group: string | null) => void;
 }) {
   if (sources.length === 0) return null;
+  const byUrgency = [...sources].sort((first, second) => second.urgency - first.urgency);
   const group = (name: string, label: string, details?: ReactNode) => {
     const counts = countsOfGroup(name, sources, total);
     return (
@@ -66,7 +74,7 @@ export function SourceGroups({
   };
   return (
     <ul className="panel source-groups" aria-label="Sources">
-      {sources.map((source) => (
+      {byUrgency.map((source) => (
         <li key={source.name}>
           {group(source.name, source.name, <SourceStatus source={source} />)}
           {source.name === selected && <SourceNotes source={source} />}
@@ -90,7 +98,7 @@ function SourceStatus({ source }: { source: SourceOut }) {
       </span>
       {source.error && <span className="tone-warn">Has an error</span>}
       {source.warnings.length > 0 && <span className="tone-warn">Has warnings</span>}
-      {source.status !== "new" && source.entries === 0 && (
+      {source.status !== "new" && source.status !== "retired" && source.entries === 0 && (
         <span className="tone-warn">No entries</span>
       )}
     </>

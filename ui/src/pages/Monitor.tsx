@@ -65,6 +65,8 @@ function MonitorView({ monitor }: { monitor: MonitorOut }) {
     void client.invalidateQueries({ queryKey: bandsQuery({ monitor: monitor.id }).queryKey });
   }, [activity]);
   const first = monitor.last_report_at === null;
+  // A source's adapter reports the runs.
+  const needsPings = monitor.source === null;
   return (
     <>
       <MonitorHeader monitor={monitor} />
@@ -74,7 +76,7 @@ function MonitorView({ monitor }: { monitor: MonitorOut }) {
         {first && <DeliveryWarning />}
         <div className="grid cols-main">
           <div className="grid">
-            {first && <SnippetTabs monitor={monitor} />}
+            {first && needsPings && <SnippetTabs monitor={monitor} />}
             {monitor.health !== "new" && <MonitorUptime monitor={monitor} />}
             <Durations runs={runs} />
             {reports.error && !reports.data ? (
@@ -94,7 +96,7 @@ function MonitorView({ monitor }: { monitor: MonitorOut }) {
                 }
               />
             )}
-            {!first && <SnippetTabs monitor={monitor} />}
+            {!first && needsPings && <SnippetTabs monitor={monitor} />}
           </div>
           <div className="grid">
             <MonitorSettings monitor={monitor} />

@@ -20,6 +20,7 @@ from tocsin.domain.instant import Millis, format_instant
 from tocsin.domain.sources.environments import describe_conflict
 from tocsin.domain.sources.model import Source
 from tocsin.domain.sources.names import source_tag
+from tocsin.domain.sources.urgency import rate_urgency
 from tocsin.services.sources.schemas import MAX_INVENTORY_BYTES, SourceIn
 from tocsin.services.sources.service import Contact
 
@@ -44,7 +45,9 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
 
     async def render(request: Request, source: Source) -> dict[str, Any]:
         count = await scoped(request).count_monitors(source)
-        return _source_json(source, context.now()) | {"health": health_json(count)}
+        now = context.now()
+        urgency = rate_urgency(source, count.healths, now)
+        return _source_json(source, now) | {"health": health_json(count), "urgency": urgency}
 
     @app.get(
         PREFIX, summary="List sources", responses=response_docs(200, SourcePage, "All sources")

@@ -34,6 +34,9 @@ class SourceOut(_SourceSummary):
     interval: str
     entries: Annotated[int, Field(description="The size of its last inventory.")]
     health: Annotated[HealthCountOut, Field(description="The number of its monitors.")]
+    urgency: Annotated[
+        int, Field(description="Higher for more trouble: 0 if retired, 1 if healthy, 5 if offline.")
+    ]
     instances: Annotated[list[str], Field(description="Those in contact; the last one leads.")]
     last_seen_at: Instant
     created_at: Instant

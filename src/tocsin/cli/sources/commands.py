@@ -32,17 +32,18 @@ _STATUS_STYLES = {"new": "cyan", "online": "green", "silent": "yellow", "offline
 
 @app.command("list")
 def list_sources(server: Server = DEFAULT_SERVER, as_json: AsJson = False) -> None:
-    """List the sources with their status."""
+    """List the sources with their status, those in most trouble first."""
     sources, now = call_api(server, "GET", "/sources")["items"], now_ms()
     if as_json:
         print_json_lines(sources)
         return
-    columns = "NAME", "KIND", "STATUS", "ENTRIES", "WARNINGS", "LAST SEEN"
-    table = ListTable(*columns, flexible=("NAME",), right=("ENTRIES", "WARNINGS"))
-    for source in sources:
+    columns = "NAME", "KIND", "STATUS", "ENTRIES", "WARNINGS", "DOWN", "LAST SEEN"
+    table = ListTable(*columns, flexible=("NAME",), right=("ENTRIES", "WARNINGS", "DOWN"))
+    for source in sorted(sources, key=lambda source: -source.get("urgency", 0)):
         counts = f"{source['entries']:,}", str(len(source["warnings"]) + bool(source.get("error")))
+        down = f"{source['health']['down']:,}"
         seen = format_relative_time(source["last_seen_at"], now)
-        table.add(source["name"], source["kind"], _format_status(source), *counts, seen)
+        table.add(source["name"], source["kind"], _format_status(source), *counts, down, seen)
     table.print("no sources; one appears when a scheduler first sends its entries")
 
 

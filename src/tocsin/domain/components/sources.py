@@ -20,11 +20,14 @@ from tocsin.domain.sources.names import source_tag
 ANNOUNCE_AFTER = 40
 """Intervals in which a rollback can restore a removed entry without any message."""
 
+_RETIRE = " A host that runs `tocsin watch host --retire` before it goes raises no alert."
+
 
 def check_sources(
     sources: Sequence[Source], open_problems: Sequence[Problem], now: Millis
 ) -> Iterator[Problem]:
-    """Yield the problems of sources, and dismiss those of deleted sources and past removals."""
+    """Yield the problems of sources, and dismiss past removals and those of gone sources."""
+    sources = [source for source in sources if source.retired_at is None]
     found = {
         problem.id: replace(problem, tags=(source_tag(source.name),))
         for source in sources
@@ -50,7 +53,7 @@ def _source_problems(source: Source, now: Millis) -> Iterator[Problem]:
             cause=f"The {source.kind} source has stopped sending its inventory, so its jobs may "
             "not be running, and missed runs are not detected" + (f": {error}" if error else ""),
             remedy="Check that the scheduler or its watcher is running and can reach Tocsin. If "
-            f"it is retired, run `tocsin sources delete {name}`.",
+            f"it is retired, run `tocsin sources delete {name}`." + _RETIRE * source.is_host,
         )
     if faults := list(_list_faults(source, now)):
         causes, remedies = zip(*faults, strict=True)
@@ -70,6 +73,8 @@ def _list_faults(source: Source, now: Millis) -> Iterator[tuple[str, str]]:
     name, inventory = source.name, source.inventory
     if source.error and (error := source.current_error(now)):
         remedy = "Correct the adapter's access to its scheduler; it keeps trying."
+        if source.is_host:
+            remedy = "Correct that on the host. The watcher notices within a minute."
         if source.confirmed_at is None:
             yield f"No inventory has arrived, so missed runs are not detected: {error}", remedy
         elif source.confirmed_at >= source.error.at:  # Otherwise it is silent, and goes offline.
@@ -77,7 +82,9 @@ def _list_faults(source: Source, now: Millis) -> Iterator[tuple[str, str]]:
     if conflict := describe_conflict(source, now):
         yield (
             conflict,
-            ("Give each environment its own source name. Revoke a key that was replaced."),
+            "Run `sudo /usr/local/bin/tocsin watch host --name NEW` on all but one of them."
+            if source.is_host
+            else "Give each environment its own source name. Revoke a key that was replaced.",
         )
     if inventory and inventory.size == 0 and not inventory.is_emptied:
         yield (

@@ -46,8 +46,6 @@ def describe_conflict(source: Source, now: Millis) -> str | None:
         and (first.key != second.key or (first.id and second.id and first.id != second.id))
     )
     if is_shared:
-        return (
-            "Schedulers with different keys or brokers use this name, so the runs of one hide the "
-            "missed runs of another"
-        )
+        who = "Several hosts" if source.is_host else "Schedulers with different keys or brokers"
+        return f"{who} use this name, so the runs of one hide the missed runs of another"
     return None

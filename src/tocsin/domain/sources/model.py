@@ -27,6 +27,8 @@ class SourceStatus(StrEnum):
     ONLINE = "online"
     SILENT = "silent"
     OFFLINE = "offline"
+    RETIRED = "retired"
+    """It has said that it is stopping for good."""
 
 
 class Instance(Value, frozen=True, kw_only=True, omit_defaults=True):
@@ -116,6 +118,12 @@ class Source(Value, frozen=True, kw_only=True, omit_defaults=True):
     """Whether its monitors were marked unknown, and have to be restored when it returns."""
     environments: tuple[Environment, ...] = ()
     error: AdapterError | None = None
+    retired_at: Millis | None = None
+
+    @property
+    def is_host(self) -> bool:
+        """Whether ``tocsin watch host`` is its adapter."""
+        return self.kind == "host"
 
     @property
     def seen_at(self) -> Millis:
@@ -129,6 +137,8 @@ class Source(Value, frozen=True, kw_only=True, omit_defaults=True):
 
     def status(self, now: Millis) -> SourceStatus:
         """Return the status. A source that never completes its inventory also goes offline."""
+        if self.retired_at is not None:
+            return SourceStatus.RETIRED
         if not self.is_recent(self.confirmed_at or self.created_at, now):
             return SourceStatus.OFFLINE
         if self.confirmed_at is None:

@@ -55,7 +55,7 @@ class SourceIn(TypedDict, total=False):
     """An inventory, its digest, or an error. A request with none of them changes nothing."""
 
     kind: Required[
-        Annotated[str, Field(pattern=SOURCE_PATTERN, description="Such as `celery`; only shown.")]
+        Annotated[str, Field(pattern=SOURCE_PATTERN, description="Such as `celery`, for display.")]
     ]
     instance: Required[
         Annotated[
@@ -74,6 +74,13 @@ class SourceIn(TypedDict, total=False):
     entries: Annotated[list[EntryIn] | None, Field(max_length=MAX_ENTRIES)]
     complete: Annotated[
         bool | None, Field(description="Whether even an empty list of entries is certain.")
+    ]
+    retired: Annotated[
+        bool | None,
+        Field(
+            description="The scheduler is stopping for good. Its monitors are paused, and its "
+            "silence raises no alert. The next inventory undoes that."
+        ),
     ]
     error: Annotated[
         str | None,

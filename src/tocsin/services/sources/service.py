@@ -2,6 +2,7 @@
 
 import re
 from collections.abc import Callable, Mapping, Sequence
+from contextlib import suppress
 from dataclasses import dataclass, field
 from functools import partial
 from typing import Protocol
@@ -48,6 +49,8 @@ from tocsin.store.port import KeyReader, NodeReader, SourceStore
 from tocsin.store.port.monitors import HealthCount
 
 MAX_INTERVAL: Millis = 10 * MINUTE
+MAX_DELETED = 5
+"""How many expired sources one retirement deletes."""
 
 
 class _Store(InventoryStore, KeyReader, NodeReader, Protocol): ...
@@ -152,6 +155,7 @@ class SourceService(AuditedService[_Store]):
             return Contact(source=known, leading=leads, entries_needed=leads)
         if stored is None:
             await self._add(known)
+        retired_at = now if request.get("retired") else None
 
         def record(source: Source) -> Source:
             if source.owner not in {known.owner, owner}:
@@ -166,6 +170,7 @@ class SourceService(AuditedService[_Store]):
             source = replace(
                 source, kind=request["kind"], interval=interval, cursor=cursor, error=error
             )
+            source = replace(source, retired_at=retired_at)
             if entries is not None:
                 return contacts.begin_inventory(source)
             return (
@@ -180,7 +185,26 @@ class SourceService(AuditedService[_Store]):
             needed = leading and contacts.needs_entries(source, digest, now)
             names = {sent["key"]: monitor_name(name, sent["key"]) for sent in entries or ()}
             return Contact(source=source, leading=leading, entries_needed=needed, monitors=names)
-        return await self._apply(source, request, entries)
+        contact = await self._apply(source, request, entries)
+        if retired_at is not None:
+            await self._delete_long_retired(source)
+        return contact
+
+    async def _delete_long_retired(self, newest: Source) -> None:
+        """Delete a few sources of the same key whose monitors' retention has ended.
+
+        A fleet that keeps replacing its hosts would otherwise reach the limit of sources.
+        """
+        before = self._now() - self._limits.retention
+        expired = [
+            source.name
+            for source in await self.list()
+            if source.owner == newest.owner and (source.retired_at or before) < before
+        ]
+        for name in expired[:MAX_DELETED]:
+            # A job may wait for one of its monitors, or another request may have deleted it.
+            with suppress(Conflict, NotFound):
+                await self.delete(name)
 
     async def _apply(self, begun: Source, request: SourceIn, entries: Sequence[EntryIn]) -> Contact:
         writer, instance = self._writer(begun), request["instance"]
@@ -266,9 +290,13 @@ def _read_request(name: str, data: object) -> tuple[SourceIn, Millis]:
     if not re.fullmatch(SOURCE_PATTERN, name):
         message = "must start with a letter or digit and have at most 40 characters: a-z, 0-9, _ -"
         add_problem(problems, "name", message, "pattern")
+    if request.get("retired") and request.get("entries"):
+        add_problem(problems, "retired", "cannot be combined with entries", "conflict")
     interval = read_optional_duration(request, "interval", SECOND, MAX_INTERVAL, problems)
     if problems:
         raise InvalidInput(problems)
+    if request.get("retired"):
+        request.update({"entries": [], "complete": True, "digest": None})
     return request, interval or DEFAULT_INTERVAL
 
 

@@ -29,7 +29,8 @@ from tocsin.standalone.watch import cron_logging, shell_setup
 from tocsin.standalone.watch.cron_entries import CronEntries
 from tocsin.standalone.watch.cron_results import describe_hiding, find_meaning
 from tocsin.standalone.watch.entries import Entry
-from tocsin.standalone.watch.identity import identify
+from tocsin.standalone.watch.identity import identify, load_own_settings, record_identity
+from tocsin.standalone.watch.retirement import retire
 from tocsin.standalone.watch.server import SourceClient
 from tocsin.standalone.watch.settings import (
     SETTINGS,
@@ -39,11 +40,10 @@ from tocsin.standalone.watch.settings import (
     UNIT_NAME,
     UNIT_TEXT,
     Settings,
-    load_settings,
     load_state,
     matches,
 )
-from tocsin.standalone.watch.timers import read_timers
+from tocsin.standalone.watch.timers import format_schedule, list_user_timers, read_timers
 from tocsin.standalone.watch.watcher import Watcher
 
 
@@ -80,6 +80,7 @@ def _build_parser() -> argparse.ArgumentParser:
     add = parser.add_mutually_exclusive_group().add_argument
     add("--dry-run", action="store_true", help="Only show what would be watched.")
     add("--undo", action="store_true", help="Remove the service, and restore cron's logging.")
+    add("--retire", action="store_true", help="Tell the server that this host is going for good.")
     add("--foreground", action="store_true", help="Watch until stopped, as the service does.")
     return parser
 
@@ -89,22 +90,24 @@ def _run(options: argparse.Namespace) -> None:
         raise ConfigError("this needs systemd's journal; on this host, use 'tocsin exec'")
     variables = given_variables()
     load_variables(Path(CONFIG))
-    settings = _apply_options(load_settings(), options)
+    settings = _apply_options(load_own_settings(may_save=not options.dry_run), options)
     if options.undo:
         _undo(settings)
     elif options.dry_run:
         _print_preview(settings)
+    elif options.retire:
+        retire(_require_server(settings))
     elif options.foreground:
         STATE.parent.mkdir(0o700, exist_ok=True)
         Watcher(_require_server(settings)).run()
     else:
-        _install(_require_server(settings), options, variables)
+        _install(record_identity(_require_server(settings)), options, variables)
 
 
 def _apply_options(saved: Settings, options: argparse.Namespace) -> Settings:
     given = {**vars(options), "servers": options.server}
     settings = saved._replace(
-        **{name: given[name] for name in Settings._fields if given[name] is not None}
+        **{name: given[name] for name in Settings._fields if given.get(name) is not None}
     )
     return identify(settings)._replace(
         key=(options.key or os.environ.get("TOCSIN_KEY") or saved.key).strip(),
@@ -183,9 +186,11 @@ def _undo(settings: Settings) -> None:
 
 def _print_preview(settings: Settings) -> list[Entry]:
     """Print all entries; return those of cron that are watched."""
-    crontabs = CronEntries(settings, load_state().get("keys", {}))
-    lines, timers = crontabs.read(), [entry for entry, _ in read_timers(settings)]
-    for place, entries in groupby([*lines, *timers], key=lambda entry: entry.place):
+    state = load_state()
+    crontabs = CronEntries(settings, state.get("keys", {}))
+    lines, timers = crontabs.read(), read_timers(settings, state.get("timers", {}))
+    listed = [*lines, *(entry for entry, _ in timers), *list_user_timers()]
+    for place, entries in groupby(listed, key=lambda entry: entry.place):
         print(f"\n{printable(place)}")
         for entry in entries:
             _print_wrapped(f"  {entry.key:28} {printable(_describe(entry, settings))}", 31)
@@ -205,14 +210,14 @@ def _find_exclusion(entry: Entry, settings: Settings) -> str:
 def _describe(entry: Entry, settings: Settings) -> str:
     if reason := _find_exclusion(entry, settings):
         return f"not watched: {reason}"
-    text = "alerts only on failure"
+    text = str(entry.fields.get("problem", "alerts only on failure"))
     if schedule := entry.fields.get("schedule"):
-        text = schedule.get("cron") or schedule.get("oncalendar") or f"every {schedule['every']}"
+        text = format_schedule(schedule)
     if entry.user:
         text += describe_hiding(entry.command, entry.shell)
         if find_meaning(entry.command, entry.shell).guard and not settings.strict_guards:
             text += "; it has a guard, so status 1 is only a warning"
-    return text.replace("\n", ", ")
+    return text
 
 
 def _print_wrapped(text: str, indent: int) -> None:

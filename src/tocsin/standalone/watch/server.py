@@ -7,14 +7,15 @@ import json
 import os
 import time
 from collections.abc import Mapping, Sequence
-from pathlib import Path
 from typing import Any
 
 from tocsin.client.resending import Refusal, Verdict, strip_refused_fields
 from tocsin.domain.sources.names import monitor_name, source_tag
 from tocsin.standalone.connection import Connection, describe_error, parse_object
+from tocsin.standalone.runner.installer import default_name
 from tocsin.standalone.runner.server import Refused, Unavailable
 from tocsin.standalone.watch.entries import Report
+from tocsin.standalone.watch.identity import read_machine
 from tocsin.standalone.watch.settings import Settings
 
 
@@ -31,7 +32,7 @@ class SourceClient:
             "Tocsin-Host": settings.name,
             **({"Tocsin-Namespace": settings.namespace} if settings.namespace else {}),
         }
-        machine = _digest(Path("/etc/machine-id").read_text())
+        machine = _digest([default_name(), read_machine()])
         self._envelope = {"kind": "host", "instance": os.urandom(8).hex(), "environment": machine}
 
     def put(self, **fields: object) -> dict[str, Any]:

@@ -52,6 +52,9 @@ class Settings(NamedTuple):
     exclude: Sequence[str] = ()
     strict_guards: bool = False
     output: bool = False
+    host: str = ""
+    machine: str = ""
+    """The host name and machine id that they were made for. They are not options."""
 
 
 def load_settings() -> Settings:

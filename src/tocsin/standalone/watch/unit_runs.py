@@ -16,6 +16,7 @@ STOP_SECONDS = 2
 _SUCCEEDED = "7ad2d189f7e94e70a38c781354912448"
 _FALSE_CONDITION = re.compile(r"^Condition check resulted in | skipped,? .{0,40}condition check")
 _SKIPPED = ("skipped", "a condition of the service is false")
+_SKIPPED_CURE = "On the host, `systemctl status` of the timer's service names the condition."
 
 
 class UnitRuns:
@@ -110,5 +111,6 @@ class UnitRuns:
         else:
             status, error = run.get("shown") or logged or ("ended", "its end is not in the journal")
         at, reason = run.get("ended_at", at), "inferred" if status == "skipped" else None
+        hint = _SKIPPED_CURE if reason else None
         for key in self._keys[name]:
-            yield Report(key, status, run["id"], at, error, skip_reason=reason)
+            yield Report(key, status, run["id"], at, error, skip_reason=reason, hint=hint)

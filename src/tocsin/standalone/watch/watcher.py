@@ -25,6 +25,7 @@ from tocsin.standalone.watch.cron_logging import RESULTS, STARTS, find_log_level
 from tocsin.standalone.watch.cron_results import find_missing_scripts
 from tocsin.standalone.watch.cron_runs import LOST, CronRuns
 from tocsin.standalone.watch.entries import Entry, Report
+from tocsin.standalone.watch.identity import describe_doubt, is_clone
 from tocsin.standalone.watch.journal import Message, current_boot, logged_at, read_messages
 from tocsin.standalone.watch.report_queue import ReportQueue
 from tocsin.standalone.watch.server import SourceClient, format_time
@@ -107,9 +108,11 @@ class Watcher:
                 self._client.put(error=error)
 
     def _step(self) -> None:
+        if is_clone(self._settings):  # Its host name was set late. Systemd starts it again.
+            raise SystemExit("tocsin watch host: this host is a clone, and gets a name of its own")
         self._reports.retry_held()
         self._send(())
-        problems = self._read_crontabs()
+        problems = [*filter(None, [describe_doubt(self._settings)]), *self._read_crontabs()]
         self._read_timers()
         read_at, vanished = time.time(), self._find_vanished_runs()
         self._read_journal()
@@ -160,7 +163,8 @@ class Watcher:
     def _read_timers(self) -> None:
         if time.monotonic() < self._timers_due:
             return
-        timers = [pair for pair in read_timers(self._settings) if self._is_watched(pair[0])]
+        listed = read_timers(self._settings, self._state.setdefault("timers", {}))
+        timers = [pair for pair in listed if self._is_watched(pair[0])]
         known = {entry.key for entry in self._timers}
         for entry, service in timers:
             is_broken = service["ActiveState"] == "failed" and "schedule" in entry.fields
