@@ -3,11 +3,13 @@
 import secrets
 
 from tests.hosts.guide import TIMEOUT
-from tests.hosts.test_watch import add_timer, expect_healths, install, monitors
+from tests.hosts.test_watch import add_timer
+from tests.hosts.watching import expect_healths, install, monitors
 from tests.support.process import wait_until
 
 SERVICE = "Type=oneshot\nExecStart=true"
 TYPO = "Mon*-*-* 03:00"
+RETIRE = "sudo /usr/local/bin/tocsin watch host --retire"
 CONDITION = "\n[Unit]\nConditionPathExists=/srv/disk\n"
 
 
@@ -70,7 +72,7 @@ def test_a_clone_is_a_source_of_its_own_and_can_retire(host, server, authority):
     host.run(error.rpartition("Otherwise run ")[2].strip("'"), stdin="y\nn\n", timeout=TIMEOUT)
     wait_for(lambda: not sources()["db-1"]["error"], "the warning ends")
 
-    host.run("tocsin watch host --retire")
+    host.run(RETIRE)
     change_machine_id()
     host.reboot()
     wait_for(lambda: sources()["db-1"]["status"] == "online", "the host returns")
@@ -78,6 +80,6 @@ def test_a_clone_is_a_source_of_its_own_and_can_retire(host, server, authority):
     wait_for(lambda: "web-2.root.nightly-dump" in monitors(server), "the clone's monitor")
     assert sources()["web-2"]["error"] is None
 
-    assert "web-2 is retired" in host.run("tocsin watch host --retire").stdout
+    assert "web-2 is retired" in host.run(RETIRE).stdout
     assert sources()["web-2"]["status"] == "retired"
     assert monitors(server)["web-2.root.nightly-dump"]["health"] == "paused"
