@@ -48,6 +48,8 @@ BLOCKS = {
     ("yaml", r"route:"): "Alertmanager configuration",
     ("yaml", r"display_information:"): "Slack app manifest",
     ("yaml", r"# borgmatic"): "borgmatic configuration",
+    ("text", r"SHELL=/usr/local/lib/"): "run by tests/hosts/test_cron_results.py",
+    ("yaml", r"- ansible\.builtin\."): "run by tests/hosts/test_cron_results.py",
     ("yaml", r"- run: "): "GitHub Actions step; only Tocsin's options are checked",
 }
 

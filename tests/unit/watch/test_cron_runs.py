@@ -92,7 +92,7 @@ def test_strict_guards_make_status_1_a_failure_but_not_a_run_behind_its_lock():
     [
         ("-L 15", [START, "pid=8 status=1", EXIT_1, END], "failed"),
         ("-L 15", [START, "gap", "pid=8 status=0", END], "succeeded"),
-        ("-L 15", ["pid=8 status=0", START, END], "succeeded"),
+        ("-L 15", ["pid=8 status=3", START], "failed"),
         ("-L 15", [START, EXIT_1, END], "failed"),
         ("-L 1", [PLAIN_START, "pid=8 status=0"], "succeeded"),
         ("-L 1", ["pid=8 status=0", "later", PLAIN_START, "pid=8 status=3"], "failed"),

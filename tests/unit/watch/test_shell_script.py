@@ -95,7 +95,9 @@ def test_pipefail_is_not_set(scene):
 
 @pytest.mark.parametrize("name", ["HUP", "INT", "TERM", "USR1"])
 def test_a_signal_reaches_the_job_which_decides_its_status(scene, name):
-    command = f"trap 'echo caught; exit 7' {name}; echo ready; while :; do read -t 0.05; done"
+    command = (
+        f"trap 'echo caught; exit 7' {name}; echo ready; for _ in {{1..600}}; do read -t 0.05; done"
+    )
     with scene.start(command) as job:
         job.stdout.readline()
         # The script sets its traps just after it has started the job.

@@ -4,8 +4,10 @@ from pathlib import Path
 
 import pytest
 
+from tests.suite.needs import ROOT
 from tocsin.standalone.cron import shells
 from tocsin.standalone.cron.crontabs import HostCrontab
+from tocsin.standalone.cron.shells import SCRIPTS
 from tocsin.standalone.runner.installer import Installer
 from tocsin.standalone.watch import cron_results, shell_setup
 from tocsin.standalone.watch.entries import Entry
@@ -30,6 +32,13 @@ def install(scripts, crontab):
     advice = "\n".join(shell_setup.describe_use([Entry("", "", user="root", command="work")]))
     written = {f"/{path.relative_to(scripts)}" for path in scripts.rglob("*") if path.is_file()}
     return written, advice.replace(str(scripts), "SCRIPTS")
+
+
+def test_the_manual_shows_the_tasks_that_the_installation_prints(scripts, monkeypatch):
+    monkeypatch.setattr(shell_setup, "find_crontabs", lambda: [HostCrontab("root")])
+    monkeypatch.setattr(HostCrontab, "read", lambda _: "@daily work\n")
+    tasks = install(scripts, "")[1].partition("no job.\n")[2].replace("SCRIPTS", SCRIPTS)
+    assert f"```yaml\n{tasks}```" in (ROOT / "docs/monitoring/cron-shell.md").read_text()
 
 
 def test_a_crontab_with_two_shells_gets_two_lines_and_no_task_that_would_merge_them(scripts):
