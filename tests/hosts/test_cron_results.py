@@ -170,7 +170,9 @@ def test_each_failing_line_is_heard_of_and_each_cure_works(ansible, boot, tree, 
     if is_cronie:
         line = re.search(r"SHELL=\S+", alerts["ann.plain"]["hint"])[0]
         host.run(f"(echo {line}; crontab -u ann -l) | crontab -u ann -")
-        host.run("mv /etc/cron.hourly/prune /opt && echo '* * * * * /opt/prune' | crontab -")
+        line = re.search(r"SHELL=\S+", alerts["cron.hourly"]["hint"])[0]
+        host.run("mv /etc/cron.hourly/prune /opt")
+        host.run("crontab -", stdin=f"{line}\n{crontab(['/opt/prune'])}")
         healths |= {"ann.plain": "down", "ann.fine": "up", "root.prune": "down"}
     assert peak_memory(host) < 30_000_000
     host.run("sudo tocsin watch host --yes --strict-guards", timeout=TIMEOUT)

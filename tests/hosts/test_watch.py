@@ -80,14 +80,13 @@ def test_failures_and_a_stopped_cron_alert_but_no_deployment_or_reboot(
     host.reboot()
     time.sleep(150)  # Longer than a line's interval and its grace.
     expect_healths(server, expected | {"root.locked": "unknown", "long.timer": "unknown"})
-    assert (alerted(server), set(monitors(server))) == (set(errors), names)
+    assert (alerted(server), set(monitors(server))) == ({*errors, "root.guarded"}, names)
     stored = b"".join(path.read_bytes() for path in server.database.parent.glob("*.db*"))
     assert (PASSWORD.encode() in stored, b"no space" in stored) == (False, True)
 
     host.run("systemctl stop cron")
-    wait_until(
-        lambda: {"root.sync", "root.guarded"} <= alerted(server), "a miss", timeout=240, poll=3
-    )
+    wait_until(lambda: "root.sync" in alerted(server), "a miss", timeout=240, poll=3)
+    expect_healths(server, {"root.guarded": "down"})
     assert server.get("/sources/db-1")["error"] == "cron is not running"
     host.run(UNDO)
     assert host.read("/etc/default/cron") == defaults

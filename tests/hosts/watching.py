@@ -47,7 +47,7 @@ def expect_healths(server, expected):
         if found == expected or time.monotonic() > deadline:
             break
         time.sleep(3)
-    assert found == expected
+    assert found == expected, found
 
 
 def peak_memory(host):

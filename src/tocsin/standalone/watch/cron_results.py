@@ -62,12 +62,6 @@ class Doubt(NamedTuple):
     cure: str | None = None
 
 
-_RUN_PARTS = Doubt(
-    "this host's run-parts exits with 0 even if a script fails",
-    "Move each of your scripts out of the directory, and give it a crontab line of its own.",
-)
-
-
 def find_shell(line: CronLine) -> str:
     """Return a line's ``SHELL``, which may be one of the watcher's scripts."""
     return line.settings.get("SHELL", DEFAULT_SHELL).replace("\0", "")
@@ -94,7 +88,11 @@ def describe_hiding(command: str, shell: str) -> str:
 def find_hiding(command: str, shell: str) -> Doubt | None:
     """Return why status 0 proves nothing. Without a shell, the command is a job of anacron."""
     if (not shell or _calls_run_parts(command)) and _run_parts_hides_failures():
-        return _RUN_PARTS
+        place = "run it from a systemd timer."
+        if can_use_script(DEFAULT_SHELL):
+            place = f"give it a crontab line, with SHELL={script_for(DEFAULT_SHELL)} above it."
+        reason = "this host's run-parts exits with 0 even if a script fails"
+        return Doubt(reason, f"Move each of your scripts out of the directory, and {place}")
     if not (operator := find_meaning(command, shell).hidden_by):
         return None
     reason, cure = _HIDDEN[operator]
