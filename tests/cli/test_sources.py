@@ -20,3 +20,13 @@ def test_sources_in_trouble_are_listed_first(shell, server):
         body = {"kind": "host", "instance": "a", **fields}
         server.client.put(f"/api/v1/sources/{name}", json=body, headers=headers).raise_for_status()
     assert [line[0] for line in shell.run("sources", "list").splitlines()[1:]] == ["b", "a"]
+
+
+def test_status_1_is_accepted_for_a_watched_line(shell, server):
+    headers = {"Tocsin-Namespace": os.environ["TOCSIN_NAMESPACE"]}
+    report = {"status": "ended", "run": "1", "guarded": True, "monitor": {"tags": ["source:a"]}}
+    server.client.post("/api/v1/monitors/a.pay/reports", json=report, headers=headers)
+    [warning] = server.client.get("/api/v1/incidents", headers=headers).json()["items"]
+    accepted = shell.run("incidents", "accept", str(warning["number"]))
+    assert accepted.startswith("status 1 is normal for 1 monitor;")
+    assert "normal here" in shell.run("monitors", "show", "a.pay")

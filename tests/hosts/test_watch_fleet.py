@@ -53,7 +53,10 @@ def test_a_timer_that_no_longer_runs_does_not_stay_up(host, server, authority):
         '/etc/systemd/system/typo.timer, schedule "*-*-* *:*:00/20"; systemd refuses the timer'
     )
     assert "the timer is stopped" in found["handmade.timer"]["description"]
-    wait_for(lambda: monitors(server)["skipped.timer"]["can_accept"], "a warning about the skips")
+    wait_for(
+        lambda: monitors(server)["skipped.timer"]["reason"] == "unproven",
+        "a warning about the skips",
+    )
 
 
 def test_a_clone_is_a_source_of_its_own_and_can_retire(host, server, authority):

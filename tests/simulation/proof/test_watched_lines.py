@@ -32,7 +32,7 @@ def test_status_1_warns_once_and_counts_as_skipped_after_it_is_accepted(store):
         await report_hourly(site, ["payouts"], ["ended"] * 2, **STATUS_1)
         await report_hourly(site, ["payouts"], ["ended"], **PIPE)
         monitor = await site.api("GET", "/monitors/payouts")
-        assert (monitor["health"], monitor["can_accept"]) == ("unknown", "accept_status_1")
+        assert (monitor["health"], monitor["reason"]) == ("unknown", "status_1")
         (warning,) = await site.incidents()
         assert (warning["severity"], warning["accept_sets"]) == ("warning", "accept_status_1")
 

@@ -18,7 +18,10 @@ export function MonitorState({ monitor }: { monitor: MonitorOut }) {
   const { tone } = healthDisplay(monitor.health);
   const [run] = monitor.runs;
   const overdue = monitor.due_at !== null && Date.parse(monitor.due_at) < serverTime.now();
-  const waiver = monitor.can_accept;
+  const waiver =
+    monitor.reason === "status_1"
+      ? "accept_status_1"
+      : monitor.reason === "unproven" && "accept_unproven";
   const down = monitor.health === "down";
   return (
     <section className="panel" aria-label="Health">

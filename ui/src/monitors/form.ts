@@ -32,7 +32,6 @@ const MONITOR_READ_ONLY: Record<Exclude<keyof MonitorOut, keyof MonitorIn>, true
   source: true,
   entry: true,
   no_result: true,
-  can_accept: true,
   warning: true,
 };
 

@@ -109,7 +109,7 @@ export function outputQuery(monitor: string, report: string) {
 }
 
 /** A setting that accepts what a warning is about. */
-export type Waiver = NonNullable<MonitorOut["can_accept"]>;
+export type Waiver = keyof Pick<MonitorOut, "accept_unproven" | "accept_status_1">;
 
 export const monitorMutations = {
   pause: (ref: string, until?: string, note: string | null = null) =>

@@ -13,6 +13,9 @@ from tocsin.domain.monitors.state import Report, Transition
 from tocsin.services.monitors.self_registration import RegisteredProgram, read_details, status_name
 from tocsin.store.port.monitors import HealthCount, MonitorWithState
 
+_REASONS = {"accept_unproven": AlertType.UNPROVEN, "accept_status_1": "status_1"}
+"""The ``reason`` of a monitor whose warning a setting would end."""
+
 
 def monitor_json(record: MonitorWithState, now: Millis, *, ping_base: str | None) -> dict[str, Any]:
     """Render a monitor as JSON; the secret ping URL is included only if ``ping_base`` is given."""
@@ -24,7 +27,7 @@ def monitor_json(record: MonitorWithState, now: Millis, *, ping_base: str | None
     due = state.due_at
     paused = state.health is Health.PAUSED
     health = state.health_at(now)
-    can_accept = find_waiver(state) if state.has_warned else None
+    waiver = find_waiver(state) if state.has_warned else None
     return {
         "id": monitor.id,
         "name": monitor.name,
@@ -37,10 +40,9 @@ def monitor_json(record: MonitorWithState, now: Millis, *, ping_base: str | None
         "since": format_instant(
             max(state.since, due or 0) if health is Health.LATE else state.since
         ),
-        "reason": state.trouble or (AlertType.UNPROVEN if can_accept else None),
+        "reason": state.trouble or (waiver and _REASONS[waiver]),
         "error": state.error,
         "no_result": state.no_result if state.health is Health.UNKNOWN else None,
-        "can_accept": can_accept,
         "failures_in_a_row": state.failures,
         "due_at": format_optional(due),
         "deadline_at": None if due is None else format_instant(report_deadline(spec, due)),

@@ -9,7 +9,6 @@ from tocsin.api.http.schemas import Instant, LinkOut, page_schema
 from tocsin.api.jobs.schemas import ScheduleOut
 from tocsin.domain.alerts.incident import AlertType
 from tocsin.domain.monitors.model import Health
-from tocsin.domain.monitors.proof import Waiver
 from tocsin.domain.monitors.state import SkipReason
 
 
@@ -84,12 +83,12 @@ class MonitorOut(TypedDict):
     status: Literal["active", "paused"]
     health: Health
     since: Annotated[Instant, Field(description="When it entered this health.")]
-    reason: Annotated[AlertType | None, Field(description="Why it is down, or unknown.")]
+    reason: Annotated[
+        AlertType | Literal["status_1"] | None,
+        Field(description="Why it is down, or unknown. `status_1`: a guarded line exited with 1."),
+    ]
     error: Annotated[str | None, Field(description="Of the last failure.")]
     no_result: Annotated[str | None, Field(description="Why the last run has left it `unknown`.")]
-    can_accept: Annotated[
-        Waiver | None, Field(description="The setting that would end its warning, if any.")
-    ]
     failures_in_a_row: int
     due_at: Annotated[Instant | None, Field(description="When the next report is due.")]
     deadline_at: Annotated[Instant | None, Field(description="The deadline for that report.")]

@@ -354,7 +354,6 @@ READ_ONLY: Final = frozenset(
         "error",
         "failures_in_a_row",
         "no_result",
-        "can_accept",
         "paused_until",
         "ignored_fields",
         "source",
