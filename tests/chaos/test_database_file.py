@@ -87,6 +87,11 @@ def filled(tmp_path_factory: pytest.TempPathFactory) -> Path:
     return tocsin.database
 
 
+def _copy_with_key(source: Path, target: Path) -> None:
+    shutil.copyfile(source, target)
+    shutil.copy(f"{source}.key", f"{target}.key")
+
+
 def _fingerprint(path: Path) -> str:
     return hashlib.sha256(path.read_bytes()).hexdigest()
 
@@ -110,7 +115,7 @@ def _assert_refused(ended: Ended, path: Path, *words: str) -> None:
 def test_damaged_file(damage: str, node: NodeFactory, filled: Path) -> None:
     """A file that is no database any more is refused and left as it is."""
     tocsin = node()
-    shutil.copyfile(filled, tocsin.database)
+    _copy_with_key(filled, tocsin.database)
     original = tocsin.database.read_bytes()
     match damage:
         case "garbage header":
@@ -141,7 +146,7 @@ def test_damaged_pages(what: str, seed: int, node: NodeFactory, filled: Path) ->
     """Pages in the middle are overwritten: it refuses to start, or says what it cannot read."""
     dice = random.Random(seed)
     tocsin = node()
-    shutil.copyfile(filled, tocsin.database)
+    _copy_with_key(filled, tocsin.database)
     with contextlib.closing(sqlite3.connect(tocsin.database)) as connection:
         (page_size,) = connection.execute("PRAGMA page_size").fetchone()
         (pages,) = connection.execute("PRAGMA page_count").fetchone()
@@ -209,7 +214,7 @@ def _assert_copes_with_damage(tocsin: Tocsin) -> None:
 def test_locked_at_the_start(node: NodeFactory, filled: Path) -> None:
     """It waits or ends with a sentence; when the other program is done all is there."""
     tocsin = node()
-    shutil.copyfile(filled, tocsin.database)
+    _copy_with_key(filled, tocsin.database)
     with locked_by_another_program(
         tocsin.database,
         "PRAGMA locking_mode = EXCLUSIVE",
@@ -304,7 +309,7 @@ def test_read_only_file(
     home = tmp_path / "home"
     home.mkdir()
     tocsin = node(database=home / "tocsin.db")
-    shutil.copyfile(filled, tocsin.database)
+    _copy_with_key(filled, tocsin.database)
     before = _fingerprint(tocsin.database)
     tocsin.env |= prelude(drop_capabilities)
     tocsin.database.chmod(0o444)
@@ -349,7 +354,7 @@ def refused(tocsin: Tocsin) -> str:
 def test_newer_schema(node: NodeFactory, filled: Path) -> None:
     """A database that a newer version has migrated is refused and left as it is."""
     tocsin = node()
-    shutil.copyfile(filled, tocsin.database)
+    _copy_with_key(filled, tocsin.database)
     with contextlib.closing(sqlite3.connect(tocsin.database)) as connection:
         connection.execute("UPDATE tocsin_version SET version_num = '9999', format = 99")
         connection.commit()

@@ -167,7 +167,7 @@ def test_only_the_upgrade_itself_uses_the_format_of_this_version():
     }
     assert users == {
         *("domain/formats.py", "engine/engine.py", "engine/maintenance/format_upgrade.py"),
-        *("node/doctor/database.py", "services/common/upgrade_guard.py"),
+        *("node/checks/services.py", "services/common/upgrade_guard.py"),
         *("store/migrations/__init__.py", "store/port/maintenance.py"),
         *("store/sql/nodes/formats.py", "store/sqlite/schema.py"),
     }, "compare with the number of the feature's format"
