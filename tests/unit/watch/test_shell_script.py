@@ -23,6 +23,7 @@ class Scene:
         self._sh, self._logger = sh, folder / "logger"
         self._logger.write_text(f'#!/bin/sh\necho "$5" >> {self._log}\n')
         self._logger.chmod(0o755)
+        self.variables = {"PATH": "/usr/bin:/bin", "status": "a b", "file": "c"}
         self.install(reports=True)
 
     def install(self, *, reports):
@@ -33,7 +34,7 @@ class Scene:
     def start(self, command, shell=None):
         """Start a job as cron does."""
         shell = str(shell or self.path)
-        env = {"SHELL": shell, "PATH": "/usr/bin:/bin", "status": "a b", "file": "c"}
+        env = {"SHELL": shell, **self.variables}
         return subprocess.Popen(
             ["env", "--default-signal", shell, "-c", command],
             env=env,
@@ -87,6 +88,13 @@ def test_a_job_that_looks_for_itself_finds_no_other_process(scene):
     with scene.start("echo ready; read line # needle") as job:
         job.stdout.readline()
         assert b"needle" not in Path(f"/proc/{job.pid}/cmdline").read_bytes()
+
+
+def test_the_options_that_a_crontab_sets_for_bash_apply_only_to_the_job(scene):
+    scene.variables["SHELLOPTS"] = "errexit:nounset:pipefail"
+    command = "echo $SHELLOPTS; false | true; echo not reached"
+    assert scene.run(command) == scene.run(command, "/bin/bash")
+    assert [result.status for result in scene.results] == [1]
 
 
 def test_pipefail_is_not_set(scene):

@@ -32,6 +32,8 @@ _HEAD = """\
 # Runs a crontab's jobs in {shell}. 'tocsin watch host' writes this file.
 # Do not delete it while a crontab names it, or cron cannot start that crontab's jobs.
 export SHELL={shell}
+# If a crontab sets SHELLOPTS and sh is bash, this script's POSIX mode would be passed on in it.
+case ${{BASH_VERSION:+$SHELLOPTS}} in *errexit* | *nounset* | *pipefail*) set +o posix ;; esac
 if [ "${{1-}}" = --job ]; then
     set -- -c "$tocsin_job"
     tocsin_job=started
