@@ -38,6 +38,15 @@ groups:
           summary: "{{ $labels.instance }} is up and fires nothing"
           description: It cannot prove its lease. Its `/readyz` says which check fails.
 
+      - alert: TocsinHeld
+        expr: max by (namespace, service) (tocsin_restore_held{job="tocsin"}) == 1
+        for: 5m
+        labels:
+          severity: critical
+        annotations:
+          summary: Tocsin is held after a restore
+          description: It runs no jobs until an admin runs `tocsin database release`.
+
       - alert: TocsinStoreDown
         expr: tocsin_store_up{job="tocsin"} == 0
         for: 1m

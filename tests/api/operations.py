@@ -122,8 +122,8 @@ class Operations:
                 await self.send("put", f"{collection}/{name}", self.example("put", item, name))
                 if path.endswith("monitors/{ref}/cancel"):
                     await self.send("post", f"{collection}/{name}/reports", {"status": "started"})
-                if path.endswith("backfills:cancel"):
-                    start = path.removesuffix(":cancel")
+                if path.endswith(("backfills:cancel", "backfills:resume")):
+                    start = path.rpartition(":")[0]
                     await self.send(
                         "post", start.format(ref=name), self.example("post", start, name)
                     )

@@ -47,7 +47,8 @@ def tocsin(capsys):
 
 def dump(file):
     with closing(sqlite3.connect(file)) as conn:
-        return sorted(conn.iterdump())
+        mark = """INSERT INTO "facts" VALUES('backup',"""
+        return sorted(line for line in conn.iterdump() if not line.startswith(mark))
 
 
 def backups():
@@ -104,7 +105,7 @@ def stop(self, phase, done):
     if phase == "verifying":
         signal.raise_signal(int(sys.argv[1]))
 
-upkeep._ProgressPrinter.__call__ = stop
+upkeep.ProgressPrinter.__call__ = stop
 sys.exit(run(["database", "backup", "backup.db"]))
 """
 

@@ -40,6 +40,7 @@ FAULTS = {
     "": {},
     "NoNode NodeDown": dict.fromkeys(HEALTHY) | {"up{}": (0, 0)},
     "NoNode NodeNotReady": {"tocsin_lease_held{}": (0, 0)},
+    "Held": {"tocsin_restore_held{}": (1, 0)},
     "StoreDown": {"tocsin_store_up{}": (0, 0)},
     "NodeNotClaiming": {"tocsin_claim_duration_seconds_count{}": (5, 0)},
     "FailureRatioHigh": {'tocsin_executions_total{state="failed"}': (0, 150)},

@@ -13,6 +13,8 @@ COMMANDS = {
     r"(\w+=\w+ |sudo )*\.venv/bin/(pytest |python (-m bench |-m tests\.|tools/))": "developer tool",
     r"(pg_dump|pg_restore|psql) ": "run by tests/postgres/test_backup.py",
     r"sudo .* watch host": "run by tests/hosts/watching.py",
+    r"(\w+=\S+ )*tocsin (database (restore|hold|release)|serve .*drill)": "run by "
+    "tests/chaos/test_restores.py",
     r"sudo (python3 tocsin\.pyz |tocsin runner )": "run by tests/hosts/test_replace_cron.py",
     r"tocsin import purge\.txt ": "run by tests/hosts/test_timers.py",
     r"tocsin watch kubernetes": "needs a cluster; run by tests/watchers/test_kubernetes.py",

@@ -13,7 +13,7 @@ const RETIRED: [RegExp, string][] = [
   [/\bclaimed\b/i, "running"],
   [/\btries\b/i, "attempts"],
   [/\blateness\b/i, "start delay"],
-  [/\bheld\b/i, "healthy, or throttled"],
+  [/(?<!\b(is|it) )\bheld\b/i, "healthy, or throttled; only a restored installation is held"],
   [/\btrials?\b/i, "test call"],
   [/\bmissed[ -]runs? policy\b/i, "misfire policy"],
   [/\btriggers? an (alert|incident)\b/i, "raise"],

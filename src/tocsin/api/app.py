@@ -57,7 +57,7 @@ from tocsin.api.site import demo, openapi_page, single_file, status_page, ui
 from tocsin.api.site.manual import routes as manual
 from tocsin.api.sources import routes as sources
 from tocsin.api.stats import job_history, timeline
-from tocsin.api.system import cluster, doctor
+from tocsin.api.system import cluster, doctor, restores
 from tocsin.api.system import routes as system
 from tocsin.domain.compat import ROOT as COMPAT
 
@@ -121,6 +121,7 @@ RESOURCES = {
     system: "system",
     cluster: "system",
     doctor: "system",
+    restores: "system",
     sessions: "access",
     namespaces: "access",
     namespace_limits: "access",

@@ -77,7 +77,7 @@ COMMANDS = {
     "logout": CommandEntry("access.login:logout", identity=False),
     "whoami": CommandEntry("access.login:whoami"),
     "help": CommandEntry("main:show_help"),
-    "database": CommandEntry("host.database:app", panel=_SERVER_PANEL, identity=False),
+    "database": CommandEntry("host.database:app", panel=_SERVER_PANEL),
     "config": CommandEntry("host.config:app", panel=_SERVER_PANEL, identity=False),
     "jobs": CommandEntry("jobs.commands:app"),
     "monitors": CommandEntry("monitors.commands:app"),

@@ -56,7 +56,7 @@ class Claimer:
         self.dispatcher = dispatcher
         self.lease = lease
         self.allowed = asyncio.Event()
-        """Set while this node may claim, which is whenever ``Engine.is_leader`` is true."""
+        """Set while this node may claim, which ``WorkGate`` decides."""
         self.allowed.set()
         self.excluded_jobs: set[str] = set()
         """The ids of jobs that are left to other nodes."""

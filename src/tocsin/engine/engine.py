@@ -62,6 +62,7 @@ from tocsin.engine.outcome_log import log_outcomes
 from tocsin.engine.recorder import Recorder
 from tocsin.engine.recorder_health import RecorderHealth
 from tocsin.engine.shutdown import STORE_TIMEOUT, Shutdown
+from tocsin.engine.work_gate import WorkGate
 from tocsin.store.port import Node, Store  # noqa: TID251
 
 log = structlog.stdlib.get_logger("tocsin.engine")
@@ -144,7 +145,7 @@ class Engine:
             meter=meter,
             horizon=options.horizon,
         )
-        self._is_leader = claimer.allowed
+        self._gate = WorkGate(claimer.allowed)
         self.fire_exact = DueClaimLoop(claimer=claimer, poll=options.poll)
         self.fire = PrefetchLoop(claimer=claimer, poll=options.poll, exact=self.fire_exact)
         self.fire_fair = FairClaimLoop(claimer=claimer, store=store, poll=options.poll)
@@ -258,6 +259,10 @@ class Engine:
             )
         self._unsubscribe = bus.listen(self._on_event)
 
+    def add_tasks(self, tasks: Sequence[MaintenanceTask]) -> None:
+        """Add maintenance tasks that need the engine itself, before it starts."""
+        self._maintenance += tasks
+
     def _maintenance_tasks(self) -> Sequence[MaintenanceTask]:
         options = self._options
         beat = options.heartbeat_interval / 1_000
@@ -269,6 +274,7 @@ class Engine:
                 step=self.heartbeat.step,
                 during_shutdown=True,
                 on_followers=True,
+                while_held=True,
             ),
             MaintenanceTask(
                 name="rescue", interval=lambda: self.rescue.next_check_delay, step=self.rescue.step
@@ -276,7 +282,11 @@ class Engine:
             MaintenanceTask(name="upgrade", has_work=self.upgrade.has_work, step=self.upgrade.step),
             MaintenanceTask(name="rewind", interval=beat, step=self.rewind.step),
             MaintenanceTask(
-                name="zones", has_work=self.zones.has_work, step=self.zones.step, on_followers=True
+                name="zones",
+                has_work=self.zones.has_work,
+                step=self.zones.step,
+                on_followers=True,
+                while_held=True,
             ),
             MaintenanceTask(
                 name="silence",
@@ -308,6 +318,7 @@ class Engine:
                 name="operations",
                 has_work=lambda pending, _: pending.operations and self._clock.ready,
                 step=self.operations.step,
+                while_held=True,
             ),
             MaintenanceTask(
                 name="retention",
@@ -333,6 +344,7 @@ class Engine:
                     step=self.clock_sync.step,
                     during_shutdown=True,
                     on_followers=True,
+                    while_held=True,
                 )
             )
         return tasks
@@ -382,8 +394,7 @@ class Engine:
         async def step() -> None:
             if task.has_work is not None:
                 await self.poller.wait_for_work(task.has_work)
-            if not task.on_followers:
-                await self._is_leader.wait()
+            await self._gate.wait_for_turn(task)
             await task.step(self._clock.now())
 
         backoff = self._backoffs[task.name] = LoopBackoff(task.name, self._meter)
@@ -391,12 +402,24 @@ class Engine:
 
     @property
     def is_leader(self) -> bool:
-        """Whether this node may claim work and run all maintenance.
+        """Whether this node claims work and runs all maintenance, unless it ``is_held``.
 
         This is false on the followers of a replicated cluster, and on an embedded node without jobs
         of its own while it leaves the work to other nodes.
         """
-        return self._is_leader.is_set()
+        return self._gate.is_leader
+
+    @property
+    def is_held(self) -> bool:
+        """Whether the database was restored, and waits for its release."""
+        return self._gate.is_held
+
+    def set_held(self, is_held: bool) -> None:
+        """Stop claiming and most maintenance, or resume them. Hold a node before it starts."""
+        self._gate.update(is_held=is_held)
+        if not is_held:
+            self.poller.wake()
+            self._wake_claim_loops(self._clock.now())
 
     def task_error(self, name: str) -> str:
         """Return the current error of a maintenance task; empty if none, or on a follower."""
@@ -404,7 +427,7 @@ class Engine:
 
     def become_follower(self) -> None:
         """Become a follower: stop claiming and leader-only maintenance, but run existing claims."""
-        self._is_leader.clear()
+        self._gate.update(is_leader=False)
 
     async def become_leader(self) -> None:
         """Become the leader: resume claiming and maintenance, using this node's clock."""
@@ -414,7 +437,7 @@ class Engine:
         await self.zones.load_newer_rules()
         self.rewind.clear_cache()
         self.monitor_deadlines.clear_cache()
-        self._is_leader.set()
+        self._gate.update(is_leader=True)
         self.poller.wake()
         self._wake_claim_loops(self._clock.now())
 

@@ -35,6 +35,8 @@ class MaintenanceTask:
     """Whether the task keeps running during shutdown, until the last result is stored."""
     on_followers: bool = False
     """Whether the task also runs on the followers of a replicated cluster."""
+    while_held: bool = False
+    """Whether the task also runs while a restored database waits for its release."""
 
 
 class LoopBackoff:

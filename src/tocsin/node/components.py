@@ -32,6 +32,7 @@ from tocsin.services.jobs.misfires import MisfireCheck
 from tocsin.services.jobs.namespace_limits import LimitCache
 from tocsin.services.monitors.twin_hosts import check_twin_hosts
 from tocsin.services.periods.problems import check_undone_work
+from tocsin.services.restores.problems import check_restore
 from tocsin.services.runners.problems import find_runner_problems
 from tocsin.services.secrets.external import ExternalSecrets, SecretKey
 from tocsin.services.sources.service import find_source_problems
@@ -88,6 +89,7 @@ def add_checks(
         partial(check_backfills, store),
         partial(check_hooks, store),
         partial(check_undone_work, store),
+        partial(check_restore, store),
         partial(_check_batches, store),
         MisfireCheck(store),
         partial(check_twin_hosts, store),

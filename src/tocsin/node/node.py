@@ -37,6 +37,8 @@ from tocsin.domain.alerts.grouping import JobPauseRequest
 from tocsin.domain.components.lost_nodes import STAYS
 from tocsin.domain.doctor_findings import CheckResult, Finding
 from tocsin.domain.errors import Conflict, NotFound, StoreError
+from tocsin.domain.executions.model import Attempt
+from tocsin.domain.restores.model import HELD
 from tocsin.domain.schedule.zones import active_rules
 from tocsin.domain.secrets.references import SIGNING
 from tocsin.engine.clock import Clock, SharedClock
@@ -56,8 +58,9 @@ from tocsin.node.outbound import OutboundComponents
 from tocsin.node.peer_events import PeerEvents
 from tocsin.node.processes.role import ProcessRole, SupervisorLink
 from tocsin.node.processes.siblings import SiblingTransport
-from tocsin.node.recovery import reset_directly
+from tocsin.node.recovery import release_directly, reset_directly
 from tocsin.node.replication.callbacks import NodeHooks
+from tocsin.node.restores.hold import Hold
 from tocsin.node.serving import build_compat_config, check_readiness, make_server
 from tocsin.node.setting_checks import split_commas
 from tocsin.node.settings import Settings
@@ -76,7 +79,7 @@ from tocsin.services.stats.cluster import ClusterService
 from tocsin.services.stats.store_probe import StoreProbe
 from tocsin.services.workers.pool import WorkerPool
 from tocsin.store.migrations import HEAD as SCHEMA_REVISION
-from tocsin.store.port import StorageLimits, Store  # noqa: TID251
+from tocsin.store.port import Claim, StorageLimits, Store  # noqa: TID251
 from tocsin.telemetry.metrics import Metrics
 
 if TYPE_CHECKING:
@@ -173,6 +176,7 @@ class Node:
                     has_work=failed.has_work,
                     step=failed.step,
                     on_followers=True,
+                    while_held=True,
                 ),
                 *self._job_expiry_tasks(),
                 self.components.maintenance_task(),
@@ -188,6 +192,13 @@ class Node:
                 ),
             ],
         )
+        self._hold = Hold(
+            engine=self.engine,
+            store=store,
+            restores=self._services.restores,
+            reminders=self._out.make_hold_reminders(),
+        )
+        self.engine.add_tasks(self._hold.maintenance_tasks())
         store.set_alert_listener(self.engine.poller.wake)
         self._bind_engine_metrics()
         self._events = EventLog(
@@ -268,6 +279,7 @@ class Node:
             in_flight=lambda: self.engine.dispatcher.in_flight,
             held=lambda: self.engine.dispatcher.buffered_count,
             lease_held=lambda: self.engine.lease.held,
+            restore_held=lambda: self.engine.is_held,
             clock_set_back=lambda: self.engine.rewind.last_backward_jump / 1_000,
             clock_offset=(
                 (lambda: clock.offset_ms / 1_000) if isinstance(clock, SharedClock) else None
@@ -290,6 +302,7 @@ class Node:
             make_reset_link=partial(
                 reset_directly, self._services.people, link_base(self._settings, self._url)
             ),
+            release=partial(release_directly, self._services.restores),
         )
         self.engine.become_follower()
         return self._participant.attach(api, hooks, self._metrics)
@@ -312,7 +325,8 @@ class Node:
                 schema_revision=SCHEMA_REVISION,
                 membership=None if self._participant is None else self._participant.members,
             ),
-            call=self._out.make_test_call,
+            call=self._make_test_call,
+            is_held=lambda: self.engine.is_held,
             render=preview_request,
             limits=StorageLimits(
                 max_jobs=settings.max_jobs, max_bytes=settings.max_definition_bytes
@@ -337,6 +351,11 @@ class Node:
             max_monitors=settings.max_monitors,
             rate=None if rate is None else Rate(amount=rate.amount, seconds=rate.get_expiry()),
         )
+
+    async def _make_test_call(self, claim: Claim) -> Attempt | None:
+        if self.engine.is_held:
+            raise Conflict(HELD, code="held")
+        return await self._out.make_test_call(claim)
 
     def _make_context(self) -> ApiContext:
         settings, with_keys = self._settings, self._settings.auth == "on"
@@ -428,6 +447,7 @@ class Node:
         loop = asyncio.get_running_loop()
         if self._supervisor is not None:
             loop.add_reader(self._supervisor.fileno(), self._on_supervisor_exit, self._supervisor)
+        await self._hold.load()
         if self._participant is None:
             await self._initialize_database()
         background = [
@@ -501,6 +521,8 @@ class Node:
         log.info("stopped")
 
     async def _initialize_database(self) -> None:
+        with contextlib.suppress(StoreError):  # The node stays held, and tries again.
+            await self._hold.accept_backup()
         try:
             for namespace in {DEFAULT_NAMESPACE, *await self._store.namespaces()}:
                 await self._services.secrets.ensure_signing_key(namespace)

@@ -4,6 +4,8 @@ from collections.abc import Callable, Sequence
 
 from tocsin.channels.boards import BoardUpdater
 from tocsin.channels.database_outage import OutageReporter
+from tocsin.channels.direct_alerts import DirectAlerts
+from tocsin.channels.hold_reminders import HoldReminders
 from tocsin.channels.notifier import ChannelNotifier
 from tocsin.channels.registry import all_kinds
 from tocsin.channels.transport import TransportFactory
@@ -190,6 +192,17 @@ class OutboundComponents:
                 )
             )
         return tasks
+
+    def make_hold_reminders(self) -> HoldReminders:
+        """Build what alerts while a restored database is held."""
+        alerts = DirectAlerts(
+            store=self._store,
+            clock=self._clock,
+            make_channel=self.notifier.make,
+            timezone=self._settings.alert_timezone,
+            cause="restore",
+        )
+        return HoldReminders(alerts)
 
     async def make_test_call(self, claim: Claim) -> Attempt | None:
         """Make a test call to a job's target; return ``None`` if this node has no valid lease."""

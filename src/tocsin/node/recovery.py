@@ -1,4 +1,4 @@
-"""Access for whoever can reach the database: a new key, or a link that resets a password."""
+"""What whoever can reach the database may do without a key: get one, reset, or release."""
 
 from collections.abc import AsyncIterator, Callable
 from contextlib import asynccontextmanager
@@ -11,10 +11,13 @@ from tocsin.node.first_key import create_key_directly
 from tocsin.node.listening import link_base
 from tocsin.node.settings import Settings
 from tocsin.services.access.authentication import SignInService
-from tocsin.services.access.directory import Directory, DirectoryStore
+from tocsin.services.access.directory import Directory
 from tocsin.services.access.keys import KeyService
 from tocsin.services.access.people import PeopleService, link_url
 from tocsin.services.common.ids import Uuid7
+from tocsin.services.restores.schemas import release_json, restore_json
+from tocsin.services.restores.service import RestoreService
+from tocsin.store.port import Store  # noqa: TID251
 
 
 async def make_key(settings: Settings, request: Any, *, name: str = "") -> dict[str, Any]:
@@ -24,7 +27,7 @@ async def make_key(settings: Settings, request: Any, *, name: str = "") -> dict[
     """
     if databases.is_replica(settings.database):
         return dict(await _call_leader(settings, "make_key", [request, name]))
-    async with _open(settings) as (store, now):
+    async with open_store(settings) as (store, now):
         keys = KeyService(store=store, now=now, new_id=Uuid7(now))
         return await create_key_directly(keys, request, name, now())
 
@@ -33,7 +36,7 @@ async def make_reset_link(settings: Settings, email: str) -> str:
     """Give an account a new link directly in the database; raises ``TocsinError`` on failure."""
     if databases.is_replica(settings.database):
         return str(await _call_leader(settings, "make_reset_link", email))
-    async with _open(settings) as (store, now):
+    async with open_store(settings) as (store, now):
         new_id = Uuid7(now)
         people = PeopleService(
             directory=Directory(store),
@@ -48,15 +51,36 @@ async def make_reset_link(settings: Settings, email: str) -> str:
             now=now,
             new_id=new_id,
         )
-        host = f"[{settings.host}]" if ":" in settings.host else settings.host
-        url = f"{'https' if settings.tls_cert else 'http'}://{host}:{settings.port}"
-        return await reset_directly(people, link_base(settings, url), email)
+        return await reset_directly(people, find_link_base(settings), email)
+
+
+def find_link_base(settings: Settings) -> str:
+    """Return the start of the links of a node that has these settings."""
+    host = f"[{settings.host}]" if ":" in settings.host else settings.host
+    url = f"{'https' if settings.tls_cert else 'http'}://{host}:{settings.port}"
+    return link_base(settings, url)
 
 
 async def reset_directly(people: PeopleService, base: str, email: str) -> str:
     """Reset an account with the server's own rights, and return the link."""
     _, token = await people.reset(email)
     return link_url(base, token)
+
+
+async def release(settings: Settings, *, dry_run: bool) -> Any:
+    """Release a restored database directly, or preview that; return the JSON of the API."""
+    if databases.is_replica(settings.database):
+        return await _call_leader(settings, "release", dry_run)
+    async with open_store(settings) as (store, now):
+        restores = RestoreService(store=store, now=now, new_id=Uuid7(now))
+        return await release_directly(restores, dry_run)
+
+
+async def release_directly(restores: RestoreService, dry_run: bool) -> Any:
+    """Release with the server's own rights, or preview that."""
+    if dry_run:
+        return release_json(await restores.preview())
+    return restore_json(await restores.release())
 
 
 async def _call_leader(settings: Settings, method: str, argument: Any) -> Any:
@@ -66,7 +90,8 @@ async def _call_leader(settings: Settings, method: str, argument: Any) -> Any:
 
 
 @asynccontextmanager
-async def _open(settings: Settings) -> AsyncIterator[tuple[DirectoryStore, Callable[[], Millis]]]:
+async def open_store(settings: Settings) -> AsyncIterator[tuple[Store, Callable[[], Millis]]]:
+    """Open the store for a ``with`` block, and yield it with its clock."""
     store = databases.make_store(
         settings.database, prepare=settings.database_prepare, lease_ttl=settings.lease_ttl
     )

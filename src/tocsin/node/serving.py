@@ -16,6 +16,7 @@ from tocsin.api.server.base_path import BasePathMiddleware, base_path
 from tocsin.api.server.ping_fast_path import FastPath
 from tocsin.api.server.request_metrics import MetricsMiddleware
 from tocsin.api.server.server import Config, Server
+from tocsin.domain.restores.model import HELD
 from tocsin.engine.engine import Engine
 from tocsin.node.open_files import api_connection_limit
 from tocsin.node.setting_checks import split_commas
@@ -147,6 +148,8 @@ async def check_readiness(
             f"within the last hour the clock was set back by {set_back / 1000:,.0f} s, and "
             "the next runs were recalculated"
         )
+    if engine.is_held and not engine_problems:
+        engine_detail = HELD
     return [
         ReadinessCheck(name="store", ok=not store_problem, detail=store_problem),
         ReadinessCheck(name="engine", ok=not engine_problems, detail=engine_detail),

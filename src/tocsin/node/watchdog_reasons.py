@@ -9,7 +9,8 @@ from typing import Protocol
 
 from tocsin.channels.notifier import ChannelNotifier
 from tocsin.domain.instant import MINUTE, Millis
-from tocsin.store.port import AlertStore, DocumentStore, JobStore, MonitorStore
+from tocsin.domain.restores.model import HELD
+from tocsin.store.port import AlertStore, DocumentStore, JobStore, MonitorStore, RestoreStore
 from tocsin.store.port.documents import DocumentKind
 
 MAX_ALERT_WAIT: Millis = 10 * MINUTE
@@ -17,7 +18,7 @@ MAX_ALERT_WAIT: Millis = 10 * MINUTE
 EMPTY = "the installation has no job and no monitor, as if its data were lost"
 
 
-class WatchdogStore(AlertStore, DocumentStore, JobStore, MonitorStore, Protocol):
+class WatchdogStore(AlertStore, DocumentStore, JobStore, MonitorStore, RestoreStore, Protocol):
     """What ``WatchdogReasons`` reads."""
 
 
@@ -34,6 +35,8 @@ class WatchdogReasons:
         if reasons := self.engine_problems():
             return reasons  # The database may be what is wrong.
         store = self.store
+        if (restore := await store.get_restore()) and restore.is_held:
+            return [HELD]
         if await is_empty(store, now):
             reasons.append(EMPTY)
         channels = await store.list_documents(None, DocumentKind.CHANNEL)

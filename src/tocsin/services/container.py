@@ -42,6 +42,7 @@ from tocsin.services.periods.marks import MarkService
 from tocsin.services.periods.service import PeriodService
 from tocsin.services.reliability.service import ReliabilityService
 from tocsin.services.resource_services import ResourceFactory, ResourceOptions, ResourceServices
+from tocsin.services.restores.service import RestoreService
 from tocsin.services.runners.enrolment import EnrolmentService
 from tocsin.services.runners.polls_and_runner_choice import RunnerPolls
 from tocsin.services.runners.registry import RunnerService
@@ -101,6 +102,7 @@ class Services(ResourceServices):
     quick_silences: QuickSilenceService
     active_silences: ActiveSilenceService
     reliability: ReliabilityService
+    restores: RestoreService
     alert_stats: AlertStatsService
     draft: Callable[[CallerScope], ResourceServices]
     """Builds services whose writes to a caller's namespace stay in memory."""
@@ -143,11 +145,12 @@ def make_services(
     rate: Rate | None = None,
     sso_user: SsoUserLookup | None = None,
     credentials: CredentialCatalog | None = None,
+    is_held: Callable[[], bool] = lambda: False,
 ) -> Services:
     """Build all services.
 
     ``call`` makes a job's test call, and ``render`` shows its request with secrets masked.
-    ``retention`` is how long finished executions are kept.
+    ``retention`` is how long finished executions are kept. While ``is_held``, runners get no work.
     """
     catalog = credentials or CredentialCatalog(store)
     new_id = Uuid7(now)
@@ -177,8 +180,10 @@ def make_services(
     ingester = ReportIngester(store, now)
     executions = ExecutionService(store=store, bus=bus, now=now, new_id=new_id)
     deferred = DeferredService(store=store, bus=bus, now=now, vault=vault, cipher=cipher)
-    polls = RunnerPolls(store=store, bus=bus, deferred=deferred, now=now)
-    runs = CommandRunService(store=store, bus=bus, deferred=deferred, vault=vault, now=now)
+    polls = RunnerPolls(store=store, bus=bus, deferred=deferred, now=now, is_held=is_held)
+    runs = CommandRunService(
+        store=store, bus=bus, deferred=deferred, vault=vault, now=now, is_held=is_held
+    )
     schedules = ScheduleService(jobs, lambda scope: factory.draft(scope).jobs)
     runners = RunnerService(
         store=store,
@@ -270,6 +275,7 @@ def make_services(
         quick_silences=QuickSilenceService(store=store, now=now, new_id=new_id),
         active_silences=ActiveSilenceService(store=store, now=now),
         reliability=ReliabilityService(store=store, now=now, jobs=jobs, monitors=monitors),
+        restores=RestoreService(store=store, now=now, new_id=new_id),
         draft=factory.draft,
         factory=factory,
         workers=workers,

@@ -118,6 +118,9 @@ class Metrics(Collector):
         self._in_flight = gauge("tocsin_in_flight", "Calls in progress on this node")
         self._held = gauge("tocsin_held", "Unfinished executions that this node has claimed")
         self._lease_held = gauge("tocsin_lease_held", "Whether this node may run jobs")
+        self._restore_held = gauge(
+            "tocsin_restore_held", "Whether this node starts no work until a restore is released"
+        )
         self._clock_set_back = gauge(
             "tocsin_clock_set_back_seconds",
             "How far the scheduling clock was set back within the last hour",
@@ -202,11 +205,13 @@ class Metrics(Collector):
         lease_held: Callable[[], bool],
         clock_set_back: Callable[[], float],
         clock_offset: Callable[[], float] | None = None,
+        restore_held: Callable[[], bool] = bool,
     ) -> None:
         """Set the callbacks that supply the node's gauges at scrape time."""
         self._in_flight.set_function(in_flight)
         self._held.set_function(held)
         self._lease_held.set_function(lease_held)
+        self._restore_held.set_function(restore_held)
         self._clock_set_back.set_function(clock_set_back)
         if clock_offset is not None:
             Gauge(

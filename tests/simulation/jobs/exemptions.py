@@ -21,6 +21,10 @@ EXEMPTIONS = {
     "It makes the writes of the other operations: see api/resources/test_plan_and_apply.py.": [
         "POST /apply"
     ],
+    "It needs a restored database: see simulation/restores.": [
+        "POST /restore/release",
+        "POST /jobs/{ref}/backfills:resume",
+    ],
     "Workers send it, not users: see targets.py.": ["POST /runs/*"],
     "It concerns monitors or the delivery of messages: see the alert simulation.": [
         "* /monitors*",

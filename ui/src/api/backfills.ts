@@ -41,6 +41,10 @@ export function startBackfill(ref: string, body: BackfillIn, key: string, refuse
   );
 }
 
+export function resumeBackfill(ref: string, note: string | null) {
+  return unwrap(api.POST(`${PATH}:resume`, { params: { path: { ref } }, body: { note } }));
+}
+
 export function cancelBackfill(ref: string, note: string | null) {
   return unwrap(api.POST(`${PATH}:cancel`, { params: { path: { ref } }, body: { note } }));
 }

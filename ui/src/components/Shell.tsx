@@ -33,6 +33,7 @@ import { ALL_NAMESPACES, type NavItem, navFor } from "../lib/nav";
 import { allZones, setZone, useZone } from "../lib/prefs";
 import { clockTime, LOCAL_ZONE } from "../lib/time";
 import { accountOffer } from "../people/offer";
+import { HeldBanner } from "../restore/HeldBanner";
 import { Logo } from "./Logo";
 import { ManualLink } from "./ManualLink";
 import { MissingNamespace } from "./MissingNamespace";
@@ -122,6 +123,7 @@ export function Shell() {
           <SectionTabs items={items} />
           <main className="main" id="content" tabIndex={-1}>
             <ConnectionBanner />
+            <HeldBanner />
             <MissingNamespace />
             <div className="main-inner">
               <Suspense fallback={null}>

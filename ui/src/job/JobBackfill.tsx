@@ -2,7 +2,13 @@ import { Button } from "@mantine/core";
 import { notifications } from "@mantine/notifications";
 import { useMutation, useQuery, useQueryClient } from "@tanstack/react-query";
 import { Link } from "react-router";
-import { backfillsQuery, cancelBackfill, isRunning, overallState } from "../api/backfills";
+import {
+  backfillsQuery,
+  cancelBackfill,
+  isRunning,
+  overallState,
+  resumeBackfill,
+} from "../api/backfills";
 import { messageOf } from "../api/problem";
 import type { BackfillOut, BackfillState, GridOut } from "../api/schema";
 import { useSession } from "../api/session";
@@ -69,7 +75,10 @@ export function JobBackfill({ job }: { job: Named }) {
         title={backfill.repair ? "Repair" : "Backfill of past dates"}
         aside={
           running ? (
-            <CancelButton backfill={backfill} />
+            <div className="actions">
+              {backfill.restored && <ChangeButton backfill={backfill} change="resume" />}
+              <ChangeButton backfill={backfill} change="cancel" />
+            </div>
           ) : (
             isOpen(backfill) && <GiveUp job={job} backfill={backfill} />
           )
@@ -160,29 +169,51 @@ function GiveUp({ job, backfill }: { job: Named; backfill: BackfillOut }) {
   );
 }
 
-function CancelButton({ backfill }: { backfill: BackfillOut }) {
+const CHANGES = {
+  cancel: {
+    verb: "Cancel",
+    action: "cancel",
+    send: cancelBackfill,
+    text: "The current run is cancelled, and no further one starts.",
+  },
+  resume: {
+    verb: "Resume",
+    action: "retry",
+    send: resumeBackfill,
+    text: "Tocsin was restored from a backup. Periods that ran after the backup will run again.",
+  },
+} as const;
+
+function ChangeButton({
+  backfill,
+  change,
+}: {
+  backfill: BackfillOut;
+  change: keyof typeof CHANGES;
+}) {
+  const { verb, action, send, text } = CHANGES[change];
   const { refusal } = useSession();
   const client = useQueryClient();
-  const cancel = useMutation({
-    mutationFn: (note: string | null) => cancelBackfill(backfill.job_id, note),
+  const request = useMutation({
+    mutationFn: (note: string | null) => send(backfill.job_id, note),
     onError: (error) =>
-      notifications.show({ color: "red", title: "Could not cancel", message: messageOf(error) }),
+      notifications.show({ color: "red", title: `Could not ${change}`, message: messageOf(error) }),
     onSettled: () =>
       client.invalidateQueries({ queryKey: backfillsQuery(backfill.job_id).queryKey }),
   });
-  const label = `Cancel ${backfill.repair ? "repair" : "backfill"}`;
+  const label = `${verb} ${backfill.repair ? "repair" : "backfill"}`;
   const confirm = () =>
     askForNote({
       title: label,
-      text: "The current run is cancelled, and no further one starts.",
+      text,
       labels: { confirm: label, cancel: "Back" },
       danger: true,
-      onConfirm: (note) => cancel.mutate(note),
+      onConfirm: (note) => request.mutate(note),
     });
   return (
-    <Guarded reason={refusal("cancel")}>
+    <Guarded reason={refusal(action, { allTags: change === "resume" })}>
       {(disabled) => (
-        <Button variant="default" disabled={disabled} loading={cancel.isPending} onClick={confirm}>
+        <Button variant="default" disabled={disabled} loading={request.isPending} onClick={confirm}>
           {label}
         </Button>
       )}

@@ -53,6 +53,7 @@ export function describeReason(reason: string | null): string {
     upstream: "its parents did not succeed in time",
     not_needed: "the monitor did not miss this run",
     superseded: "a user marked its work, or started another run for it",
+    restored: "Tocsin was restored from a backup, after which this may have run",
   };
   return known[reason as Reason] ?? reason;
 }
@@ -74,6 +75,7 @@ export function reasonLabel(reason: string): string {
     upstream: "no result from parents",
     not_needed: "not needed",
     superseded: "superseded",
+    restored: "lost in a restore",
     lost: "node lost",
   };
   return known[reason as Reason] ?? reason;

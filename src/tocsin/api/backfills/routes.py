@@ -32,7 +32,7 @@ _EXAMPLE = {"from": "2025-12-01", "to": "2025-12-07"}
 
 
 def add_routes(app: FastAPI, context: ApiContext) -> None:
-    """Add the routes that preview, start, list and cancel backfills and repairs."""
+    """Add the routes that preview, start, list, resume and cancel backfills and repairs."""
     scoped = scoped_to_caller(context.services.backfills)
 
     @app.post(
@@ -81,6 +81,19 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         return await concealed_response(
             context, request, items_json(map(backfill_json, found), None)
         )
+
+    @app.post(
+        f"{_PATH}:resume",
+        summary="Resume a job's backfill after a restore",
+        description="Also resumes the backfills that follow it. Periods that ran after the "
+        "backup run again, unless they need a check.",
+        responses=response_docs(200, BackfillOut, "The backfill", 404, 409, 507),
+        openapi_extra=note_docs(),
+    )
+    @requires(Action.RETRY, all_tags=True)
+    async def resume_backfill(ref: JobRef, request: Request) -> Response:
+        service = scoped(request).with_note(await read_note(request))
+        return await concealed_response(context, request, backfill_json(await service.resume(ref)))
 
     @app.post(
         f"{_PATH}:cancel",

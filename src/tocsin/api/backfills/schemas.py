@@ -94,6 +94,7 @@ class BackfillOut(TypedDict):
     next_period: Annotated[Instant | None, Field(description="The oldest one that remains.")]
     execution_id: Annotated[str | None, Field(description="Its unfinished run.")]
     waiting_for: Annotated[str | None, Field(description="Why the next run has not started.")]
+    restored: Annotated[bool, Field(description="Whether a restore has stopped it until a resume.")]
     failures: Annotated[
         list[BackfillFailureOut], Field(description="Those that have not succeeded since.")
     ]
@@ -251,6 +252,7 @@ def backfill_json(view: BackfillView) -> BackfillOut:
         "next_period": format_optional(backfill.next_period),
         "execution_id": backfill.execution_id,
         "waiting_for": None if backfill.waiting_for is None else backfill.waiting_for.description,
+        "restored": backfill.running and backfill.restored,
         "failures": [
             {
                 "fire_time": format_instant(failure.fire_time),

@@ -82,7 +82,10 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
             monitors = public_monitors(namespace)
             query = MonitorQuery(sort=MonitorSort.HEALTH, limit=MAX_ROWS, now=now)
             listed = await monitors.page(query)
-            cached = pages[namespace] = now, _render_page(listed.items, await monitors.count(), now)
+            restore = await context.services.restores.get()
+            is_held = restore is not None and restore.is_held
+            page = _render_page(listed.items, await monitors.count(), now, is_held=is_held)
+            cached = pages[namespace] = now, page
         headers = {"Cache-Control": f"public, max-age={MAX_AGE // SECOND}"}
         return Response(cached[1], 200, headers, "text/html")
 
@@ -152,8 +155,10 @@ def _format_page_title(counted: HealthCount) -> str:
     return "Everything works" if counted.total else "No monitors yet"
 
 
-def _render_page(listed: Sequence[MonitorWithState], counted: HealthCount, now: Millis) -> str:
-    title, rows = _format_page_title(counted), []
+def _render_page(
+    listed: Sequence[MonitorWithState], counted: HealthCount, now: Millis, *, is_held: bool
+) -> str:
+    title, rows = "Monitoring is on hold" if is_held else _format_page_title(counted), []
     for entry in sorted(listed, key=lambda entry: _displayed_health(entry, now) is not Health.DOWN):
         text, light, dark = _HEALTH_STYLES[_displayed_health(entry, now)]
         name = escape(entry.monitor.spec.title or entry.monitor.name)

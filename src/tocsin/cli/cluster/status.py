@@ -43,6 +43,7 @@ def status(server: Server = DEFAULT_SERVER, as_json: AsJson = False) -> None:
             "alerting": client.get_optional("/alerting") or {},
             "undone": (client.get_optional("/undone", limit=1) or {}).get("total"),
             "attention": client.get_optional("/attention", limit=LISTED_ITEMS) or {},
+            "restore": client.get_optional("/restore") or {},
         }
     if as_json:
         print_json(report)
@@ -63,6 +64,10 @@ def _print_status(report: Item) -> None:
     for check in report["readiness"].get("checks") or ():
         if not check.get("ok"):
             table.add("", Text(f"{check.get('name')}: {check.get('detail')}", style="red"))
+    if report["restore"].get("held"):
+        held = "Restored from a backup: no job runs, and no alert is sent."
+        table.add("Hold", Text(held, style="bold red"))
+        table.add("", "An admin ends this with `tocsin database release`.")
     if leases := (report["cluster"].get("totals") or {}).get("leases"):
         table.add("Nodes", _format_counts(leases))
     for index, problem in enumerate(describe_delivery_problems(alerting) if alerting else ()):

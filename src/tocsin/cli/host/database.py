@@ -1,4 +1,4 @@
-"""The ``tocsin database`` commands, which back up, compact and copy a database."""
+"""The ``tocsin database`` commands, which back up, restore, compact and copy a database."""
 
 from contextlib import nullcontext
 from pathlib import Path
@@ -9,14 +9,17 @@ import typer
 from tocsin.cli.common.failure import CommandFailed, ExitCode, usage_error
 from tocsin.cli.common.groups import create_command_group
 from tocsin.cli.display.output import print_line, print_note
-from tocsin.cli.host import upkeep
+from tocsin.cli.host import release, restore, upkeep
 from tocsin.domain.errors import Conflict, InvalidInput, TocsinError
 
 if TYPE_CHECKING:
     from tocsin.store.transfer.endpoints import TransferEndpoint
 
-app = create_command_group("Back up, compact or move the database.")
+app = create_command_group("Back up, restore, compact or move the database.")
 app.command()(upkeep.backup)
+app.command()(restore.restore)
+app.command()(restore.hold)
+app.command()(release.release)
 app.command()(upkeep.compact)
 
 

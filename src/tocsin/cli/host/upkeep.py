@@ -28,15 +28,15 @@ def backup(
     """Back up a SQLite database while nodes run, and verify the backup."""
     from tocsin.store.sqlite.backup_and_compaction import back_up, format_mib
 
-    settings, path = _sqlite_database(
+    settings, path = sqlite_database(
         database,
         'Run pg_dump --format=custom --file=tocsin.dump "$TOCSIN_DATABASE", which works while '
         "nodes run. Keep the master key too, apart from the dump.",
     )
     if not file.parent.is_dir():
         raise CommandFailed(f"there is no directory {file.parent}", exit_code=ExitCode.NOT_FOUND)
-    with _failing_with("No backup was made."), _interrupting_on_termination():
-        size = back_up(path, file, _ProgressPrinter())
+    with failing_with("No backup was made."), interrupting_on_termination():
+        size = back_up(path, file, ProgressPrinter())
     print_line(f"backed up {path} to {file} ({format_mib(size)}) and verified it")
     key = Path(settings.secret_key_file or f"{path}.key").absolute()
     where = key if settings.secret_key is None and key.exists() else "TOCSIN_SECRET_KEY"
@@ -49,24 +49,24 @@ def compact(database: ServerDatabase = None) -> None:
     from tocsin.node.databases import is_replica
     from tocsin.store.sqlite import backup_and_compaction as upkeep
 
-    settings, path = _sqlite_database(
+    settings, path = sqlite_database(
         database,
         "PostgreSQL needs no compaction: autovacuum makes the space of expired history "
         "reusable. VACUUM FULL would stop all jobs while it runs.",
     )
-    with _failing_with("Nothing was changed."):
+    with failing_with("Nothing was changed."):
         if is_replica(settings.database):
             from tocsin.node.replication.directory import NodeDirectory
 
             remedy = "stop it while the others run, compact, and start it again"
             with NodeDirectory(settings.database).locked(remedy):
-                before, after = upkeep.compact(path, _ProgressPrinter(), is_unused=True)
+                before, after = upkeep.compact(path, ProgressPrinter(), is_unused=True)
         else:
-            before, after = upkeep.compact(path, _ProgressPrinter())
+            before, after = upkeep.compact(path, ProgressPrinter())
     print_line(f"compacted {path} from {upkeep.format_mib(before)} to {upkeep.format_mib(after)}")
 
 
-def _sqlite_database(database: str | None, advice: str) -> tuple["Settings", str]:
+def sqlite_database(database: str | None, advice: str) -> tuple["Settings", str]:
     """Return the settings and the file's path; fail with ``advice`` on PostgreSQL."""
     from tocsin.cli.host.settings import effective_settings, invalid_settings_error
     from tocsin.node.databases import sqlite_path
@@ -82,7 +82,8 @@ def _sqlite_database(database: str | None, advice: str) -> tuple["Settings", str
 
 
 @contextmanager
-def _failing_with(hint: str) -> Iterator[None]:
+def failing_with(hint: str) -> Iterator[None]:
+    """Report an error of the block with an exit code, and with a hint about what it has left."""
     try:
         yield
     except (TocsinError, OSError) as error:
@@ -92,7 +93,7 @@ def _failing_with(hint: str) -> Iterator[None]:
 
 
 @contextmanager
-def _interrupting_on_termination() -> Iterator[None]:
+def interrupting_on_termination() -> Iterator[None]:
     """Treat SIGTERM and SIGHUP like Ctrl-C, so that the block cleans up. ``nohup`` still works."""
     is_main = threading.current_thread() is threading.main_thread()
     fatal = [
@@ -110,7 +111,7 @@ def _interrupting_on_termination() -> Iterator[None]:
             signal.signal(number, signal.SIG_DFL)
 
 
-class _ProgressPrinter:
+class ProgressPrinter:
     """Prints each phase, and its progress while it lasts."""
 
     def __init__(self) -> None:
@@ -118,6 +119,7 @@ class _ProgressPrinter:
         self._started = self._printed = 0.0
 
     def __call__(self, phase: str, done: float | None) -> None:
+        """Report that a phase goes on, and which share of it is ``done``."""
         now = time.monotonic()
         if phase != self._phase:
             self._phase, self._started, self._printed = phase, now, now

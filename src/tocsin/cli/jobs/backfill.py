@@ -78,6 +78,7 @@ def backfill(
     cancel: Annotated[
         bool, typer.Option("--cancel", help="Stop the backfill, or give up its failed periods.")
     ] = False,
+    resume: Annotated[bool, typer.Option("--resume", help="Go on after a restore.")] = False,
     note: Note = None,
     server: Server = DEFAULT_SERVER,
     as_json: AsJson = False,
@@ -88,8 +89,10 @@ def backfill(
         raise usage_error("--from: is required to start or preview a backfill")
     if cancel and (start is not None or wait):
         raise usage_error("--cancel: cannot be combined with --from or --wait")
-    if note is not None and not cancel:
-        raise usage_error("--note: goes with --cancel")
+    if resume and (start is not None or cancel):
+        raise usage_error("--resume: cannot be combined with --from or --cancel")
+    if note is not None and not (cancel or resume):
+        raise usage_error("--note: goes with --cancel or --resume")
     path, params = resource_path("jobs", job, "backfills"), parse_pairs("--param", param, "=")
     request = {
         "from": start,
@@ -105,8 +108,9 @@ def backfill(
                 client.call("POST", f"{path}:preview", body=request)
             )
             return
-        if cancel:
-            found = client.call("POST", f"{path}:cancel", body=note_body(note))
+        if cancel or resume:
+            action = "cancel" if cancel else "resume"
+            found = client.call("POST", f"{path}:{action}", body=note_body(note))
         elif start is not None:
             found = post_after_asking(client, path, body=request)
         elif (found := next(iter(client.get(path)["items"]), None)) is None:

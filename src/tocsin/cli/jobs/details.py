@@ -36,6 +36,7 @@ _REASONS = {
     "superseded": "a user marked its period, or started another run for it",
     "replaced": "the job's next run took its place",
     "not_needed": "the original of a standby has run",
+    "restored": "Tocsin was restored from a backup, after which this may have run",
 }
 """The reasons whose names do not explain them."""
 _HOLDS = (("Resumes", "paused_until"), ("Skips", "skipped_fire_at"))

@@ -70,6 +70,11 @@ class AsyncBackfills:
             ]
         return backfill
 
+    async def resume(self, job: str, *, note: str | None = None) -> Backfill:
+        """Resume a job's backfill after a restore; raise ``Conflict`` if none is running."""
+        path, body = _path("jobs", job, "backfills") + ":resume", given({"note": note})
+        return Backfill.of(await self._transport.call("POST", path, body=body))
+
     async def cancel(self, job: str, *, note: str | None = None) -> Backfill:
         """Stop a job's backfill, or give up its failed periods; raise ``Conflict`` without one."""
         path, body = _path("jobs", job, "backfills") + ":cancel", given({"note": note})

@@ -67,6 +67,11 @@ class Backfills:
             backfill = {listed.id: listed for listed in self.list(backfill.job_id)}[backfill.id]
         return backfill
 
+    def resume(self, job: str, *, note: str | None = None) -> Backfill:
+        """Resume a job's backfill after a restore; raise ``Conflict`` if none is running."""
+        path, body = _path("jobs", job, "backfills") + ":resume", given({"note": note})
+        return Backfill.of(self._transport.call("POST", path, body=body))
+
     def cancel(self, job: str, *, note: str | None = None) -> Backfill:
         """Stop a job's backfill, or give up its failed periods; raise ``Conflict`` without one."""
         path, body = _path("jobs", job, "backfills") + ":cancel", given({"note": note})

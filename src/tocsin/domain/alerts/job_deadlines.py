@@ -31,6 +31,7 @@ _EXEMPT = frozenset(
         Reason.RETIRED,
         Reason.PURGED,
         Reason.SUPERSEDED,
+        Reason.RESTORED,
         Reason.MISFIRE,
     }
 )

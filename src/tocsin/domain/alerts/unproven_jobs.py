@@ -55,7 +55,7 @@ def lacks_proof(run: Execution) -> bool:
         run.trigger is TriggerKind.SCHEDULE
         and run.state is not State.SUCCEEDED
         and run.due <= (run.finished_at or 0)
-        and run.reason is not Reason.SUPERSEDED
+        and not run.has_no_verdict
         and not is_chosen_skip(run)
     )
 

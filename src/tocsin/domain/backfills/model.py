@@ -38,6 +38,7 @@ class Wait(StrEnum):
     SCHEDULED_RUN = "scheduled_run"
     POOL = "pool"
     PARENT = "parent"
+    RESTORE = "restore"
 
     @property
     def description(self) -> str:
@@ -48,6 +49,7 @@ class Wait(StrEnum):
             Wait.SCHEDULED_RUN: "a long enough gap between scheduled runs",
             Wait.POOL: "a slot in the pool that no scheduled run needs",
             Wait.PARENT: "a parent",
+            Wait.RESTORE: "a person to resume it after a restore",
         }[self]
 
 
@@ -131,6 +133,8 @@ class Backfill(Value, frozen=True, kw_only=True, omit_defaults=True):
     finished_at: Millis | None = None
     dismissed: bool = False
     """Whether a user has given up the failed periods."""
+    restored: bool = False
+    """Whether it waits for a person, because it may have gone on after a restored backup."""
 
     @property
     def running(self) -> bool:
@@ -262,6 +266,16 @@ def end_if_done(backfill: Backfill, now: Millis) -> Backfill:
         return backfill
     incomplete = backfill.failed or backfill.blocked or backfill.uncertain
     return _end(backfill, BackfillState.FAILED if incomplete else BackfillState.SUCCEEDED, now)
+
+
+def hold_after_restore(backfill: Backfill) -> Backfill:
+    """Keep a running backfill from starting a run until a person resumes it."""
+    return replace(backfill, restored=True, waiting_for=Wait.RESTORE)
+
+
+def resume(backfill: Backfill, now: Millis) -> Backfill:
+    """Let a backfill go on that ``hold_after_restore`` has stopped."""
+    return replace(backfill, restored=False, waiting_for=None, progress_at=now, check_at=now)
 
 
 def cancel(backfill: Backfill, now: Millis) -> Backfill:

@@ -126,6 +126,8 @@ def advance(
     )
     if backfill.execution_id is not None:
         return backfill, []
+    if backfill.restored:
+        return replace(backfill, waiting_for=Wait.RESTORE), []
     if is_held(backfill, job):
         return replace(backfill, waiting_for=Wait.PAUSED, progress_at=now), []
     records: list[Execution] = []

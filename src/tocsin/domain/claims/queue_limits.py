@@ -35,6 +35,13 @@ def admit_trigger(spec: JobSpec, live: LiveCounts) -> OverlapDecision:
     return apply_overlap_policy(overlap, live, scheduled=False)
 
 
+def admit_during_hold(live: LiveCounts) -> OverlapDecision:
+    """Queue a trigger behind those that only wait for the release of a restored database."""
+    if live.queued >= MAX_QUEUED_TRIGGERS:
+        return OverlapDecision(state=State.SKIPPED, reason=Reason.QUEUE_FULL)
+    return apply_overlap_policy(Overlap.QUEUE, live, scheduled=False)
+
+
 def count_free_places(live: LiveCounts) -> int:
     """Return how many more runs of an ``all_runners`` job may be unfinished without queuing."""
     return MAX_OPEN_RUNS + 1 - live.running

@@ -20,7 +20,10 @@ def is_watched(backfill: Backfill, job: Job) -> bool:
 def check_backfill(backfill: Backfill, job: Job, now: Millis) -> Problem | None:
     """Return what is wrong with a backfill. Failures and a stall are one problem."""
     causes = []
-    if backfill.running and now > backfill.progress_at + backfill.patience:
+    is_restored = backfill.running and backfill.restored
+    if is_restored:
+        causes.append("The backfill waits for a person, because Tocsin was restored from a backup")
+    elif backfill.running and now > backfill.progress_at + backfill.patience:
         causes.append(f"The backfill is stalled, waiting for {_describe_wait(backfill)}")
     if failures := [failure for failure in backfill.failures if not failure.reported]:
         if not backfill.running and backfill.remaining:
@@ -31,12 +34,15 @@ def check_backfill(backfill: Backfill, job: Job, now: Millis) -> Problem | None:
     if not causes or not is_watched(backfill, job):
         return None
     rest = ", and another backfill runs the rest" if backfill.remaining else ""
+    remedy = (
+        "Its remaining periods may have run after the backup. Check that, and then run "
+        f"`tocsin jobs backfill {job.name}` with --resume or --cancel, or use the job's page."
+        if is_restored
+        else "The job's page shows its progress, and lets you give it up. Once it has ended, "
+        f"its Repair button or `tocsin jobs repair {job.name}` repeats what failed{rest}."
+    )
     problem = BACKFILL_FAILING.problem(
-        job.name,
-        namespace=job.namespace,
-        cause=". ".join(causes),
-        remedy=f"The job's page shows its progress, and lets you give it up. Once it has ended, "
-        f"its Repair button or `tocsin jobs repair {job.name}` repeats what failed{rest}.",
+        job.name, namespace=job.namespace, cause=". ".join(causes), remedy=remedy
     )
     return replace(problem, tags=job.spec.tags)
 

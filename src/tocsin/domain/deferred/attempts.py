@@ -137,6 +137,8 @@ class DeferredRun(Value, frozen=True, kw_only=True):
     @property
     def should_stop(self) -> bool:
         """Whether the worker should stop, because the attempt was cancelled or is over."""
+        if self.execution.reason is Reason.RESTORED:  # Its payment must not be killed halfway.
+            return False
         return self.attempt.phase is Phase.ENDED or self.execution.cancelling
 
 

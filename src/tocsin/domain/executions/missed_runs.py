@@ -18,7 +18,7 @@ def count_missed(execution: Execution) -> int:
     state, reason = execution.state, execution.reason
     if state is not State.SKIPPED and state is not State.CANCELLED:
         return 0
-    if execution.trigger is not TriggerKind.SCHEDULE or reason is Reason.SUPERSEDED:
+    if execution.trigger is not TriggerKind.SCHEDULE or execution.has_no_verdict:
         return 0
     by_user = reason is not None and _is_user_decision(reason)
     if by_user and (state is State.SKIPPED or not _was_in_trouble(execution)):
@@ -45,7 +45,7 @@ def _is_user_decision(reason: Reason) -> bool:
     match reason:
         case Reason.PAUSED | Reason.DELETED | Reason.CHANGED | Reason.REQUESTED | Reason.PURGED:
             return True
-        case Reason.NOT_NEEDED | Reason.RETIRED | Reason.SUPERSEDED:
+        case Reason.NOT_NEEDED | Reason.RETIRED | Reason.SUPERSEDED | Reason.RESTORED:
             return True
         case Reason.EXPIRED | Reason.UPSTREAM:
             return False

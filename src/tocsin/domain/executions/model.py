@@ -68,6 +68,8 @@ class Reason(StrEnum):
     """The monitor of a standby has reported the run."""
     SUPERSEDED = "superseded"
     """Another run, a later run's window or a mark has taken over its period."""
+    RESTORED = "restored"
+    """The database was restored from a backup, after which the work may have been done."""
 
 
 class ErrorKind(StrEnum):
@@ -276,6 +278,11 @@ class Execution(Value, frozen=True, kw_only=True, gc=False):
     def is_planned_ahead(self, now: Millis) -> bool:
         """Whether it is a scheduled run that is not due yet. Nodes create and claim runs early."""
         return self.trigger is TriggerKind.SCHEDULE and not self.attempts and self.due > now
+
+    @property
+    def has_no_verdict(self) -> bool:
+        """Whether it ended in a way that says nothing about its job's health."""
+        return self.reason is Reason.SUPERSEDED or self.reason is Reason.RESTORED
 
     @property
     def deferred(self) -> bool:

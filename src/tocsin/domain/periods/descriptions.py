@@ -38,6 +38,7 @@ _WORDS: Mapping[str, str] = {
     Reason.EXPIRED: "Its run expired while it waited for its pool.",
     Reason.NOT_NEEDED: "It was not needed, because the original ran.",
     Reason.SUPERSEDED: "Another run took its place, and did not finish.",
+    Reason.RESTORED: "Tocsin was restored from a backup, and this may have been done after it.",
 }
 _DOUBTS: Mapping[DoubtKind, str] = {
     DoubtKind.CALL: "A call may have worked all the same.",
@@ -73,7 +74,7 @@ def _describe_state(period: Period) -> str:
     is_done = period.state is PeriodState.DONE
     if period.is_marked and (mark := period.mark):
         return f"{mark.by} marked it as {mark.kind}" + (f": {mark.note}" if mark.note else ".")
-    if period.owed_since is not None:
+    if period.owed_since is not None and reason is not Reason.RESTORED:
         return "The job was paused at this time, and the run is owed."
     if period.was_dropped_by_outage:
         return _WORDS[Reason.MISFIRE]

@@ -17,6 +17,8 @@ class MarkKind(StrEnum):
     BACKFILL_CANCELLED = "backfill_cancelled"
     MOVED = "moved"
     """An edit moved a run that was still to come to this time, which had passed."""
+    RESTORED = "restored"
+    """The database was restored from a backup, after which the work may have been done."""
 
 
 class Mark(Value, frozen=True, kw_only=True):

@@ -274,6 +274,8 @@ def derive_period(job: Job, key: PeriodKey, evidence: Evidence) -> Period:
         return Period(key=key, state=state, reason=reason, runs=runs, decided_by=run)
     if mark.settles:
         return period if reason is Cause.EXPECTED else apply_mark(period, mark)
+    if mark.kind is MarkKind.RESTORED:
+        return replace(period, state=PeriodState.UNCERTAIN, reason=Reason.RESTORED, mark=mark)
     if period.status is Status.NOT_DONE:
         state = PeriodState.OPEN
     elif runs or mark.kind is not MarkKind.MOVED:
@@ -350,7 +352,9 @@ def _find_undone_state(
     """
     windows = (run for run in evidence.windows if run.state is not State.SUCCEEDED)
     if calls := [run for run in (*later, *windows) if has_unknown_outcome(job, run)]:
-        return PeriodState.UNCERTAIN, Cause.UNCONFIRMED, max(calls, key=creation_order)
+        call = max(calls, key=creation_order)
+        reason = Reason.RESTORED if call.reason is Reason.RESTORED else Cause.UNCONFIRMED
+        return PeriodState.UNCERTAIN, reason, call
 
     # If retention has deleted the period's first run, it may have deleted a success too. Only a
     # remaining failure then proves that the period is not done.
@@ -415,6 +419,8 @@ def has_unknown_outcome(job: Job, run: Execution) -> bool:
 
     This gives a period the state uncertain. ``doubts`` decides what else needs a check.
     """
+    if run.reason is Reason.RESTORED:
+        return True
     recorded = (run.context or NO_CONTEXT).at_most_once
     if not (job.spec.delivery is DeliveryMode.AT_MOST_ONCE if recorded is None else recorded):
         return False

@@ -4,7 +4,7 @@ from collections.abc import Callable, Sequence
 from typing import NamedTuple
 
 from tocsin.domain.calls.placeholders import DATE_NAMES
-from tocsin.domain.executions.model import Execution, State, TriggerKind
+from tocsin.domain.executions.model import Execution, Reason, State, TriggerKind
 from tocsin.domain.executions.run_context import NO_CONTEXT
 from tocsin.domain.executions.since_windows import find_time_before, find_window
 from tocsin.domain.instant import DAY, HOUR, Millis
@@ -115,6 +115,13 @@ def may_have_entries(reader: PeriodReader, job: Job) -> bool:
 
 def select_entries(reader: PeriodReader, job: Job, periods: Sequence[Period]) -> list[Period]:
     """Of a job's periods that have just changed, return those to put on the list of undone work."""
+    tracked = {period.key for period in _select_tracked(reader, job, periods)}
+    return [
+        period for period in periods if period.key in tracked or period.reason is Reason.RESTORED
+    ]
+
+
+def _select_tracked(reader: PeriodReader, job: Job, periods: Sequence[Period]) -> list[Period]:
     undone = [
         period for period in periods if period.is_undone and not is_extra(reader, job, period)
     ]

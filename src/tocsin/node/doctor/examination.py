@@ -13,6 +13,7 @@ from tocsin.domain.components.problem import Problem
 from tocsin.domain.doctor_findings import CheckResult, Finding
 from tocsin.domain.errors import TocsinError
 from tocsin.domain.instant import Millis
+from tocsin.domain.restores.model import HELD, HOW_TO_RELEASE
 from tocsin.node.checks.registry import CheckStore, list_checks
 from tocsin.node.components import check_secrets
 from tocsin.node.doctor import addresses, database, integrations
@@ -158,6 +159,12 @@ class Examination:
     async def _check_components(self, omitted: Collection[str]) -> CheckResult:
         listed = await self._list_problems(self.own_problems(), integration=False)
         findings = [finding for finding in listed if finding.code not in omitted]
+        if (
+            self.store is not None
+            and (restore := await self.store.get_restore())
+            and restore.is_held
+        ):
+            findings.append(Finding(code="held", problem=HELD, remedy=HOW_TO_RELEASE))
         detail = "certificates, runners, limits, retention, results"
         return CheckResult(findings=findings, detail=detail if self.store else "certificate files")
 

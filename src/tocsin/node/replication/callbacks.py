@@ -20,3 +20,5 @@ class NodeHooks:
     note_joined: Callable[[str, str], Awaitable[None]]
     make_key: Callable[[Any, str], Awaitable[Any]]
     make_reset_link: Callable[[str], Awaitable[str]]
+    release: Callable[[bool], Awaitable[Any]]
+    """Releases a restored database, or with ``True`` only previews that."""

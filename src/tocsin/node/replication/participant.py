@@ -220,6 +220,8 @@ class ClusterParticipant:
                 await self._node_hooks.note_joined(*argument)
             case "make_reset_link":
                 return await self._node_hooks.make_reset_link(argument)
+            case "release":
+                return await self._node_hooks.release(argument)
             case "make_key":
                 return await self._node_hooks.make_key(*argument)
             case _:

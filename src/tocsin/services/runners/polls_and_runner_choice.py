@@ -93,8 +93,15 @@ class RunnerPolls:
     """
 
     def __init__(
-        self, *, store: _Store, bus: Bus, deferred: DeferredService, now: Callable[[], Millis]
+        self,
+        *,
+        store: _Store,
+        bus: Bus,
+        deferred: DeferredService,
+        now: Callable[[], Millis],
+        is_held: Callable[[], bool] = lambda: False,
     ) -> None:
+        self._is_held = is_held
         self._store = store
         self._deferred = deferred
         self._now = now
@@ -256,6 +263,8 @@ class RunnerPolls:
 
     async def _offer_waiting_runs(self, namespace: str) -> None:
         self._idle.add(namespace)  # First, so that an event during the search is not lost.
+        if self._is_held():
+            return
         waiting = await self._store.list_runs(namespace, Phase.WAITING, limit=MAX_LISTED)
         shared = await self._store.list_runs(
             namespace, Phase.RUNNING, worker=ALL_RUNNERS, limit=MAX_LISTED
@@ -277,7 +286,7 @@ class RunnerPolls:
                 )
 
     async def _load_upcoming_runs(self) -> None:
-        if not self._announcing:
+        if not self._announcing or self._is_held():
             return
         now = self._now()
         found = await self._store.upcoming_attempts(

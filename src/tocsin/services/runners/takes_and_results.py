@@ -15,6 +15,7 @@ from tocsin.domain.errors import Conflict, StoreUnavailable
 from tocsin.domain.executions.model import ErrorKind, Execution, State
 from tocsin.domain.executions.output_keywords import search_output
 from tocsin.domain.instant import Millis
+from tocsin.domain.restores.model import HELD
 from tocsin.domain.runners import command_runs
 from tocsin.domain.runners.absent_runners import drop_runner, drop_waiting_runner
 from tocsin.domain.runners.command_runs import (
@@ -96,7 +97,9 @@ class CommandRunService:
         deferred: DeferredService,
         vault: Vault,
         now: Callable[[], Millis],
+        is_held: Callable[[], bool] = lambda: False,
     ) -> None:
+        self._is_held = is_held
         self._store = store
         self._deferred = deferred
         self._vault = vault
@@ -128,6 +131,8 @@ class CommandRunService:
         If the run is not due yet, this waits for it for up to ``wait`` seconds.
         """
         execution_id, number = _parse_run_id(ref)
+        if self._is_held():
+            raise _unavailable_error(HELD)
         answer = await self.early_takes.take(runner, execution_id, number, claim, wait)
         if answer is not None:
             await self._stop_replaced_runs(*answer)

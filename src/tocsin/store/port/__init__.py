@@ -66,6 +66,7 @@ from tocsin.store.port.people import PeopleStore
 from tocsin.store.port.periods import PeriodStore
 from tocsin.store.port.pools import PoolStore
 from tocsin.store.port.reliability import ReliabilityStore
+from tocsin.store.port.restores import RestoreStore
 from tocsin.store.port.runners import RunnerDeletionStore, RunnerReader, RunnerStore
 from tocsin.store.port.search import SearchStore
 from tocsin.store.port.secrets import SecretStore, StoredSecret
@@ -126,6 +127,7 @@ __all__ = [
     "RecordResult",
     "ReliabilityStore",
     "Rescuer",
+    "RestoreStore",
     "RewindPlanner",
     "RewindResult",
     "RunnerDeletionStore",
@@ -170,6 +172,7 @@ class Store(
     PeopleStore,
     MaintenanceStore,
     ReliabilityStore,
+    RestoreStore,
     Protocol,
 ):
     """The complete storage interface, combining the protocols of this package.

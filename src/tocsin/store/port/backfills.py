@@ -53,6 +53,14 @@ class BackfillStore(BackfillReader, Protocol):
         progress, so nodes may call this concurrently.
         """
 
+    async def resume_backfill(
+        self, job_id: str, *, now: Millis, audit: Sequence[AuditEntry] = ()
+    ) -> Backfill | None:
+        """Resume a job's backfill that a restore has stopped, and those that follow it.
+
+        Returns it, or ``None`` if the job has no such backfill.
+        """
+
     async def cancel_backfills(
         self, job_id: str, *, now: Millis, audit: Sequence[AuditEntry] = ()
     ) -> tuple[Sequence[Backfill], Sequence[Execution]]:

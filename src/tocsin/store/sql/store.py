@@ -38,6 +38,7 @@ from tocsin.store.sql.periods.store import SqlPeriods
 from tocsin.store.sql.pools.store import SqlPools
 from tocsin.store.sql.reliability.store import SqlReliability
 from tocsin.store.sql.resources.store import SqlDocuments
+from tocsin.store.sql.restores.store import SqlRestores
 from tocsin.store.sql.results.finished_runs import finish_transaction
 from tocsin.store.sql.runners.store import SqlRunners
 from tocsin.store.sql.search.store import SqlSearch
@@ -79,6 +80,7 @@ class SqlStore(
     SqlPeople,
     SqlMaintenance,
     SqlReliability,
+    SqlRestores,
     Store,
 ):
     """A ``Store`` on a SQLAlchemy database."""

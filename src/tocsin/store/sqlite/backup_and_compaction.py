@@ -19,9 +19,12 @@ from tocsin.domain.errors import (
     StoreCorrupt,
     StoreFull,
 )
+from tocsin.domain.instant import Millis
 from tocsin.store import migrations
+from tocsin.store.port.monitors import LAST_AVAILABLE_AT
 from tocsin.store.sql.common.errors import translated_errors
 from tocsin.store.sql.nodes.tables import nodes
+from tocsin.store.sql.restores.record import BACKUP_MARK, BackupMark
 from tocsin.store.sqlite.checkpoints import CheckpointLock
 from tocsin.store.sqlite.engine import connect
 from tocsin.store.sqlite.errors import translate_error
@@ -47,21 +50,48 @@ _STEPS_PER_REPORT = 20_000
 def back_up(path: str, target: Path, progress: Progress) -> int:
     """Write a verified, compact snapshot to a new file, and return its size.
 
-    Takes no lock that a writer needs. On failure, raises ``TocsinError`` or ``OSError`` and
+    The copy gets a mark, by which a node recognizes it as a backup. Takes no lock that a writer
+    needs. On failure, raises ``TocsinError`` or ``OSError`` and
     leaves no file.
     """
     if os.path.lexists(target):
         raise Conflict(f"{target} already exists; name a new file")
     with _open(path, reader=True) as conn:
-        driver = raw_connection(conn)
-        size = _used_bytes(driver)
-        _require_space(target.parent, size, path)
+        driver, made_at = raw_connection(conn), time.time_ns() // 1_000_000
         driver.execute("PRAGMA query_only = OFF")  # It would also forbid writing the backup.
-        with _draft_of(target) as draft:
-            with _reporting(driver, lambda: progress("copying", draft.stat().st_size / size)):
-                _copy(driver, draft, target)
-            _verify(draft, path, progress)
+        with draft_of(target) as draft:
+            copy_verified(driver, path, draft, progress)
+            _add_mark(draft, made_at)
+            publish(draft, target)
     return target.stat().st_size
+
+
+def copy_verified(driver: sqlite3.Connection, source: str, draft: Path, progress: Progress) -> None:
+    """Copy an open database into an empty file, and check the copy's integrity."""
+    size = _used_bytes(driver)
+    _require_space(draft.parent, size, source)
+    with _reporting(driver, lambda: progress("copying", draft.stat().st_size / size)):
+        _copy(driver, draft)
+    _verify(draft, source, progress)
+
+
+@contextmanager
+def draft_of(target: Path) -> Iterator[Path]:
+    """Yield a private, empty file beside ``target``, which is deleted unless it is published."""
+    descriptor, name = tempfile.mkstemp(".partial", f"{target.name}.", target.parent)
+    os.close(descriptor)
+    try:
+        yield Path(name)
+    finally:
+        for end in ("", "-journal", "-wal", "-shm"):
+            Path(name + end).unlink(missing_ok=True)
+
+
+def publish(draft: Path, target: Path) -> None:
+    """Rename a draft to its target, so that a crash leaves either no file or a complete one."""
+    _sync(draft)
+    draft.rename(target)
+    _sync(target.parent)
 
 
 def compact(path: str, progress: Progress, *, is_unused: bool = False) -> tuple[int, int]:
@@ -156,20 +186,15 @@ def _reporting(driver: sqlite3.Connection, report: Callable[[], None]) -> Iterat
         driver.set_progress_handler(None, 0)
 
 
-@contextmanager
-def _draft_of(target: Path) -> Iterator[Path]:
-    """Yield a private, empty file, which becomes ``target`` if the block succeeds."""
-    descriptor, name = tempfile.mkstemp(".partial", f"{target.name}.", target.parent)
-    os.close(descriptor)
-    draft = Path(name)
-    try:
-        yield draft
-        _sync(draft)
-        draft.rename(target)
-        _sync(target.parent)
-    finally:
-        for end in ("", "-journal"):
-            Path(name + end).unlink(missing_ok=True)
+def _add_mark(draft: Path, made_at: Millis) -> None:
+    with closing(sqlite3.connect(draft)) as copy, copy:
+        # The oldest schemas have no metadata.
+        if copy.execute("SELECT 1 FROM sqlite_master WHERE name = 'facts'").fetchall():
+            stored = dict(
+                copy.execute("SELECT name, value FROM facts WHERE name = ?", [LAST_AVAILABLE_AT])
+            )
+            mark = BackupMark(made_at, stored.get(LAST_AVAILABLE_AT)).encode()
+            copy.execute("REPLACE INTO facts (name, value) VALUES (?, ?)", (BACKUP_MARK, mark))
 
 
 def _sync(path: Path) -> None:
@@ -180,12 +205,12 @@ def _sync(path: Path) -> None:
         os.close(descriptor)
 
 
-def _copy(driver: sqlite3.Connection, draft: Path, target: Path) -> None:
+def _copy(driver: sqlite3.Connection, draft: Path) -> None:
     try:
         driver.execute("VACUUM INTO ?", (str(draft.absolute()),))
     except sqlite3.Error as error:
         if isinstance(translate_error(error, ""), StoreFull):
-            message = f"no space is left for {target} ({error}); back up to another disk"
+            message = f"no space is left in {draft.parent.absolute()} ({error}); use another disk"
             raise StoreFull(message) from error
         raise
 

@@ -59,7 +59,8 @@ def _error_for_code(code: int, message: str, path: str) -> StoreError:
     if primary in {_CORRUPT, _NOTADB} or code == _IOERR_CORRUPTFS:
         return StoreCorrupt(
             f"the file {path} is damaged, or is no SQLite database ({message}); restore it from a "
-            "backup, or save what can be read with: sqlite3 FILE .recover"
+            "backup with `tocsin database restore`, since a plain copy is damaged by an old "
+            f"{Path(path).name}-wal beside it, or save what can be read with: sqlite3 FILE .recover"
         )
     if primary == _IOERR:
         return StoreUnavailable(

@@ -3,7 +3,6 @@
 from collections.abc import Mapping, Sequence
 
 from msgspec.structs import replace
-from sqlalchemy import select
 
 from tocsin.domain.access.audit import AuditEntry
 from tocsin.domain.alerts.job_signals import attribute_to_mark
@@ -32,8 +31,7 @@ from tocsin.store.sql.common.transaction import Transaction
 from tocsin.store.sql.dependencies.work import note_changed_runs
 from tocsin.store.sql.executions.unfinished import write_cancellations
 from tocsin.store.sql.executions.waiting import lock_waiting_executions
-from tocsin.store.sql.jobs.streaming import load_jobs
-from tocsin.store.sql.jobs.tables import jobs, timers
+from tocsin.store.sql.jobs.locking import lock_jobs_and_runs
 from tocsin.store.sql.monitors.rows import decode_monitor
 from tocsin.store.sql.monitors.tables import monitors
 from tocsin.store.sql.periods.marks import save_marks
@@ -55,7 +53,10 @@ def mark_periods(
     """Implement ``PeriodStore.mark_periods``."""
     if monitor is not None:
         _prove_monitor(tx, monitor, keys[monitor.id], mark)
-    found = _lock_jobs(tx, sorted(keys.keys() - {monitor and monitor.id}))
+    ids = sorted(keys.keys() - {monitor and monitor.id})
+    found = lock_jobs_and_runs(tx, ids)
+    if sum(job.status is not JobStatus.DELETED for job in found) < len(ids):
+        raise NotFound("a job was deleted during this request; nothing was marked")
     reader, result = read_periods_in(tx, mark.at), MarkResult([], [])
     marked = [(job, marking.select_for_mark(reader, job, keys[job.id], mark)) for job in found]
     entries = [(job, period) for job, periods in marked for period in periods]
@@ -92,17 +93,6 @@ def _prove_monitor(
         state = decode_monitor(row).state
         update = apply_marked_time(monitor, state, max(keys).time, mark.at)
         save_monitor_updates(tx, [(monitor, state, update)], mark.at)
-
-
-def _lock_jobs(tx: Transaction, ids: Sequence[str]) -> list[Job]:
-    """Keep claims, retries and backfills from adding a run."""
-    for column in (timers.c.job_id, jobs.c.id):
-        tx.conn.execute(select(column).where(column.in_(ids)).order_by(column).with_for_update())
-    tx.statements.lock_unfinished(tx.conn, ids)
-    found = load_jobs(tx.conn, tx.cache, ids).values()
-    if sum(job.status is not JobStatus.DELETED for job in found) < len(ids):
-        raise NotFound("a job was deleted during this request; nothing was marked")
-    return list(found)
 
 
 def _prevent_runs(

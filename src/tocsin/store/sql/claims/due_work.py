@@ -5,14 +5,13 @@ unique, and rescue, overlap, cancelling and lists would need a second lookup.
 """
 
 import dataclasses
-from collections import Counter
 from collections.abc import Mapping, Sequence
 from typing import NamedTuple
 
 from tocsin.domain.errors import LeaseRevoked
 from tocsin.domain.executions.model import Execution
 from tocsin.domain.instant import MINUTE, Millis
-from tocsin.domain.jobs.model import Job, JobStatus, MisfirePolicy
+from tocsin.domain.jobs.model import Job, MisfirePolicy
 from tocsin.store.port import Claim, ClaimRequest, ClaimResult, Planner
 from tocsin.store.sql.backfills.rows import lock_open_backfills
 from tocsin.store.sql.changes.job_changes import list_revisions
@@ -68,7 +67,8 @@ def claim_due_work(tx: Transaction, request: ClaimRequest, plan: Planner) -> Cla
         tx.conn, assigned.broken_timers, assigned.broken_executions, now + PLAN_RETRY_DELAY
     )
     if assigned.completed:
-        _count_completed_jobs(tx, [work.jobs[job_id] for job_id in assigned.completed])
+        namespaces = (work.jobs[job_id].namespace for job_id in assigned.completed)
+        tx.statements.add_to_counters(tx.conn, counters.compute_completions(namespaces))
 
     retry_at = work.retry_at or (now + ROOM_RETRY_DELAY if has_revisions else None)
     # Claim again at once if more work may be ready: a queued run can follow a run that was just
@@ -155,15 +155,6 @@ def _find_catching_up(
     known = filter(None, (jobs.get(execution.job_id) for execution in closed))
     later = {job.id for job in known if job.spec.misfire.policy is not MisfirePolicy.SKIP}
     return later | {claim.job.id for claim in starting if claim.job.spec.misfire.grace is None}
-
-
-def _count_completed_jobs(tx: Transaction, jobs: Sequence[Job]) -> None:
-    """Move jobs from the active counter to the completed counter."""
-    changes: dict[str, int] = {}
-    for namespace, count in Counter(job.namespace for job in jobs).items():
-        changes[counters.job_counter_name(JobStatus.ACTIVE, namespace)] = -count
-        changes[counters.job_counter_name(JobStatus.COMPLETED, namespace)] = count
-    tx.statements.add_to_counters(tx.conn, changes)
 
 
 def _find_next_due(

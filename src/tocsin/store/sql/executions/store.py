@@ -13,6 +13,7 @@ from typing_extensions import override
 
 from tocsin.domain.access.audit import AuditEntry
 from tocsin.domain.claims.misfire_and_overlap import is_replaceable, skipped_execution
+from tocsin.domain.claims.queue_limits import admit_during_hold
 from tocsin.domain.errors import Conflict, NotFound
 from tocsin.domain.executions.model import Execution, Reason, TriggerKind, close_execution
 from tocsin.domain.instant import MINUTE, Millis
@@ -53,6 +54,7 @@ from tocsin.store.sql.jobs.columns import READ_JOB
 from tocsin.store.sql.jobs.tables import jobs
 from tocsin.store.sql.periods.reader import read_periods_in
 from tocsin.store.sql.pools.entries import add_to_pool_queues, vacate_place
+from tocsin.store.sql.restores.record import is_held
 from tocsin.store.sql.results.finished_runs import record_outcomes
 
 _ALL = 1 << 30
@@ -177,7 +179,10 @@ class SqlExecutions(StoreBase, ExecutionStore):
             if period and (duplicate := period.find_duplicate(found)) is not None:
                 return find_execution(conn, duplicate.id) or duplicate, ()
             execution = join_period(execution, found, job, reader.list_past_schedules(job))
-        admission = admit(job, count_for_admission(conn, self._statements, job, execution))
+        live = count_for_admission(conn, self._statements, job, execution)
+        admission = admit(job, live)
+        if (admission.replaces or admission.reason is Reason.OVERLAP) and is_held(conn):
+            admission = admit_during_hold(live)
         replaced: Sequence[Execution] = ()
         place, queued = None, admission.queued
         if admission.replaces:

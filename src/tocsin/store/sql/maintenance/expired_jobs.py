@@ -11,6 +11,7 @@ from tocsin.store.sql.common.statements import Statements
 from tocsin.store.sql.executions.tables import executions
 from tocsin.store.sql.jobs.columns import STATUS
 from tocsin.store.sql.jobs.tables import jobs
+from tocsin.store.sql.periods.entries import find_jobs_with_entries
 
 _FINISHED = {JobStatus.COMPLETED.value, JobStatus.CANCELLED.value}
 
@@ -43,6 +44,7 @@ def find_finished_jobs(
     recent = or_(executions.c.finished_at.is_(None), executions.c.finished_at >= before)
     active = select(executions.c.job_id).where(executions.c.job_id.in_(ids), recent)
     ids -= {*conn.scalars(active), *find_alerting_subjects(conn, ids)}
+    ids -= find_jobs_with_entries(conn, ids)
     found = cache.decode_rows(statements.load_jobs(conn, sorted(ids)))
     # The execution may be gone with the history, so the fire time counts too.
     return [

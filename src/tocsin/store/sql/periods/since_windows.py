@@ -155,6 +155,12 @@ def move_window_past(tx: Transaction, job: Job, marked: Sequence[Period], now: M
     tx.conn.execute(_ADVANCE, {"job": job.id, "since": start, "until": end})
 
 
+def begin_window_at(tx: Transaction, job: Job, time: Millis, now: Millis) -> None:
+    """Keep a job's next window from including any time up to ``time``."""
+    start = _load_covered(tx.conn, read_periods_in(tx, now), {job.id: (job, time)})[job.id]
+    tx.conn.execute(_ADVANCE, {"job": job.id, "since": start, "until": time})
+
+
 def _load_covered(
     conn: Connection, reader: PeriodReader, wanted: dict[str, tuple[Job, Millis]]
 ) -> dict[str, Millis]:

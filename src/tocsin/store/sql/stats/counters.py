@@ -1,5 +1,6 @@
 """Running totals of jobs and bytes, which avoid counting rows."""
 
+from collections import Counter
 from collections.abc import Iterable
 from typing import TypeAlias
 
@@ -98,3 +99,12 @@ def count_jobs_by_namespace(conn: Connection) -> dict[str, dict[JobStatus, int]]
         if status is not None and row.total > 0:
             found.setdefault(parse_namespace(row.name), {})[status] = int(row.total)
     return found
+
+
+def compute_completions(namespaces: Iterable[str]) -> dict[str, int]:
+    """Return the changes that move one job of each namespace from active to completed."""
+    changes: dict[str, int] = {}
+    for namespace, count in Counter(namespaces).items():
+        changes[job_counter_name(JobStatus.ACTIVE, namespace)] = -count
+        changes[job_counter_name(JobStatus.COMPLETED, namespace)] = count
+    return changes

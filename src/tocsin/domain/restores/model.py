@@ -1,0 +1,71 @@
+"""The stored record of the latest restore, and the preview of its release."""
+
+from collections.abc import Sequence
+from enum import StrEnum
+from typing import NamedTuple
+
+from tocsin.domain.access.credentials import Credential
+from tocsin.domain.instant import Millis, format_instant
+from tocsin.domain.value import Value
+
+HELD = "this installation was restored from a backup, and starts no work until an admin releases it"
+HOW_TO_RELEASE = "Release it in the web UI, or with `tocsin database release`."
+
+
+class RestoreKind(StrEnum):
+    """How a backup was put in place."""
+
+    COMMAND = "command"
+    DRILL = "drill"
+    """Like ``COMMAND``, but nobody is reminded of the hold."""
+    BY_HAND = "by_hand"
+    """A node found the mark of a backup, and released it at once."""
+
+
+class Restore(Value, frozen=True, kw_only=True, omit_defaults=True):
+    """The latest restore of a database."""
+
+    kind: RestoreKind
+    backup_at: Millis
+    """The last instant of which the backup knows."""
+    restored_at: Millis
+    released_at: Millis | None = None
+    reviewed: str | None = ""
+    """The id of the last job that the present review has finished; ``None`` between reviews."""
+
+    @property
+    def is_held(self) -> bool:
+        """Whether no work may start. A release takes effect when its review has ended."""
+        return self.released_at is None or self.reviewed is not None
+
+    @property
+    def until(self) -> Millis:
+        """The instant up to which the present review takes work for possibly done."""
+        return self.released_at or self.restored_at
+
+    @property
+    def is_first_review(self) -> bool:
+        """Whether nobody can have changed anything since the restore."""
+        return self.released_at is None or self.kind is RestoreKind.BY_HAND
+
+    def describe_backup(self) -> str:
+        """Name the backup by its time."""
+        return f"a backup of {format_instant(self.backup_at // 1_000 * 1_000)}"
+
+
+class AffectedJob(NamedTuple):
+    """A job that has work which was unfinished at the backup, or has become due since."""
+
+    namespace: str
+    name: str
+    periods: int
+    """How many of its periods will need a check. With 0, it catches up as after an outage."""
+    has_backfill: bool
+
+
+class ReleasePreview(NamedTuple):
+    """What a release would do, and what a person has to review."""
+
+    restore: Restore | None
+    jobs: Sequence[AffectedJob]
+    credentials: Sequence[Credential]

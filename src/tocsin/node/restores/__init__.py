@@ -1,0 +1,1 @@
+"""A node on a restored database, and the commands that restore one."""

@@ -1,0 +1,1 @@
+"""Holding and releasing a restored database."""

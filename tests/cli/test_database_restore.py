@@ -1,0 +1,95 @@
+"""What ``tocsin database restore`` does with files, and what it refuses."""
+
+import gzip
+import sqlite3
+from contextlib import closing
+from pathlib import Path
+
+import pytest
+
+from tests.released.releases import LATEST, read, releases_with
+from tests.support.scale import sampled
+from tocsin.cli.main import run
+
+
+@pytest.fixture(autouse=True)
+def backup(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setenv("TOCSIN_SECRET_KEY_LOST", "true")
+    Path("backup.db").write_bytes(read(LATEST, "sqlite.db"))
+    return Path("backup.db")
+
+
+@pytest.fixture
+def tocsin(capsys):
+    def command(*words, code=0):
+        ended = run(["database", *words])
+        output = " ".join("".join(capsys.readouterr()).split())
+        assert ended == code, output
+        return output
+
+    return command
+
+
+def files():
+    return {path.name: path.read_bytes() for path in Path().iterdir()}
+
+
+def count_jobs(file):
+    with closing(sqlite3.connect(file)) as conn:
+        return conn.execute("SELECT count(*) FROM jobs").fetchone()[0]
+
+
+@pytest.mark.parametrize("release", sampled(releases_with("sqlite.db"), LATEST))
+def test_it_keeps_a_damaged_database_with_its_log_and_leaves_the_backup_alone(
+    tocsin, backup, release
+):
+    backup.write_bytes(read(release, "sqlite.db"))
+    for end in ("", "-wal", "-shm"):
+        Path(f"tocsin.db{end}").write_text(f"damaged{end}")
+    assert "sign-in#key=tcs_" in tocsin("restore", "backup.db")
+    kept = sorted(Path().glob("tocsin.db.replaced-*"))
+    assert [path.read_text() for path in kept] == ["damaged", "damaged-wal"]
+    assert files().keys() == {"backup.db", "tocsin.db", *(path.name for path in kept)}
+    assert backup.read_bytes() == read(release, "sqlite.db")
+    assert count_jobs("tocsin.db") == count_jobs(backup) > 0
+    assert Path("tocsin.db").stat().st_mode & 0o777 == 0o600
+    assert "released" in tocsin("release", "--yes", "--database", "sqlite:///tocsin.db")
+    assert "not held" in tocsin("release", "--yes", "--database", "sqlite:///tocsin.db")
+
+
+@pytest.mark.parametrize(
+    ("content", "message"),
+    [
+        (gzip.compress, "unpack it if it is compressed"),
+        (lambda data: data[: len(data) // 2], "choose an earlier backup"),
+        (lambda _: b"", "has no tables of Tocsin"),
+    ],
+    ids=["compressed", "truncated", "empty"],
+)
+def test_an_unusable_backup_changes_nothing(tocsin, backup, content, message):
+    backup.write_bytes(content(backup.read_bytes()))
+    Path("tocsin.db").write_text("the present one")
+    before = files()
+    assert message in tocsin("restore", "backup.db", code=1)
+    assert files() == before
+
+
+def test_without_the_master_key_it_names_the_key_and_changes_nothing(tocsin, monkeypatch):
+    monkeypatch.delenv("TOCSIN_SECRET_KEY_LOST")
+    before = files()
+    assert f"{Path.cwd()}/tocsin.db.key" in tocsin("restore", "backup.db", code=1)
+    assert files() == before
+
+
+@pytest.mark.slow
+def test_a_backup_of_this_format_cannot_go_back(tocsin):
+    tocsin("restore", "backup.db")
+    tocsin("backup", "newer.db")
+    assert "from before the upgrade" in tocsin("restore", "newer.db", "--keep-format", code=5)
+
+
+def test_a_log_beside_a_damaged_file_is_named(tocsin):
+    for end in ("", "-wal"):
+        Path(f"tocsin.db{end}").write_bytes(b"damaged" * 1_000)
+    assert "tocsin.db-wal" in tocsin("hold", code=1)
