@@ -181,14 +181,10 @@ def test_each_failing_line_is_heard_of_and_each_cure_works(ansible, boot, tree, 
 
     host.run(UNDO, timeout=TIMEOUT)
     assert not host.exists("/var/spool/tocsin-output")
-    write_script(host, "fine", "echo $SHELL > ~/after-undo")
-    since = int(time.time()) + 2
+    parent = "$(ps -o comm= -p $(ps -o ppid= -p $(ps -o sid= -p $$)))"
+    write_script(host, "fine", f"echo $SHELL {parent} > ~/next && mv ~/next ~/after-undo")
     wait_until(lambda: host.exists("/home/bob/after-undo"), "the next run", timeout=90, poll=2)
-    assert host.read("/home/bob/after-undo") == "/bin/sh\n"
-    assert (
-        host.run(f"journalctl -qt tocsin-shell --since @{since} | grep -c =0", check=False).stdout
-        == "0\n"
-    )
+    assert host.read("/home/bob/after-undo") == f"/bin/sh {'crond' if is_cronie else 'cron'}\n"
 
 
 @pytest.mark.needs("cronie-host")
