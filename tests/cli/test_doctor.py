@@ -12,6 +12,7 @@ import pytest
 
 from tests.api.harness import serving
 from tests.support import mail, pem, scale
+from tests.support.damage import zero_first_page
 from tests.support.postgres import new_database, shared_server
 from tests.support.process import (
     KEY,
@@ -226,15 +227,6 @@ def test_a_rejected_vault_login_is_reported(tmp_path, doctor):
         codes, text = doctor("--local", **settings, VAULT_CREDENTIAL="revoked")
     assert codes == {"integrations": ["vault_failing"]}
     assert "Vault rejected the token login" in text
-
-
-def zero_first_page(path, name):
-    with closing(sqlite3.connect(path)) as conn:
-        query = "SELECT rootpage, page_size FROM sqlite_master, pragma_page_size WHERE name = ?"
-        ((page, size),) = conn.execute(query, (name,))
-    with path.open("r+b") as file:
-        file.seek((page - 1) * size)
-        file.write(bytes(size))
 
 
 @pytest.fixture

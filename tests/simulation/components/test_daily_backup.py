@@ -7,6 +7,7 @@ from contextlib import closing
 import pytest
 
 from tests.simulation.components.installation import MINUTE, simulate
+from tests.support.damage import zero_first_page
 from tocsin.node import databases
 from tocsin.node.settings import Settings
 
@@ -76,8 +77,6 @@ def test_a_failed_backup_alerts_until_a_later_try_works(folder):
 
 
 def test_a_damaged_database_alerts_and_costs_no_earlier_backup(folder):
-    from tests.cli.test_doctor import zero_first_page
-
     fill(folder, OLD)
     zero_first_page(folder.parent / "tocsin.db", "executions")
 
