@@ -22,6 +22,7 @@ def test_the_printed_link_leads_to_the_release(visit, node):
     page = visit(key=None).open(path)
     banner = page.get_by_role("alert").filter(has_text="It is held")
     expect(banner).to_be_visible()
+    expect(page.get_by_text("On hold after a restore")).to_be_visible()
     page.get_by_role("link", name="Monitors").first.click()
     banner.get_by_role("button", name="Review and release").click()
     dialog = page.get_by_role("dialog")

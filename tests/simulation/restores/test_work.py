@@ -77,6 +77,8 @@ async def test_only_a_selection_repeats_it(site, fields):
     await asyncio.sleep(STEP)
     assert site.days("pay") == [12, 14]
     assert await site.checks("pay") == [13]
+    await site.backfill("pay", "01-12T01:00", "01-14T01:00", repeat_uncertain=True)
+    assert (site.days("pay"), await site.undone()) == ([12, 14, 13], [])
 
 
 @pytest.mark.parametrize("overlap", ["queue", "skip", "replace"])

@@ -8,6 +8,8 @@ export interface StatusInput {
   reachable: boolean;
   ready: boolean | undefined;
   readyProblems: readonly string[];
+  /** Whether a restored database waits for its release. */
+  isHeld?: boolean;
   /** This namespace's executions in the last 10 minutes. */
   recent: FailureRateOut | undefined;
   jobs: { active: number; paused: number; completed: number; cancelled: number } | undefined;
@@ -53,6 +55,13 @@ export function summarizeStatus(status: StatusInput): StatusSummary {
       detail:
         clusterProblems ||
         `${capitalize(status.readyProblems.filter(Boolean).join("; ") || "it is not ready")}.`,
+    };
+  }
+  if (status.isHeld) {
+    return {
+      tone: "bad",
+      title: "On hold after a restore",
+      detail: "This page shows the state of the backup.",
     };
   }
   if (

@@ -31,6 +31,7 @@ import { Figures } from "../overview/Figures";
 import { LIST_LENGTH, NextRuns, Nodes, SKIPPED_RUNS_PATH, SkippedRuns } from "../overview/lists";
 import { MonitorCounts } from "../overview/MonitorCounts";
 import { collectProblems } from "../overview/problems";
+import { useRestore } from "../restore/useRestore";
 import { UndoneWork } from "../work/UndoneWork";
 
 const StartCards = lazy(() => import("../start/StartCards"));
@@ -69,6 +70,7 @@ export default function Overview() {
   const monitorCount = monitors.data && Object.values(monitors.data).reduce((a, b) => a + b, 0);
   const replication = cluster.data?.replication ?? null;
   const headline = summarizeStatus({
+    isHeld: useRestore()?.held,
     reachable: !(isUnreachable(stats.error) && isUnreachable(health.error)),
     ready: ready.data?.ready,
     readyProblems: (ready.data?.checks ?? [])

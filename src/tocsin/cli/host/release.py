@@ -22,11 +22,14 @@ from tocsin.cli.display.output import (
     print_line,
     single_line,
 )
-from tocsin.cli.remote.api import call_api
+from tocsin.cli.remote.api import connect
 from tocsin.cli.remote.errors import requiring_version
 from tocsin.domain.access.permissions import ALL_NAMESPACES, DEFAULT_NAMESPACE
 
 MAX_SHOWN = 50
+
+TIMEOUT = 900.0
+"""Seconds for a request, which reads every job."""
 
 _PLURALS = {"person": "People", "trigger_url": "Trigger URLs"}
 
@@ -45,8 +48,11 @@ def release(
 
     def request(*, preview: bool) -> Any:
         if database is None:
-            with requiring_version(server, "0.6.0", "restores"):
-                return call_api(server, "GET" if preview else "POST", "/restore/release")
+            with (
+                requiring_version(server, "0.6.0", "restores"),
+                connect(server, timeout=TIMEOUT) as client,
+            ):
+                return client.call("GET" if preview else "POST", "/restore/release")
         from tocsin.node import recovery
 
         return write_directly(

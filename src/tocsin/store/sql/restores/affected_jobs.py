@@ -1,6 +1,7 @@
 """Finding the jobs that a restore affects, and counting their work for the preview."""
 
-from contextlib import suppress
+from collections import defaultdict
+from collections.abc import Sequence
 from typing import Any
 
 from sqlalchemy import Connection, Select, func, or_, select, text
@@ -9,7 +10,7 @@ from tocsin.domain.executions.model import TriggerKind
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.model import Job, JobStatus
 from tocsin.domain.restores.model import AffectedJob, Restore
-from tocsin.domain.restores.review import Protection, find_protection
+from tocsin.domain.restores.review import find_protection
 from tocsin.store.sql.backfills.rows import BACKFILL, OPEN_BACKFILLS
 from tocsin.store.sql.backfills.tables import RUNNING, backfills
 from tocsin.store.sql.common.ids import FIRST_ID
@@ -64,32 +65,36 @@ def list_affected_jobs(
     ids, reader = list_candidates(conn, restore, after, now), SqlPeriodReader(conn, cache, now)
     running = BACKFILL.load_readable(conn.scalars(OPEN_BACKFILLS.where(text(RUNNING))))
     waiting = {backfill.job_id for backfill in running if backfill.restored}
-    found = []
+    reader.preload_trigger_urls(ids)
+    runs, found = _count_old_runs(conn, restore, ids), []
     for job in load_jobs(conn, cache, ids).values():
         protection = find_protection(reader, restore, job)
-        protected, others = _count_work(conn, restore, job, protection, now)
+        counts = [(_count_lost_times(conn, job, now), protection.scheduled)]
+        counts += ((count, protection.covers(job, trigger)) for trigger, count in runs[job.id])
         if protection.triggered:
-            protected += len(reader.list_entries(job))
-        if protected or others or job.id in waiting:
-            found.append(AffectedJob(job.namespace, job.name, protected, job.id in waiting))
+            counts.append((len(reader.list_entries(job)), True))
+        if job.id in waiting or any(count for count, _ in counts):
+            periods = sum(count for count, is_protected in counts if is_protected)
+            found.append(AffectedJob(job.namespace, job.name, periods, job.id in waiting))
     return found, ids[-1] if ids else None
 
 
-def _count_work(
-    conn: Connection, restore: Restore, job: Job, protection: Protection, now: Millis
-) -> tuple[int, int]:
-    """Count the runs and scheduled times that a release would list, and those that it would not."""
-    run, due = executions.c, 0
-    with suppress(ValueError):  # An unknown time zone must not fail the preview.
+def _count_lost_times(conn: Connection, job: Job, now: Millis) -> int:
+    try:
         first = find_first_lost_time(conn, job, now)
-        due = job.spec.schedule.count(first, now + 1) if first and first <= now else 0
-    counts = [(due, protection.scheduled)]
-    old = select(run.trigger, func.count()).where(
-        run.job_id == job.id, text(LIVE), run.fire_time < restore.restored_at
+        return job.spec.schedule.count(first, now + 1) if first and first <= now else 0
+    except ValueError:  # An unknown time zone must not fail the preview.
+        return 0
+
+
+def _count_old_runs(
+    conn: Connection, restore: Restore, ids: Sequence[str]
+) -> defaultdict[str, list[tuple[TriggerKind, int]]]:
+    """Count the unfinished runs from before the restore, by job id and origin."""
+    run, counts = executions.c, defaultdict(list)
+    old = select(run.job_id, run.trigger, func.count()).where(
+        run.job_id.in_(ids), text(LIVE), run.fire_time < restore.restored_at
     )
-    counts += (
-        (count, protection.covers(job, TriggerKind(trigger)))
-        for trigger, count in conn.execute(old.group_by(run.trigger))
-    )
-    protected = sum(count for count, is_protected in counts if is_protected)
-    return protected, sum(count for count, _ in counts) - protected
+    for job_id, trigger, count in conn.execute(old.group_by(run.job_id, run.trigger)):
+        counts[job_id].append((TriggerKind(trigger), count))
+    return counts

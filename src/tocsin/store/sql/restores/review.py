@@ -62,6 +62,7 @@ class _Step:
     def review(self, ids: Sequence[str]) -> str:
         """Review the first of some jobs, and return the id of the last one that is finished."""
         tx, reviewed, waiting = self._tx, self._restore.reviewed or "", []
+        self._reader.preload_trigger_urls(ids)
         for job in sorted(lock_jobs_and_runs(tx, ids), key=lambda job: job.id):
             protection = review.find_protection(self._reader, self._restore, job)
             if protection.backfills and self._restore.is_first_review:
