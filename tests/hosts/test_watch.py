@@ -6,6 +6,7 @@ import time
 from tests.hosts.guide import TIMEOUT, write_script
 from tests.hosts.watching import (
     UNDO,
+    add_timer,
     alerted,
     ansible,
     expect_healths,
@@ -41,12 +42,6 @@ def deploy(host, release, names):
     play = [{"hosts": "localhost", "gather_facts": False, "tasks": tasks}]
     host.write("/root/site.json", json.dumps(play).replace("RELEASE", release))
     host.run("PYTHONPATH=/opt/ansible python3 -m ansible playbook site.json", timeout=TIMEOUT)
-
-
-def add_timer(host, name, service, calendar="minutely"):
-    timer = f"[Timer]\nOnCalendar={calendar}\nAccuracySec=1\n[Install]\nWantedBy=timers.target\n"
-    host.write(f"/etc/systemd/system/{name}.service", f"[Service]\n{service}\n")
-    host.write(f"/etc/systemd/system/{name}.timer", timer)
 
 
 def test_failures_and_a_stopped_cron_alert_but_no_deployment_or_reboot(

@@ -3,8 +3,7 @@
 import secrets
 
 from tests.hosts.guide import TIMEOUT
-from tests.hosts.test_watch import add_timer
-from tests.hosts.watching import expect_healths, install, monitors
+from tests.hosts.watching import add_timer, expect_healths, install, monitors
 from tests.support.process import wait_until
 
 SERVICE = "Type=oneshot\nExecStart=true"

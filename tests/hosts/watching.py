@@ -54,3 +54,9 @@ def peak_memory(host):
     """Return the most bytes that the watcher has used."""
     status = host.run("grep VmHWM /proc/$(systemctl show -P MainPID tocsin-watch)/status").stdout
     return int(status.split()[1]) * 1_024
+
+
+def add_timer(host, name, service, calendar="minutely"):
+    timer = f"[Timer]\nOnCalendar={calendar}\nAccuracySec=1\n[Install]\nWantedBy=timers.target\n"
+    host.write(f"/etc/systemd/system/{name}.service", f"[Service]\n{service}\n")
+    host.write(f"/etc/systemd/system/{name}.timer", timer)

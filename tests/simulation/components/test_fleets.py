@@ -5,7 +5,7 @@ from asyncio import sleep
 import pytest
 
 from tests.simulation.components.installation import MINUTE, STORES, simulate
-from tests.simulation.components.test_sources import Instance, alerted, healths, report
+from tests.simulation.components.sources import Instance, alerted, healths, report
 from tocsin.domain.sources import entries as removals
 
 RETIRE = {"kind": "host", "instance": "last", "retired": True}

@@ -6,25 +6,10 @@ import pytest
 
 from tests.simulation.alerts.clock import DAY, HOUR, MINUTE
 from tests.simulation.components.installation import STORES
+from tests.simulation.proof.hourly import HOURLY, headlines, report_hourly
 from tests.simulation.proof.site import run
 from tests.simulation.proof.ways import JOB_WAYS
 from tocsin.engine.maintenance.format_upgrade import FormatUpgrade
-
-HOURLY = "0 * * * *"
-
-
-async def report_hourly(site, names, results, **fields):
-    """Report a result in each of the next hours, and wait past its deadline."""
-    for result in results:
-        hour = (site.time // HOUR + 1) * HOUR
-        await site.jump(hour, stay=0)
-        for name in names:
-            await site.work(name, result, seconds=0, **fields)
-        await site.jump(hour + 7 * MINUTE)
-
-
-def headlines(site):
-    return [subject.partition(", after")[0] for subject in site.subjects()]
 
 
 @pytest.mark.parametrize("store", STORES)

@@ -6,8 +6,8 @@ import pytest
 
 from tests.simulation.alerts.clock import DAY, HOUR
 from tests.simulation.components.installation import STORES
+from tests.simulation.proof.hourly import HOURLY, headlines, report_hourly
 from tests.simulation.proof.site import run
-from tests.simulation.proof.test_stories import HOURLY, headlines, report_hourly
 
 STATUS_1 = {"guarded": True, "exit_status": 1}
 PIPE = {"error": "its pipe hides the status", "hint": "Begin the line with set -o pipefail."}
