@@ -79,7 +79,8 @@ def test_guide_installs_a_node_that_fires_and_alerts_after_a_reboot(
 
     terminal.follow(section(GUIDE, "4. Back up"))
     assert host.exists("/var/lib/tocsin/tocsin.db.key")
-    assert re.search(r"tocsin-\w+\.db", terminal.run("ls /var/lib/tocsin/backups"))
+    listing = "ls -R /var/lib/tocsin"
+    wait_until(lambda: re.search(r"tocsin-\w+\.db", terminal.run(listing)), "a backup", poll=2)
     query = "import sqlite3; print(*sqlite3.connect('backup.db').execute('SELECT name FROM jobs'))"
     assert "tick" in terminal.run("python3", stdin=query)
     check = section(GUIDE, "5. Check the installation")

@@ -66,7 +66,9 @@ def test_a_superseded_run_is_not_missed_however_long_it_waited(state: State) -> 
     assert count_missed(close_execution(run, state, Reason.SUPERSEDED, NOW + 9 * MINUTE)) == 0
 
 
-@pytest.mark.parametrize("reason", [one for one in Reason if one is not Reason.SUPERSEDED])
+@pytest.mark.parametrize(
+    "reason", [one for one in Reason if one not in {Reason.SUPERSEDED, Reason.RESTORED}]
+)
 def test_a_user_excuses_only_a_run_that_was_not_in_trouble(reason: Reason) -> None:
     job, by_tocsin = build.job("sync"), reason not in BY_USER
 

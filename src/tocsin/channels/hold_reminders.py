@@ -5,7 +5,7 @@ from uuid import NAMESPACE_URL, uuid5
 from tocsin.channels.direct_alerts import DirectAlerts
 from tocsin.domain.alerts.incident import AlertType, Subject, SubjectKind
 from tocsin.domain.instant import DAY, HOUR, Millis
-from tocsin.domain.restores.model import HOW_TO_RELEASE, Restore
+from tocsin.domain.restores.model import Restore
 
 FIRST_AFTER: Millis = HOUR
 REPEAT_AFTER: Millis = DAY
@@ -49,5 +49,5 @@ def _describe(restore: Restore, due: Millis) -> Subject:
         last_at=due,
         error=f"Tocsin is still held after the restore of {restore.describe_backup()}. "
         "It runs no jobs, and sends no other alerts.",
-        hint=f"This needs an admin of all namespaces. {HOW_TO_RELEASE}",
+        hint=f"This needs an admin of all namespaces. {restore.remedy}",
     )

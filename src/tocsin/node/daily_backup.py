@@ -60,9 +60,8 @@ class DailyBackup:
     async def _is_due(self, now: Millis) -> bool:
         if await asyncio.to_thread(self._backups.has_backup_within, MAX_AGE, now):
             return False
-        # After the loss of the database, backups of an empty one must not displace the good ones.
-        has_backups = await asyncio.to_thread(self._backups.list_backups)
-        return not (has_backups and await is_empty(self._store, now))
+        # A backup of an empty database would displace a good one, or delay the first useful one.
+        return not await is_empty(self._store, now)
 
     async def _back_up(self, now: Millis) -> Path | None:
         stopped = threading.Event()

@@ -67,6 +67,9 @@ def test_a_failed_backup_alerts_until_a_later_try_works(folder):
 
     async def story(site):
         await sleep(MINUTE)
+        assert await site.problems() == [], "an empty installation needs no backup"
+        await site.api("PUT", "/jobs/a", JOB)
+        await sleep(2 * MINUTE)
         (problem,) = await site.problems()
         assert problem["cause"] == f"The backup to {mount}/daily failed: No such file or directory"
         mount.mkdir()

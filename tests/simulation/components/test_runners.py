@@ -43,7 +43,7 @@ def test_thirty_runners_share_one_incident_and_a_few_messages(capfd):
         assert [one["down_count"] for one in await site.incidents()] == [30]
         assert site.events() in (["opened"], ["opened", "grew"])
         stats, alerting = await site.api("GET", "/stats"), await site.api("GET", "/alerting")
-        node = {"server": "", "ready": True, "readiness": {}, "cluster": {}}
+        node = {"server": "", "ready": True, "readiness": {}, "cluster": {}, "restore": {}}
         attention = await site.api("GET", "/attention")
         status._print_status(node | {"stats": stats, "alerting": alerting, "attention": attention})
         shown = " ".join(capfd.readouterr().out.split())

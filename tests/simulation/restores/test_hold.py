@@ -37,6 +37,9 @@ async def test_it_is_ready_and_quiet_and_deletes_nothing(site):
     status, refusal = await site.send("POST", "/jobs:try", site.definition("poll", NIGHTLY))
     assert (status, refusal["code"], calls) == (409, "held", [])
 
+    assert (await site.send("POST", "/restore/release"))[1]["code"] == "drill"
+
+    await site.restore("01-23T13:00")
     await site.release()
     assert "tocsin_restore_held 0" in (await deployment.request("GET", "/metrics"))[1]
     assert {url.rpartition("/")[2] for url in calls} == {"poll", "alerts", "alerts-of-dog"}
@@ -68,7 +71,7 @@ async def test_monitors_take_the_gap_for_an_outage(site):
     await site.post("/monitors", {"name": "backup", "schedule": {"cron": NIGHTLY}, "grace": "1h"})
     await site.go("01-12T01:00")
     await site.post("/monitors/backup/reports", {"status": "succeeded"})
-    await site.restore("01-13T12:00", "drill")
+    await site.restore("01-13T12:00")
     await site.release()
     assert (site.messages, await site.down()) == ([], {})
 
@@ -132,3 +135,18 @@ async def test_a_running_command_is_settled_by_its_runner_or_listed(site, during
         assert not (await command.send(run, "heartbeat"))[1]["cancel"]
     await asyncio.sleep(STEP)
     assert await command.poll() == []
+
+
+@story
+async def test_after_a_long_hold_a_team_is_warned_of_its_work_and_of_the_restore(site):
+    await site.add_channel()
+    await site.add_job("pay", NIGHTLY, **ONCE)
+    await site.add_job("poll", NIGHTLY)
+    await site.visit("01-12T01:00")
+    await site.restore("01-14T12:00")
+    await site.stay_held("01-14T15:00")
+    await site.release()
+    await asyncio.sleep(300)
+    assert await site.down() == {"undone/pay": "degraded", "outage/tocsin": "degraded"}
+    (notice,) = [str(message) for message in site.messages if "1 run of poll" in str(message)]
+    assert "restored from a backup" in notice

@@ -18,11 +18,11 @@ export function HeldBanner() {
       <span>
         {restore.drill ? "This is a drill with a backup." : "Tocsin was restored from a backup."} It
         is held: no job runs, and no alert is sent.
-        {!mayRelease && " An admin of all namespaces can release it."}
+        {!(mayRelease || restore.drill) && " An admin of all namespaces can release it."}
       </span>
       {mayRelease && (
         <Button variant="default" size="compact-sm" onClick={() => setOpen(true)}>
-          Review and release…
+          {restore.drill ? "Review…" : "Review and release…"}
         </Button>
       )}
       <Suspense fallback={null}>

@@ -46,7 +46,7 @@ export default function ReleaseDialog({ onClose }: { onClose: () => void }) {
             Keep it held
           </Button>
           <Button
-            disabled={!preview.data}
+            disabled={!preview.data || preview.data.restore.drill}
             loading={release.isPending}
             onClick={() => release.mutate()}
           >
@@ -97,8 +97,9 @@ function Preview({ preview: { restore, jobs, credentials } }: { preview: Release
         </div>
       )}
       <div className="note warn">
-        {restore.drill && "This is a drill. "}
-        Make sure that the original has stopped, or both will run the jobs.
+        {restore.drill
+          ? "This is a drill, which cannot be released."
+          : "Make sure that the original has stopped, or both will run the jobs."}
       </div>
     </>
   );

@@ -40,8 +40,8 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         f"{_PATH}/release",
         summary="Release a restored database",
         description="Lists the work that needs a check, and then lets all nodes run jobs. "
-        "It does nothing unless the database is held.",
-        responses=response_docs(200, RestoreOut, "The restore", 507),
+        "It does nothing unless the database is held, and refuses a drill.",
+        responses=response_docs(200, RestoreOut, "The restore", 409, 507),
         openapi_extra=note_docs(),
     )
     @requires(Action.ADMIN, all_tags=True, all_namespaces=True)

@@ -67,7 +67,8 @@ def _print_status(report: Item) -> None:
     if report["restore"].get("held"):
         held = "Restored from a backup: no job runs, and no alert is sent."
         table.add("Hold", Text(held, style="bold red"))
-        table.add("", "An admin ends this with `tocsin database release`.")
+        release = "An admin ends this with `tocsin database release`."
+        table.add("", "This is a drill." if report["restore"]["drill"] else release)
     if leases := (report["cluster"].get("totals") or {}).get("leases"):
         table.add("Nodes", _format_counts(leases))
     for index, problem in enumerate(describe_delivery_problems(alerting) if alerting else ()):

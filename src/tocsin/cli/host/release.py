@@ -69,6 +69,7 @@ def release(
     if not as_json:
         _print_preview(preview)
     if not dry_run:
+        yes |= preview["restore"]["drill"]  # The server refuses it, and says why.
         if not yes and (as_json or not sys.stdin.isatty()):
             raise usage_error("--yes: is required to release without a question")
         if not (yes or typer.confirm("Release?")):
@@ -113,8 +114,8 @@ def _print_preview(preview: Item) -> None:
                 f"  {_PLURALS.get(kind, kind.replace('_', ' ').capitalize() + 's')}", _join(names)
             )
         table.print()
-    stop = "This is a drill. " * restore["drill"]
-    console().print(f"\n{stop}Make sure that the original has stopped, or both will run the jobs.")
+    if not restore["drill"]:
+        console().print("\nMake sure that the original has stopped, or both will run the jobs.")
 
 
 def _print_section(title: str, names: Sequence[str]) -> None:

@@ -16,7 +16,7 @@ if TYPE_CHECKING:
     from tocsin.node.settings import Settings
 
 Drill: TypeAlias = Annotated[
-    bool, typer.Option("--drill", help="Only try the backup: remind nobody of the hold.")
+    bool, typer.Option("--drill", help="Only try the backup: no reminder, and no release.")
 ]
 KeepFormat: TypeAlias = Annotated[
     bool,
@@ -82,7 +82,7 @@ def _print_next_steps(settings: "Settings", restored: "Restored") -> None:
             print_line(single_line(f"  {namespace}/{name}"))
     else:
         then = (
-            "look around. Do not release it while the original is running."
+            "look around. A drill cannot be released."
             if restored.restore.kind is RestoreKind.DRILL
             else "then run `tocsin database release`."
         )

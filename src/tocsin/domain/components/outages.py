@@ -15,9 +15,23 @@ MAX_READ = 2_000
 
 MAX_NAMED = 3
 
+_AFTER_OUTAGE = (
+    "It is running again. Look for the cause in the node's log, and retry the skipped runs that "
+    "are still needed. Set TOCSIN_WATCHDOG_URL to hear of an outage while it lasts."
+)
+_AFTER_RESTORE = (
+    "These runs may have taken place after the backup. Check that before you retry one."
+)
+
 
 def outage_problem(
-    outage: Outage, namespace: str, skipped: Mapping[str, int], timezone: str, *, is_partial: bool
+    outage: Outage,
+    namespace: str,
+    skipped: Mapping[str, int],
+    timezone: str,
+    *,
+    is_partial: bool,
+    is_restore: bool,
 ) -> Problem:
     """Describe an outage, given the number of skipped runs of a namespace's jobs by name."""
     start, end = (
@@ -27,12 +41,14 @@ def outage_problem(
     jobs = ", ".join(names[:MAX_NAMED])
     if len(names) > MAX_NAMED:
         jobs = f"{len(names):,} jobs, such as {jobs}"
+    state, remedy = "was down", _AFTER_OUTAGE
+    if is_restore:
+        state, remedy = "was restored from a backup, has no record", _AFTER_RESTORE
     return OUTAGE_SKIPPED_RUNS.problem(
         "tocsin",
         namespace=namespace,
         since=outage.start,
-        cause=f"Tocsin was down from {start} to {end}, and skipped "
+        cause=f"Tocsin {state} from {start} to {end}, and skipped "
         f"{'at least ' if is_partial else ''}{runs:,} {'run' if runs == 1 else 'runs'} of {jobs}",
-        remedy="It is running again. Look for the cause in the node's log, and retry the skipped "
-        "runs that are still needed. Set TOCSIN_WATCHDOG_URL to hear of an outage while it lasts.",
+        remedy=remedy,
     )

@@ -9,7 +9,11 @@ from tocsin.domain.instant import Millis, format_instant
 from tocsin.domain.value import Value
 
 HELD = "this installation was restored from a backup, and starts no work until an admin releases it"
-HOW_TO_RELEASE = "Release it in the web UI, or with `tocsin database release`."
+_HOW_TO_RELEASE = "Release it in the web UI, or with `tocsin database release`."
+_END_OF_DRILL = (
+    "This is a drill, which cannot be released. To use this copy in place of the original, stop "
+    "both, and run `tocsin database hold` without --drill."
+)
 
 
 class RestoreKind(StrEnum):
@@ -17,7 +21,7 @@ class RestoreKind(StrEnum):
 
     COMMAND = "command"
     DRILL = "drill"
-    """Like ``COMMAND``, but nobody is reminded of the hold."""
+    """Like ``COMMAND``, but it cannot be released, and nobody is reminded of the hold."""
     BY_HAND = "by_hand"
     """A node found the mark of a backup, and released it at once."""
 
@@ -47,6 +51,11 @@ class Restore(Value, frozen=True, kw_only=True, omit_defaults=True):
     def is_first_review(self) -> bool:
         """Whether nobody can have changed anything since the restore."""
         return self.released_at is None or self.kind is RestoreKind.BY_HAND
+
+    @property
+    def remedy(self) -> str:
+        """How to end the hold."""
+        return _END_OF_DRILL if self.kind is RestoreKind.DRILL else _HOW_TO_RELEASE
 
     def describe_backup(self) -> str:
         """Name the backup by its time."""

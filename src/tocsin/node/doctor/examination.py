@@ -13,7 +13,7 @@ from tocsin.domain.components.problem import Problem
 from tocsin.domain.doctor_findings import CheckResult, Finding
 from tocsin.domain.errors import TocsinError
 from tocsin.domain.instant import Millis
-from tocsin.domain.restores.model import HELD, HOW_TO_RELEASE
+from tocsin.domain.restores.model import HELD
 from tocsin.node.checks.registry import CheckStore, list_checks
 from tocsin.node.components import check_secrets
 from tocsin.node.doctor import addresses, database, integrations
@@ -164,7 +164,7 @@ class Examination:
             and (restore := await self.store.get_restore())
             and restore.is_held
         ):
-            findings.append(Finding(code="held", problem=HELD, remedy=HOW_TO_RELEASE))
+            findings.append(Finding(code="held", problem=HELD, remedy=restore.remedy))
         detail = "certificates, runners, limits, retention, results"
         return CheckResult(findings=findings, detail=detail if self.store else "certificate files")
 

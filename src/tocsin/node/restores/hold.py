@@ -4,7 +4,7 @@ import structlog
 
 from tocsin.channels.hold_reminders import HoldReminders
 from tocsin.domain.instant import Millis
-from tocsin.domain.restores.model import HELD, HOW_TO_RELEASE, Restore, RestoreKind
+from tocsin.domain.restores.model import HELD, Restore, RestoreKind
 from tocsin.engine.engine import Engine
 from tocsin.engine.loop import MaintenanceTask
 from tocsin.services.restores.service import RestoreService
@@ -35,7 +35,7 @@ class Hold:
         is_marked = await self._store.has_backup_mark()
         restore = await self._restores.get()
         if restore is not None and restore.is_held and restore.kind is not RestoreKind.BY_HAND:
-            log.warning("restore.held", meaning=HELD, remedy=HOW_TO_RELEASE)
+            log.warning("restore.held", meaning=HELD, remedy=restore.remedy)
             self._restore = restore
         if is_marked or (restore is not None and restore.is_held):
             self._engine.set_held(True)

@@ -5,6 +5,7 @@ from typing import Protocol
 
 from tocsin.domain.access.audit import AuditEntry, AuditSubject
 from tocsin.domain.access.permissions import ALL_NAMESPACES
+from tocsin.domain.errors import Conflict
 from tocsin.domain.restores.model import AffectedJob, ReleasePreview, Restore, RestoreKind
 from tocsin.services.common.scope import AuditedService
 from tocsin.store.port import AuditStore, RestoreStore
@@ -56,8 +57,10 @@ class RestoreService(AuditedService[_Store]):
         return ReleasePreview(restore, sorted(jobs), await self._store.list_credentials(now))
 
     async def release(self) -> Restore | None:
-        """End the hold, if there is one, and return the latest restore."""
+        """End the hold, if there is one, and return the restore; raises ``Conflict`` in a drill."""
         if (restore := await self.get()) is not None and restore.is_held:
+            if restore.kind is RestoreKind.DRILL:
+                raise Conflict(restore.remedy, code="drill")
             await self.finish_review()  # A command may have been interrupted.
             audit = [self._entry("database.release", restore.kind)]
             await self._store.release_restore(now=self._now(), audit=audit)

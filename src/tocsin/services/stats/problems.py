@@ -16,14 +16,14 @@ from tocsin.domain.components.lost_nodes import (
 )
 from tocsin.domain.components.problem import NODE_LOST, OUTAGE_SKIPPED_RUNS, Problem
 from tocsin.domain.instant import DAY, Millis
-from tocsin.store.port import ComponentStore, MonitorStore, NodeReader
+from tocsin.store.port import ComponentStore, MonitorStore, NodeReader, RestoreStore
 from tocsin.store.port.replication import Membership
 
 FORGET_AFTER: Millis = 30 * DAY
 """How long a lost node is reported if nobody closes its incident."""
 
 
-class _Store(ComponentStore, MonitorStore, NodeReader, Protocol): ...
+class _Store(ComponentStore, MonitorStore, NodeReader, RestoreStore, Protocol): ...
 
 
 async def check_lost_nodes(
@@ -87,11 +87,18 @@ async def check_outages(
     ]
     # A node of the previous version would end these problems, because it does not see them.
     if recent and await store.stored_format() >= 7:
+        restore = await store.get_restore()
         for outage in recent:
+            is_restore = restore is not None and outage.start <= restore.restored_at <= outage.end
             skipped = await store.count_misfires(outage.start, outage.end, limit=outages.MAX_READ)
             for namespace, counts in skipped.by_namespace.items():
                 problem = outages.outage_problem(
-                    outage, namespace, counts, timezone, is_partial=skipped.is_partial
+                    outage,
+                    namespace,
+                    counts,
+                    timezone,
+                    is_partial=skipped.is_partial,
+                    is_restore=is_restore,
                 )
                 found[problem.id] = problem
     return list(found.values())

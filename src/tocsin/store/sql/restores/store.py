@@ -37,6 +37,7 @@ from tocsin.store.sql.restores.affected_jobs import list_affected_jobs
 from tocsin.store.sql.restores.credentials import end_sessions_and_links, list_credentials
 from tocsin.store.sql.restores.record import BACKUP_MARK, load_mark, load_restore, save_restore
 from tocsin.store.sql.restores.review import review_next_jobs
+from tocsin.store.sql.results.undone_work import renew_warnings
 
 _NEVER_REPEAT = (
     select(jobs.c.id)
@@ -97,6 +98,7 @@ class SqlRestores(StoreBase, RestoreStore):
         if restore is None or restore.released_at is not None or restore.reviewed is not None:
             return False
         save_restore(tx.conn, replace(restore, released_at=now, reviewed=""))
+        renew_warnings(tx.conn, now)
         write_audit(tx, audit, ())
         return True
 
