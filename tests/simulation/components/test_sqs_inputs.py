@@ -7,6 +7,7 @@ import pytest
 
 from tests.simulation.components.installation import MINUTE, simulate
 from tocsin.domain.instant import parse_instant
+from tocsin.domain.restores.model import RestoreKind
 
 QUEUE = "https://sqs.eu-west-1.amazonaws.com/123456789012/reports"
 AWS = {
@@ -130,5 +131,24 @@ def test_an_sqs_input_that_cannot_be_read_is_reported_by_the_leader_only():
         assert site.node().components.publish()
         site.node().engine.become_follower()
         assert site.node().components.publish() == []
+
+    simulate(story, sqs_inputs=f"aws={QUEUE}")
+
+
+@pytest.mark.slow
+def test_a_held_node_leaves_the_messages_in_the_queue():
+    async def story(site):
+        queue = await Queue(site).connect()
+        await queue.send(FAILED)
+        await site.kill("node-1")
+        (message,) = queue.messages
+        store, now = site.deployment._stores[-1], site.deployment.clock.now()
+        await store.begin_restore(RestoreKind.COMMAND, now=now)
+        await site.start("node-1")
+        await sleep(2 * MINUTE)
+        assert queue.messages == [message]
+        await site.api("POST", "/restore/release")
+        await sleep(2 * MINUTE)
+        assert [subject["name"] for subject in alerts(site)] == ["job"]
 
     simulate(story, sqs_inputs=f"aws={QUEUE}")
