@@ -21,6 +21,11 @@ def test_a_timer_that_no_longer_runs_does_not_stay_up(host, server, authority):
     for name in names:
         add_timer(host, name, SERVICE + CONDITION * (name == "skipped"), "*:*:0/20")
     add_timer(host, "never", SERVICE, TYPO)
+    piped = 'Type=oneshot\nExecStart=/bin/sh -c "false | cat"'
+    cured = piped.replace('/bin/sh -c "', '/bin/bash -c "set -o pipefail; ')
+    for name, service in {"piped": piped, "cured": cured}.items():
+        add_timer(host, name, service, "*:*:0/20")
+        host.run(f"systemctl enable --now {name}.timer")
     host.run(
         "cd /etc/systemd/system && mv handmade.* /lib/systemd/system && mkdir /srv/disk && "
         f"echo '{CONDITION}' >> unwanted.timer && systemctl enable never.timer && "
@@ -32,6 +37,7 @@ def test_a_timer_that_no_longer_runs_does_not_stay_up(host, server, authority):
     preview = " ".join(host.run("tocsin watch host --dry-run").stdout.split())
     assert "systemd of ada own.timer not watched: it is a user's timer" in preview
     expect_healths(server, {f"{name}.timer": "up" for name in names})
+    expect_healths(server, {"piped.timer": "unknown", "cured.timer": "down"})
     assert monitors(server)["dpkg-db-backup.timer"]["schedule"] is None
     [warning] = server.get("/sources/db-1")["warnings"]
     assert warning["key"] == "never.timer"

@@ -121,3 +121,18 @@ def test_a_monitor_is_not_up_after_a_false_condition():
         assert (await site.health("backup"), site.inbox) == ("unknown", [])
 
     run(story)
+
+
+def test_status_0_ends_the_failure_of_a_line_that_can_prove_no_success():
+    async def story(site):
+        await site.add_monitor("dump", HOURLY)
+        await report_hourly(site, ["dump"], ["failed"], exit_status=2)
+        await report_hourly(site, ["dump"], ["ended"], error="the journal has lost messages")
+        assert await site.health("dump") == "down"
+        await report_hourly(site, ["dump"], ["ended"], exit_status=0, **PIPE)
+        assert await site.health("dump") == "unknown"
+        assert site.subjects() == ["Failed: dump", "No proven success: dump"]
+        await report_hourly(site, ["dump"], ["failed"], exit_status=2)
+        assert site.subjects()[2:] == ["Failed: dump, 2 in a row"]
+
+    run(story)

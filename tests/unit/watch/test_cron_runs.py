@@ -148,3 +148,38 @@ def test_the_script_is_offered_only_where_cron_can_start_it(
     monkeypatch.setattr(cron_results.shutil, "which", lambda path: path * is_installed)
     monkeypatch.setattr(cron_results, "is_selinux_enforcing", lambda: is_enforcing)
     assert replay("work", [PLAIN_START], cron="-L 1")[-1].hint.startswith(advice)
+
+
+def test_only_a_known_status_0_is_reported_with_a_hidden_result():
+    assert replay("dump | gzip", [START, END])[-1].exit_status == 0
+    assert replay("dump | gzip", [START, "gap", END])[-1].exit_status is None
+    assert replay("dump | gzip", [PLAIN_START], cron="-L 1")[-1].exit_status is None
+
+
+def test_a_result_that_the_journal_dropped_is_not_blamed_on_the_script():
+    runs = CronRuns({}, strict_guards=False, output=False)
+    runs.set_entries([Entry("key", "", user="root", command="work", shell=SCRIPT)])
+    fields = {"_BOOT_ID": "b", "_PID": "8", "_UID": "0", "__REALTIME_TIMESTAMP": "1000000"}
+    (start,) = runs.read(fields | {"MESSAGE": PLAIN_START.format("work")})
+    runs.note_gap()
+    (end,) = runs.abandon(start.run, 60, "b")
+    assert end.error == "the journal has lost messages"
+    assert "output" in end.hint
+
+
+@pytest.mark.parametrize(
+    ("line", "advice", "cured"),
+    [
+        (
+            "su ann -c 'dump | gzip'",
+            "-s /bin/bash",
+            "su ann -s /bin/bash -c 'set -o pipefail; dump | gzip'",
+        ),
+        ("flock x -c 'dump | gzip'", "bash -c", "flock x bash -c 'set -o pipefail; dump | gzip'"),
+        ("sh -c 'dump | gzip'", "bash -c", "bash -c 'set -o pipefail; dump | gzip'"),
+        ("work; curl host/$?", "exit $s", "work; s=$?; curl host/$s; exit $s"),
+    ],
+)
+def test_the_cure_fits_the_line(line, advice, cured):
+    assert advice in replay(line, [START, END])[-1].hint
+    assert replay(cured, [START, END])[-1].status == "succeeded"

@@ -60,7 +60,7 @@ _MONITOR_CURES = {
     f"result, for example with `tocsin exec`. {_ACCEPT}",
     Outcome.GUARDED: "If the work has failed, repair it. If the guard only found nothing to do, "
     'choose "Status 1 is normal here" on the incident\'s page, or run `tocsin incidents accept` '
-    "with the incident's number.",
+    "with the incident's number and its namespace.",
     Outcome.LOCKED: "Find the process that holds the lock and end it, or remove a stale lock. "
     + _ACCEPT,
     Outcome.SKIPPED: f"Check the lock or condition that keeps the job from running. {_ACCEPT}",

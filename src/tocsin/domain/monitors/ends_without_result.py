@@ -44,8 +44,9 @@ def apply_end_without_result(
 ) -> MonitorUpdate:
     """Apply an ``ended`` or ``skipped`` report, which counts as a run but has no result.
 
-    It can end an alert about a missing run, but never one about a failure or about a run that is
-    alive. A run that found its lock taken ends no alert.
+    It can end an alert about a missing run, but never one about a run that is alive. It ends one
+    about a failure only with the exit status 0, which is the best that a line such as
+    ``dump | gzip`` can report. A run that found its lock taken ends no alert.
     """
     spec, at, is_skipped = monitor.spec, report.happened_at, report.status is ReportStatus.SKIPPED
     outcome = find_outcome(monitor, report)
@@ -76,9 +77,12 @@ def apply_end_without_result(
     # No run is doing the work of one that a false condition has skipped.
     if report.skip_reason is SkipReason.INFERRED and outcome and state.health is Health.UP:
         changes_nothing = False
-    if state.trouble is AlertType.FAILED or keeps_alert or changes_nothing:
+    keeps_failure = state.trouble is AlertType.FAILED and (is_skipped or report.exit_status != 0)
+    if keeps_failure or keeps_alert or changes_nothing:
         return update_state_only(monitor, state, after)
     text = ": ".join(filter(None, ["skipped" if is_skipped else text, report.error]))
+    if state.trouble is AlertType.FAILED and after.unproven:  # A recovery would need proof.
+        after = replace(after, unproven=replace(after.unproven, has_warned=True))
     signals = (_end_alert_without_proof(monitor, after, at),) if state.alerting else ()
     after = replace(after, alerting=False, held_since=None, no_result=text)
     update = set_health(monitor, state, after, Health.UNKNOWN, at, detail=text, signals=signals)
@@ -91,7 +95,7 @@ def apply_end_without_result(
 
 
 def _end_alert_without_proof(monitor: Monitor, state: MonitorState, at: Millis) -> Signal:
-    """End an alert about a missing run: as a recovery, unless the safety net takes it over."""
+    """End an alert: as a recovery, unless the safety net takes it over."""
     signal = build_signal(monitor, SignalKind.UP, at)
     if not state.has_warned:
         return signal

@@ -96,9 +96,19 @@ def find_hiding(command: str, shell: str) -> Doubt | None:
     if not (operator := find_meaning(command, shell).hidden_by):
         return None
     reason, cure = _HIDDEN[operator]
-    if operator == "|" and basename(os.path.realpath(real_shell(shell))) not in {"bash", "zsh"}:
+    if operator == ";" and "$?" in command:  # With &&, the next command would miss the failures.
+        cure = "Keep the status: change 'work; other $?' to 'work; s=$?; other $s; exit $s'."
+    elif operator == "|" and find_meaning(f"set -o pipefail; {command}", shell).hidden_by == "|":
+        cure = (
+            "Begin the quoted text after -c with 'set -o pipefail;', and have bash run it: "
+            "write 'bash -c' instead of 'sh -c' or of flock's '-c', or add '-s /bin/bash' to su."
+        )
+    elif operator == "|" and basename(os.path.realpath(real_shell(shell))) not in {"bash", "zsh"}:
         bash = script_for("/bin/bash") if is_script(shell) else "/bin/bash"
-        cure = f"Put SHELL={bash} above the line, and begin its command with 'set -o pipefail;'."
+        cure = (
+            f"Put SHELL={bash} above the line, and begin its command with 'set -o pipefail;'. "
+            "The lines below it then use bash too."
+        )
     return Doubt(reason, cure)
 
 

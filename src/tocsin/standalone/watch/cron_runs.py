@@ -28,6 +28,10 @@ REORDERING = 1
 _COMMAND = re.compile(r"\((\S+)\) (CMD|END|CMDEND) \((?:\[(\d+)\] )?(.*?)\)?", re.DOTALL)
 _ERROR = re.compile(r"\(CRON\) error \(grandchild #(\d+) \D+? (status|signal) (\d+)")
 _ANACRON = re.compile(r"Job `(\S+)' (started|terminated)(.*)")
+_FLOOD_CURE = (
+    "If cron writes the output of a job to the journal, redirect that output to a file. "
+    "The journal drops cron's messages when there are too many."
+)
 _MAX_PID = 2**22
 _MAX_EARLY_RESULTS = 100
 
@@ -92,6 +96,8 @@ class CronRuns:
         """Record that the errors of the unfinished runs may have been lost."""
         for run in self.running.values():
             run["doubt"] = LOST
+            if run.get("has_script"):
+                run["unlogged"] = Doubt(LOST, _FLOOD_CURE)
 
     def abandon(self, run_id: str, at: float, boot: str) -> Iterator[Report]:
         """End a run whose result will not be logged. ``boot`` is the present one."""
@@ -215,7 +221,9 @@ class CronRuns:
             return end._replace(status="succeeded")
         reason = ", and ".join(doubt.reason for doubt in doubts)
         cure = next(filter(None, (doubt.cure for doubt in doubts)), None)
-        return end._replace(status="ended", error=reason, hint=cure)
+        return end._replace(
+            status="ended", error=reason, hint=cure, exit_status=None if doubt else 0
+        )
 
 
 def _as_logged(command: str) -> bytes:

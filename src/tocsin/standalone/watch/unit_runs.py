@@ -3,10 +3,13 @@
 from __future__ import annotations
 
 import re
+import shlex
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
+from tocsin.standalone.cron.shells import DEFAULT_SHELL
 from tocsin.standalone.units import describe_failure, find_failure, has_ended
+from tocsin.standalone.watch.cron_results import Doubt, find_hiding
 from tocsin.standalone.watch.entries import Entry, Report
 from tocsin.standalone.watch.journal import Message, logged_at
 
@@ -15,6 +18,10 @@ STOP_SECONDS = 2
 
 _SUCCEEDED = "7ad2d189f7e94e70a38c781354912448"
 _FALSE_CONDITION = re.compile(r"^Condition check resulted in | skipped,? .{0,40}condition check")
+_SHELL_TEXT = re.compile(
+    r"argv\[\]=((?:.*?[ /])??(?:ba|da|k|z)?sh(?: -\S+| \w+)*? -[a-z]*c) (.*) ; ignore_errors="
+)
+"""A shell's call and its text in what ``systemctl show`` prints, which has lost the quotes."""
 _SKIPPED = ("skipped", "a condition of the service is false")
 _SKIPPED_CURE = "On the host, `systemctl status` of the timer's service names the condition."
 
@@ -26,12 +33,15 @@ class UnitRuns:
         self._runs = runs
         self._keys: dict[str, list[str]] = {}
         self._quiet: set[str] = set()
+        self._hiding: dict[str, Doubt | None] = {}
 
     def set_entries(self, timers: Sequence[tuple[Entry, Mapping[str, str]]]) -> None:
         """Replace the watched timers."""
-        self._keys, self._quiet = {}, set()
+        self._keys, self._quiet, self._hiding = {}, set(), {}
         for entry, service in timers:
             self._keys.setdefault(entry.command, []).append(entry.key)
+            if "schedule" in entry.fields:  # A package's service is not the user's to change.
+                self._hiding[entry.key] = _find_hiding(service["ExecStart"])
             if service["LogLevelMax"] in set("012345"):  # Systemd logs only its failures.
                 self._quiet.add(entry.command)
                 self._runs.setdefault(entry.command, {"id": service["InvocationID"]})
@@ -113,4 +123,13 @@ class UnitRuns:
         at, reason = run.get("ended_at", at), "inferred" if status == "skipped" else None
         hint = _SKIPPED_CURE if reason else None
         for key in self._keys[name]:
-            yield Report(key, status, run["id"], at, error, skip_reason=reason, hint=hint)
+            if status == "succeeded" and (doubt := self._hiding.get(key)):
+                yield Report(key, "ended", run["id"], at, doubt.reason, 0, hint=doubt.cure)
+            else:
+                yield Report(key, status, run["id"], at, error, skip_reason=reason, hint=hint)
+
+
+def _find_hiding(exec_start: str) -> Doubt | None:
+    """Return why the success of a service proves nothing, if it runs text with a shell."""
+    commands = (f"{call} {shlex.quote(text)}" for call, text in _SHELL_TEXT.findall(exec_start))
+    return next(filter(None, (find_hiding(command, DEFAULT_SHELL) for command in commands)), None)
