@@ -23,6 +23,8 @@ def values_of(schema, definitions, texts):
         return values_of(definitions[schema["$ref"].rpartition("/")[2]], definitions, texts)
     if parts := schema.get("anyOf") or ([schema["items"]] if "items" in schema else []):
         return [value for part in parts for value in values_of(part, definitions, texts)]
+    if "const" in schema:
+        return [schema["const"]]
     by_type = {"boolean": ["true", "false"], "integer": [3], "null": []}
     return schema.get("enum") or by_type.get(schema.get("type"), texts)
 

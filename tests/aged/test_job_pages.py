@@ -12,6 +12,7 @@ from tests.api.runners.schedules import NIGHTLY, allowed, send
 from tests.support.build import DAY, MINUTE
 from tests.support.scale import scaled
 from tocsin.domain.instant import format_instant
+from tocsin.domain.jobs.health import JobHealth
 from tocsin.domain.jobs.model import JobStatus
 from tocsin.store.port import JobSort
 from tocsin.store.sql.jobs import scans
@@ -54,12 +55,13 @@ async def add_retired_jobs(api):
     return [job | {"kind": "cron", "result": None, "last_result": None} for job in shown]
 
 
-def matches(job, status=(), tag=(), kind=None, last_result=None):
+def matches(job, status=(), tag=(), kind=None, last_result=None, health=()):
     return (
         (job["status"] in status if status else job["status"] not in {"deleted", "retired"})
         and set(tag) <= set(job["tags"])
         and kind in {None, job["kind"]}
         and last_result in {None, job["result"]}
+        and job["state"] in (health or list(JobHealth))
     )
 
 
@@ -70,6 +72,11 @@ async def test_pages_equal_the_filtered_and_sorted_jobs(api, monkeypatch):
     names = ["reused" if n % 9 == 0 else f"job-{n}" for n in rng.sample(range(80), 80)]
     jobs = [await add_job(api, rng, name) for name in names]
     jobs += await add_retired_jobs(api)
+    listed = await api.get(JOBS, status=STATUSES, include="health")
+    states = {job["id"]: job["health"]["state"] for job in listed["items"]}
+    for job in jobs:
+        job["state"] = states[job["id"]]
+        job["health"] = f"{list(JobHealth).index(job['state'])}{job['name']}"
     await api.ask("POST", JOBS, status=201, json=JOB | {"tags": list("abc")}, headers=QUIET)
     assert {job["status"] for job in jobs} == set(JobStatus)
     for _ in range(scaled(120)):
@@ -77,6 +84,7 @@ async def test_pages_equal_the_filtered_and_sorted_jobs(api, monkeypatch):
             "status": rng.sample(STATUSES, rng.randint(1, 3)),
             "tag": rng.sample("abc", rng.randint(1, 2)),
             "kind": rng.choice(["at", "cron", "on_demand"]),
+            "health": rng.sample([state.value for state in JobHealth], rng.randint(1, 3)),
             "last_result": rng.choice(["failed", "succeeded"]),
         }
         filters = dict(rng.sample(list(choices.items()), rng.randint(1, 2)))

@@ -337,6 +337,8 @@ def expected(news: Sequence[NewJob], sort: JobSort) -> list[str]:
                 return False, one.created_at, one.id
             case JobSort.UPDATED:
                 return False, one.updated_at, one.id
+            case JobSort.HEALTH:
+                return new.timer is None, one.name, one.id
             case JobSort.LAST_RESULT:
                 return True, 0, one.id
             case JobSort.NEXT_FIRE:

@@ -77,6 +77,9 @@ def test_people_hear_of_a_job_that_stops_doing_its_work(seed):
         await site.until(2 * PERIOD + 30)
         for name, way in zip(thresholds, JOB_WAYS.values(), strict=True):
             await way(site, name)
+        await site.until((max(thresholds.values()) + 3) * PERIOD + 11 * MINUTE)
+        unhealthy = await site.api("GET", "/jobs?health=down&health=late&health=unknown")
+        assert {job["name"] for job in unhealthy["items"]} >= set(thresholds)
         await assert_announced(site, thresholds)
 
     run(story)

@@ -81,6 +81,8 @@ export function clusterQuery() {
   });
 }
 
+const HEALTH_POLL_MS = 15_000;
+
 export function jobChunks(query: JobQuery): ChunkSource<JobOut> {
   return {
     key: [queryKeys.jobs, "chunks", query],
@@ -93,6 +95,15 @@ export function jobChunks(query: JobQuery): ChunkSource<JobOut> {
         }),
       ),
   };
+}
+
+/** The number of jobs by health. It is also polled, because no event says that a job is late. */
+export function jobCountQuery() {
+  return queryOptions({
+    queryKey: [queryKeys.jobs, "count"],
+    queryFn: ({ signal }) => unwrap(api.GET("/api/v1/jobs:count", { signal })),
+    refetchInterval: HEALTH_POLL_MS,
+  });
 }
 
 export function jobPageQuery(query: JobQuery) {

@@ -23,6 +23,7 @@ export const READ_ONLY: Record<Exclude<keyof JobOut, keyof JobIn>, true> = {
   inherited_schedule: true,
   last_execution: true,
   failing_since: true,
+  health: true,
   failures_in_a_row: true,
   warning: true,
 };

@@ -1,10 +1,10 @@
 import { Button } from "@mantine/core";
 import { useInfiniteQuery } from "@tanstack/react-query";
 import type { MonitorOut } from "../api/schema";
+import { HealthBadge } from "../components/HealthBadge";
 import { Panel, SkeletonLines } from "../components/Panel";
 import { ClockTime } from "../components/Time";
 import { capitalize } from "../lib/text";
-import { HealthBadge } from "./HealthBadge";
 import { describeTransition, durationSuffix } from "./labels";
 import { transitionsQuery } from "./queries";
 

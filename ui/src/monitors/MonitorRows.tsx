@@ -5,6 +5,7 @@ import { useSilences } from "../alerts/useSilences";
 import type { Chunks } from "../api/chunks";
 import type { ActiveSilenceOut, MonitorOut } from "../api/schema";
 import { ErrorNote } from "../components/ErrorNote";
+import { HealthBadge } from "../components/HealthBadge";
 import { NameLink } from "../components/NameLink";
 import { RowCheckbox } from "../components/RowCheckbox";
 import { SelectAll, type Selection } from "../components/selection";
@@ -16,7 +17,6 @@ import { serverTime } from "../lib/clock";
 import { hrefOf } from "../lib/namespace";
 import { useZone } from "../lib/prefs";
 import { formatMillis } from "../lib/time";
-import { HealthBadge } from "./HealthBadge";
 import { describeHealth, healthDisplay } from "./labels";
 import { monitorPath } from "./paths";
 

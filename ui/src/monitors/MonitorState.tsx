@@ -1,13 +1,13 @@
 import { Links } from "../alerts/Links";
 import { OpenIncident } from "../alerts/OpenIncident";
 import type { MonitorOut } from "../api/schema";
+import { HealthIcon } from "../components/HealthBadge";
 import { Figure } from "../components/Panel";
 import { ClockTime, RelTime, useTicking } from "../components/Time";
 import { serverTime } from "../lib/clock";
 import { useZone } from "../lib/prefs";
 import { formatDuration, formatMillis } from "../lib/time";
 import { AcceptUnproven } from "./AcceptUnproven";
-import { HealthIcon } from "./HealthBadge";
 import { describeHealth, healthDisplay } from "./labels";
 import { monitorMutations } from "./queries";
 

@@ -1,12 +1,12 @@
 import { Button } from "@mantine/core";
 import { memo } from "react";
 import type { HealthCountOut } from "../api/schema";
+import { HealthBadge } from "../components/HealthBadge";
 import { SearchInput } from "../components/SearchInput";
 import { Segments } from "../components/Segments";
 import { TagPicker } from "../components/TagPicker";
 import type { useUrlState } from "../lib/useUrlState";
 import { isFiltered, type MonitorListFilter } from "./filter";
-import { HealthBadge } from "./HealthBadge";
 import { HEALTHS } from "./labels";
 
 /** The filters and sort order of the monitor list. */

@@ -7,9 +7,9 @@ import {
 } from "@tabler/icons-react";
 import type { ReactNode } from "react";
 import type { HealthCountOut, SourceOut } from "../api/schema";
+import { HealthIcon } from "../components/HealthBadge";
 import { RelTime } from "../components/Time";
 import { NO_SOURCE } from "./filter";
-import { HealthIcon } from "./HealthBadge";
 import { HEALTHS, healthDisplay } from "./labels";
 
 const STATUSES = {

@@ -1,7 +1,7 @@
 import { useQuery } from "@tanstack/react-query";
 import { Link } from "react-router";
+import { HealthBadge } from "../components/HealthBadge";
 import { Panel, SkeletonLines } from "../components/Panel";
-import { HealthBadge } from "../monitors/HealthBadge";
 import { HEALTHS } from "../monitors/labels";
 import { monitorCountQuery } from "../monitors/queries";
 

@@ -29,8 +29,8 @@ def read_job_cursor(text: str | None, sort: JobSort, order: str) -> Cursor | Non
     if len(cursor) != 2 or not isinstance(cursor[1], str) or not looks_like_uuid(cursor[1]):
         raise _bad_cursor_error()
     key = cursor[0]
-    if sort is JobSort.NAME:
-        fits = isinstance(key, str) and len(key) <= 100
+    if sort in {JobSort.NAME, JobSort.HEALTH}:
+        fits = isinstance(key, str) and len(key) <= 100 + (sort is JobSort.HEALTH)
     else:
         fits = _is_instant(key) or (sort in _NULLABLE_SORTS and key is None)
     if not fits:

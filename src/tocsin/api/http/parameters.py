@@ -10,6 +10,7 @@ from tocsin.domain.duration import parse_duration
 from tocsin.domain.errors import InvalidInput
 from tocsin.domain.executions.model import ErrorKind
 from tocsin.domain.instant import DAY, MINUTE, Millis, parse_instant
+from tocsin.domain.jobs.health import JobHealth
 from tocsin.domain.jobs.model import JobStatus
 from tocsin.services.jobs.previews import DEFAULT_COUNT, MAX_COUNT
 
@@ -60,6 +61,8 @@ SortName: TypeAlias = Literal[
     "-next_fire_at",
     "last_result",
     "-last_result",
+    "health",
+    "-health",
 ]
 
 
@@ -80,9 +83,20 @@ SearchText: TypeAlias = Annotated[
 ]
 
 
-class JobFilter(BaseModel):
+class JobExtras(BaseModel):
+    """The query parameter that adds fields to jobs."""
+
+    include: Annotated[
+        Literal["health"] | None, Field(description="Add this field to each job.")
+    ] = None
+
+
+class JobFilter(JobExtras):
     """Query parameters of the job list."""
 
+    health: Annotated[
+        list[JobHealth], Field(max_length=len(JobHealth), description="One of these.")
+    ] = []
     status: Annotated[
         list[JobStatus],
         Field(
@@ -102,7 +116,8 @@ class JobFilter(BaseModel):
     sort: Annotated[
         SortName,
         Field(
-            description="Prefix `-` for descending. `last_result` lists failed jobs first. Jobs "
+            description="Prefix `-` for descending. `health` lists unhealthy jobs first, and "
+            "`last_result` failed ones. Jobs "
             "without a result or a next run come last in either direction."
         ),
     ] = "name"
@@ -308,6 +323,7 @@ class EchoQuery(BaseModel):
 
 
 JobFilterQuery: TypeAlias = Annotated[JobFilter, Query()]
+JobExtrasQuery: TypeAlias = Annotated[JobExtras, Query()]
 HistoryFilterQuery: TypeAlias = Annotated[HistoryFilter, Query()]
 ExecutionFilterQuery: TypeAlias = Annotated[ExecutionFilter, Query()]
 PreviewParameters: TypeAlias = Annotated[PreviewQuery, Query()]

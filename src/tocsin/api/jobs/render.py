@@ -6,10 +6,11 @@ from typing import Any, cast
 
 from tocsin.api.executions.render import summary_json
 from tocsin.api.executions.schemas import ExecutionSummary
-from tocsin.api.jobs.schemas import JobOut, JobStatusOut, PreviewOut
+from tocsin.api.jobs.schemas import JobHealthOut, JobOut, JobStatusOut, PreviewOut
 from tocsin.domain.executions.model import Execution
 from tocsin.domain.instant import format_instant, format_optional
 from tocsin.domain.jobs.codec import spec_to_json
+from tocsin.domain.jobs.health import JobCondition
 from tocsin.domain.jobs.model import JobSpec
 from tocsin.domain.schedule import Schedule
 from tocsin.domain.schedule.kinds import OnDemand
@@ -44,6 +45,21 @@ def job_json(view: JobView, encoded: Mapping[str, Any] | None = None) -> JobOut:
     if (skipped := view.skipped_fire_at) is not None:
         data["skipped_fire_at"] = format_instant(skipped)
     return cast("JobOut", data)
+
+
+def health_json(condition: JobCondition) -> JobHealthOut:
+    """Render a job's health.
+
+    It is sent only on request, because released clients send back the fields that they do not know.
+    """
+    return {
+        "state": condition.health,
+        "reason": condition.reason,
+        "error": condition.error,
+        "since": format_optional(condition.since),
+        "execution_id": condition.execution_id,
+        "waits_for_parent": condition.waits_for_parent,
+    }
 
 
 # The jobs of a batch or a list share times and schedules.

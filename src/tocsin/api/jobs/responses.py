@@ -1,6 +1,6 @@
 """HTTP responses for jobs."""
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 
 import orjson
 from starlette.requests import Request
@@ -11,13 +11,31 @@ from tocsin.api.context import ApiContext
 from tocsin.api.http.conditional_requests import etag
 from tocsin.api.http.responses import JSON, replay_headers
 from tocsin.api.jobs.hidden_parents import concealed_response
-from tocsin.api.jobs.render import job_json
+from tocsin.api.jobs.render import health_json, job_json
+from tocsin.api.jobs.schemas import JobOut
+from tocsin.domain.jobs.health import JobCondition, JobHealth
 from tocsin.pacing import cooperatively
 from tocsin.services.jobs.creation import SavedBatch
 from tocsin.store.port import JobView
 
 BATCH_SLICE = 20
 """Jobs serialized at once. So few stay in the CPU's cache."""
+
+_ENDED = JobCondition(health=JobHealth.ENDED)
+
+
+async def render_jobs(
+    context: ApiContext, request: Request, views: Sequence[JobView], *, with_health: bool
+) -> list[JobOut]:
+    """Render jobs, and look up their health if it is wanted."""
+    rendered = list(map(job_json, views))
+    if with_health:
+        jobs = context.services.jobs.with_scope(get_caller_scope(request))
+        conditions = await jobs.get_conditions(views)
+        for job in rendered:
+            # Retention may have removed the job in the meantime.
+            job["health"] = health_json(conditions.get(job["id"], _ENDED))
+    return rendered
 
 
 async def job_response(
@@ -28,9 +46,12 @@ async def job_response(
     headers: Mapping[str, str] | None = None,
     *,
     warning: str | None = None,
+    with_health: bool = False,
 ) -> Response:
     """Build a job response with its ETag."""
-    body = job_json(view) if warning is None else {**job_json(view), "warning": warning}
+    (body,) = await render_jobs(context, request, [view], with_health=with_health)
+    if warning is not None:
+        body["warning"] = warning
     headers = {"ETag": etag(view.job), **(headers or {})}
     return await concealed_response(context, request, body, status, headers)
 

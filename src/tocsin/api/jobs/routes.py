@@ -24,15 +24,14 @@ from tocsin.api.http.openapi import (
     with_ndjson_body,
 )
 from tocsin.api.http.paging import encode_cursor, read_job_cursor
-from tocsin.api.http.parameters import JobFilterQuery, JobRef
-from tocsin.api.http.responses import items_json, replay_headers
+from tocsin.api.http.parameters import JobExtrasQuery, JobFilterQuery, JobRef
+from tocsin.api.http.responses import items_json, json_response, replay_headers
 from tocsin.api.http.warnings import ignore_fields, warn
 from tocsin.api.http.workers import read_batch
 from tocsin.api.jobs.examples import BATCH, JOB, PATCH, PAUSE
 from tocsin.api.jobs.hidden_parents import concealed_response
-from tocsin.api.jobs.render import job_json
-from tocsin.api.jobs.responses import batch_response, job_response
-from tocsin.api.jobs.schemas import JobBatchOut, JobOut, JobPage
+from tocsin.api.jobs.responses import batch_response, job_response, render_jobs
+from tocsin.api.jobs.schemas import JobBatchOut, JobCountOut, JobOut, JobPage
 from tocsin.api.jobs.stream import MAX_STREAMS, MAX_STREAMS_PER_KEY, JobStreamResponse
 from tocsin.api.jobs.stream_results import JOB_LINES, JobLineOut
 from tocsin.domain.access.audit import ANONYMOUS
@@ -63,12 +62,23 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     scoped = scoped_to_caller(context.services.jobs)
 
     async def checked_response(
-        request: Request, view: JobView, status: int = 200, headers: dict[str, str] | None = None
+        request: Request,
+        view: JobView,
+        status: int = 200,
+        headers: dict[str, str] | None = None,
+        *,
+        with_health: bool = False,
     ) -> Response:
         warn(request, *view.warnings)
         warnings = await scoped(request).find_warnings([view.job])
         return await job_response(
-            context, request, view, status, headers, warning=warnings.get(view.job.id)
+            context,
+            request,
+            view,
+            status,
+            headers,
+            warning=warnings.get(view.job.id),
+            with_health=with_health,
         )
 
     async def edited_response(request: Request, view: JobView) -> Response:
@@ -166,6 +176,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
                 last_state=None
                 if parameters.last_result is None
                 else State(parameters.last_result),
+                healths=tuple(parameters.health),
                 sort=sort,
                 descending=parameters.sort.startswith("-"),
                 limit=parameters.limit,
@@ -174,9 +185,18 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
             )
         )
         next_cursor = encode_cursor(page.next, parameters.sort)
-        return await concealed_response(
-            context, request, items_json(map(job_json, page.items), next_cursor)
-        )
+        jobs = await render_jobs(context, request, page.items, with_health=bool(parameters.include))
+        return await concealed_response(context, request, items_json(jobs, next_cursor))
+
+    @app.get(
+        f"{PREFIX}:count",
+        summary="Count jobs by health",
+        responses=response_docs(200, JobCountOut, "Counts of the jobs that the caller can see"),
+    )
+    @requires(Action.READ)
+    async def count_jobs(request: Request) -> Response:
+        counts = await scoped(request).count_by_health()
+        return json_response({state.value: count for state, count in counts.items()})
 
     @app.get(
         f"{PREFIX}/{{ref}}",
@@ -184,8 +204,9 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         responses=response_docs(200, JobOut, "The job", 404, headers=ETAG),
     )
     @requires(Action.READ)
-    async def get_job(ref: JobRef, request: Request) -> Response:
-        return await checked_response(request, await scoped(request).get(ref))
+    async def get_job(ref: JobRef, parameters: JobExtrasQuery, request: Request) -> Response:
+        view = await scoped(request).get(ref)
+        return await checked_response(request, view, with_health=bool(parameters.include))
 
     @app.put(
         f"{PREFIX}/{{ref}}",

@@ -7,6 +7,7 @@ from typing_extensions import TypedDict
 
 from tocsin.api.executions.schemas import ExecutionSummary
 from tocsin.api.http.schemas import DurationText, FieldProblemOut, Instant, LinkOut, page_schema
+from tocsin.domain.jobs.health import JobHealth
 from tocsin.domain.jobs.model import DeliveryMode, JobStatus, MisfirePolicy, Overlap, Track
 from tocsin.domain.schedule.when_closed_and_repeat import WhenClosed
 from tocsin.services.jobs.targets.registry import SCHEMAS
@@ -91,6 +92,31 @@ class ParameterOut(TypedDict, total=False):
     path: str
 
 
+class JobHealthOut(TypedDict):
+    """Whether a job works. The cause is null unless it is `down`, `unknown` or `late`."""
+
+    state: JobHealth
+    reason: Annotated[
+        str | None, Field(description="An incident's `trouble`, such as `failed`, or `undone`.")
+    ]
+    error: str | None
+    since: Annotated[Instant | None, Field(description="When the problem began.")]
+    execution_id: Annotated[str | None, Field(description="The run that shows the problem.")]
+    waits_for_parent: Annotated[bool, Field(description="Whether a parent holds the job up.")]
+
+
+class JobCountOut(TypedDict):
+    """Job counts by health, without deleted and retired jobs."""
+
+    down: int
+    unknown: int
+    late: int
+    new: int
+    paused: int
+    up: int
+    ended: NotRequired[Annotated[int, Field(description="Absent for a key with tags.")]]
+
+
 class JobOut(TypedDict):
     """A job's definition, status and last execution."""
 
@@ -132,6 +158,7 @@ class JobOut(TypedDict):
     last_execution: ExecutionSummary | None
     failing_since: FailingSince
     failures_in_a_row: int
+    health: NotRequired[Annotated[JobHealthOut, Field(description="Only with `include=health`.")]]
     warning: NotRequired[
         Annotated[
             str,

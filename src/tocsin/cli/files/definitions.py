@@ -22,6 +22,7 @@ READ_ONLY_FIELDS = {
         "next_fire_at",
         "last_execution",
         "failing_since",
+        "health",
         "paused_until",
         "skipped_fire_at",
         "managed_by",

@@ -1,12 +1,13 @@
 """Finding and listing the jobs that a caller can see."""
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from typing import Protocol, TypeVar
 
 from tocsin.domain.access.audit import AuditEntry
 from tocsin.domain.dependencies.graph import parent_job_names
 from tocsin.domain.errors import NotFound
+from tocsin.domain.jobs.health import JobCondition, JobHealth
 from tocsin.domain.jobs.model import Job, JobStatus
 from tocsin.domain.runners.warnings import describe_retirement, runner_warning, wanted_command
 from tocsin.services.common.ids import looks_like_uuid, parse_id_or_name
@@ -100,6 +101,17 @@ class JobLookup(AuditedService[_StoreT_co]):
         """List a page of jobs, limited to the caller's scope."""
         return await self._store.list_jobs(
             replace(query, namespace=self._scope.namespace, any_tags=self._scope.any_tags)
+        )
+
+    async def get_conditions(self, views: Sequence[JobView]) -> Mapping[str, JobCondition]:
+        """Return the health of jobs that the caller has read, by id."""
+        ids = [view.job.id for view in views]
+        return await self._store.get_job_conditions(ids, now=self._now())
+
+    async def count_by_health(self) -> Mapping[JobHealth, int]:
+        """Count the jobs that the caller can see, without deleted and retired ones."""
+        return await self._store.count_jobs_by_health(
+            self._scope.namespace, now=self._now(), any_tags=self._scope.any_tags
         )
 
     async def find_by_ids(self, ids: Sequence[str]) -> dict[str, Job]:

@@ -398,6 +398,7 @@ READ_ONLY: Final = frozenset(
         "next_fire_at",
         "last_execution",
         "failing_since",
+        "health",
         "failures_in_a_row",
         "warning",
     }

@@ -115,6 +115,8 @@ class StoreProxy(ABC):
     list_documents = _read(ResourceStore.list_documents)
     list_ended_pauses = _read(ResourceStore.list_ended_pauses)
     list_followers = _read(ResourceStore.list_followers)
+    count_jobs_by_health = _read(ResourceStore.count_jobs_by_health)
+    get_job_conditions = _read(ResourceStore.get_job_conditions)
     list_jobs = _read(ResourceStore.list_jobs)
     list_keys = _read(ResourceStore.list_keys)
     list_monitors = _read(ResourceStore.list_monitors)

@@ -11,6 +11,7 @@ from tocsin.domain.claims.misfire_and_overlap import Timer
 from tocsin.domain.errors import CapacityExceeded, FieldProblem
 from tocsin.domain.executions.model import Execution, Reason, State
 from tocsin.domain.instant import MAX_INSTANT, Millis
+from tocsin.domain.jobs.health import JobCondition, JobHealth
 from tocsin.domain.jobs.lifecycle import JobChange, JobView, NewJob
 from tocsin.domain.jobs.model import Job, JobStatus
 from tocsin.domain.value import Value
@@ -33,6 +34,8 @@ class JobSort(StrEnum):
     NEXT_FIRE = "next_fire_at"
     LAST_RESULT = "last_result"
     """Jobs whose last execution failed come first."""
+    HEALTH = "health"
+    """The most urgent health first, and then by name."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -54,7 +57,8 @@ class JobQuery:
     kind: str | None = None
     """The schedule kind, such as ``cron``."""
     last_state: State | None = None
-    """``succeeded`` or ``failed``, by ``health``."""
+    """``succeeded`` or ``failed``, by the table ``health``."""
+    healths: tuple[JobHealth, ...] = ()
     sort: JobSort = JobSort.NAME
     descending: bool = False
     limit: int = 100
@@ -232,6 +236,19 @@ class JobStore(Protocol):
 
     async def list_jobs(self, query: JobQuery) -> Page[JobView]:
         """Return a page of jobs. One of large definitions ends early."""
+
+    async def get_job_conditions(
+        self, job_ids: Sequence[str], *, now: Millis
+    ) -> Mapping[str, JobCondition]:
+        """Return the health of those jobs that exist, with its cause, by id."""
+
+    async def count_jobs_by_health(
+        self, namespace: str, *, now: Millis, any_tags: tuple[str, ...] | None = None
+    ) -> Mapping[JobHealth, int]:
+        """Count a namespace's jobs, without deleted and retired ones, for every health.
+
+        With ``any_tags``, ended jobs are not counted, because that would read them all.
+        """
 
     async def list_scheduled_jobs(self, query: JobQuery) -> ScheduledJobList:
         """List matching jobs by next fire time, ignoring sort and cursor.

@@ -1,11 +1,14 @@
 """The filters of job lists, as SQL conditions and as the indexes that contain their matches."""
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Collection, Iterator, Sequence
+from functools import partial
 from typing import Any, NamedTuple
 
 from sqlalchemy import ColumnElement, Connection, Select, select, text
 
 from tocsin.domain.executions.model import State
+from tocsin.domain.instant import Millis
+from tocsin.domain.jobs.health import UNHEALTHY, JobHealth
 from tocsin.domain.jobs.model import JobStatus
 from tocsin.domain.schedule.kinds import At, OnDemand
 from tocsin.store.port import JobQuery
@@ -17,6 +20,7 @@ from tocsin.store.sql.jobs.finishing import (
     count_as_active,
     count_finishing_jobs,
 )
+from tocsin.store.sql.jobs.health import HAS_NO_PROOF, RANKS, build_rank, select_troubled
 from tocsin.store.sql.jobs.tables import (
     DELETED,
     FAILING,
@@ -99,6 +103,10 @@ def build_filter(conn: Connection, query: JobQuery) -> JobFilter | None:
         conditions.append(jobs.c.kind == query.kind)
     if query.last_state is not None:
         conditions.append(LAST_STATE.in_([query.last_state.value]))
+    if query.healths:
+        if set(query.healths) == {JobHealth.NEW}:
+            conditions.append(HAS_NO_PROOF)
+        conditions.append(build_rank(query.now).in_([RANKS[state] for state in query.healths]))
     if query.runner is not None:
         conditions.append(jobs.c.spec.like(f'%"runner":%"{query.runner}"%'))
     if query.text:
@@ -116,13 +124,30 @@ def _count_by_status(
     return count_as_active(counts, finishing), SHOWN_STATUS if finishing else STATUS
 
 
+def _select_ids(namespace: str, index: str, *conditions: Any) -> Select[Any]:
+    found = select(jobs.c.id).where(jobs.c.namespace == namespace, *conditions)
+    return found.with_hint(jobs, f"INDEXED BY {index}", "sqlite")
+
+
+def select_by_health(
+    namespace: str, healths: Collection[JobHealth], now: Millis
+) -> list[Select[Any]]:
+    """Return queries for ids that include all jobs with one of these healths, except ended."""
+    parts = select_troubled(now) if set(healths) & set(UNHEALTHY) else []
+    if JobHealth.PAUSED in healths:
+        paused = text(PAUSED_OR_CANCELLED), jobs.c.status == JobStatus.PAUSED.value
+        parts.append(_select_ids(namespace, "jobs_set_aside", *paused))
+    if JobHealth.UP in healths or JobHealth.NEW in healths:
+        parts.append(_select_ids(namespace, "jobs_kind", text(NOT_ONE_OFF)))
+    if JobHealth.NEW in healths:
+        parts += [_WITH_TIMER, WITH_UNFINISHED_RUN]
+    return parts
+
+
 def _list_candidates(query: JobQuery) -> Iterator[Candidates]:
     """Yield the candidates of each part of a query, the usually smallest first."""
-    statuses = set(query.statuses)
-
-    def select_ids(index: str, *conditions: Any) -> Select[Any]:
-        found = select(jobs.c.id).where(jobs.c.namespace == query.namespace, *conditions)
-        return found.with_hint(jobs, f"INDEXED BY {index}", "sqlite")
+    statuses, healths = set(query.statuses), set(query.healths)
+    select_ids = partial(_select_ids, query.namespace)
 
     def select_kind(kind: str) -> Select[Any]:
         return select_ids("jobs_kind", text(NOT_ONE_OFF), jobs.c.kind == kind)
@@ -133,6 +158,8 @@ def _list_candidates(query: JobQuery) -> Iterator[Candidates]:
         deleted = [select_ids("jobs_deleted_name", text(DELETED)).order_by(jobs.c.name)]
     if query.last_state is State.FAILED:
         yield Candidates([_FAILING])
+    if healths and JobHealth.ENDED not in healths:
+        yield Candidates(select_by_health(query.namespace, healths, query.now))
     for tagged, others in select_by_each_tag_set(query):
         yield Candidates([tagged.where(*others)], entries=tagged if others else None)
     if query.kind is not None and query.kind != At.name:

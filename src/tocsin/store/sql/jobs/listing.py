@@ -4,11 +4,12 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from typing import Any, TypeAlias
 
-from sqlalchemy import Connection, false, func, select, text, true
+from sqlalchemy import Connection, false, func, select, text, true, tuple_
 
 from tocsin.domain.errors import InvalidInput
 from tocsin.domain.executions.model import State
 from tocsin.domain.instant import Millis
+from tocsin.domain.jobs.health import UNHEALTHY, JobHealth
 from tocsin.domain.jobs.model import Job, JobStatus
 from tocsin.store.port import JobQuery, JobSort, JobView, Page, ScheduledJobList
 from tocsin.store.port.jobs import COUNTED_PAGES
@@ -18,7 +19,8 @@ from tocsin.store.sql.common.rows import Row
 from tocsin.store.sql.common.statements import Statements
 from tocsin.store.sql.jobs.columns import READ_JOB
 from tocsin.store.sql.jobs.filters import LAST_STATE, JobFilter, build_filter
-from tocsin.store.sql.jobs.scans import JobOrder, JobScan, Position
+from tocsin.store.sql.jobs.health import RANKS, build_rank, select_troubled
+from tocsin.store.sql.jobs.scans import JobOrder, JobScan, Position, merge_ids, select_if_matching
 from tocsin.store.sql.jobs.tables import DELETED, FAILING, NOT_DELETED, health, jobs, timers
 from tocsin.store.sql.jobs.views import load_job_views
 
@@ -38,6 +40,9 @@ _WITH_RESULT = JobOrder(columns=[health.c.job_id], index=None)
 _RANKS = ((0, State.FAILED, _FAILING), (1, State.SUCCEEDED, _WITH_RESULT))
 """The sort key of each last result, and the index that has its jobs."""
 
+_HEALTH_GROUPS = (UNHEALTHY, *((state,) for state in JobHealth if state not in UNHEALTHY))
+_DIGITS = frozenset(map(str, RANKS.values()))
+
 _IDLE = select(timers.c.fire_at).where(timers.c.job_id == jobs.c.id).scalar_subquery().is_(None)
 
 
@@ -47,9 +52,11 @@ def list_jobs(
     """Return a page of jobs."""
     _require_valid_cursor(query)
     filters = build_filter(conn, query)
-    find = {JobSort.NEXT_FIRE: _find_by_next_fire, JobSort.LAST_RESULT: _find_by_last_result}.get(
-        query.sort, _find_by_column
-    )
+    find = {
+        JobSort.NEXT_FIRE: _find_by_next_fire,
+        JobSort.LAST_RESULT: _find_by_last_result,
+        JobSort.HEALTH: _find_by_health,
+    }.get(query.sort, _find_by_column)
     # One more shows whether a page follows.
     found = [] if filters is None else find(conn, query, filters, query.limit + 1)
     rows, count = _load_rows(conn, statements, found[: query.limit], MAX_PAGE_SIZE)
@@ -166,9 +173,52 @@ def _find_by_last_result(
     return found
 
 
+def _find_by_health(
+    conn: Connection, query: JobQuery, filters: JobFilter, size: int
+) -> list[_Match]:
+    """Find jobs by health, and then by name. The sort key is the rank's digit and the name."""
+    found: list[_Match] = []
+    key, job_id = query.cursor or ("", "")
+    for group in _HEALTH_GROUPS[:: -1 if query.descending else 1]:
+        wanted = tuple(state for state in group if state in (query.healths or JobHealth))
+        digits = [str(RANKS[state]) for state in group]
+        if len(found) >= size or (key and str(key)[0] not in digits):
+            continue
+        after, key = (str(key)[1:], job_id) if key else None, ""
+        part = replace(query, healths=wanted, sort=JobSort.NAME, cursor=after)
+        if wanted and group is UNHEALTHY:
+            cursor = query.cursor if after else None
+            found += _find_unhealthy(conn, replace(part, cursor=cursor), filters, size - len(found))
+        elif wanted and (narrowed := build_filter(conn, part)):
+            matches = _find_by_column(conn, part, narrowed, size - len(found))
+            found += [(digits[0] + name, match_id) for name, match_id in matches]
+    return found
+
+
+def _find_unhealthy(
+    conn: Connection, query: JobQuery, filters: JobFilter, size: int
+) -> list[_Match]:
+    """Sort the few jobs that may be unhealthy, instead of searching all jobs for them."""
+    job_id = merge_ids(select_troubled(query.now))
+    rank = select_if_matching(build_rank(query.now), job_id, *filters.conditions).scalar_subquery()
+    name = select(jobs.c.name).where(jobs.c.id == job_id).scalar_subquery()
+    # Without the offset, the database would compute each rank again wherever it is used.
+    ranked = select(rank.label("rank"), name.label("name"), job_id).offset(0).subquery().c
+    first = select(*ranked).where(ranked.rank.in_([RANKS[state] for state in query.healths]))
+    if query.cursor:
+        key, last_id = query.cursor
+        position, after = tuple_(*ranked), (int(str(key)[0]), str(key)[1:], last_id)
+        first = first.where(position < after if query.descending else position > after)
+    order = [column.desc() if query.descending else column for column in ranked]
+    rows = conn.execute(first.order_by(*order).limit(size))
+    return [(f"{rank}{name}", job_id) for rank, name, job_id in rows]
+
+
 def _require_valid_cursor(query: JobQuery) -> None:
     match query.sort, query.cursor:
         case _, None:
+            return
+        case JobSort.HEALTH, (str(key), str(job_id)) if is_id(job_id) and key[:1] in _DIGITS:
             return
         case (
             (JobSort.NAME, (str(), str(job_id)))

@@ -9,7 +9,17 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Any, TypeAlias
 
-from sqlalchemy import Column, Connection, Select, and_, case, select, tuple_, union_all
+from sqlalchemy import (
+    Column,
+    ColumnElement,
+    Connection,
+    Select,
+    and_,
+    case,
+    select,
+    tuple_,
+    union_all,
+)
 
 from tocsin.store.sql.jobs.filters import Candidates, JobFilter
 from tocsin.store.sql.jobs.tables import jobs
@@ -21,6 +31,19 @@ Position: TypeAlias = tuple[Any, ...]
 """A job's values of ``JobOrder.columns``."""
 
 _BY_ID = "INDEXED BY sqlite_autoindex_jobs_1"
+
+
+def merge_ids(parts: Sequence[Select[Any]]) -> ColumnElement[Any]:
+    """Return the column of a subquery that has each id of these queries once."""
+    ids = union_all(*(select(part.subquery()) for part in parts)).subquery()
+    return select(ids).distinct().subquery("candidates").c[0]
+
+
+def select_if_matching(value: Any, job_id: Any, *conditions: Any) -> Select[Any]:
+    """Select a value if a job meets the conditions, and otherwise null."""
+    # With these in WHERE, PostgreSQL may scan a namespace that it takes for empty, for each id.
+    job = select(case((and_(*conditions), value))).where(jobs.c.id == job_id)
+    return job.with_hint(jobs, _BY_ID, "sqlite")
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -82,8 +105,7 @@ class JobScan:
         self, conn: Connection, candidates: Candidates, after: Position, limit: int
     ) -> list[Position]:
         columns = self.order.columns
-        ids = union_all(*(select(part.subquery()) for part in candidates.parts)).subquery()
-        job_id = select(ids).distinct().subquery("candidates").c[0]
+        job_id = merge_ids(candidates.parts)
         job = self._select_job(columns[0], job_id, *self.order.conditions, *self._beyond(after))
         job = job.where(columns[-1] == job_id)
         key = job.scalar_subquery().label("sort_key")
@@ -93,10 +115,7 @@ class JobScan:
 
     def _select_job(self, value: Any, job_id: Any, *conditions: Any) -> Select[Any]:
         """Select a value if a job matches, and otherwise null."""
-        # With these in WHERE, PostgreSQL may scan a namespace that it takes for empty, for each id.
-        matches = and_(*conditions, *self.filter.conditions)
-        job = select(case((matches, value))).where(jobs.c.id == job_id)
-        return job.with_hint(jobs, _BY_ID, "sqlite")
+        return select_if_matching(value, job_id, *conditions, *self.filter.conditions)
 
     def _beyond(self, position: Position) -> list[Any]:
         if not position:

@@ -29,6 +29,7 @@ from tocsin.store.port import (
 )
 from tocsin.store.port.write_cost import MIN_BULK_COST, write_cost
 from tocsin.store.sql.access.audit import write_audit
+from tocsin.store.sql.alerts.job_conditions import load_conditions
 from tocsin.store.sql.changes.bookkeeping import (
     SIZE,
     capacity_error,
@@ -71,6 +72,7 @@ from tocsin.store.sql.common.rows import (
 from tocsin.store.sql.common.transaction import Transaction
 from tocsin.store.sql.jobs.batch_lock import require_no_unfinished_batch
 from tocsin.store.sql.jobs.columns import READ_JOB
+from tocsin.store.sql.jobs.health_counts import count_by_health
 from tocsin.store.sql.jobs.listing import list_jobs, list_scheduled_jobs
 from tocsin.store.sql.jobs.names import HAS_NAME, IN_NAMESPACE
 from tocsin.store.sql.jobs.streaming import resolve_jobs
@@ -231,6 +233,8 @@ class SqlJobs(SqlLargeWrites, JobStore):
             lambda conn: list_scheduled_jobs(conn, self._statements, self._cache, query)
         )
 
+    get_job_conditions = read_method(load_conditions)
+    count_jobs_by_health = read_method(count_by_health)
     change_job = write_method(change_job)
 
     @override

@@ -2,11 +2,12 @@ import {
   IconCheck,
   IconCircleDashed,
   IconClockExclamation,
+  IconFlag,
   IconPlayerPause,
   IconQuestionMark,
   IconX,
 } from "@tabler/icons-react";
-import { healthDisplay } from "./labels";
+import { healthDisplay } from "../monitors/labels";
 
 // Each health has its own icon, so that colour is never the only cue.
 const ICONS: Record<string, typeof IconX> = {
@@ -16,6 +17,7 @@ const ICONS: Record<string, typeof IconX> = {
   down: IconX,
   unknown: IconQuestionMark,
   paused: IconPlayerPause,
+  ended: IconFlag,
 };
 
 export function HealthIcon({ health, size = 14 }: { health: string; size?: number }) {
@@ -23,7 +25,7 @@ export function HealthIcon({ health, size = 14 }: { health: string; size?: numbe
   return <Icon size={size} stroke={2.25} aria-hidden="true" />;
 }
 
-/** A monitor's health, as a coloured icon and a label. */
+/** The health of a job or monitor, as a coloured icon and a label. */
 export function HealthBadge({ health }: { health: string }) {
   const { label, tone } = healthDisplay(health);
   return (
