@@ -58,6 +58,15 @@ def test_every_help_fits_a_screen(show):
 
 
 @pytest.mark.slow
+@pytest.mark.parametrize("option", ["--help", "--help-all"])
+def test_every_help_has_the_same_layout_and_no_python_types(show, option):
+    for path in COMMANDS:
+        text = show(path, option)
+        assert text.startswith(f"Usage: tocsin {path}".strip()), path
+        assert not re.search(r"╭|<(str|int|float|bool|path|list)|\.\.\.}|\\\[", text), path
+
+
+@pytest.mark.slow
 @pytest.mark.parametrize("path", SUMMARIES)
 def test_help_all_has_the_rest(show, path):
     assert f"{path} --help-all'" in show(path, "--help")

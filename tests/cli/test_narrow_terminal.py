@@ -2,10 +2,9 @@
 
 import pytest
 from rich.cells import cell_len
-from typer.testing import CliRunner
 
 from tocsin.cli.display.output import ListTable
-from tocsin.cli.main import app
+from tocsin.cli.main import run
 
 LONG = "warehouse-inventory-reconciliation"
 
@@ -36,6 +35,7 @@ def test_names_that_differ_only_in_the_middle_are_wrapped(capsys):
 
 
 @pytest.mark.parametrize(("group", "words"), [("jobs", ["replace", "429"]), ("keys", ["admin"])])
-def test_help_does_not_cut_the_choices(group, words):
-    shown = CliRunner().invoke(app, [group, "create", "--help"]).output
+def test_help_does_not_cut_the_choices(group, words, capsys):
+    assert run([group, "create", "--help-all"]) == 0
+    shown = capsys.readouterr().out
     assert [word for word in words if word not in shown] == []

@@ -12,14 +12,14 @@ from typing import Annotated, Any
 
 import typer
 
-from tocsin.cli.common.groups import HELP_OPTIONS, AliasGroup, hide_flag_metavars
+from tocsin.cli.common.groups import HELP_OPTIONS, AliasGroup
+from tocsin.cli.common.help_text import add_help
 from tocsin.cli.common.identity import clear_identity_options, set_identity_options
 from tocsin.cli.common.identity_options import Key, Namespace
 from tocsin.cli.common.lazy_commands import LazyCommands
 from tocsin.cli.common.plain_values import skip_needless_conversions
 from tocsin.cli.common.repeats import add_repeat_warnings
 from tocsin.cli.common.running import run_command
-from tocsin.cli.common.short_help import add_short_help
 from tocsin.cli.host.lean_imports import block_httpx_command_line
 from tocsin.cli.registry import COMMANDS
 
@@ -56,7 +56,7 @@ app = typer.Typer(
     epilog=EPILOG,
     no_args_is_help=True,
     pretty_exceptions_enable=False,
-    rich_markup_mode="rich",
+    rich_markup_mode=None,
     context_settings={"help_option_names": HELP_OPTIONS},
 )
 
@@ -121,8 +121,7 @@ def run(args: Sequence[str]) -> int:
 @cache
 def _build_root_command() -> Any:
     command = typer.main.get_command(app)
-    hide_flag_metavars(command)
     skip_needless_conversions(command)
     add_repeat_warnings(command)
-    add_short_help(command)
+    add_help(command)
     return command

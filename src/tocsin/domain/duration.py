@@ -28,6 +28,11 @@ _ISO = re.compile(
     re.ASCII | re.IGNORECASE,
 )
 _ISO_CALENDAR = re.compile(r"P[\d.,]*\d[YM][^T]*(T.*)?", re.ASCII | re.IGNORECASE)
+_LONG_UNIT = re.compile(
+    r"(?<=\d) *(?:(w)eek|(d)ay|(h)(?:ou)?r|(m)in(?:ute)?|(s)ec(?:ond)?)s?(?![a-z])",
+    re.ASCII | re.IGNORECASE,
+)
+_CALENDAR_WORD = re.compile(r"\d *(?:month|year)", re.ASCII | re.IGNORECASE)
 _LONE_M = re.compile(rf"{_NUMBER}M", re.ASCII)
 _SECONDS = re.compile(_NUMBER, re.ASCII)
 _WORD_SIZES = (*(size for _, size in _UNITS), 1)
@@ -42,8 +47,10 @@ class NoFixedLengthError(ValueError):
 def parse_duration(value: str | int | float) -> Millis:
     """Parse ``1h30m`` (largest unit first), ISO 8601 (``P1DT2H``) or seconds to milliseconds.
 
-    Units are ``w d h m s ms``, case-insensitive; a day has 24 hours. Plain numbers are seconds, and
-    floats are rounded to the millisecond. Raises ``ValueError`` for other forms, for values outside
+    Units are ``w d h m s ms``, or words as in ``5 minutes``, in any case; a day has 24 hours. Plain
+    numbers are seconds.
+
+    Floats are rounded to the millisecond. Raises ``ValueError`` for other forms, for values outside
     0 to `MAX_DURATION`, and for text finer than a millisecond. Raises `NoFixedLengthError` for
     years, months, and a lone ``M``, which could mean minutes or months.
     """
@@ -68,7 +75,8 @@ def parse_duration(value: str | int | float) -> Millis:
 
 @lru_cache(maxsize=1024)
 def _parse_duration_text(text: str) -> Decimal:
-    stripped = text.strip()
+    stripped = _LONG_UNIT.sub(lambda unit: "".join(unit.groups("")).lower(), text.strip())
+    stripped = re.sub(r"(?<=\d) +(?=[A-Za-z])", "", stripped)
     if _SECONDS.fullmatch(stripped):
         return _parse_decimal(stripped) * 1_000
     if lone := _LONE_M.fullmatch(stripped):
@@ -87,7 +95,7 @@ def _parse_duration_text(text: str) -> Decimal:
                 ),
                 start=Decimal(0),
             )
-    if _ISO_CALENDAR.fullmatch(stripped):
+    if _ISO_CALENDAR.fullmatch(stripped) or _CALENDAR_WORD.search(stripped):
         raise NoFixedLengthError(
             f"{text!r} has years or months, which have no fixed length: expected {_ACCEPTED}"
         )

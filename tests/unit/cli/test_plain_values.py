@@ -3,8 +3,7 @@
 import pytest
 import typer
 
-from tocsin.cli.common.groups import get_all_params
-from tocsin.cli.common.plain_values import skip_needless_conversions
+from tocsin.cli.common.plain_values import get_all_params, skip_needless_conversions
 from tocsin.cli.main import app
 
 VALUES = (None, "", " a ", "é\udcff", "0", "7", -1, (), ("a", ""), ["\udcff"])

@@ -59,11 +59,48 @@ def test_commands_of_other_tools_are_accepted(api: FakeApi, args: list[str], cal
         (["jobs", "list", "-o", "json"], "--json"),
         (["jobs", "create", "x", "--schedule", "* * * * *"], "--cron"),
         (["jobs", "create", "x", "--evry", "1m"], "--every"),
+        (["jobs", "create", "x", "--retries", "3"], "--max-attempts"),
+        (["jobs", "create", "x", "--retry", "3"], "--max-attempts"),
+        (["monitors", "create", "x", "--grace-period", "1m"], "--grace"),
+        (["apply", "x.yaml", "--diff"], "--dry-run"),
+        (["plan", "tocsin.yaml"], "'tocsin apply FILE --plan'"),
+        (["users", "list"], "'tocsin people'"),
+        (["checks"], "'tocsin monitors'"),
+        (["jobs", "kill", "x"], "'tocsin jobs stop JOB'"),
+        (["executions", "stop", "x"], "'tocsin executions cancel ID' or 'tocsin jobs stop JOB'"),
+        (["people", "add", "x"], "'tocsin people invite EMAIL'"),
+        (["keys", "delete", "x"], "'tocsin keys revoke NAME'"),
+        (["montiors"], "'monitors'"),
     ],
 )
 def test_a_synonym_gets_a_suggestion(args: list[str], meant: str, capsys: Captured) -> None:
     assert run(args) == 2
     assert f"Did you mean {meant}?\n" in capsys.readouterr().err
+
+
+@pytest.mark.parametrize(
+    "args", [["jobs", "still"], ["routers"], ["pools", "stop"], ["jobs", "create", "--region"]]
+)
+def test_a_word_that_only_looks_similar_gets_no_suggestion(args, capsys: Captured) -> None:
+    assert run(args) == 2
+    assert "Did you mean" not in capsys.readouterr().err
+
+
+def test_the_logs_of_a_call_are_its_response(api: FakeApi, capsys: Captured) -> None:
+    page = {"items": [], "next_offset": 0, "more": False, "state": "pending"}
+    api.on("GET", "/executions/e1/output", page)
+    response = {"status": 500, "excerpt": "database is locked", "truncated": False}
+    api.on("GET", "/executions/e1", an_execution(attempts=[{"response": response}]))
+    assert api.tocsin("executions", "logs", "e1") == 0
+    shown = capsys.readouterr()
+    assert shown.out == "database is locked\n"
+    assert "no output" not in shown.err
+
+
+def test_a_grace_without_a_unit_is_said_to_be_seconds(api: FakeApi, capsys: Captured) -> None:
+    api.on("POST", "/monitors", {"name": "m"}, status=201)
+    assert api.tocsin("monitors", "create", "m", "--every", "1h", "--grace", "30") == 0
+    assert capsys.readouterr().err == "--grace 30 means seconds; for minutes, write 30m\n"
 
 
 def test_help_shows_switches_without_a_type(capsys: Captured) -> None:

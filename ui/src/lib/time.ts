@@ -136,7 +136,9 @@ export function parseDuration(text: string): number {
   let rest = trimmed;
   let sum = 0;
   while (rest) {
-    const found = /^(\d+(?:\.\d+)?)(ms|[smhdw])\s*/.exec(rest);
+    const found = /^(\d+(?:\.\d+)?) *(ms|[smhdw])(?:(?:ec|econd|in|inute|r|our|ay|eek)s?)?\s*/.exec(
+      rest,
+    );
     if (!found) return Number.NaN;
     sum += Number(found[1]) * (units[found[2] as string] as number);
     rest = rest.slice(found[0].length);

@@ -57,7 +57,7 @@ def visit_subcommands(command: Any, visitor: Visitor) -> None:
 def build_command(info: CommandInfo) -> Any:
     """Build a command from its declaration."""
     return typer.main.get_command_from_info(
-        info, pretty_exceptions_short=True, rich_markup_mode="rich"
+        info, pretty_exceptions_short=True, rich_markup_mode=None
     )
 
 

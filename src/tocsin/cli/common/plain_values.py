@@ -8,7 +8,9 @@ from collections.abc import Callable
 from functools import partial
 from typing import Any
 
-from tocsin.cli.common.groups import get_all_params
+import typer
+
+from tocsin.cli.common.groups import HELP_OPTIONS
 from tocsin.cli.common.lazy_commands import visit_subcommands
 
 _NEEDS_TYPER = object()
@@ -41,3 +43,9 @@ def _plain_value(param: Any, value: Any) -> Any:
     if kind == list[str] and isinstance(value, list | tuple):
         return list(value)
     return _NEEDS_TYPER
+
+
+def get_all_params(command: Any) -> Any:
+    """Return a command's options and arguments, including ``--help``."""
+    # The help option is created once and cached, so the context must supply its names.
+    return command.get_params(typer.Context(command, help_option_names=HELP_OPTIONS))

@@ -7,7 +7,7 @@ from typing import Any
 import typer
 
 from tocsin.cli.common.failure import CommandFailed, ExitCode
-from tocsin.cli.common.groups import suggest_option
+from tocsin.cli.common.suggestions import suggest_option
 
 
 def run_command(command: Any, args: Sequence[str], *, name: str = "tocsin") -> int:

@@ -48,10 +48,11 @@ def logs(
     server: Server = DEFAULT_SERVER,
     as_json: AsJson = False,
 ) -> None:
-    """Print the output of an execution, or of a job's newest execution."""
+    """Print the output or response of an execution, or of a job's newest execution."""
     printer = _OutputPrinter()
     with connect(server) as client:
-        for page in _read_output_pages(client, execution, follow=follow):
+        path, first = _read_first_page(client, execution)
+        for page in _read_output_pages(client, path, first, follow=follow):
             try:
                 if not as_json:
                     printer.print(page["items"])
@@ -60,8 +61,9 @@ def logs(
             except BrokenPipeError:
                 discard_output(sys.stdout)
                 return
+        has_output = page["next_offset"] or (not as_json and _print_response(client, path))
     printer.end_line()
-    if not page["next_offset"]:
+    if not has_output:
         print_note("there is no output yet" if page["state"] in _LIVE else "there is no output")
     if follow and page["state"] != "succeeded":
         print_note(f"the execution ended as {page['state']}")
@@ -89,13 +91,25 @@ def _read_first_page(client: "Client", ref: str) -> tuple[str, dict[str, Any]]:
     return path, client.get(path)
 
 
-def _read_output_pages(client: "Client", ref: str, *, follow: bool) -> Iterator[dict[str, Any]]:
-    """Yield pages of an execution's output.
+def _print_response(client: "Client", output_path: str) -> bool:
+    """Print the last response of a call, which has no other output. Return whether there is one."""
+    attempts = client.get(output_path.removesuffix("/output")).get("attempts") or []
+    responses = [attempt["response"] for attempt in attempts if attempt.get("response")]
+    if not (responses and (text := responses[-1].get("excerpt"))):
+        return False
+    print_note(f"the {'beginning of the ' * bool(responses[-1].get('truncated'))}last response:")
+    print(sanitize(text).rstrip("\n"))
+    return True
+
+
+def _read_output_pages(
+    client: "Client", path: str, page: dict[str, Any], *, follow: bool
+) -> Iterator[dict[str, Any]]:
+    """Yield pages of an execution's output, beginning with ``page``.
 
     With ``follow``, poll until the execution ends, retrying if the server becomes unreachable
     after the first page.
     """
-    path, page = _read_first_page(client, ref)
     interrupted = False
     yield page
     while page["more"] or (follow and page["state"] in _LIVE):

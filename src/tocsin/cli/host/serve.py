@@ -5,12 +5,11 @@ import sys
 from typing import TYPE_CHECKING, Annotated, Any
 
 import typer
-from typer.core import TyperCommand
 
-from tocsin.cli.common.groups import HELP_OPTIONS, hide_flag_metavars
+from tocsin.cli.common.groups import HELP_OPTIONS
+from tocsin.cli.common.help_text import add_help
 from tocsin.cli.common.repeats import add_repeat_warnings
 from tocsin.cli.common.running import run_command
-from tocsin.cli.common.short_help import add_short_help
 from tocsin.cli.common.signatures import keyword_parameter, with_parameters
 from tocsin.cli.host.lean_imports import import_lean_libraries
 from tocsin.domain.errors import InvalidInput
@@ -37,20 +36,6 @@ def serve_placeholder() -> None:
     """Represent ``serve`` in ``tocsin --help``, which avoids loading the server's settings."""
 
 
-class _ServeCommand(TyperCommand):
-    """Prints plain help in sections, because Rich's tables cut long names at 80 columns."""
-
-    def format_options(self, ctx: Any, formatter: Any) -> None:
-        sections: dict[str, list[Any]] = {}
-        for option in self.get_params(ctx):
-            group = getattr(option, "rich_help_panel", None) or "Help"
-            if row := option.get_help_record(ctx):
-                sections.setdefault(group, []).append(row)
-        for group, rows in sections.items():
-            with formatter.section(group):
-                formatter.write_dl(rows, col_max=4)
-
-
 def build_serve_command() -> Any:
     """Build the ``serve`` command, with one option per setting."""
     from tocsin.cli.host.catalogue import settings_catalogue
@@ -60,14 +45,12 @@ def build_serve_command() -> Any:
     app = typer.Typer(add_completion=False, rich_markup_mode=None)
     app.command(
         "serve",
-        cls=_ServeCommand,
         help=_DETAILS,
         context_settings={"help_option_names": HELP_OPTIONS},
     )(with_parameters(_serve, [context, *options]))
     command = typer.main.get_command(app)
-    hide_flag_metavars(command)
     add_repeat_warnings(command)
-    add_short_help(command, "serve")
+    add_help(command, "serve")
     return command
 
 

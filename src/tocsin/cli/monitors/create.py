@@ -306,6 +306,10 @@ update = with_parameters(_update, _build_update_parameters())
 def build_monitor_definition(options: Mapping[str, Any]) -> dict[str, Any]:
     """Build a monitor definition from command options; raise ``CommandFailed`` if invalid."""
     schedule = ScheduleOptions.from_options(options)
+    for name in ("every", *DURATIONS):
+        if (bare := options[name] or "").isdecimal() and int(bare):
+            option = f"--{name.replace('_', '-')}"
+            print_note(f"{option} {bare} means seconds; for minutes, write {bare}m")
     keywords = {f"{kind}_keywords": options[f"{kind}_keyword"] or None for kind in _KEYWORDS}
     resettable = keywords | {
         name: options[name] for name in (*DURATIONS, "unmatched", "success_codes")
