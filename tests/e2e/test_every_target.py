@@ -232,7 +232,7 @@ def test_a_wait_is_described_everywhere(kind, site, visit):
     row.get_by_role("link", name="Waiting").click()
     expect(page.locator("h1")).to_contain_text("Waiting")
     expect(page.get_by_text(f"waiting for {reason}").first).to_be_visible()
-    browser.navigate("/")
+    browser.navigate("/cluster")
     expect(page.get_by_role("region", name="Statistics")).to_contain_text("0 running1 waiting")
 
 

@@ -267,7 +267,7 @@ def test_the_layout_does_not_shift_when_a_slow_response_arrives(
     page.goto(look.base + "/")
     # The frame and what has come already; of the rest the place.
     expect(page.get_by_text("Nobody will be notified when something fails")).to_be_visible()
-    expect(page.get_by_role("region", name="Nodes")).to_contain_text("Healthy")
+    expect(page.get_by_role("region", name="Health")).to_contain_text("job")
     expect(page.locator("[aria-busy=true]").first).to_be_visible()
     before = page.get_by_role("region", name="Next runs").bounding_box()
     for route in held:

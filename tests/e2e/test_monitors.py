@@ -58,9 +58,7 @@ def test_the_overview_shows_what_is_down_and_offers_actions(
 ) -> None:
     look = visit(viewport={"width": 360, "height": 740}, has_touch=True)
     page = look.open("/")
-    expect(page.get_by_test_id("verdict")).to_have_text(
-        re.compile("1 job is failing, 1 monitor is down|High failure rate")
-    )
+    expect(page.get_by_test_id("verdict")).to_have_text("1 job and 1 monitor are down")
     down = page.get_by_role("list", name="Current problems").get_by_role("listitem")
     expect(down).to_have_count(2)
     monitor, job = down.filter(has_text="fails"), down.filter(has_text="breaks")

@@ -119,7 +119,7 @@ def test_each_overview_has_its_own_figures_and_one_spans_all(visit: VisitFactory
     assert look.violations() == []
     payments.get_by_role("link", name="payments").click()
     # The rate covers the last 10 minutes.
-    expect(page.get_by_test_id("verdict")).to_have_text(re.compile("High failure rate|is failing"))
+    expect(page.get_by_test_id("verdict")).to_have_text(re.compile("is failing"))
 
 
 @pytest.mark.exhaustive

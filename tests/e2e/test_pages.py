@@ -76,8 +76,8 @@ def test_pages_are_usable(
 @pytest.mark.parametrize(
     ("path", "chart", "values"),
     [
-        ("/", "Finished executions", "succeeded"),
-        pytest.param("/", "Start delay", "p99", marks=pytest.mark.exhaustive),
+        ("/cluster", "Finished executions", "succeeded"),
+        pytest.param("/cluster", "Start delay", "p99", marks=pytest.mark.exhaustive),
         pytest.param(
             "/timeline?range=15m", "Past and upcoming runs", " + ", marks=pytest.mark.exhaustive
         ),
@@ -132,11 +132,11 @@ def test_the_overview_shows_problems_in_both_themes_and_at_any_width(
 ) -> None:
     look = visit()
     page = look.open("/")
-    # Far more than a tenth fails here.
-    expect(page.get_by_test_id("verdict")).to_have_text("High failure rate")
+    # Far more than a tenth of the runs fail here, and the headline still names the job.
+    expect(page.get_by_test_id("verdict")).to_have_text("breaks is failing")
     expect(page.get_by_role("list", name="Current problems")).to_contain_text("breaks")
     expect(page.get_by_role("region", name="Next runs")).to_contain_text("ticks")
-    expect(page.get_by_role("region", name="Nodes")).to_contain_text("Healthy")
+    expect(page.get_by_role("region", name="Health")).to_contain_text("Down 1")
     assert_all_usable(look, ["/"], subtests, "all")
 
 

@@ -45,8 +45,9 @@
     prefetch("/api/v1/undone?ranges=true");
     prefetch("/api/v1/monitors:count");
     prefetch("/api/v1/cluster");
-    prefetch("/api/v1/jobs?last_result=failed&status=active&status=paused&limit=8&sort=name");
-    prefetch("/api/v1/executions?state=skipped&state=cancelled&limit=8");
+    prefetch("/api/v1/jobs:count");
+    prefetch("/api/v1/jobs?health=down&include=health&limit=10");
+    prefetch("/api/v1/monitors?health=down&limit=10");
   };
   if (!session) prefetchOverview();
   else {

@@ -9,6 +9,7 @@ from tocsin.domain.access.permissions import Grant, Role
 from tocsin.domain.executions.model import State
 from tocsin.services.common.scope import CallerScope
 from tocsin.services.stats import timeline_periods
+from tocsin.services.stats.timeline_rows import TimeAxis
 
 TEAM = CallerScope(namespace="team")
 TAGGED = CallerScope(grant=Grant(role=Role.VIEWER, tags=frozenset({"etl", "mail"})))
@@ -39,6 +40,22 @@ async def test_jobs_are_cached_for_each_namespace_key_and_search(timeline, jobs)
     assert await scheduled(timeline.with_scope(TEAM)) == {"foreign"}
     assert await scheduled(timeline.with_scope(TAGGED)) == {"etl", "mail"}
     assert await scheduled(timeline, "web") == {"web"}
+
+
+async def test_monitors_have_lanes_only_for_their_namespace_and_tags(api, timeline):
+    monitors = api.context.services.monitors
+    for scope, name, tag in (
+        (CallerScope(), "etl", "etl"),
+        (CallerScope(), "web", "web"),
+        (TEAM, "foreign", "etl"),
+    ):
+        await monitors.with_scope(scope).create(
+            {"name": name, "schedule": {"every": "1m"}, "tags": [tag]}
+        )
+    axis = TimeAxis(since=NOW, until=NOW + HOUR, now=NOW, step=MINUTE)
+    for scope, names in ((CallerScope(), {"etl", "web"}), (TEAM, {"foreign"}), (TAGGED, {"etl"})):
+        found = await timeline.with_scope(scope).monitor_rows(axis, text=None, limit=10)
+        assert ({row.name for row in found.items}, found.total) == (names, len(names))
 
 
 @pytest.mark.parametrize(("elapsed", "shown"), [(1_999, False), (2_000, True), (-1, True)])

@@ -2,7 +2,7 @@ import { renderToStaticMarkup } from "react-dom/server";
 import { describe, expect, it } from "vitest";
 import type { ClusterOut, NodeOut } from "../api/schema";
 import { describeCoordination } from "../lib/nodes";
-import { ClusterProblems, NodeList, NodeTable } from "./Nodes";
+import { ClusterProblems, NodeTable } from "./Nodes";
 import { isHealthy, ReplicaTable } from "./Replicas";
 
 const LOAD = { held: 1, max_held: 10, in_flight: 2, max_in_flight: 20, waiting_results: 0 };
@@ -88,24 +88,18 @@ describe("replicas", () => {
 
 describe("nodes", () => {
   it("have no leader if they share a database", () => {
-    const html = renderToStaticMarkup(<NodeList cluster={cluster()} />);
+    const html = renderToStaticMarkup(<NodeTable cluster={cluster()} />);
     expect(html).not.toContain("data-leader");
     expect(describeCoordination(cluster())).toContain("All nodes share one PostgreSQL");
     const sqlite = cluster({ database: { kind: "sqlite", schema_revision: "0004" } });
     expect(describeCoordination(sqlite)).toContain("one SQLite database");
   });
 
-  it("mark the leader and list it first", () => {
-    for (const html of [
-      renderToStaticMarkup(<NodeList cluster={LED} />),
-      renderToStaticMarkup(<NodeTable cluster={LED} />),
-    ]) {
-      expect(html.match(/data-leader/g)).toHaveLength(1);
-      expect(html.indexOf("beta")).toBeLessThan(html.indexOf("data-leader"));
-      expect(html.indexOf("data-leader")).toBeLessThan(html.indexOf("gamma"));
-    }
-    const list = renderToStaticMarkup(<NodeList cluster={LED} />);
-    expect(list.indexOf("beta")).toBeLessThan(list.indexOf("alpha"));
+  it("mark the leader", () => {
+    const html = renderToStaticMarkup(<NodeTable cluster={LED} />);
+    expect(html.match(/data-leader/g)).toHaveLength(1);
+    expect(html.indexOf("beta")).toBeLessThan(html.indexOf("data-leader"));
+    expect(html.indexOf("data-leader")).toBeLessThan(html.indexOf("gamma"));
     expect(describeCoordination(LED)).toContain("beta is the leader");
   });
 
@@ -113,12 +107,5 @@ describe("nodes", () => {
     expect(
       describeCoordination({ ...LED, replication: { ...REPLICATION, leader: null } }),
     ).toContain("No leader");
-  });
-
-  it("show how many are hidden", () => {
-    const many = Array.from({ length: 9 }, (_, number) => node(`node-${number}`));
-    expect(renderToStaticMarkup(<NodeList cluster={cluster({ nodes: many })} />)).toContain(
-      "and 3 more",
-    );
   });
 });

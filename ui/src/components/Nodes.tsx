@@ -6,30 +6,8 @@ import { formatDuration, formatMillis } from "../lib/time";
 import { ScrollX } from "./ScrollX";
 import { RelTime } from "./Time";
 
-const MAX_LISTED = 6;
 /** A clock offset above this many milliseconds is highlighted. */
 const OFFSET_WARNING_MS = 100;
-
-/** A compact list of nodes, with the leader first. */
-export function NodeList({ cluster }: { cluster: ClusterOut }) {
-  const sorted = [...cluster.nodes].sort(
-    (a, b) => Number(isLeader(cluster, b)) - Number(isLeader(cluster, a)),
-  );
-  return (
-    <ul className="rows nodes">
-      {sorted.slice(0, MAX_LISTED).map((node) => (
-        <li key={node.incarnation}>
-          <span className="wrap">{node.name}</span>
-          <LeaseBadge held={node.lease.state === "held"}>
-            {node.lease.state === "held" ? "Healthy" : "Unreachable"}
-          </LeaseBadge>
-          {isLeader(cluster, node) && <LeaderBadge />}
-        </li>
-      ))}
-      {sorted.length > MAX_LISTED && <li className="dim">and {sorted.length - MAX_LISTED} more</li>}
-    </ul>
-  );
-}
 
 /** A table of the nodes with their lease, load, clock offset and version. */
 export function NodeTable({ cluster }: { cluster: ClusterOut }) {

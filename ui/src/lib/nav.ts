@@ -88,7 +88,13 @@ export const NAV: readonly NavItem[] = [
     feature: "credentials",
     needs: ["define", ALL_TAGS],
   },
-  { path: "/cluster", label: "Cluster", section: "Settings", key: "c" },
+  {
+    path: "/cluster",
+    label: "Cluster",
+    section: "Settings",
+    key: "c",
+    keywords: "server nodes throughput start delay statistics",
+  },
   { path: "/limits", label: "Limits", section: "Settings", key: "x", feature: "limits" },
   {
     path: "/audit",

@@ -1,10 +1,12 @@
 import { describe, expect, it } from "vitest";
-import type { AheadSpanOut, LaneOut, PastSpanOut } from "../api/schema";
+import type { AheadSpanOut, PastSpanOut } from "../api/schema";
 import {
   describeLane,
+  jobLane,
   MAX_FUTURE_MS,
   MAX_PAST_MS,
   marksOf,
+  monitorLane,
   POINT_WIDTH,
   stepOf,
   viewOf,
@@ -26,12 +28,8 @@ const span = (since: number, until: number, count: number, more: Partial<PastSpa
   execution_id: "e1",
   ...more,
 });
-const laneOf = (past: PastSpanOut[], ahead: AheadSpanOut[] = []): LaneOut => ({
-  job_id: "j1",
-  job_name: "nightly",
-  past,
-  ahead,
-});
+const laneOf = (past: PastSpanOut[], ahead: AheadSpanOut[] = []) =>
+  jobLane({ job_id: "j1", job_name: "nightly", past, ahead });
 
 describe("the visible time range", () => {
   it("lies on the grid of its steps, with now in it", () => {
@@ -115,6 +113,17 @@ describe("the marks of a lane", () => {
       place,
     );
     expect(band?.to).toBe("/executions/e1");
+  });
+
+  it("of a monitor lead to its page, and an unknown result is no success", () => {
+    const ended = { ...span(NOW, NOW, 1), succeeded: 0, unknown: 1 };
+    const down = [{ since: at(NOW), until: at(NOW + HOUR) }];
+    const names = { monitor_id: "m1", monitor_name: "backup" };
+    const lane = monitorLane({ ...names, past: [ended], ahead: [], down });
+    expect(marksOf(lane, place)).toMatchObject([
+      { state: "unknown", summary: "Result unknown", to: "/monitors/backup" },
+    ]);
+    expect(describeLane(lane)).toBe("1 run, 0 failed; down 1 time; 0 upcoming runs");
   });
 
   it("have a summary for screen readers", () => {

@@ -1,4 +1,4 @@
-import type { AheadSpanOut, LaneOut, PastSpanOut } from "../api/schema";
+import type { AheadSpanOut, LaneOut, LanesOut, MonitorLaneOut, PastSpanOut } from "../api/schema";
 import { capitalize, count } from "./text";
 import { DAY } from "./time";
 
@@ -36,6 +36,46 @@ export function stepOf(length: number): number {
   return (found ?? 1_440) * MINUTE;
 }
 
+/** The runs of a job or a monitor. */
+export interface Lane {
+  kind: "job" | "monitor";
+  id: string;
+  name: string;
+  past: readonly (PastSpanOut & { unknown?: number })[];
+  ahead: readonly AheadSpanOut[];
+  /** When a monitor was down. */
+  down: MonitorLaneOut["down"];
+  /** Before this time, a job's successes or a monitor's reports may have been deleted. */
+  keptSince: string | undefined;
+}
+
+export function jobLane(lane: LaneOut): Lane {
+  const { job_id: id, job_name: name, past, ahead, successes_since: keptSince } = lane;
+  return { kind: "job", id, name, past, ahead, down: [], keptSince };
+}
+
+export function monitorLane(lane: MonitorLaneOut): Lane {
+  const { monitor_id: id, monitor_name: name, ahead, down, reports_since: keptSince } = lane;
+  const none = { at_least: false, cancelled: 0, live: 0, execution_id: null };
+  const past = lane.past.map((span) => ({ ...none, ...span }));
+  return { kind: "monitor", id, name, past, ahead, down, keptSince };
+}
+
+export function hasTrouble(lane: Lane): boolean {
+  return lane.down.length > 0 || lane.past.some((span) => span.failed > 0);
+}
+
+/** The lanes of jobs and monitors together: those with trouble first, and then by name. */
+export function lanesOf({ items, monitors }: LanesOut): Lane[] {
+  return [...items.map(jobLane), ...monitors.map(monitorLane)].sort(
+    (a, b) => Number(hasTrouble(b)) - Number(hasTrouble(a)) || a.name.localeCompare(b.name, "en"),
+  );
+}
+
+export function pageOf(lane: Lane): string {
+  return `/${lane.kind}s/${encodeURIComponent(lane.name)}`;
+}
+
 export interface Mark {
   /** Pixels from the left. */
   x: number;
@@ -63,14 +103,15 @@ const STATES = [
   ["failed", "failed"],
   ["skipped", "skipped"],
   ["cancelled", "cancelled"],
+  ["unknown", "result unknown"],
   ["live", "running or waiting"],
   ["succeeded", "succeeded"],
 ] as const;
 
 /** The marks of a lane: a point for each single run, and a bar for each dense group of runs. */
-export function marksOf(lane: LaneOut, xAt: (at: number) => number): Mark[] {
-  const job = `/jobs/${encodeURIComponent(lane.job_name)}`;
-  const past = lane.past.map((span) => {
+export function marksOf(lane: Lane, xAt: (at: number) => number): Mark[] {
+  const past = lane.past.map((counted) => {
+    const span = { unknown: 0, ...counted };
     const found = STATES.filter(([state]) => span[state] > 0);
     const parts = found.map(([state, word]) => `${span[state].toLocaleString("en")} ${word}`);
     const [worst] = found[0] ?? ["live"];
@@ -92,7 +133,7 @@ export function marksOf(lane: LaneOut, xAt: (at: number) => number): Mark[] {
     failing: 0,
     good: 0,
     summary: span.count === 1 ? "Upcoming" : `${count(span.count, "upcoming run")}`,
-    to: job,
+    to: pageOf(lane),
   }));
   return [...past, ...ahead];
 }
@@ -105,20 +146,23 @@ function layoutSpan(span: AheadSpanOut, xAt: (at: number) => number) {
 }
 
 /** The route that lists a span's executions, filtered to the worst state if any did not succeed. */
-function historyRoute(lane: LaneOut, span: PastSpanOut, worst: string): string {
-  const query = new URLSearchParams({ job: lane.job_name, since: span.since, until: span.until });
+function historyRoute(lane: Lane, span: PastSpanOut, worst: string): string {
+  if (lane.kind === "monitor") return pageOf(lane);
+  const query = new URLSearchParams({ job: lane.name, since: span.since, until: span.until });
   if (worst !== "succeeded" && worst !== "live") query.set("state", worst);
   return `/executions?${query}`;
 }
 
 /** A lane's label for screen readers: the numbers of past, failed and upcoming runs. */
-export function describeLane(lane: LaneOut): string {
+export function describeLane(lane: Lane): string {
   const sum = (spans: readonly { count: number }[]) =>
     spans.reduce((total, span) => total + span.count, 0);
   const failed = lane.past.reduce((total, span) => total + span.failed, 0);
   const prefix = lane.past.some((span) => span.at_least) ? "at least " : "";
   return (
-    `${prefix}${count(sum(lane.past), "execution")}, ${failed.toLocaleString("en")} failed; ` +
+    `${prefix}${count(sum(lane.past), lane.kind === "job" ? "execution" : "run")}, ` +
+    `${failed.toLocaleString("en")} failed; ` +
+    (lane.down.length > 0 ? `down ${count(lane.down.length, "time")}; ` : "") +
     `${count(sum(lane.ahead), "upcoming run")}`
   );
 }

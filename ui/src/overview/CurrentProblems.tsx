@@ -1,32 +1,37 @@
-import { IconX } from "@tabler/icons-react";
+import type { ReactNode } from "react";
 import { Link } from "react-router";
-import { byUrgency, describeCondition } from "../alerts/format";
+import { byUrgency } from "../alerts/format";
 import { IncidentRow } from "../alerts/IncidentRow";
 import { SilenceMark } from "../alerts/Silenced";
 import { useSilences } from "../alerts/useSilences";
-import type { ActiveSilenceOut, IncidentOut, JobOut } from "../api/schema";
+import type { ActiveSilenceOut } from "../api/schema";
+import { HealthIcon } from "../components/HealthBadge";
 import { useTicking } from "../components/Time";
+import { describeJobHealth } from "../jobs/health";
 import { serverTime } from "../lib/clock";
 import { useZone } from "../lib/prefs";
-import { capitalize, count } from "../lib/text";
+import { count } from "../lib/text";
+import { describeHealth } from "../monitors/labels";
 import { WorkButton } from "../work/WorkButton";
+import { type Problems, withoutIncident } from "./problems";
 
-const MAX_ROWS = 10;
+export const MAX_ROWS = 10;
 
-/** The open incidents, most urgent first, followed by the failing jobs that have no incident. */
-export function CurrentProblems({
-  incidents,
-  jobsWithoutIncident,
-}: {
-  incidents: readonly IncidentOut[];
-  jobsWithoutIncident: readonly JobOut[];
-}) {
-  const silences = useSilences(
-    "job",
-    jobsWithoutIncident.map((job) => job.id),
-  );
-  if (incidents.length + jobsWithoutIncident.length === 0) return null;
+/** The open incidents, most urgent first, followed by what is down and has no incident. */
+export function CurrentProblems({ problems }: { problems: Problems }) {
+  const { incidents } = problems;
   const freeRows = Math.max(0, MAX_ROWS - incidents.length);
+  const jobs = withoutIncident(problems.jobs.items, incidents).slice(0, freeRows);
+  const monitors = withoutIncident(problems.monitors.items, incidents).slice(
+    0,
+    freeRows - jobs.length,
+  );
+  const silences = [
+    ...useSilences("job", jobs.map(idOf)),
+    ...useSilences("monitor", monitors.map(idOf)),
+  ];
+  const silenceOf = (id: string) => silences.find((silence) => silence.subject_ids.includes(id));
+  if (incidents.length + jobs.length + monitors.length === 0) return null;
   const hidden = incidents.length - MAX_ROWS;
   return (
     <>
@@ -37,11 +42,26 @@ export function CurrentProblems({
           .map((incident) => (
             <IncidentRow key={incident.id} incident={incident} />
           ))}
-        {jobsWithoutIncident.slice(0, freeRows).map((job) => (
-          <FailingJob
+        {jobs.map((job) => (
+          <DownRow
             key={job.id}
-            job={job}
-            silence={silences.find((silence) => silence.subject_ids.includes(job.id))}
+            list="jobs"
+            name={job.name}
+            describe={(zone, now) => describeJobHealth(job, zone, now)}
+            error={job.health?.error}
+            silence={silenceOf(job.id)}
+          >
+            <WorkButton action="repair" jobs={[job]} of={job.name} />
+          </DownRow>
+        ))}
+        {monitors.map((monitor) => (
+          <DownRow
+            key={monitor.id}
+            list="monitors"
+            name={monitor.name}
+            describe={(zone, now) => describeHealth(monitor, zone, now)}
+            error={monitor.error}
+            silence={silenceOf(monitor.id)}
           />
         ))}
       </ul>
@@ -54,34 +74,41 @@ export function CurrentProblems({
   );
 }
 
-function FailingJob({ job, silence }: { job: JobOut; silence: ActiveSilenceOut | undefined }) {
+function idOf({ id }: { id: string }): string {
+  return id;
+}
+
+function DownRow({
+  list,
+  name,
+  describe,
+  error,
+  silence,
+  children,
+}: {
+  list: "jobs" | "monitors";
+  name: string;
+  describe: (zone: string, now: number) => string;
+  error: string | null | undefined;
+  silence: ActiveSilenceOut | undefined;
+  children?: ReactNode;
+}) {
   const zone = useZone();
-  const { failing_since: since, failures_in_a_row: failures, last_execution: last } = job;
-  const condition = useTicking(() =>
-    since
-      ? describeCondition(
-          { trouble: "failed", since, count: failures, recovered_at: null },
-          zone,
-          serverTime.now(),
-        )
-      : "failed",
-  );
+  const condition = useTicking(() => describe(zone, serverTime.now()));
   return (
-    <li className="entry" data-failing={job.name}>
-      <span className="state tone-bad" role="img" aria-label="Failed">
-        <IconX size={15} stroke={2.25} aria-hidden="true" />
+    <li className="entry" data-failing={name}>
+      <span className="state tone-bad" role="img" aria-label="Down">
+        <HealthIcon health="down" size={15} />
       </span>
       <div className="entry-text">
-        <Link className="name entry-name" to={`/jobs/${encodeURIComponent(job.name)}`}>
-          {job.name}
+        <Link className="name entry-name" to={`/${list}/${encodeURIComponent(name)}`}>
+          {name}
         </Link>{" "}
         <SilenceMark silence={silence} />
-        <div>{capitalize(condition)}</div>
-        {last?.error && <div className="dim cut">{last.error}</div>}
+        <div>{condition}</div>
+        {error && <div className="dim cut">{error}</div>}
       </div>
-      <div className="entry-actions">
-        <WorkButton action="repair" jobs={[job]} of={job.name} />
-      </div>
+      {children && <div className="entry-actions">{children}</div>}
     </li>
   );
 }

@@ -1,74 +1,77 @@
 import { displayName } from "../alerts/format";
-import type { IncidentOut, JobOut, SubjectOut } from "../api/schema";
+import type { IncidentOut, JobOut, MonitorOut, SubjectOut } from "../api/schema";
 import { count } from "../lib/text";
 
-type DownSubject = Pick<SubjectOut, "kind" | "id" | "name" | "title" | "trouble">;
+/** The first of the jobs or of the monitors that are down. */
+export interface DownList<Item> {
+  items: readonly Item[];
+  /** The number of all; `undefined` if the server does not count them for this key. */
+  total: number | undefined;
+  hasMore: boolean;
+}
 
-/** The subjects that are currently down, without duplicates. */
+/** What needs attention. */
 export interface Problems {
-  subjects: readonly DownSubject[];
-  /** The number of further subjects that the incidents count but do not list. */
-  more: number;
-  /** The number of open incidents. */
-  incidents: number;
-  acknowledged: number;
-  /** Failing jobs have no incident if no rule has opened one yet, or if it was closed manually. */
-  jobsWithoutIncident: readonly JobOut[];
+  incidents: readonly IncidentOut[];
+  hasMoreIncidents: boolean;
+  jobs: DownList<JobOut>;
+  monitors: DownList<MonitorOut>;
 }
 
-export function collectProblems(
+/** What is down has no incident if no rule has opened one yet, or if it was closed by hand. */
+export function withoutIncident<Item extends { id: string }>(
+  items: readonly Item[],
   incidents: readonly IncidentOut[],
-  failing: readonly JobOut[],
-): Problems {
-  const subjectsById = new Map<string, DownSubject>();
-  let downCount = 0;
-  for (const incident of incidents) {
-    downCount += incident.down_count;
-    for (const subject of incident.subjects)
-      if (!subject.recovered_at) subjectsById.set(subject.id, subject);
-  }
-  const more = Math.max(0, downCount - subjectsById.size);
-  // If an incident's subject list is truncated, any failing job might belong to that incident.
-  const jobsWithoutIncident = more > 0 ? [] : failing.filter((job) => !subjectsById.has(job.id));
-  for (const { id, name } of jobsWithoutIncident) {
-    subjectsById.set(id, { kind: "job", id, name, title: "", trouble: "failed" });
-  }
-  return {
-    subjects: [...subjectsById.values()],
-    more,
-    incidents: incidents.length,
-    acknowledged: incidents.filter((incident) => incident.acknowledged_at !== null).length,
-    jobsWithoutIncident,
-  };
+): Item[] {
+  const listed = openSubjects(incidents);
+  // If an incident's list of subjects is truncated, any of the items might belong to it.
+  if (countSubjects(incidents) > listed.length) return [];
+  return items.filter((item) => !listed.some((subject) => subject.id === item.id));
 }
 
-/** A headline such as `push-prices is failing` or `1 job is failing, 2 monitors are down`. */
-export function problemsHeadline({ subjects, more }: Problems, truncated: boolean): string {
-  const [first] = subjects;
-  const prefix = truncated ? "More than " : "";
-  if (first && subjects.length === 1 && !more && !truncated)
-    return `${displayName(first)} ${verbOf(first)}`;
-  const countKind = (kind: DownSubject["kind"]) =>
-    subjects.filter((subject) => subject.kind === kind).length;
-  const [jobs, monitors, components] = [
-    countKind("job"),
-    countKind("monitor"),
-    countKind("component"),
-  ];
-  if (more > 0 && components > 0) return `${prefix}${count(subjects.length + more, "problem")}`;
-  if (more > 0)
-    return `${prefix}${count(subjects.length + more, "job or monitor is", "jobs or monitors are")} down`;
+/** A headline such as `push-prices is failing` or `4 jobs and 3 monitors are down`, if any is. */
+export function downHeadline({ incidents, jobs, monitors }: Problems): string | null {
+  const [jobCount, monitorCount] = [countDown(jobs), countDown(monitors)];
+  const total = jobCount + monitorCount;
+  if (total === 0) return null;
+  const [only] = [...jobs.items, ...monitors.items];
+  if (total === 1 && only) {
+    const subject = openSubjects(incidents).find(({ id }) => id === only.id);
+    return subject ? describeSubject(subject) : `${only.name} is ${jobCount ? "failing" : "down"}`;
+  }
+  const isPartial = [jobs, monitors].some((list) => list.total === undefined && list.hasMore);
   const parts = [
-    jobs && count(jobs, "job is failing", "jobs are failing"),
-    monitors && count(monitors, "monitor is down", "monitors are down"),
-    components && count(components, "problem needs attention", "problems need attention"),
+    jobCount && count(jobCount, "job"),
+    monitorCount && count(monitorCount, "monitor"),
   ];
-  return prefix + parts.filter(Boolean).join(", ");
+  const verb = total === 1 ? "is" : "are";
+  return `${isPartial ? "More than " : ""}${parts.filter(Boolean).join(" and ")} ${verb} down`;
 }
 
-function verbOf({ kind, trouble }: DownSubject): string {
+/** A headline for open incidents while nothing is down: warnings, and problems of components. */
+export function incidentsHeadline(incidents: readonly IncidentOut[]): string {
+  const [first] = openSubjects(incidents);
+  return first && countSubjects(incidents) === 1
+    ? describeSubject(first)
+    : count(incidents.length, "incident needs attention", "incidents need attention");
+}
+
+function countDown(list: DownList<unknown>): number {
+  // The list and the count are separate responses, so either can be the newer one.
+  return list.hasMore ? Math.max(list.total ?? 0, list.items.length) : list.items.length;
+}
+
+function openSubjects(incidents: readonly IncidentOut[]): SubjectOut[] {
+  return incidents.flatMap(({ subjects }) => subjects.filter((subject) => !subject.recovered_at));
+}
+
+function countSubjects(incidents: readonly IncidentOut[]): number {
+  return incidents.reduce((sum, incident) => sum + incident.down_count, 0);
+}
+
+function describeSubject(subject: SubjectOut): string {
   const verbs: Record<SubjectOut["trouble"], string> = {
-    failed: kind === "job" ? "is failing" : "is down",
+    failed: subject.kind === "job" ? "is failing" : "is down",
     missed: "missed a run",
     late: "is late",
     overrun: "is running too long",
@@ -79,5 +82,5 @@ function verbOf({ kind, trouble }: DownSubject): string {
     unavailable: "needs action",
     degraded: "needs attention",
   };
-  return verbs[trouble] ?? "is down";
+  return `${displayName(subject)} ${verbs[subject.trouble] ?? "is down"}`;
 }

@@ -1,4 +1,3 @@
-import { Skeleton } from "@mantine/core";
 import {
   IconAlertTriangle,
   IconBell,
@@ -8,66 +7,49 @@ import {
 } from "@tabler/icons-react";
 import { useQuery } from "@tanstack/react-query";
 import { lazy, type ReactNode, Suspense } from "react";
-import { Link } from "react-router";
 import { DeliveryWarning } from "../alerts/DeliveryWarning";
 import { openIncidentsQuery } from "../alerts/queries";
 import { SilenceCount } from "../alerts/Silenced";
 import { ApiError } from "../api/problem";
-import { clusterQuery, healthQuery, jobPageQuery, readyQuery, statsQuery } from "../api/queries";
-import type { JobOut, NextFire } from "../api/schema";
-import { asDuration, stepFor } from "../charts/scale";
+import {
+  clusterQuery,
+  healthQuery,
+  jobCountQuery,
+  jobPageQuery,
+  readyQuery,
+  statsQuery,
+} from "../api/queries";
 import { ClusterProblems } from "../components/Nodes";
-import { Panel, SkeletonLines } from "../components/Panel";
-import { Segments } from "../components/Segments";
-import { FAILING } from "../jobs/query";
-import { summarizeStatus } from "../lib/statusSummary";
-import { parseDuration } from "../lib/time";
 import { useTitle } from "../lib/useTitle";
-import { oneOf, useUrlState } from "../lib/useUrlState";
-import { monitorCountQuery } from "../monitors/queries";
-import { CurrentProblems } from "../overview/CurrentProblems";
-import { ResultsChart, StartDelayChart } from "../overview/charts";
-import { Figures } from "../overview/Figures";
-import { LIST_LENGTH, NextRuns, Nodes, SKIPPED_RUNS_PATH, SkippedRuns } from "../overview/lists";
-import { MonitorCounts } from "../overview/MonitorCounts";
-import { collectProblems } from "../overview/problems";
+import { monitorCountQuery, monitorPageQuery } from "../monitors/queries";
+import { CurrentProblems, MAX_ROWS } from "../overview/CurrentProblems";
+import { countAll, Health } from "../overview/Health";
+import { NextRuns } from "../overview/NextRuns";
+import type { DownList, Problems } from "../overview/problems";
+import { summarizeStatus } from "../overview/statusSummary";
 import { useRestore } from "../restore/useRestore";
-import { UndoneWork } from "../work/UndoneWork";
+import { UndoneWork, useUndoneWork } from "../work/UndoneWork";
+import "../overview/overview.css";
 
 const StartCards = lazy(() => import("../start/StartCards"));
 
-const WINDOWS = ["1h", "6h", "24h", "7d"] as const;
+/** No event says that a job or monitor has missed its run. */
+const POLL_INTERVAL_MS = 5_000;
 
 export default function Overview() {
   useTitle("Overview");
-  const [params, change] = useUrlState();
-  const window = oneOf(params.get("window"), WINDOWS);
-  const windowMs = parseDuration(window);
-  const step = stepFor(windowMs, 84);
-
-  const stats = useQuery(statsQuery(window, asDuration(step)));
+  const stats = useQuery(statsQuery("1h", "1m"));
   const health = useQuery(healthQuery());
   const ready = useQuery(readyQuery());
   const cluster = useQuery(clusterQuery());
-  const failing = useQuery(jobPageQuery({ ...FAILING, limit: LIST_LENGTH, sort: "name" }));
-
-  // Statistics cover all jobs, so the server denies them to a key that is limited to tags.
+  const undone = useUndoneWork();
+  const jobs = useQuery(jobCountQuery()).data;
+  const counted = useQuery(monitorCountQuery());
+  // Totals cover the namespace, so the server denies them to a key that is limited to tags.
   const limited = stats.error instanceof ApiError && stats.error.status === 403;
-  const upcomingJobs = useQuery({
-    ...jobPageQuery({ status: ["active"], sort: "next_fire_at", limit: LIST_LENGTH }),
-    enabled: limited,
-  });
+  const monitors = counted.data ?? (limited ? {} : undefined);
+  const problems = useProblems(jobs?.down, counted.data?.down);
 
-  const open = useQuery(openIncidentsQuery());
-  const monitors = useQuery(monitorCountQuery());
-
-  const data = stats.data;
-  const nextRuns = limited ? upcomingJobs.data?.items.flatMap(nextRunOf) : data?.next_fires;
-
-  const incidents = open.data?.items ?? (open.error ? [] : undefined);
-  const down =
-    incidents && failing.data ? collectProblems(incidents, failing.data.items) : undefined;
-  const monitorCount = monitors.data && Object.values(monitors.data).reduce((a, b) => a + b, 0);
   const replication = cluster.data?.replication ?? null;
   const headline = summarizeStatus({
     isHeld: useRestore()?.held,
@@ -76,20 +58,18 @@ export default function Overview() {
     readyProblems: (ready.data?.checks ?? [])
       .filter((check) => !check.ok)
       .map((check) => check.detail),
-    recent: data?.recent,
-    jobs: data?.jobs,
-    monitors: monitorCount,
+    recent: stats.data?.recent,
+    jobs,
+    monitors,
+    problems,
+    undone: undone.data?.pages[0]?.total ?? (undone.error ? 0 : undefined),
     limited,
-    down,
-    downMore: Boolean(open.data?.next_cursor || failing.data?.next_cursor),
-    missed: data?.missed ?? 0,
+    missed: stats.data?.missed ?? 0,
     lapsedNodes: cluster.data?.totals.leases.lapsed,
     replication,
-    window,
   });
-  const jobs =
-    data && data.jobs.active + data.jobs.paused + data.jobs.completed + data.jobs.cancelled;
-  const empty = jobs === 0 && monitorCount === 0;
+  const counts = jobs && monitors && { job: jobs, monitor: monitors };
+  const empty = counts && !limited && countAll(jobs) + countAll(monitors) === 0;
 
   return (
     <div className="grid">
@@ -105,117 +85,56 @@ export default function Overview() {
             <div className="dim">{headline.detail || "\u00a0"}</div>
           </div>
         </div>
-        {down && incidents && (
-          <CurrentProblems incidents={incidents} jobsWithoutIncident={down.jobsWithoutIncident} />
-        )}
+        {problems && <CurrentProblems problems={problems} />}
       </section>
       {/* Show the replication problems that the headline does not already mention. */}
       <ClusterProblems
         problems={replication?.problems.filter((problem) => !headline.detail.includes(problem))}
       />
       <UndoneWork />
-      {!empty && <DeliveryWarning />}
-      <SilenceCount />
-
-      {!limited && !empty && (
-        <Figures
-          data={data}
-          error={stats.error}
-          retry={() => void stats.refetch()}
-          window={window}
-          windowSelector={
-            <Segments
-              data={WINDOWS}
-              value={window}
-              onChange={(value) => change({ window: value === "1h" ? null : value })}
-              label="Time range"
-            />
-          }
-        />
-      )}
-
       {empty ? (
         <Suspense fallback={null}>
           <StartCards />
         </Suspense>
       ) : (
         <>
-          {!limited && (
-            <div className="grid cols-2">
-              <Panel
-                title="Executions"
-                aside={
-                  <span className="legend">
-                    <span>
-                      <i style={{ background: "var(--good-fill)" }} /> succeeded
-                    </span>
-                    <span>
-                      <i style={{ background: "var(--bad-fill)" }} /> failed
-                    </span>
-                    <span>
-                      <i style={{ boxShadow: "inset 0 0 0 1.5px var(--warn-fill)" }} /> skipped or
-                      cancelled
-                    </span>
-                  </span>
-                }
-              >
-                {data ? (
-                  <ResultsChart minutes={data.minutes} windowMs={windowMs} step={step} />
-                ) : (
-                  <Skeleton height={132} />
-                )}
-              </Panel>
-              <Panel
-                title="Start delay"
-                aside={
-                  <span className="legend">
-                    <span>
-                      <i style={{ background: "var(--busy-fill)", height: 3 }} /> p50
-                    </span>
-                    <span>
-                      <i style={{ background: "var(--warn-fill)", height: 3 }} /> p99
-                    </span>
-                  </span>
-                }
-              >
-                {data ? (
-                  <StartDelayChart minutes={data.minutes} windowMs={windowMs} step={step} />
-                ) : (
-                  <Skeleton height={132} />
-                )}
-              </Panel>
-            </div>
+          <DeliveryWarning />
+          <SilenceCount />
+          <Health counts={counts} />
+          {!(jobs && countAll(jobs) === 0) && (
+            <NextRuns fires={stats.data?.next_fires} limited={limited} />
           )}
-          <div className="grid cols-3">
-            <Panel
-              title="Next runs"
-              flush
-              aside={
-                <Link className="link" to="/timeline">
-                  Timeline
-                </Link>
-              }
-            >
-              {nextRuns ? <NextRuns runs={nextRuns} /> : <SkeletonLines count={6} />}
-            </Panel>
-            <MonitorCounts />
-            <Panel
-              title="Skipped and cancelled"
-              flush
-              aside={
-                <Link className="link" to={SKIPPED_RUNS_PATH}>
-                  View all
-                </Link>
-              }
-            >
-              <SkippedRuns />
-            </Panel>
-          </div>
-          <Nodes />
         </>
       )}
     </div>
   );
+}
+
+function useProblems(jobsDown?: number, monitorsDown?: number): Problems | undefined {
+  const open = useQuery(openIncidentsQuery());
+  const jobs = useQuery({
+    ...jobPageQuery({ health: ["down"], include: "health", limit: MAX_ROWS }),
+    refetchInterval: POLL_INTERVAL_MS,
+  }).data;
+  const monitors = useQuery({
+    ...monitorPageQuery({ health: ["down"], limit: MAX_ROWS }),
+    refetchInterval: POLL_INTERVAL_MS,
+  }).data;
+  const incidents = open.data?.items ?? (open.error ? [] : undefined);
+  if (!(incidents && jobs && monitors)) return undefined;
+  return {
+    incidents,
+    hasMoreIncidents: Boolean(open.data?.next_cursor),
+    jobs: downList(jobs, jobsDown),
+    monitors: downList(monitors, monitorsDown),
+  };
+}
+
+function downList<Item>(
+  page: { items: Item[]; next_cursor?: string | null },
+  total?: number,
+): DownList<Item> {
+  return { items: page.items, total, hasMore: Boolean(page.next_cursor) };
 }
 
 const STATUS_ICONS: Record<string, ReactNode> = {
@@ -225,10 +144,6 @@ const STATUS_ICONS: Record<string, ReactNode> = {
   quiet: <IconMinus size={22} stroke={2.5} aria-hidden="true" />,
   busy: <IconHourglass size={20} stroke={2} aria-hidden="true" />,
 };
-
-function nextRunOf(job: JobOut): NextFire[] {
-  return job.next_fire_at ? [{ job_id: job.id, job_name: job.name, due: job.next_fire_at }] : [];
-}
 
 function isUnreachable(error: unknown): boolean {
   return error instanceof ApiError && error.unreachable;

@@ -184,7 +184,7 @@ function BandList({ bands }: { bands: readonly BandOut[] }) {
   );
 }
 
-/** Shows how many jobs have a lane, and how many the server left out. */
+/** Shows how many jobs and monitors have a lane, and how many the server left out. */
 function LaneCount({
   lanes,
   more,
@@ -195,17 +195,21 @@ function LaneCount({
   setMore: (more: boolean) => void;
 }) {
   if (!lanes) return null;
-  const { items, total, left_out: leftOut } = lanes;
-  const all = count(total, "job");
+  const { total: jobs, monitors_total: monitors, left_out: leftOut } = lanes;
+  const shown = lanes.items.length + lanes.monitors.length;
+  const all = [(jobs || !monitors) && count(jobs, "job"), monitors && count(monitors, "monitor")]
+    .filter(Boolean)
+    .join(" and ");
+  const others = leftOut > 0 ? `at least ${count(leftOut, "other")}` : "others";
   return (
     <>
       <span className="dim">
-        {items.length < total ? `${items.length.toLocaleString("en")} of ${all}` : all}
-        {leftOut > 0 && `; at least ${count(leftOut, "other")} not shown; search to find them`}
+        {shown < jobs + monitors ? `${shown.toLocaleString("en")} of ${all}` : all}
+        {(leftOut > 0 || lanes.monitors_left_out) && `; ${others} not shown; search to find them`}
       </span>
-      {items.length < total && !more && (
+      {shown < jobs + monitors && !more && (
         <Button variant="default" size="compact-xs" onClick={() => setMore(true)}>
-          Show {total <= MAX_LANES ? "all" : MAX_LANES}
+          Show {Math.max(jobs, monitors) <= MAX_LANES ? "all" : "more"}
         </Button>
       )}
     </>
@@ -217,7 +221,7 @@ function emptyText(lanes: LanesOut | undefined, text: string): string {
     return `No activity found. Use search to include at least ${count(lanes.left_out, "more job")}.`;
   }
   return text
-    ? `No jobs matching “${text}” have activity in this range.`
+    ? `Nothing that matches “${text}” has activity in this range.`
     : "No past or upcoming runs in this range.";
 }
 

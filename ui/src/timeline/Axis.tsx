@@ -6,12 +6,12 @@ import { timeTicks } from "../charts/TimeBars";
 import { useWidth } from "../charts/useWidth";
 import { useZone } from "../lib/prefs";
 import { formatDuration } from "../lib/time";
-import type { View } from "../lib/timeline";
+import { lanesOf, type View } from "../lib/timeline";
 import { bandExtent, HATCHED, Hatching } from "./bands";
 import { Density, STRIP_HEIGHT } from "./Density";
 import { LaneRow } from "./LaneRow";
 
-/** The timeline: a density chart of all jobs, then the `search` element and one lane per job. */
+/** A density chart of all jobs, then the `search` element and a lane per job and monitor. */
 export function Axis({
   data,
   lanes,
@@ -44,6 +44,7 @@ export function Axis({
     () => linear([view.since, view.until], [0, width]),
     [view.since, view.until, width],
   );
+  const shown = useMemo(() => lanes && lanesOf(lanes), [lanes]);
   const ticks = timeTicks(view.since, view.until, width, zone);
 
   return (
@@ -57,7 +58,7 @@ export function Axis({
         }}
       >
         <div className="lane-name dim" style={{ alignSelf: "start", paddingTop: phone ? 4 : 10 }}>
-          Runs <div className="per">per {formatDuration(view.step)}</div>
+          Runs of jobs <div className="per">per {formatDuration(view.step)}</div>
         </div>
         {data ? (
           <Density data={data} view={view} width={width} x={x} onSelect={onSelect} />
@@ -66,12 +67,12 @@ export function Axis({
         )}
       </div>
       <div className="lane-search">{search}</div>
-      {lanes?.items.length === 0 && <div className="blank lane-end">{emptyText}</div>}
-      {lanes?.items.map((lane) => (
+      {shown?.length === 0 && <div className="blank lane-end">{emptyText}</div>}
+      {shown?.map((lane) => (
         <LaneRow
-          key={lane.job_id}
+          key={lane.id}
           lane={lane}
-          pauses={bands.filter((band) => band.job_id === lane.job_id)}
+          pauses={bands.filter((band) => band.job_id === lane.id)}
           left={left}
           stacked={phone}
           width={width}

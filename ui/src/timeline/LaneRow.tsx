@@ -1,9 +1,17 @@
 import { useState } from "react";
 import { Link, useNavigate } from "react-router";
-import type { BandOut, LaneOut } from "../api/schema";
+import type { BandOut } from "../api/schema";
 import { useZone } from "../lib/prefs";
 import { exactTime } from "../lib/time";
-import { describeLane, type Mark, marksOf, wrapName } from "../lib/timeline";
+import {
+  describeLane,
+  hasTrouble,
+  type Lane,
+  type Mark,
+  marksOf,
+  pageOf,
+  wrapName,
+} from "../lib/timeline";
 import { bandExtent, HATCHED } from "./bands";
 
 /** A generous estimate of the average character width of a job's name, in pixels. */
@@ -18,7 +26,7 @@ export function LaneRow({
   width,
   x,
 }: {
-  lane: LaneOut;
+  lane: Lane;
   /** When the job was paused. */
   pauses: readonly BandOut[];
   left: number;
@@ -30,10 +38,9 @@ export function LaneRow({
   const zone = useZone();
   const [hover, setHover] = useState<Mark | null>(null);
   const marks = marksOf(lane, x);
-  const name = lane.job_name;
+  const { name } = lane;
   const lines = wrapName(name, Math.floor((stacked ? width : left - 24) / CHARACTER_WIDTH));
   const fitsFully = lines.join("") === name;
-  const failed = lane.past.some((span) => span.failed > 0);
   return (
     <div
       className={`lane${stacked ? " stacked" : ""}`}
@@ -41,8 +48,8 @@ export function LaneRow({
       data-lane={name}
     >
       <Link
-        className={`name lane-name${failed ? " tone-bad" : ""}`}
-        to={`/jobs/${encodeURIComponent(name)}`}
+        className={`name lane-name${hasTrouble(lane) ? " tone-bad" : ""}`}
+        to={pageOf(lane)}
         aria-label={fitsFully ? name : undefined}
         data-tip={fitsFully ? undefined : name}
       >
@@ -52,9 +59,25 @@ export function LaneRow({
       </Link>
       <div style={{ position: "relative" }}>
         <svg width={width} height={HEIGHT} role="img" aria-label={describeLane(lane)}>
-          {lane.successes_since && (
-            <DeletedNote end={Math.min(width, x(Date.parse(lane.successes_since)))} />
+          {lane.keptSince && (
+            <DeletedNote
+              label={lane.kind === "job" ? "successes deleted" : "reports deleted"}
+              end={Math.min(width, x(Date.parse(lane.keptSince)))}
+            />
           )}
+          {lane.down.map((time) => (
+            <rect
+              key={time.since}
+              data-band="down"
+              {...bandExtent(time, x, width)}
+              y={2}
+              height={HEIGHT - 4}
+              fill="var(--bad-fill)"
+              opacity={0.25}
+            >
+              <title>Down from {exactTime(Date.parse(time.since), zone)}</title>
+            </rect>
+          ))}
           {pauses.map((pause) => (
             <rect
               key={pause.since}
@@ -111,9 +134,8 @@ export function LaneRow({
   );
 }
 
-/** Marks the part of a lane in which retention has deleted the successes. */
-function DeletedNote({ end }: { end: number }) {
-  const label = "successes deleted";
+/** Marks the part of a lane in which retention has deleted runs. */
+function DeletedNote({ label, end }: { label: string; end: number }) {
   return (
     <g data-band="deleted">
       <title>{label}</title>
@@ -205,4 +227,5 @@ function Band({ mark }: { mark: Mark }) {
 const OUTLINES: Record<string, string> = {
   skipped: "var(--warn-fill)",
   cancelled: "var(--quiet-fill)",
+  unknown: "var(--quiet-fill)",
 };

@@ -25,7 +25,7 @@ export function Hatching() {
 
 /** The horizontal position and width of a band, clipped to the axis. */
 export function bandExtent(
-  band: BandOut,
+  band: Pick<BandOut, "since" | "until">,
   x: (at: number) => number,
   width: number,
 ): { x: number; width: number } {

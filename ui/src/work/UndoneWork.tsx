@@ -24,16 +24,20 @@ const FIRST_ENTRIES = 3;
 /** For how long after an upgrade an empty list is shown, because it may lack earlier work. */
 const NEW_FOR = 7 * DAY;
 
-/** The list of undone work, of one job or of all. It is absent while nothing is undone. */
-export function UndoneWork({ job }: { job?: string }) {
-  const [expanded, setExpanded] = useState(false);
-  const list = useInfiniteQuery({
+export function useUndoneWork(job?: string) {
+  return useInfiniteQuery({
     queryKey: [PERIODS, "undone", job],
     queryFn: ({ pageParam }) => listUndone({ job, ranges: true, cursor: pageParam }),
     initialPageParam: undefined as string | undefined,
     getNextPageParam: (page) => page.next_cursor,
     refetchInterval: POLL_INTERVAL_MS,
   });
+}
+
+/** The list of undone work, of one job or of all. It is absent while nothing is undone. */
+export function UndoneWork({ job }: { job?: string }) {
+  const [expanded, setExpanded] = useState(false);
+  const list = useUndoneWork(job);
   const { total = 0, expired = 0 } = list.data?.pages[0] ?? {};
   if (!list.data && list.error instanceof ApiError && !list.error.unreachable)
     return <ErrorNote error={`Could not list undone work: ${list.error.message}`} />;

@@ -237,7 +237,9 @@ class JobTimelinesQuery(TimelineQuery):
     """Query parameters of per-job timelines."""
 
     text: SearchText = None
-    limit: Annotated[int, Field(ge=1, le=500, description="Maximum number of jobs.")] = 100
+    limit: Annotated[
+        int, Field(ge=1, le=500, description="Maximum number of jobs, and of monitors.")
+    ] = 100
 
 
 class TimelinePeriodQuery(BaseModel):

@@ -57,19 +57,20 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
 
     @app.get(
         "/api/v1/timeline/lanes",
-        summary="Get the timeline of each job",
+        summary="Get the timeline of each job and monitor",
         description="Jobs with no runs in the range are omitted. A single run in a step has its "
         "instant; consecutive steps with runs form one span with a count. Past executions count "
-        "by scheduled time.",
+        "by scheduled time, and a monitor's runs by their end.",
         responses=response_docs(200, LanesOut, "Jobs with failures first, then by name"),
     )
     @requires(Action.READ)
     async def list_lanes(parameters: JobTimelinesParameters, request: Request) -> Response:
         since, until, step = read_time_range(parameters, context.now())
-        rows = await timeline.with_scope(get_caller_scope(request)).job_rows(
-            since, until, step, text=parameters.text, limit=parameters.limit
-        )
-        return json_response(job_timelines_json(rows))
+        scoped = timeline.with_scope(get_caller_scope(request))
+        text, limit = parameters.text, parameters.limit
+        rows = await scoped.job_rows(since, until, step, text=text, limit=limit)
+        monitors = await scoped.monitor_rows(rows.axis, text=text, limit=limit)
+        return json_response(job_timelines_json(rows, monitors))
 
     @app.get(
         "/api/v1/timeline/bands",

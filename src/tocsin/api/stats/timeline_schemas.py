@@ -11,6 +11,7 @@ from tocsin.domain.executions.model import State
 from tocsin.domain.instant import format_instant
 from tocsin.domain.stats.timeline_spans import Span
 from tocsin.services.stats.timeline import Timeline
+from tocsin.services.stats.timeline_monitors import UNKNOWN, MonitorRow, MonitorRows
 from tocsin.services.stats.timeline_rows import TimelineRow, TimelineRows
 
 
@@ -101,6 +102,35 @@ class LaneOut(TypedDict):
     ]
 
 
+class ReportedSpanOut(AheadSpanOut):
+    """A span of a monitor's timeline that covers one or more consecutive ends of runs."""
+
+    succeeded: int
+    failed: int
+    skipped: int
+    unknown: int
+
+
+class DownTimeOut(TypedDict):
+    """A time in which a monitor was down, cut to the range."""
+
+    since: Instant
+    until: Instant
+
+
+class MonitorLaneOut(TypedDict):
+    """The timeline of one monitor."""
+
+    monitor_id: str
+    monitor_name: str
+    past: list[ReportedSpanOut]
+    ahead: list[AheadSpanOut]
+    down: list[DownTimeOut]
+    reports_since: NotRequired[
+        Annotated[Instant, Field(description="Earlier reports in the range may be missing.")]
+    ]
+
+
 class LanesOut(TypedDict):
     """Per-job timelines for a time range, sorted with failed jobs first and then by name."""
 
@@ -113,6 +143,11 @@ class LanesOut(TypedDict):
     left_out: Annotated[
         int,
         Field(description="Jobs omitted beyond the limit of 10,000, counted up to 100,000."),
+    ]
+    monitors: Annotated[list[MonitorLaneOut], Field(description="Worst health first.")]
+    monitors_total: Annotated[int, Field(description="Monitors with a lane, returned or not.")]
+    monitors_left_out: Annotated[
+        bool, Field(description="Whether there are more than the 1,000 that were examined.")
     ]
 
 
@@ -149,8 +184,8 @@ def timeline_json(timeline: Timeline) -> TimelineOut:
     }
 
 
-def job_timelines_json(rows: TimelineRows) -> LanesOut:
-    """Render the per-job timelines."""
+def job_timelines_json(rows: TimelineRows, monitors: MonitorRows) -> LanesOut:
+    """Render the timeline of each job and monitor."""
     axis = rows.axis
     return {
         "since": format_instant(axis.since),
@@ -160,7 +195,35 @@ def job_timelines_json(rows: TimelineRows) -> LanesOut:
         "items": [_lane_json(row) for row in rows.items],
         "total": rows.total,
         "left_out": rows.left_out,
+        "monitors": [_monitor_lane_json(row) for row in monitors.items],
+        "monitors_total": monitors.total,
+        "monitors_left_out": not monitors.is_complete,
     }
+
+
+def _monitor_lane_json(row: MonitorRow) -> MonitorLaneOut:
+    lane: MonitorLaneOut = {
+        "monitor_id": row.id,
+        "monitor_name": row.name,
+        "past": [
+            {
+                **_span_json(span),
+                "succeeded": span.states.get(State.SUCCEEDED, 0),
+                "failed": span.states.get(State.FAILED, 0),
+                "skipped": span.states.get(State.SKIPPED, 0),
+                "unknown": span.states.get(UNKNOWN, 0),
+            }
+            for span in row.past
+        ],
+        "ahead": [_span_json(span) for span in row.ahead],
+        "down": [
+            {"since": format_instant(since), "until": format_instant(until)}
+            for since, until in row.down
+        ],
+    }
+    if row.reports_since is not None:
+        lane["reports_since"] = format_instant(row.reports_since)
+    return lane
 
 
 def _lane_json(row: TimelineRow) -> LaneOut:

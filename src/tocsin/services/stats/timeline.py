@@ -17,6 +17,7 @@ from tocsin.domain.stats.counters import ExecutionCounters
 from tocsin.domain.stats.fire_counts import FireCounter
 from tocsin.pacing import cooperatively
 from tocsin.services.common.scope import CallerScope, ScopedService
+from tocsin.services.stats.timeline_monitors import MonitorRows, read_monitor_rows
 from tocsin.services.stats.timeline_rows import TimeAxis, TimelineRows, read_timeline_rows
 from tocsin.store.port import (
     ExecutionQuery,
@@ -24,8 +25,10 @@ from tocsin.store.port import (
     JobQuery,
     JobStore,
     MaintenanceStore,
+    MonitorDefinitionStore,
     ScheduledJobList,
 )
+from tocsin.store.port.monitors import MonitorQuery
 
 MAX_JOBS = 10_000
 """Maximum jobs examined: the next to fire, then the newest."""
@@ -42,7 +45,7 @@ _CACHE_TTL: Millis = 2_000
 _SCOPES = 100
 
 
-class _Store(ExecutionStore, JobStore, MaintenanceStore, Protocol): ...
+class _Store(ExecutionStore, JobStore, MaintenanceStore, MonitorDefinitionStore, Protocol): ...
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -167,6 +170,12 @@ class TimelineService(ScopedService):
         """Return the past and future fires of each job that matches the search ``text``."""
         axis = TimeAxis(since=since, until=until, now=self._now(), step=step)
         return await read_timeline_rows(self._store, await self.scheduled_jobs(text), axis, limit)
+
+    async def monitor_rows(self, axis: TimeAxis, *, text: str | None, limit: int) -> MonitorRows:
+        """Return the results and due times of the monitors that match the search ``text``."""
+        namespace, tags = self._scope.namespace, self._scope.any_tags
+        query = MonitorQuery(namespace=namespace, any_tags=tags, text=text, limit=limit)
+        return await read_monitor_rows(self._store, query, axis)
 
     async def _count_runs(self, since: Millis, until: Millis, step: Millis) -> RunCounts:
         steps: dict[Millis, ExecutionCounters] = {}

@@ -1,12 +1,13 @@
 import { Skeleton } from "@mantine/core";
 import type { ReactNode } from "react";
+import { Link } from "react-router";
 import type { StatsOut } from "../api/schema";
 import { ErrorNote } from "../components/ErrorNote";
 import { Figure } from "../components/Panel";
 import { percent, rate } from "../lib/text";
 import { formatMillis } from "../lib/time";
 
-/** The overview's execution statistics for a time window. */
+/** The execution statistics for a time window. */
 export function Figures({
   data,
   error,
@@ -68,7 +69,7 @@ function LoadedFigures({ data, window }: { data: StatsOut; window: string }) {
         {...(failed ? { tone: "bad" } : {})}
       />
       <Figure
-        label="Start delay p50"
+        label="Median start delay"
         value={formatMillis(data.lateness_ms.p50)}
         note={`p99 ${formatMillis(data.lateness_ms.p99)}`}
       />
@@ -81,7 +82,11 @@ function LoadedFigures({ data, window }: { data: StatsOut; window: string }) {
       <Figure
         label="Missed"
         value={formatNumber(data.missed)}
-        note={`${formatNumber(skipped)} skipped, ${formatNumber(cancelled)} cancelled`}
+        note={
+          <Link className="link" to="/executions?state=skipped&state=cancelled">
+            {formatNumber(skipped)} skipped, {formatNumber(cancelled)} cancelled
+          </Link>
+        }
         {...(data.missed ? { tone: "warn" } : {})}
       />
       <Figure
