@@ -30,6 +30,7 @@ NOT_AGED = {
         "success_gaps past_schedules past_pauses period_marks expired_undone_periods"
     ),
     "rows of another resource, deleted with it": (
+        "number_histories "
         "monitors monitor_tags watches documents secrets runners channel_states pool_buckets "
         "pool_states owner_records reliability_digests access_people"
     ),

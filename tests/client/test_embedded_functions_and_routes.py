@@ -47,6 +47,15 @@ async def test_functions_and_routes_are_called(database: str) -> None:
     def pay() -> dict[str, int]:
         return {"paid": 0}
 
+    @scheduled(every="1d", expect=["rejected<=0"], usual=["paid"])
+    def pay_out() -> dict[str, int]:
+        return {"paid": 310, "rejected": 2}
+
+    @scheduled(every="1d", expect=["rows>=1", "duration<=1h"])
+    @inner.get("/load")
+    def load() -> dict[str, int]:
+        return {"rows": 0}
+
     @scheduled(every="1d", success_keywords=["done"])
     @inner.get("/idle")
     def idle() -> str:
@@ -62,6 +71,8 @@ async def test_functions_and_routes_are_called(database: str) -> None:
         assert (await run(node, "count-more")).attempts[0].response == "5"
         (paid,) = (await run(node, "pay")).attempts
         assert (paid.error_kind, paid.response) == ("keyword", '{"paid": 0}')
+        assert (await run(node, "pay-out")).error == "rejected is 2, expected at most 0"
+        assert (await run(node, "load")).error == "rows is 0, expected at least 1"
         assert (await run(node, "idle")).error == "the response contains no success keyword"
 
         assert calls == [{"days": 3}]

@@ -7,6 +7,7 @@ import sys
 import threading
 from collections.abc import Iterator
 from datetime import UTC, datetime
+from decimal import Decimal
 from typing import Any
 
 import httpx
@@ -39,6 +40,16 @@ def test_a_function_reports_its_start_and_its_end(node: Tocsin, admin: Client) -
     assert end["duration_ms"] is not None
     monitored("import")(abs)(-2)
     assert admin.monitors.get("import").data["schedule"]["cron"] == "0 2 * * *"
+
+
+def test_the_numbers_of_a_returned_dict_are_checked_and_nothing_else_is_sent(
+    node: Tocsin, admin: Client
+) -> None:
+    returned = {"rows": 0, "total": Decimal("1.5"), "token": "hunter2", "ok": True, 7: 7}
+    assert monitored("load", expect=["rows>=1"])(lambda: returned)() is returned
+    assert admin.monitors.get("load").error == "rows is 0, expected at least 1"
+    body = f"/api/v1/monitors/load/reports/{reports(node, 'load')[-1]['id']}/body"
+    assert node.client.get(body).json() == {"rows": 0, "total": 1.5}
 
 
 async def test_a_failure_is_reported_whatever_it_quotes(node: Tocsin, admin: Client) -> None:

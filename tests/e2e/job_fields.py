@@ -49,6 +49,8 @@ CALL = {
 # None of them fires while it is looked at.
 JOBS: Mapping[str, Mapping[str, Any]] = {
     "by-cron": {
+        "expect": ["rows>=1"],
+        "usual": ["rows", "duration"],
         "schedule": {
             "cron": "0 2 * * *",
             "timezone": "Asia/Kolkata",

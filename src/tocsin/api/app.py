@@ -40,6 +40,7 @@ from tocsin.api.monitors import metrics as monitor_metrics
 from tocsin.api.monitors import routes as monitors
 from tocsin.api.monitors.healthchecks_auth import HealthchecksAuthMiddleware
 from tocsin.api.monitors.ping_urls import PingMiddleware
+from tocsin.api.numbers import routes as numbers
 from tocsin.api.periods import marks, undone
 from tocsin.api.periods import routes as periods
 from tocsin.api.pools import routes as pools
@@ -83,6 +84,7 @@ RESOURCES = {
     trial_calls: "jobs",
     conversions: "jobs",
     dependencies: "jobs",
+    numbers: "jobs",
     upserts: "jobs",
     rehearsals: "jobs",
     jobs: "jobs",

@@ -110,6 +110,10 @@ class JobFields(ScheduleFields, total=False):
     """Each has a ``title`` and a ``url``."""
     notify_output: Iterable[str]
     """Channels that get the output of each run that has any."""
+    expect: Iterable[str]
+    """Bounds for numbers in the output, such as ``"rows>=1"``. Breaking one fails the run."""
+    usual: Iterable[str]
+    """Numbers in the output, or ``"duration"``, that warn if they leave their normal range."""
     retention: Duration | None
     success_retention: Duration | None
     track: Literal["every", "latest"] | None
@@ -146,6 +150,10 @@ class MonitorFields(ScheduleFields, total=False):
     failure_keywords: Iterable[str]
     unmatched: Literal["succeed", "fail", "ignore"]
     ignore_keywords: bool
+    expect: Iterable[str]
+    """Bounds for numbers in the output, such as ``"rows>=1"``. Breaking one fails the run."""
+    usual: Iterable[str]
+    """Numbers in the output, or ``"duration"``, that warn if they leave their normal range."""
     ping_id: str
     slug: str
     owner: str

@@ -1,6 +1,7 @@
 """The ``monitored`` decorator, which reports a function's runs."""
 
 import inspect
+import json
 import os
 import re
 import threading
@@ -10,8 +11,10 @@ import uuid
 from collections.abc import Awaitable, Callable, Mapping
 from concurrent.futures import Future, wait
 from contextlib import suppress
+from decimal import Decimal
 from functools import partial, wraps
-from itertools import chain, repeat
+from itertools import chain, islice, repeat
+from numbers import Real
 from typing import Any, ParamSpec, TypeVar, cast
 
 from typing_extensions import Unpack
@@ -45,6 +48,10 @@ HEARTBEAT_INTERVAL = 60.0
 
 MIN_HEARTBEAT_INTERVAL = 5.0
 
+MAX_NUMBERS = 100
+"""How many entries of a returned dict are searched for numbers."""
+
+_NUMBER_NAME = re.compile(r"[A-Za-z][A-Za-z0-9_.-]{0,49}")
 _NAME = re.compile(r"[a-z0-9][a-z0-9._-]{0,99}")
 _SHORT_DURATION = re.compile(r"(?:(\d+)m)?\s*(?:(\d+(?:\.\d+)?)s?)?")
 
@@ -63,7 +70,8 @@ def monitored(
     logged as warnings to ``tocsin.client``. During an outage of the server, a thread retries the
     reports while the process lives. Coroutine functions are supported. In a Celery task, the
     attempts are one run, and only the last has a result. A function that did no work can say so by
-    returning a member of ``Skipped``.
+    returning a member of ``Skipped``. If it returns a dict, the numbers in it are sent for
+    ``expect`` and ``usual``.
     """
     if callable(cast("object", name)):
         raise TypeError('name the monitor: @monitored("nightly-import")')
@@ -238,10 +246,23 @@ def _build_end_report(
         or (isinstance(error, SystemExit) and not error.code)
         or (attempt is not None and attempt.is_ignored(error))
     ):
-        return {"status": "succeeded"}
+        numbers = _encode_numbers(result)
+        return {"status": "succeeded"} | ({"message": numbers} if numbers else {})
     return {
         "status": "failed",
         "will_retry": attempt is not None and attempt.will_retry(error),
         "error": sanitize_text("".join(traceback.format_exception_only(error))).strip()[:1_000],
         "message": sanitize_text("".join(traceback.format_exception(error)))[-100_000:],
     }
+
+
+def _encode_numbers(result: object) -> str | None:
+    """Return the numbers in a returned dict as JSON. Its other values may be confidential."""
+    numbers = {}
+    with suppress(Exception):  # Reporting never fails the function.
+        for name, value in islice(result.items(), MAX_NUMBERS) if isinstance(result, dict) else ():
+            is_number = isinstance(value, (Real, Decimal)) and not isinstance(value, bool)
+            if is_number and isinstance(name, str) and _NUMBER_NAME.fullmatch(name):
+                numbers[name] = value if isinstance(value, int) else float(value)
+        return json.dumps(numbers) if numbers else None
+    return None

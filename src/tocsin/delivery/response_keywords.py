@@ -1,8 +1,14 @@
-"""Applies a job's keywords to an HTTP response."""
+"""Applies a job's keywords and bounds to an HTTP response."""
+
+from msgspec.structs import replace
 
 from tocsin.delivery.http import HttpOutcome
 from tocsin.delivery.http.excerpt import is_compressed
 from tocsin.domain.deferred.attempts import ACCEPTED
+from tocsin.domain.executions.model import Attempt
+from tocsin.domain.numbers.rules import NumberRules
+from tocsin.domain.numbers.runs import judge_success
+from tocsin.domain.numbers.scanner import CUT
 from tocsin.domain.targets.base import Target
 
 
@@ -14,3 +20,20 @@ def find_keyword_error(outcome: HttpOutcome, target: Target) -> str | None:
     if is_compressed(outcome.excerpt):
         return "the response is compressed, so it cannot be searched for keywords"
     return keywords.check(outcome.excerpt.encode(errors="replace"), "response")
+
+
+def check_response_numbers(
+    attempt: Attempt, outcome: HttpOutcome, target: Target, rules: NumberRules
+) -> Attempt:
+    """Add the numbers in a response to a successful attempt, and fail it if they break a bound."""
+    if attempt.error_kind or (outcome.status == ACCEPTED and target.deferral is not None):
+        return attempt
+    body, note = outcome.excerpt.encode(errors="replace"), ""
+    if is_compressed(outcome.excerpt):
+        body, note = b"", "the response is compressed"
+    elif outcome.truncated:
+        body, note = body + CUT, "only the beginning of the response was read"
+    elif not body:
+        note = "the response is empty"
+    readings = rules.read(body, attempt.duration_ms)
+    return replace(attempt, **judge_success(rules, readings, attempt.details, note))

@@ -31,6 +31,7 @@ from tocsin.services.hooks.problems import check_hooks
 from tocsin.services.jobs.misfires import MisfireCheck
 from tocsin.services.jobs.namespace_limits import LimitCache
 from tocsin.services.monitors.twin_hosts import check_twin_hosts
+from tocsin.services.numbers.problems import check_numbers
 from tocsin.services.periods.problems import check_undone_work
 from tocsin.services.restores.problems import check_restore
 from tocsin.services.runners.problems import find_runner_problems
@@ -93,6 +94,7 @@ def add_checks(
         partial(_check_batches, store),
         MisfireCheck(store),
         partial(check_twin_hosts, store),
+        partial(check_numbers, store),
         partial(check_outages, store, settings.alert_timezone),
         partial(check_lost_nodes, store, settings.alert_timezone)
         if membership is None

@@ -38,6 +38,7 @@ from tocsin.services.monitors.json_reports import ReportService
 from tocsin.services.monitors.ping_urls import PingKeyLookup, PingService
 from tocsin.services.monitors.report_batching import ReportIngester
 from tocsin.services.monitors.self_registration import RegistrationService
+from tocsin.services.numbers.service import NumberService
 from tocsin.services.periods.marks import MarkService
 from tocsin.services.periods.service import PeriodService
 from tocsin.services.reliability.service import ReliabilityService
@@ -98,6 +99,7 @@ class Services(ResourceServices):
     incident_timeline: IncidentTimelineService
     unproven_monitors: UnprovenMonitorService
     search: SearchService
+    numbers: NumberService
     pings: PingService
     quick_silences: QuickSilenceService
     active_silences: ActiveSilenceService
@@ -272,6 +274,7 @@ def make_services(
             store=store, now=now, new_id=new_id, incidents=incidents, resources=stored
         ),
         search=SearchService(store=store),
+        numbers=NumberService(store=store, now=now),
         quick_silences=QuickSilenceService(store=store, now=now, new_id=new_id),
         active_silences=ActiveSilenceService(store=store, now=now),
         reliability=ReliabilityService(store=store, now=now, jobs=jobs, monitors=monitors),

@@ -90,6 +90,8 @@ NEEDS = {
     ("POST", "/api/v1/jobs:rehearse"): "read",
     ("POST", "/api/v1/schedules:preview"): "read",
     ("GET", "/api/v1/jobs/{ref}/dependencies"): "read",
+    ("GET", "/api/v1/jobs/{ref}/numbers"): "read",
+    ("GET", "/api/v1/monitors/{ref}/numbers"): "read",
     **{(method, "/api/v1/people"): "admin" for method in ("GET", "POST")},
     **{(method, "/api/v1/people/{ref}"): "admin" for method in ("GET", "PATCH", "DELETE")},
     ("POST", "/api/v1/people/{ref}/reset"): "admin",

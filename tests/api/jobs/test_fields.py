@@ -60,6 +60,7 @@ def test_a_field_is_in_the_example_the_response_schema_and_the_editor(path):
         schema = schema.__annotations__[name]
     editor = [UI / "pages/Editor.tsx", *UI.glob("editor/*.tsx"), *UI.glob("targets/*.tsx")]
     editor += [UI / "alerts/ContactFields.tsx", UI / "dependencies/ParentFields.tsx"]
+    editor += [UI / "numbers/NumberFields.tsx"]
     source = "".join(file.read_text() for file in editor)
     # Each input names its field, to display the server's errors.
     pattern = (

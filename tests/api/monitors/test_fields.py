@@ -153,6 +153,7 @@ def test_every_field_is_an_argument_of_the_client():
 def test_the_editor_has_an_input_for_every_field():
     files = [UI / "pages/MonitorEditor.tsx", *UI.glob("monitors/*Fields.tsx")]
     files += [UI / "alerts/ContactFields.tsx", UI / "monitors/successCriteria.ts"]
+    files += [UI / "numbers/NumberFields.tsx"]
     source = "".join(file.read_text() for file in files)
     # An input names its field, to display the server's errors, or is made from a row of a table.
     inputs = re.findall(r'(?:editor\.\w+\(|errorsAt\(errors, |set\(\{ |\[(?="))["`]?(\w+)', source)

@@ -69,6 +69,12 @@ EXEMPTIONS = {
     "It needs more results than a scenario has: see proof/test_stories.py.": [
         "RuleIn.failed_percent"
     ],
+    "It needs output, and days: see proof/test_numbers.py.": [
+        "Job*.expect",
+        "Job*.usual",
+        "*Monitor*.expect",
+        "*Monitor*.usual",
+    ],
     "It is always refused.": ["OnDemandIn.on_demand=False", "OnDemandIn.jitter", "OnDemandIn.*_at"],
     "It only supplies dates, as `closed` does: see tests/api/calendars.": [
         "POST /calendars/{name}/refresh",

@@ -1,7 +1,7 @@
 import { type PointerEvent, type ReactNode, useId } from "react";
 import { useZone } from "../lib/prefs";
 import { formatMillis } from "../lib/time";
-import { durationTicks, isolatedPoints, linear, logarithmic } from "./scale";
+import { durationTicks, isolatedPoints, linear, logarithmic, type Scale } from "./scale";
 import { tickLabel, timeTicks } from "./TimeBars";
 import { useHover } from "./useHover";
 import { useWidth } from "./useWidth";
@@ -19,7 +19,7 @@ export interface LineSeries {
 
 const PAD = { left: 46, right: 4, top: 8, bottom: 18 };
 
-/** A line chart of durations in milliseconds over time. */
+/** A line chart over time. Without `axis`, its values are durations in milliseconds. */
 export function LineChart({
   points,
   series,
@@ -27,6 +27,8 @@ export function LineChart({
   until,
   height = 104,
   log = false,
+  axis,
+  backdrop,
   label,
   tip,
   onPick,
@@ -40,6 +42,9 @@ export function LineChart({
    * Use a logarithmic axis that starts at 1 ms, for small values with occasional large outliers.
    */
   log?: boolean;
+  axis?: { ticks: number[]; format: (tick: number) => string };
+  /** What is drawn behind the lines, given the scales. */
+  backdrop?: (x: Scale, y: (value: number) => number) => ReactNode;
   label: string;
   tip: (point: Point) => ReactNode;
   onPick?: (point: Point) => void;
@@ -52,10 +57,10 @@ export function LineChart({
     1,
     ...points.flatMap((point) => point.values.map((value) => value ?? 0)),
   );
-  const ticks = log ? logDurationTicks(highest) : durationTicks(highest, 2);
+  const ticks = axis?.ticks ?? (log ? logDurationTicks(highest) : durationTicks(highest, 2));
   const x = linear([since, until], [PAD.left, Math.max(PAD.left + 10, width - PAD.right)]);
   const yRange: [number, number] = [height - PAD.bottom, PAD.top];
-  const linearY = linear([0, ticks.at(-1) as number], yRange);
+  const linearY = linear([Math.min(0, ...ticks), ticks.at(-1) as number], yRange);
   const logY = logarithmic([1, ticks.at(-1) as number], yRange);
   const y = (value: number) => (log ? logY(Math.max(1, value)) : linearY(value));
 
@@ -87,7 +92,9 @@ export function LineChart({
           <g key={tick}>
             <line className="axis" x1={PAD.left} x2={width - PAD.right} y1={y(tick)} y2={y(tick)} />
             <text x={PAD.left - 6} y={y(tick) + 3.5} textAnchor="end">
-              {tick === 0 ? "0" : formatMillis(tick).replace(/\.0+(?= )/, "")}
+              {tick === 0
+                ? "0"
+                : (axis?.format(tick) ?? formatMillis(tick).replace(/\.0+(?= )/, ""))}
             </text>
           </g>
         ))}
@@ -98,6 +105,7 @@ export function LineChart({
             </text>
           ) : null,
         )}
+        {backdrop?.(x, y)}
         {series.map((line, index) => (
           <g key={line.label}>
             <path

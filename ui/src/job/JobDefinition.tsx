@@ -145,6 +145,18 @@ export function JobDefinition({ job }: { job: Job }) {
                 </dd>
               </>
             )}
+            {job.expect && (
+              <>
+                <dt>Bounds</dt>
+                <dd>{job.expect.join(", ")}</dd>
+              </>
+            )}
+            {job.usual && (
+              <>
+                <dt>Warns if unusual</dt>
+                <dd>{job.usual.join(", ")}</dd>
+              </>
+            )}
             {job.notify_output && (
               <>
                 <dt>Output to</dt>

@@ -19,6 +19,7 @@ import { formatParams, periodOf } from "../lib/runs";
 import { count, percent } from "../lib/text";
 import { clockTime, exactTime, formatDay, formatMillis, offsetName } from "../lib/time";
 import { oneOf, useUrlState } from "../lib/useUrlState";
+import { NumberCharts } from "../numbers/NumberCharts";
 import { kindOf, TARGETS } from "../targets";
 import { TriggerUrl } from "./TriggerUrl";
 
@@ -110,6 +111,7 @@ export function JobOverview({ job }: { job: JobOut }) {
         </div>
       </section>
       <JobDependencies job={job} />
+      <NumberCharts kind="jobs" of={job} />
       <Charts job={job} />
       <div className="grid cols-2">
         {onDemand ? (

@@ -33,6 +33,8 @@ export interface JobForm extends ContactForm {
   description: string;
   tags: string[];
   notify_output: string[];
+  expect: string[];
+  usual: string[];
   after: string[];
   wait: string;
   params: ParameterRow[];
@@ -80,6 +82,8 @@ export const NEW_JOB: JobForm = {
   links: [],
   tags: [],
   notify_output: [],
+  expect: [],
+  usual: [],
   after: [],
   wait: "",
   params: [],
@@ -153,6 +157,8 @@ export function jobToForm(job: Job, isSimple: (cron: string) => boolean): JobFor
     ...contactForm(job),
     tags: [...job.tags],
     notify_output: [...(job.notify_output ?? [])],
+    expect: [...(job.expect ?? [])],
+    usual: [...(job.usual ?? [])],
     after: job.after?.map(parentToText) ?? [],
     wait: job.wait ?? "",
     params: Object.entries(job.params ?? {}).map(([name, one]) => parameterRow(name, one)),
@@ -258,6 +264,8 @@ export function definitionFrom(form: JobForm): { definition: Definition; errors:
     owner: optionalText(form.owner),
     links: links.length ? links : undefined,
     notify_output: form.notify_output.length ? form.notify_output : undefined,
+    expect: form.expect.length ? form.expect : undefined,
+    usual: form.usual.length ? form.usual : undefined,
     after: after.length ? after.map(parentFromText) : undefined,
     wait: after.length ? optionalText(form.wait) : undefined,
     tags: form.tags,

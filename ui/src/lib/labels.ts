@@ -94,6 +94,7 @@ const KIND_LABELS: Record<ErrorKind, string> = {
   exception: "exception",
   exit: "command failed",
   keyword: "failed by keyword",
+  expect: "unexpected number",
   not_started: "not started",
   runner_lost: "outcome unknown",
   cancelled: "cancelled",
@@ -226,6 +227,12 @@ export function explainError(kind: string, status: number | null, target = ""): 
       description:
         "The response or output contains a failure keyword, or none of the success keywords.",
       remedy: "Read it below. If the run was in order, change the job's keywords.",
+    },
+    expect: {
+      title: "Unexpected number",
+      description:
+        "The run ended normally, but a number in its output is missing or out of bounds.",
+      remedy: "Check what the run has done before you retry it, or change the job's bounds.",
     },
     not_started: {
       title: "Command did not start",

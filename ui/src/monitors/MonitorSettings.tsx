@@ -91,6 +91,8 @@ function optionalSettings(monitor: MonitorOut) {
     ["Exit status 1", monitor.accept_status_1 && "Normal for a guarded line"],
     ["Hosts", monitor.any_host && "Several may report each run"],
     ["Minimum duration", monitor.shortest_run],
+    ["Bounds", monitor.expect.join(", ")],
+    ["Warns if unusual", monitor.usual.join(", ")],
     ["Success codes", monitor.success_codes.join(", ")],
     ...(monitor.ignore_keywords ? [] : keywords),
     ...ADVANCED_FIELDS.map((field): Row => [ADVANCED_SETTINGS[field].label, monitor[field]]),

@@ -54,6 +54,8 @@ const PLAIN_FIELDS = plainFields({
   failure_keywords: LIST,
   success_keywords: LIST,
   start_keywords: LIST,
+  expect: LIST,
+  usual: LIST,
   unmatched: TEXT,
   ignore_keywords: FLAG,
   post_only: FLAG,

@@ -33,6 +33,7 @@ import { useDeclaration } from "../job/useDeclaration";
 import { jsonEqual } from "../lib/definition";
 import { type JobForm, NEW_JOB, newChildForm, scheduleFrom } from "../lib/form";
 import { describeRetention } from "../lib/retention";
+import { NumberFields } from "../numbers/NumberFields";
 import { JobRehearsal } from "../rehearsal/JobRehearsal";
 import { TARGETS } from "../targets";
 
@@ -182,6 +183,7 @@ function JobEditor({ editor, title }: { editor: Editor<JobForm, JobOut>; title?:
       <Advanced title="Concurrency and misfires" summary={policySummary(form)} plain>
         <PolicyFields form={form} set={set} errors={errors} />
       </Advanced>
+      <NumberFields kind="jobs" editor={editor} />
       <Advanced title="Output" summary={form.notify_output.join(", ") || "Not sent"}>
         <TagsInput
           label="Send output to"

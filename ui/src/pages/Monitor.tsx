@@ -18,6 +18,7 @@ import { monitorQuery, reportsQuery, transitionsQuery } from "../monitors/querie
 import { RunList } from "../monitors/RunList";
 import { groupIntoRuns } from "../monitors/runs";
 import { SnippetTabs } from "../monitors/SnippetTabs";
+import { NumberCharts } from "../numbers/NumberCharts";
 import "../monitors/monitors.css";
 import { MonitorUptime } from "../reliability/MonitorUptime";
 import { NotFound } from "./NotFound";
@@ -78,6 +79,7 @@ function MonitorView({ monitor }: { monitor: MonitorOut }) {
           <div className="grid">
             {first && needsPings && <SnippetTabs monitor={monitor} />}
             {monitor.health !== "new" && <MonitorUptime monitor={monitor} />}
+            <NumberCharts kind="monitors" of={monitor} />
             <Durations runs={runs} />
             {reports.error && !reports.data ? (
               <ErrorNote error={reports.error} retry={() => void reports.refetch()} />

@@ -11,6 +11,7 @@ import { AlertConditionFields } from "../monitors/AlertConditionFields";
 import { MONITOR, type MonitorEditor, NEW_MONITOR, usesMoreOptions } from "../monitors/form";
 import { NotificationFields } from "../monitors/NotificationFields";
 import { SuccessCriteriaFields } from "../monitors/SuccessCriteriaFields";
+import { NumberFields } from "../numbers/NumberFields";
 import "../monitors/monitors.css";
 
 export default function MonitorEditorPage({
@@ -116,6 +117,7 @@ function MonitorForm({ editor, title }: { editor: MonitorEditor; title?: string 
           <NotificationFields form={form} set={set} errors={editor.errors} />
         </Advanced>
         <SuccessCriteriaFields editor={editor} />
+        <NumberFields kind="monitors" editor={editor} />
         <AdvancedFields editor={editor} />
       </Advanced>
     </FormPage>

@@ -136,6 +136,8 @@ class JobOut(TypedDict):
     owner: NotRequired[str]
     links: NotRequired[list[LinkOut]]
     notify_output: NotRequired[list[str]]
+    expect: NotRequired[list[str]]
+    usual: NotRequired[list[str]]
     params: NotRequired[dict[str, ParameterOut]]
     retention: NotRequired[str]
     success_retention: NotRequired[str]

@@ -289,9 +289,9 @@ def _canonical_uuid(text: str) -> str:
 async def _read_body(
     request: Request, create_scanner: Callable[[], Awaitable[KeywordScanner]]
 ) -> bytes | None:
-    """Return the body's first ``MAX_BODY`` and last ``_TAIL_BYTES``, and keywords between them."""
+    """Return the body's first ``MAX_BODY`` and last ``_TAIL_BYTES``, and findings in between."""
     body = bytearray()
-    size = 0
+    size, is_complete = 0, True
     scanner: KeywordScanner | None = None
     async for chunk in request.stream():
         size += len(chunk)
@@ -304,10 +304,12 @@ async def _read_body(
         else:
             continue
         del body[MAX_BODY:-_TAIL_BYTES]
-        if size > (_MAX_SCAN_BYTES if scanner.has_keywords else _MAX_READ_BYTES):
+        if size > (_MAX_SCAN_BYTES if scanner.is_needed else _MAX_READ_BYTES):
+            is_complete = False
             break
     kept = bytes(body)
     if scanner is not None:
         head, tail = kept[:MAX_BODY], kept[MAX_BODY:]
         kept = head + GAP + scanner.omitted_keywords(head, tail) + tail
+        kept = scanner.restate_numbers(kept, is_complete=is_complete)
     return kept or None

@@ -70,6 +70,8 @@ class MonitorOut(TypedDict):
     failure_keywords: list[str]
     unmatched: Literal["succeed", "fail", "ignore"] | None
     ignore_keywords: bool
+    expect: list[str]
+    usual: list[str]
     owner: str | None
     mention: str | None
     links: list[LinkOut]

@@ -232,7 +232,10 @@ Note = Annotated[
 
 RepeatUncertain = Annotated[
     bool,
-    typer.Option("--repeat-uncertain", help="Also repeat at-most-once calls without a response."),
+    typer.Option(
+        "--repeat-uncertain",
+        help="Also repeat runs that broke a bound, and at-most-once calls without a response.",
+    ),
 ]
 
 

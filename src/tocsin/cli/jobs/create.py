@@ -7,6 +7,7 @@ from typing import Annotated
 import typer
 
 from tocsin.cli.common.failure import CommandFailed
+from tocsin.cli.common.number_options import EXPECT_HELP, USUAL_HELP
 from tocsin.cli.common.parameters import (
     DEFAULT_SERVER,
     DETAILS_PANEL,
@@ -184,6 +185,8 @@ def create(
             metavar="CODES",
         ),
     ] = None,
+    expect: Annotated[list[str] | None, _target(help=EXPECT_HELP, metavar="BOUND")] = None,
+    usual: Annotated[list[str] | None, _target(help=USUAL_HELP, metavar="NAME")] = None,
     failure_keyword: Annotated[
         list[str] | None,
         _target(

@@ -9,6 +9,7 @@ from functools import partial
 from typing import Any
 
 from tocsin.cli.common.failure import usage_error
+from tocsin.cli.common.number_options import parse_bounds
 from tocsin.cli.common.times import load_zone, now_ms, parse_user_time
 from tocsin.cli.files.text_input import read_input
 from tocsin.cli.jobs.parents import parse_parents
@@ -96,6 +97,8 @@ OPTIONS = {
     "owner": "--owner",
     "links": "--link",
     "notify_output": "--notify-output",
+    "expect": "--expect",
+    "usual": "--usual",
     "tags": "--tag",
     "metadata": "--metadata",
 }
@@ -342,6 +345,8 @@ _PARSERS: dict[str, Callable[[str, Any], Any]] = {
     "--link": parse_links,
     "--after": parse_parents,
     "--notify-output": lambda _, values: split_commas(values),
+    "--expect": lambda _, values: parse_bounds(values),
+    "--usual": lambda _, values: split_commas(values),
     "--metadata": partial(parse_pairs, separator="="),
 }
 

@@ -5,6 +5,7 @@ from contextlib import suppress
 
 from rich.text import Text
 
+from tocsin.cli.common.number_options import add_number_rows
 from tocsin.cli.common.times import (
     format_elapsed,
     format_in_zone,
@@ -112,6 +113,7 @@ def print_job(job: Item) -> None:
     if warning := job.get("warning"):
         table.add("Warning", Text(warning, style="yellow"))
     _add_policy_rows(table, job)
+    add_number_rows(table, job)
     work = job.get("work") or {}
     if job.get("track") or work.get("track") == "every":
         table.add("Tracks", "the latest period" if job.get("track") == "latest" else "every period")

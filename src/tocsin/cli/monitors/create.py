@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Annotated, Any
 import typer
 
 from tocsin.cli.common.failure import usage_error
+from tocsin.cli.common.number_options import EXPECT_HELP, USUAL_HELP, parse_bounds
 from tocsin.cli.common.parameters import (
     DEFAULT_SERVER,
     DETAILS_PANEL,
@@ -34,7 +35,13 @@ from tocsin.cli.common.parameters import (
 from tocsin.cli.common.signatures import keyword_parameter, with_parameters
 from tocsin.cli.display.output import print_note
 from tocsin.cli.jobs.definition import OPTIONS as JOB_OPTIONS
-from tocsin.cli.jobs.definition import ScheduleOptions, parse_links, parse_pairs, without_none
+from tocsin.cli.jobs.definition import (
+    ScheduleOptions,
+    parse_links,
+    parse_pairs,
+    split_commas,
+    without_none,
+)
 from tocsin.cli.monitors.details import print_confirmation
 from tocsin.cli.monitors.parameters import DURATIONS, MonitorRef
 from tocsin.cli.remote.api import connect, resource_path
@@ -143,6 +150,8 @@ def create(
     shortest_run: Annotated[
         str | None, _duration_option("A shorter run is a failure.", FILTERS_PANEL)
     ] = None,
+    expect: Annotated[list[str] | None, _filter(help=EXPECT_HELP, metavar="BOUND")] = None,
+    usual: Annotated[list[str] | None, _filter(help=USUAL_HELP, metavar="NAME")] = None,
     failure_keyword: Annotated[
         list[str] | None, _keyword_option("Output that marks a failure")
     ] = None,
@@ -238,7 +247,7 @@ def create(
 _CONVERTED_OPTIONS = {
     *(field.name for field in fields(ScheduleOptions)),
     *(f"{kind}_keyword" for kind in _KEYWORDS),
-    *("success_codes", "link", "channel", "tag", "metadata"),
+    *("success_codes", "expect", "usual", "link", "channel", "tag", "metadata"),
 }
 """The options whose values ``build_monitor_definition`` converts or renames."""
 
@@ -251,6 +260,8 @@ _PLAIN_FIELDS = [
 
 OPTIONS = {name: f"--{name.replace('_', '-')}" for name in _PLAIN_FIELDS} | {
     "links": "--link",
+    "expect": "--expect",
+    "usual": "--usual",
     "success_codes": "--success-codes",
     **{f"{kind}_keywords": f"--{kind}-keyword" for kind in _KEYWORDS},
     "channels": "--channel",
@@ -312,7 +323,8 @@ def build_monitor_definition(options: Mapping[str, Any]) -> dict[str, Any]:
             print_note(f"{option} {bare} means seconds; for minutes, write {bare}m")
     keywords = {f"{kind}_keywords": options[f"{kind}_keyword"] or None for kind in _KEYWORDS}
     resettable = keywords | {
-        name: options[name] for name in (*DURATIONS, "unmatched", "success_codes")
+        name: options[name]
+        for name in (*DURATIONS, "unmatched", "success_codes", "expect", "usual")
     }
     reset = {name: None for name, value in resettable.items() if value in (DEFAULT, [DEFAULT])}
     chosen = without_none(
@@ -320,6 +332,8 @@ def build_monitor_definition(options: Mapping[str, Any]) -> dict[str, Any]:
         | {
             "schedule": schedule.to_json(as_patch=True) or None,
             **keywords,
+            "expect": parse_bounds(options["expect"]) if options["expect"] else None,
+            "usual": split_commas(options["usual"]),
             "success_codes": _read_success_codes(options["success_codes"]),
             "links": parse_links("--link", options["link"]) if options["link"] else None,
             "channels": options["channel"] or None,

@@ -4,6 +4,7 @@ import json
 
 from rich.text import Text
 
+from tocsin.cli.common.number_options import add_number_rows
 from tocsin.cli.common.times import format_elapsed, format_relative_time, now_ms
 from tocsin.cli.display.output import (
     DetailView,
@@ -103,6 +104,7 @@ def print_monitor(monitor: Item) -> None:
         table.add("Paused until", format_timestamp(until, now))
     _add_limit_rows(table, monitor)
     _add_success_rule_rows(table, monitor)
+    add_number_rows(table, monitor)
     for run in monitor.get("runs") or ():
         last_seen = format_relative_time(run.get("heard_at"), now)
         table.add(

@@ -75,6 +75,9 @@ def show_with_pause(
         if not as_json and "paused" in {item.get("status"), item.get("health")}:
             with suppress(ApiError):  # Older servers lack the route.
                 item |= client.get(f"{path}/pause")
+        if not as_json and (item.get("expect") or item.get("usual")):
+            with suppress(ApiError):
+                item["numbers"] = client.get(f"{path}/numbers")["items"]
         if is_job and not as_json:
             with suppress(ApiError):
                 item["children"] = [

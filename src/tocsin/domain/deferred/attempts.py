@@ -28,6 +28,8 @@ from tocsin.domain.executions.model import (
 from tocsin.domain.executions.output import NewOutput
 from tocsin.domain.instant import MINUTE, SECOND, Millis
 from tocsin.domain.jobs.model import Job
+from tocsin.domain.numbers.rules import NumberRules
+from tocsin.domain.numbers.scanner import Scan
 from tocsin.domain.value import Value
 
 ACCEPTED = 202
@@ -94,6 +96,9 @@ class DeferredAttempt(Value, frozen=True, kw_only=True):
     """The job's keywords when the work began."""
     searches: dict[str, KeywordSearch] = field(default_factory=dict)
     """What they have matched in the output; see ``output_keywords``."""
+    number_rules: NumberRules | None = None
+    scans: dict[str, Scan] = field(default_factory=dict)
+    """The job's ``expect`` and ``usual`` when the work began, and the numbers found so far."""
     details: dict[str, Any] = field(default_factory=dict)
     """Details that are shown to users, and copied to the attempt's final record."""
     state: dict[str, Any] = field(default_factory=dict)
@@ -160,6 +165,7 @@ def new_attempt(
         node=node,
         token_hash=token_hash,
         keywords=target.result_keywords,
+        number_rules=job.spec.number_rules,
         secrets=tuple(dict.fromkeys(name for _, name in target.secret_refs())),
         started_at=now,
         start_by=now + ((target.time_limit or 0) + RESPONSE_GRACE if pickup is None else pickup),
@@ -332,15 +338,16 @@ def _ended_attempt(attempt: DeferredAttempt, result: WorkerResult, now: Millis) 
 
 
 def _record_late_result(run: DeferredRun, result: WorkerResult, now: Millis) -> DeferredRun:
-    """Record a result that arrived after the attempt ended. A success cancels a pending retry."""
+    """Record a result that arrived after the attempt ended. Work done cancels a pending retry."""
     execution, number = run.execution, run.attempt.number
     if number > len(execution.attempts):
         return run
     attempts = list(execution.attempts)
     ended = attempts[number - 1]
-    if result.error_kind is None and execution.state is State.PENDING:
+    if result.error_kind in {None, ErrorKind.EXPECT} and execution.state is State.PENDING:
+        state = State.SUCCEEDED if result.error_kind is None else State.FAILED
         attempts[number - 1] = _ended_attempt(run.attempt, result, now)
-        after = close_execution(execution, State.SUCCEEDED, None, now, attempts=tuple(attempts))
+        after = close_execution(execution, state, None, now, attempts=tuple(attempts))
         return replace(run, execution=after)
     late = {**(result.details or {}), "status": _result_status(result), "error": result.error}
     attempts[number - 1] = replace(ended, details={**(ended.details or {}), "late_result": late})

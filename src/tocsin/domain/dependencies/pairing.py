@@ -187,9 +187,9 @@ def find_past_results(monitor: Monitor, history: Sequence[Report]) -> Iterator[P
     """Replay a monitor's stored starts and results, given oldest first, and yield their periods."""
     if not history:
         return
-    # A stored report already has the status that `shortest_run` gave it, so do not apply that
-    # again.
-    spec = replace(monitor.spec, shortest_run=None)
+    # A stored report already has the status that `shortest_run` and `expect` gave it, so do not
+    # apply those again.
+    spec = replace(monitor.spec, shortest_run=None, expect=(), usual=())
     monitor = replace(monitor, spec=spec)
     state = MonitorState(since=history[0].at, due_at=history[0].at)
     for report in history:

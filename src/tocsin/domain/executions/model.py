@@ -87,6 +87,8 @@ class ErrorKind(StrEnum):
     EXCEPTION = "exception"
     EXIT = "exit"
     KEYWORD = "keyword"
+    EXPECT = "expect"
+    """The work was done, but a number broke its bound. No policy retries that."""
     NOT_STARTED = "not_started"
     RUNNER_LOST = "runner_lost"
     CANCELLED = "cancelled"

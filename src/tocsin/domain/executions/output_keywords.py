@@ -1,4 +1,4 @@
-"""Applies a job's keywords to the output of deferred work and of commands.
+"""Applies a job's keywords and bounds to the output of deferred work and of commands.
 
 Output is searched as it arrives, because only its beginning and end are kept. Each ``source``, a
 runner's name, has a search of its own; deferred work has one source without a name.
@@ -9,25 +9,39 @@ from msgspec.structs import replace
 from tocsin.domain.deferred.attempts import DeferredRun, WorkerResult, update_attempt
 from tocsin.domain.executions.keywords import KeywordSearch
 from tocsin.domain.executions.model import ErrorKind
+from tocsin.domain.instant import Millis
+from tocsin.domain.numbers.runs import judge_success
+from tocsin.domain.numbers.scanner import Scan, scan_chunk
 
 
 def search_output(
     run: DeferredRun, data: bytes, offset: int | None, source: str = ""
 ) -> DeferredRun:
-    """Search the next chunk of an attempt's output for its keywords."""
-    keywords, searches = run.attempt.keywords, run.attempt.searches
-    if keywords is None:
-        return run
-    search = keywords.search(searches.get(source, KeywordSearch()), data, offset)
-    return update_attempt(run, searches={**searches, source: search})
+    """Search the next chunk of an attempt's output for its keywords and numbers."""
+    attempt = run.attempt
+    if (keywords := attempt.keywords) is not None:
+        search = keywords.search(attempt.searches.get(source, KeywordSearch()), data, offset)
+        run = update_attempt(run, searches={**attempt.searches, source: search})
+    if (rules := attempt.number_rules) is not None:
+        scan = scan_chunk(rules.scanned, attempt.scans.get(source, Scan()), data, offset)
+        run = update_attempt(run, scans={**attempt.scans, source: scan})
+    return run
 
 
-def apply_keywords(run: DeferredRun, result: WorkerResult, source: str = "") -> WorkerResult:
-    """Turn a reported success into a failure if the keywords in the output say so."""
-    keywords = run.attempt.keywords
-    if keywords is None or result.error_kind is not None:
+def check_output(
+    run: DeferredRun, result: WorkerResult, now: Millis, source: str = ""
+) -> WorkerResult:
+    """Turn a reported success into a failure if the keywords or numbers in the output say so."""
+    attempt = run.attempt
+    if result.error_kind is not None:
         return result
-    error = keywords.error(run.attempt.searches.get(source, KeywordSearch()), "output")
-    if error is None:
+    search = attempt.searches.get(source, KeywordSearch())
+    if attempt.keywords is not None and (error := attempt.keywords.error(search, "output")):
+        return replace(result, error_kind=ErrorKind.KEYWORD, error=error, retry=None)
+    if (rules := attempt.number_rules) is None:
         return result
-    return replace(result, error_kind=ErrorKind.KEYWORD, error=error, retry=None)
+    scan = attempt.scans.get(source, Scan())
+    duration = max(0, min(result.finished_at or now, now) - attempt.started_at)
+    note = "" if scan.offset else "the run had no output"
+    judged = judge_success(rules, rules.complete(scan.found, duration), result.details, note)
+    return replace(result, **judged, retry=False)

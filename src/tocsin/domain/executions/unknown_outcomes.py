@@ -28,7 +28,7 @@ def may_have_worked(attempt: Attempt) -> bool:
     """
     return (
         has_no_result(attempt)
-        or attempt.error_kind is ErrorKind.KEYWORD
+        or attempt.error_kind in {ErrorKind.KEYWORD, ErrorKind.EXPECT}
         or (attempt.error_kind is ErrorKind.HTTP_STATUS and attempt.http_status in PROXY_TIMEOUTS)
     )
 
@@ -40,6 +40,11 @@ def has_no_result(attempt: Attempt) -> bool:
     kind, results = attempt.error_kind, (attempt.details or {}, *attempt.shares.values())
     was_killed = kind is ErrorKind.EXIT and any("signal" in ended for ended in results)
     return was_killed or kind in NO_RESPONSE or attempt.http_status in GATEWAY_ERRORS
+
+
+def broke_bound(run: Execution) -> bool:
+    """Whether a run has done work, and then failed because of a number in its output."""
+    return bool(run.attempts) and run.attempts[-1].error_kind is ErrorKind.EXPECT
 
 
 def was_aborted(run: Execution) -> bool:

@@ -122,6 +122,8 @@ _encode_spec, _decode_spec = struct_codec(
         "owner",
         "links",
         "notify_output",
+        "expect",
+        "usual",
         "after",
         "wait",
         "params",

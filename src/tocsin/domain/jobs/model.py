@@ -14,6 +14,7 @@ from tocsin.domain.duration import Duration
 from tocsin.domain.executions.retry_policy import RetryPolicy
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.parameters import Parameter
+from tocsin.domain.numbers.rules import NumberRules, find_rules
 from tocsin.domain.schedule import Schedule
 from tocsin.domain.targets.base import Target, lane_for_key
 from tocsin.domain.value import Json as Json  # noqa: PLC0414  # re-exported
@@ -95,6 +96,10 @@ class JobSpec(Value, frozen=True, kw_only=True, gc=False):
     links: tuple[Link, ...] = ()
     notify_output: tuple[str, ...] = ()
     """The channels that receive the output of each run that has any."""
+    expect: tuple[str, ...] = ()
+    """Bounds such as ``bytes>=1000000``. A success that breaks one is a failure."""
+    usual: tuple[str, ...] = ()
+    """The names of the numbers that warn if they leave their normal range."""
     retention: Duration | None = None
     success_retention: Duration | None = None
     """How long its executions, and its successes, are kept; ``None`` for the server's setting."""
@@ -127,6 +132,11 @@ class JobSpec(Value, frozen=True, kw_only=True, gc=False):
             or bool(self.after)
             or self.target.uses_since
         )
+
+    @property
+    def number_rules(self) -> NumberRules | None:
+        """The numbers that are checked in each success, if there are any."""
+        return find_rules(self.expect, self.usual)
 
     @property
     def applied_overlap(self) -> Overlap:

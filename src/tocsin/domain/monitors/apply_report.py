@@ -28,7 +28,7 @@ from tocsin.domain.monitors.repeated_and_late_reports import (
     is_out_of_order,
     is_superseded,
 )
-from tocsin.domain.monitors.report_filters import check_duration, classify_report
+from tocsin.domain.monitors.report_filters import check_duration, check_numbers, classify_report
 from tocsin.domain.monitors.run_progress import end_part, postpone, record_naming, record_obstacle
 from tocsin.domain.monitors.run_records import record_last_seen, record_manual_run, record_run
 from tocsin.domain.monitors.start_end_pairing import (
@@ -184,7 +184,7 @@ def _apply_result(monitor: Monitor, state: MonitorState, received: Report) -> Mo
     spec, at = monitor.spec, received.happened_at
     run, after = end_run(spec, state, received)
     duration = measure_run_duration(run, received)
-    report = check_duration(spec, received, duration)
+    report, numbers = check_numbers(monitor, check_duration(spec, received, duration), duration)
     if is_superseded(state, report, was_live=run is not None):
         update = update_state_only(monitor, state, after)
     else:
@@ -214,6 +214,8 @@ def _apply_result(monitor: Monitor, state: MonitorState, received: Report) -> Mo
             update = _apply_success(monitor, state, after, report, began)
         if has_failures:
             update = _add_share_signal(monitor, state, update, report)
+        if numbers is not None:
+            update = replace(update, measurement=numbers)
     return update if report is received else replace(update, report=report)
 
 

@@ -11,6 +11,7 @@ from tocsin.domain.alerts.incident import Link
 from tocsin.domain.duration import Duration
 from tocsin.domain.instant import HOUR, MINUTE, SECOND, Millis
 from tocsin.domain.jobs.model import Json
+from tocsin.domain.numbers.rules import NumberRules, find_rules
 from tocsin.domain.schedule import Schedule
 from tocsin.domain.sources.names import source_of, source_tag
 from tocsin.domain.value import Value
@@ -138,6 +139,10 @@ class MonitorSpec(Value, frozen=True, kw_only=True):
     unmatched: UnmatchedPolicy | None = None
     ignore_keywords: bool = False
     """Whether the keywords and ``unmatched`` are stored but not applied."""
+    expect: tuple[str, ...] = ()
+    """Bounds such as ``bytes>=1000000``. A success that breaks one is a failure."""
+    usual: tuple[str, ...] = ()
+    """The names of the numbers that warn if they leave their normal range."""
     owner: str | None = None
     mention: str | None = None
     links: tuple[Link, ...] = ()
@@ -165,6 +170,11 @@ class MonitorSpec(Value, frozen=True, kw_only=True):
     def with_limits_of(self, other: "MonitorSpec") -> "MonitorSpec":
         """Return this definition with the ``max_wait`` and ``max_duration`` of ``other``."""
         return replace(self, **other.scheduler_limits)
+
+    @property
+    def number_rules(self) -> NumberRules | None:
+        """The numbers that are checked in each success, if there are any."""
+        return find_rules(self.expect, self.usual)
 
     @property
     def has_keyword_filters(self) -> bool:

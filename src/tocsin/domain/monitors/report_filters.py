@@ -1,12 +1,19 @@
-"""Reclassification of reports by a monitor's method, exit code, keyword and duration filters."""
+"""Reclassification of reports by a monitor's method, exit code, keywords, duration and numbers."""
 
 from msgspec.structs import replace
 
+from tocsin.domain.alerts.incident import SubjectKind
 from tocsin.domain.duration import format_duration
 from tocsin.domain.executions.keywords import describe_mismatch, find_keyword
 from tocsin.domain.instant import Millis
-from tocsin.domain.monitors.model import MonitorSpec, UnmatchedPolicy
+from tocsin.domain.monitors.model import Monitor, MonitorSpec, UnmatchedPolicy
 from tocsin.domain.monitors.state import NO_RESULTS, Report, ReportStatus, SkipReason
+from tocsin.domain.numbers.history import Measurement, find_day
+
+_NO_OUTPUT = (
+    "the report had no output; tocsin exec sends none from a terminal, and a host watcher none "
+    "for a success"
+)
 
 
 def classify_report(spec: MonitorSpec, report: Report) -> Report:
@@ -32,6 +39,27 @@ def check_duration(spec: MonitorSpec, report: Report, duration: Millis | None) -
         return report
     took = format_duration(duration)
     return _mark_failed(report, f"the run took {took}; the minimum is {format_duration(minimum)}")
+
+
+def check_numbers(
+    monitor: Monitor, report: Report, duration: Millis | None
+) -> tuple[Report, Measurement | None]:
+    """Read the numbers of a success, and turn it into a failure if they break a bound."""
+    if report.status is ReportStatus.FAILED or (rules := monitor.spec.number_rules) is None:
+        return report, None
+    readings, at = rules.read(report.body or b"", duration), report.happened_at
+    error = rules.find_error(readings, "" if report.body else _NO_OUTPUT)
+    measurement = Measurement(
+        kind=SubjectKind.MONITOR,
+        subject_id=monitor.id,
+        rules=rules,
+        readings=readings,
+        at=at,
+        day=find_day(monitor.spec.schedule, at - (duration or 0)),
+        succeeded=error is None,
+        is_regular=not report.manual,
+    )
+    return report if error is None else _mark_failed(report, error), measurement
 
 
 def _classify_by_keywords(spec: MonitorSpec, report: Report) -> Report:

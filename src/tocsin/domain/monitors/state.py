@@ -12,6 +12,7 @@ from tocsin.domain.alerts.signal import Signal
 from tocsin.domain.instant import Millis
 from tocsin.domain.monitors.model import OUTAGE_AFTER, Health, MonitorSpec
 from tocsin.domain.monitors.twin_hosts import ReportingHosts
+from tocsin.domain.numbers.history import Measurement
 from tocsin.domain.value import Value
 
 _STORED_KEYS = {
@@ -338,6 +339,8 @@ class MonitorUpdate(Value, frozen=True, kw_only=True):
     """The signals of the safety net. They come last, so that any other alert takes precedence."""
     report: Report | None = None
     """The report to store instead of the received one, if it was reclassified."""
+    measurement: Measurement | None = None
+    """The numbers of the report's run, if the monitor checks any."""
 
     def followed_by(self, following: "MonitorUpdate") -> "MonitorUpdate":
         """Combine this update with the update that follows it."""
@@ -347,6 +350,7 @@ class MonitorUpdate(Value, frozen=True, kw_only=True):
             signals=(*self.signals, *following.signals),
             warnings=(*self.warnings, *following.warnings),
             report=following.report,
+            measurement=following.measurement,
         )
 
 

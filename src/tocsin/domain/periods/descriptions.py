@@ -4,6 +4,7 @@ from collections.abc import Mapping
 
 from tocsin.domain.dependencies.waits import describe_unmet, name_parents
 from tocsin.domain.executions.model import Reason, State
+from tocsin.domain.executions.unknown_outcomes import broke_bound
 from tocsin.domain.jobs.model import Job
 from tocsin.domain.periods.state import Cause, DoubtKind, Period, PeriodState
 from tocsin.domain.periods.tracking import OwedRange
@@ -91,6 +92,9 @@ def _describe_state(period: Period) -> str:
         return f"Its run gave up waiting for {describe_unmet(wait)}."
     if reason is Cause.WINDOW:
         return f"The window of a later run {'included' if is_done else 'includes'} it."
+    if reason is Cause.UNCONFIRMED and run and broke_bound(run):
+        which = "Its run" if run in period.runs else "A later run, whose window included it,"
+        return f"{which} ended normally, but {one_line_cause(run.attempts[-1].error)}."
     if reason is Cause.UNCONFIRMED and run not in period.runs:
         return "The window of a later call included it, but that call's outcome is unknown."
     if reason is Cause.STANDBY:

@@ -10,7 +10,7 @@ from msgspec.structs import replace
 from tocsin.domain.dependencies.model import Need
 from tocsin.domain.executions.model import Execution, Reason, State, TriggerKind
 from tocsin.domain.executions.run_context import NO_CONTEXT
-from tocsin.domain.executions.unknown_outcomes import has_no_result, was_aborted
+from tocsin.domain.executions.unknown_outcomes import broke_bound, has_no_result, was_aborted
 from tocsin.domain.instant import HOUR, MAX_INSTANT, MINUTE, Millis
 from tocsin.domain.jobs.model import DeliveryMode, Job
 from tocsin.domain.periods.identity import PeriodKey
@@ -417,9 +417,10 @@ def has_given_up(job: Job, run: Execution) -> bool:
 def has_unknown_outcome(job: Job, run: Execution) -> bool:
     """Whether the last call of a run that must not be repeated has no result.
 
+    A run that broke a bound counts too, because only a person can tell which work remains.
     This gives a period the state uncertain. ``doubts`` decides what else needs a check.
     """
-    if run.reason is Reason.RESTORED:
+    if run.reason is Reason.RESTORED or broke_bound(run):
         return True
     recorded = (run.context or NO_CONTEXT).at_most_once
     if not (job.spec.delivery is DeliveryMode.AT_MOST_ONCE if recorded is None else recorded):

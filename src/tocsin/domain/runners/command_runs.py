@@ -15,9 +15,10 @@ from tocsin.domain.deferred.attempts import DeferredRun, Phase, WorkerResult, up
 from tocsin.domain.duration import format_duration
 from tocsin.domain.executions.model import ErrorKind, Reason
 from tocsin.domain.executions.output import OutputShare
-from tocsin.domain.executions.output_keywords import apply_keywords
+from tocsin.domain.executions.output_keywords import check_output
 from tocsin.domain.executions.run_context import NO_CONTEXT
 from tocsin.domain.instant import SECOND, Millis
+from tocsin.domain.numbers.rules import combine_readings
 from tocsin.domain.runners.model import Runner
 from tocsin.domain.targets.all_runners_output import LINE_SEPARATOR, split_shared_lines
 from tocsin.domain.targets.command import CommandTarget
@@ -170,7 +171,11 @@ def assign_to_runner(
             return deferred.finish(run, _not_started_result(error), now)
         start_by = max(run.attempt.start_by, now + _MIN_PICKUP_TIME)
         run = update_attempt(
-            run, start_by=start_by, deferral=target.deferral, keywords=target.keywords
+            run,
+            start_by=start_by,
+            deferral=target.deferral,
+            keywords=target.keywords,
+            number_rules=run.job.spec.number_rules if run.job else None,
         )
         run = deferred.assign_worker(run, ALL_RUNNERS if target.all_runners else name, now)
     # The job may have been edited while the attempt waited.
@@ -279,7 +284,7 @@ def finish(run: DeferredRun, name: str, result: WorkerResult, now: Millis) -> De
     runners = progress_by_runner(run)
     if runners[name].result is not None:
         return run
-    runners[name] = replace(runners[name], result=apply_keywords(run, result, name))
+    runners[name] = replace(runners[name], result=check_output(run, result, now, name))
     return expire_unclaimed(with_progress(run, runners, now), now)
 
 
@@ -364,10 +369,11 @@ def _progress_to_json(progress: RunnerProgress) -> dict[str, Any]:
 
 def _combine_results(results: Mapping[str, WorkerResult]) -> WorkerResult:
     failed = {name: result for name, result in results.items() if result.error_kind is not None}
+    numbers = combine_readings(result.details for result in results.values())
     if not failed:
-        return WorkerResult()
-    # A retry repeats every failed share, so a share with an unknown outcome must prevent it.
-    rank = {ErrorKind.RUNNER_LOST: 1, ErrorKind.CANCELLED: -1}
+        return WorkerResult(details=numbers)
+    # A retry repeats every failed share, so one that may have done its work must prevent it.
+    rank = {ErrorKind.EXPECT: 2, ErrorKind.RUNNER_LOST: 1, ErrorKind.CANCELLED: -1}
     worst = max(
         failed.values(), key=lambda result: rank.get(result.error_kind or ErrorKind.EXIT, 0)
     )
@@ -375,7 +381,11 @@ def _combine_results(results: Mapping[str, WorkerResult]) -> WorkerResult:
     error = f"failed on {len(failed)} of {len(results)} runners ({named})"
     started = any(result.started for result in results.values())
     return WorkerResult(
-        error_kind=worst.error_kind, error=error, retry=worst.retry, started=started
+        error_kind=worst.error_kind,
+        error=error,
+        retry=worst.retry,
+        started=started,
+        details=numbers,
     )
 
 

@@ -52,6 +52,8 @@ class Target(Value, frozen=True, gc=False):
     """Whether a node can make a test call before the job is saved."""
     uses_status_codes: ClassVar[bool] = True
     """Whether the job's ``success`` applies."""
+    has_output: ClassVar[bool] = True
+    """Whether a run has a response or output, in which numbers can be found."""
     template_fields: ClassVar[tuple[str, ...]] = ()
     """The JSON fields whose strings may contain placeholders."""
 

@@ -14,6 +14,7 @@ class LogTarget(Target, frozen=True, kw_only=True):
     kind: ClassVar[str] = "log"
     template_fields: ClassVar[tuple[str, ...]] = ("log",)
     required_capability: ClassVar[None] = None
+    has_output: ClassVar[bool] = False
     redacts_by_name_only: ClassVar[bool] = True
 
     text: str

@@ -1,7 +1,7 @@
 """The base of the targets that send a message to a queue."""
 
 from collections.abc import Iterator, Mapping
-from typing import Any
+from typing import Any, ClassVar
 
 from msgspec.structs import replace
 from typing_extensions import override
@@ -15,6 +15,8 @@ from tocsin.domain.targets.http import HttpTarget
 
 class MessageTarget(Target, frozen=True, kw_only=True):
     """Base class of targets that send a queue message, with headers and a body as in HTTP."""
+
+    has_output: ClassVar[bool] = False
 
     request: HttpTarget
     """The fields shared with ``url`` targets. Its URL is that of the queue or broker."""

@@ -1,6 +1,7 @@
 """Execution of jobs whose target is a Python function in the program that embeds the node."""
 
 import asyncio
+import dataclasses
 import inspect
 import json
 import traceback
@@ -27,6 +28,7 @@ from tocsin.domain.executions.run_context import NO_CONTEXT
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.model import Job, Json, Overlap
 from tocsin.domain.jobs.parameters import with_defaults
+from tocsin.domain.numbers.runs import judge_success
 from tocsin.domain.secrets.value_masking import Mask
 from tocsin.domain.targets.function import ORIGIN, FunctionTarget
 from tocsin.domain.targets.http import HttpTarget
@@ -123,6 +125,7 @@ class FunctionExecutor(Executor):
         url, headers, body, mask = self._composer.render(compiled, claim.job, execution)
         mask = mask or Mask(())
         function = self._program.functions.get(target.function)
+        began = self._now()
         try:
             if target.path and self._program.app is not None:
                 signer = self._signers.get(execution.namespace, target.request.signing, self._now())
@@ -134,7 +137,8 @@ class FunctionExecutor(Executor):
                     partial(_send_asgi_request, self._program.app, request),
                     interruptible=target.function not in self._program.plain_routes,
                 )
-                return self._response_outcome(claim, response, mask)
+                outcome = self._response_outcome(claim, response, mask)
+                return self._check_numbers(claim, outcome, response.content, began)
             if target.path or function is None:
                 error = f"this process does not have {target.path or target.function}"
                 return Outcome(error_kind=ErrorKind.CONNECTION, error=error, started=False)
@@ -147,15 +151,24 @@ class FunctionExecutor(Executor):
             if not isinstance(raised.error, SystemExit) or raised.error.code:
                 return _exception_outcome(claim, raised.error, mask)
             returned = None
-        if (keywords := target.request.keywords) is None:
+        keywords = target.request.keywords
+        if keywords is None and claim.job.spec.number_rules is None:
             return Outcome()
         text = _encode_return_value(returned)
-        mismatch = keywords.check(text, "return value")
-        return Outcome(
+        mismatch = keywords.check(text, "return value") if keywords else None
+        outcome = Outcome(
             error_kind=None if mismatch is None else ErrorKind.KEYWORD,
             error=mismatch,
             response=self._build_excerpt(text, mask),
         )
+        return self._check_numbers(claim, outcome, text, began)
+
+    def _check_numbers(self, claim: Claim, outcome: Outcome, text: bytes, began: Millis) -> Outcome:
+        if outcome.error_kind is not None or (rules := claim.job.spec.number_rules) is None:
+            return outcome
+        readings = rules.read(text, max(0, self._now() - began))
+        note = "" if text else "the function returned nothing"
+        return dataclasses.replace(outcome, **judge_success(rules, readings, note=note))
 
     def _function_target(self, claim: Claim) -> FunctionTarget:
         """Return the function that a claimed job calls. Version 0.1.0 stored it as a URL."""

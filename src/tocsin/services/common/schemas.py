@@ -36,6 +36,6 @@ RepeatUncertain: TypeAlias = Annotated[
     bool | None,
     Field(
         description="Also run the uncertain periods: those of `at_most_once` calls that got no "
-        "response, and may have succeeded."
+        "response and may have succeeded, and those whose run broke a bound of `expect`."
     ),
 ]

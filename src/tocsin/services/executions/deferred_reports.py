@@ -8,7 +8,7 @@ from tocsin.domain.deferred import attempts as deferred
 from tocsin.domain.deferred.attempts import DeferredRun, WorkerResult
 from tocsin.domain.deferred.report_token import ReportToken
 from tocsin.domain.errors import NotFound, StoreUnavailable
-from tocsin.domain.executions.output_keywords import apply_keywords, search_output
+from tocsin.domain.executions.output_keywords import check_output, search_output
 from tocsin.domain.instant import Millis
 from tocsin.domain.secrets.references import SecretUnavailable
 from tocsin.services.executions.masking import ReportMasker, decrypt_tokens, report_cipher
@@ -66,7 +66,9 @@ class DeferredService:
         return await self.update(
             found.execution.id,
             found.attempt.number,
-            lambda run, now: deferred.finish(masker.flush(run), apply_keywords(run, masked), now),
+            lambda run, now: deferred.finish(
+                masker.flush(run), check_output(run, masked, now), now
+            ),
         )
 
     async def update(

@@ -33,6 +33,7 @@ from tocsin.services.common.durations import read_duration, read_optional_durati
 from tocsin.services.common.ids import looks_like_uuid
 from tocsin.services.common.links import read_links
 from tocsin.services.common.nesting import nesting_depth
+from tocsin.services.common.number_rules import read_number_rules
 from tocsin.services.common.validation import add_problem, drop_redundant_problems, validate_partial
 from tocsin.services.jobs.dependencies import read_after, read_wait
 from tocsin.services.jobs.minimum_interval import LOWEST_MIN_INTERVAL, require_min_interval
@@ -130,6 +131,8 @@ def read_definition(
     target = parsed["target"]
     if target is not None and check_placeholder_count(target, previous_target, problems):
         check_declared(target, parsed["params"], problems)
+    if "expect" in job or "usual" in job:
+        parsed |= _read_numbers(job, target, problems)
     if "after" in job or "wait" in job:
         parsed["after"] = read_after(job.get("after"), problems)
         parsed["wait"] = read_wait(job, problems)
@@ -142,6 +145,20 @@ def read_definition(
         if key != "name" and key not in parsed and value is not None:
             parsed[key] = convert(value, JobSpec.__annotations__[key])
     return JobDefinition(name=name, spec=JobSpec(**parsed))
+
+
+def _read_numbers(
+    job: Mapping[str, Any], target: Target | None, problems: Problems
+) -> dict[str, tuple[str, ...]]:
+    fields = read_number_rules(job, problems)
+    if target is not None and not target.has_output:
+        message = (
+            f"needs a response or output, which a {target.kind} target does not have; use it with "
+            "a URL, a command or a function, or with a monitor of the program that does the work"
+        )
+        for name in filter(fields.get, fields):
+            add_problem(problems, name, message, "conflict")
+    return fields
 
 
 def _without_nulls(data: Mapping[str, Any]) -> dict[str, Any]:

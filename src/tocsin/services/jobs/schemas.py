@@ -11,6 +11,7 @@ from typing_extensions import TypedDict
 from tocsin.domain.dependencies.model import MAX_PARENTS, ON_MISS, ON_SUCCESS
 from tocsin.services.common.links import LinksIn
 from tocsin.services.common.notes import NoteIn
+from tocsin.services.common.number_rules import ExpectIn, UsualIn
 from tocsin.services.common.pauses import PauseEnd
 from tocsin.services.common.schemas import (
     DURATION_SCHEMA,
@@ -287,6 +288,8 @@ class JobIn(TypedDict, total=False):
         list[Annotated[str, Field(pattern=NAME_PATTERN, max_length=100)]] | None,
         Field(max_length=10, description="Channels that get the output of each run that has any."),
     ]
+    expect: ExpectIn
+    usual: UsualIn
     after: Annotated[
         list[ParentIn] | None,
         Field(
@@ -416,5 +419,7 @@ FALLBACK_VALUES: Final[dict[tuple[str, ...], object]] = {
     ("success", "*"): "2xx",
     ("tags", "*"): "-",
     ("notify_output", "*"): "a",
+    ("expect", "*"): "duration>=0",
+    ("usual", "*"): "duration",
 }
 """Substitutes for invalid required values, so that validation can continue."""

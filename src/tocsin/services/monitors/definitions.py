@@ -19,6 +19,7 @@ from tocsin.services.common.durations import read_optional_duration
 from tocsin.services.common.ids import looks_like_uuid
 from tocsin.services.common.links import read_links
 from tocsin.services.common.nesting import require_depth
+from tocsin.services.common.number_rules import read_number_rules
 from tocsin.services.common.validation import add_problem, validate_input
 from tocsin.services.jobs.definitions import merge_objects, read_metadata, read_tags
 from tocsin.services.jobs.schemas import MAX_METADATA_DEPTH
@@ -85,11 +86,13 @@ def read_monitor(
     links = read_links(monitor.get("links"), problems)
     tags = read_tags(monitor.get("tags"), problems)
     metadata = read_metadata(monitor.get("metadata"), problems)
+    numbers = read_number_rules(monitor, problems)
     if problems:
         raise InvalidInput(problems)
     channels, ping_id = monitor.get("channels"), monitor.get("ping_id")
     parsed: dict[str, Any] = {
         **durations,
+        **numbers,
         "schedule": schedule,
         "links": links,
         "channels": None if channels is None else tuple(dict.fromkeys(channels)),

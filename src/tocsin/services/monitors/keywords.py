@@ -1,13 +1,14 @@
-"""Search for a monitor's keywords in a body that is too long to store.
+"""Search for a monitor's keywords and numbers in a body that is too long to store.
 
 Reports are classified by their stored body, so keywords from the omitted part are stored in its
-place. The history then also shows why a report failed.
+place, and numbers at the end. The history then also shows why a report failed.
 """
 
 from functools import partial
 
 from tocsin.domain.executions.keywords import contains, encode_keyword, is_slow_search
 from tocsin.domain.monitors.model import MonitorSpec
+from tocsin.domain.numbers.scanner import CUT, Scan, read_numbers, scan_chunk
 from tocsin.pacing import run_aside
 
 GAP = "\n[…]\n".encode()
@@ -19,7 +20,7 @@ _TURN = "*keywords"
 
 
 class KeywordScanner:
-    """Finds one keyword of each kind in a body that arrives in chunks, in constant memory."""
+    """Finds numbers, and one keyword of each kind, in a body's chunks, in constant memory."""
 
     def __init__(self, spec: MonitorSpec | None) -> None:
         kinds = (
@@ -34,14 +35,19 @@ class KeywordScanner:
         self._longest = max((len(keyword) for kind in self._wanted for keyword in kind), default=0)
         self._overlap = b""
         self._found: list[bytes] = []
+        rules = spec and spec.number_rules
+        self._names = rules.scanned if rules else []
+        self._scan = Scan()
 
     @property
-    def has_keywords(self) -> bool:
-        """Whether the monitor has keywords to search for."""
-        return self._longest > 0
+    def is_needed(self) -> bool:
+        """Whether the monitor has keywords or numbers to search for."""
+        return self._longest > 0 or bool(self._names)
 
     async def feed(self, chunk: bytes) -> None:
         """Search the next chunk of the body."""
+        if self._names:
+            self._scan = scan_chunk(self._names, self._scan, chunk)
         if any(is_slow_search(kind, len(chunk)) for kind in self._kinds):
             await run_aside(_TURN, partial(self._search, chunk))
         else:
@@ -62,3 +68,17 @@ class KeywordScanner:
         return b"".join(
             keyword + GAP for keyword in self._found if not any(keyword in part for part in kept)
         )
+
+    def restate_numbers(self, kept: bytes, *, is_complete: bool = True) -> bytes:
+        """Return the ``kept`` body, with a line for each number that it would give wrongly.
+
+        A number may have been omitted or cut in two. If the end of the body was not read, so that
+        it is not complete, the last value of every number is unknown.
+        """
+        found, shown = self._scan.found, read_numbers(self._names, kept)
+        for name in self._names:
+            value = found.get(name) if is_complete else None
+            if value != shown.get(name):
+                cut = b"" if isinstance(value, int | float) else CUT
+                kept += f"\n{name}={'' if value is None else value}".encode() + cut
+        return kept

@@ -7,6 +7,7 @@ from typing_extensions import TypedDict
 
 from tocsin.services.common.links import LinksIn
 from tocsin.services.common.notes import Note
+from tocsin.services.common.number_rules import ExpectIn, UsualIn
 from tocsin.services.common.pauses import PauseEnd
 from tocsin.services.common.schemas import Duration, KeywordList, OptionalInstant, ShortText, Tag
 from tocsin.services.common.validation import STRICT
@@ -136,6 +137,8 @@ class MonitorIn(TypedDict, total=False):
     shortest_run: Annotated[
         Duration, Field(description="A success of a run known to be shorter is a failure.")
     ]
+    expect: ExpectIn
+    usual: UsualIn
     success_codes: Annotated[
         list[Annotated[int, Field(ge=0, le=255)]] | None,
         Field(max_length=256, description="Exit codes that count as success in addition to 0."),

@@ -59,6 +59,7 @@ from tocsin.store.port.jobs import (
 from tocsin.store.port.maintenance import MaintenanceStore, MetadataReader, Stats
 from tocsin.store.port.monitors import MonitorDefinitionStore, MonitorStore
 from tocsin.store.port.nodes import Node, NodeReader, NodeStore, Rescuer
+from tocsin.store.port.numbers import NumberStore
 from tocsin.store.port.operations import OperationStore
 from tocsin.store.port.outbox import OutboxStore
 from tocsin.store.port.page import Cursor, Page
@@ -119,6 +120,7 @@ __all__ = [
     "Node",
     "NodeReader",
     "NodeStore",
+    "NumberStore",
     "OutboxStore",
     "Page",
     "PeriodStore",
@@ -162,6 +164,7 @@ class Store(
     AlertStore,
     AttentionStore,
     ComponentStore,
+    NumberStore,
     OutboxStore,
     DocumentStore,
     PoolStore,

@@ -22,6 +22,7 @@ import tocsin.store.sql.jobs.tables
 import tocsin.store.sql.maintenance.tables
 import tocsin.store.sql.monitors.tables
 import tocsin.store.sql.nodes.tables
+import tocsin.store.sql.numbers.tables
 import tocsin.store.sql.operations.tables
 import tocsin.store.sql.periods.tables
 import tocsin.store.sql.pools.tables

@@ -33,6 +33,7 @@ from tocsin.store.sql.jobs.store import SqlJobs
 from tocsin.store.sql.maintenance.store import SqlMaintenance
 from tocsin.store.sql.monitors.store import SqlMonitors
 from tocsin.store.sql.nodes.store import SqlNodes
+from tocsin.store.sql.numbers.store import SqlNumbers
 from tocsin.store.sql.operations.store import SqlOperations
 from tocsin.store.sql.periods.store import SqlPeriods
 from tocsin.store.sql.pools.store import SqlPools
@@ -71,6 +72,7 @@ class SqlStore(
     SqlAlerts,
     SqlAttention,
     SqlComponents,
+    SqlNumbers,
     SqlOutbox,
     SqlDocuments,
     SqlPools,

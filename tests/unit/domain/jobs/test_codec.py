@@ -128,6 +128,8 @@ def test_every_field_of_a_definition_is_written() -> None:
     full = spec(
         pool="db",
         notify_output=("mail",),
+        expect=("rows>=1",),
+        usual=("rows",),
         after=(Parent(name="load"),),
         wait=1_000,
         params={"id": Parameter(default="", pattern=".*", description="Who", path="data.id")},

@@ -44,6 +44,7 @@ from tocsin.store.sql.monitors.tables import (
     monitors,
     watches,
 )
+from tocsin.store.sql.numbers.rows import delete_number_histories
 from tocsin.store.sql.periods.marks import delete_marks_and_pauses, end_pause, save_pause
 from tocsin.store.sql.periods.past_schedules import add_past_schedule, delete_past_schedules
 from tocsin.store.sql.reliability.uptime import archive_monitor
@@ -87,6 +88,7 @@ def delete_locked_monitor(tx: Transaction, row: Any, now: Millis) -> None:
     delete_monitor_history(conn, monitor_id)
     delete_past_schedules(conn, [monitor_id])
     delete_marks_and_pauses(conn, [monitor_id])
+    delete_number_histories(conn, [monitor_id])
     if find_alerting_subjects(conn, [monitor_id]):
         deleted = Signal(kind=SubjectKind.MONITOR, id=monitor_id, sign=SignalKind.DELETED, at=now)
         add_signals(tx, [deleted])

@@ -36,6 +36,7 @@ LOCK_ORDER = (
     "success_gaps",
     "health",
     "job_deadlines",
+    "number_histories",
     "counters",
     "dependencies",  # `lock_dependencies`
     "last_incident",  # `lock_incidents`

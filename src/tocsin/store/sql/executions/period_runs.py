@@ -87,7 +87,9 @@ _WINDOWS = (
     _RERUNS_IN_RANGE.where(*_MAY_HAVE_WINDOW).order_by(_run.original_fire_time).limit(_LIMIT),
 )
 _COVERING = [query.where(or_(_SUCCEEDED, text(LIVE))) for query in _WINDOWS]
+_BROKE_BOUND = _run.error_kind == ErrorKind.EXPECT.value
 HAS_NO_RESPONSE = or_(
+    _BROKE_BOUND,
     _run.error_kind.in_(sorted(kind.value for kind in NO_RESPONSE))
     & ~json_ends_with(_run.attempts, "sent", value=False),
     (_run.error_kind == ErrorKind.EXIT.value) & _run.attempts.contains('"signal":'),
@@ -99,7 +101,7 @@ HAS_NO_RESPONSE = or_(
 
 _UNCONFIRMED = [query.where(text(UNSUCCESSFUL), HAS_NO_RESPONSE) for query in _WINDOWS]
 _WAS_AT_MOST_ONCE = json_equals(_run.context, "at_most_once", value=True)
-_UNCONFIRMED_BEFORE_EDIT = [query.where(_WAS_AT_MOST_ONCE) for query in _UNCONFIRMED]
+_UNCONFIRMED_BEFORE_EDIT = [query.where(_WAS_AT_MOST_ONCE | _BROKE_BOUND) for query in _UNCONFIRMED]
 _WAS_HELD = or_(_run.attempt_count > 0, _run.owner.is_not(None))
 _FAILED_WINDOWS = [query.where(text(UNSUCCESSFUL), _WAS_HELD) for query in _WINDOWS]
 _IN_SEARCH = _run.job_id == bindparam("of"), _run.id < bindparam("high")

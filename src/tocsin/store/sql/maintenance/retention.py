@@ -38,6 +38,7 @@ from tocsin.store.sql.executions.tables import (
 from tocsin.store.sql.hooks.tables import job_hooks
 from tocsin.store.sql.jobs.tables import DELETED, health, job_tags, jobs, timers
 from tocsin.store.sql.maintenance.tables import history_marks
+from tocsin.store.sql.numbers.rows import delete_number_histories
 from tocsin.store.sql.periods.entries import has_period_in
 from tocsin.store.sql.periods.marks import delete_marks_and_pauses
 from tocsin.store.sql.periods.past_schedules import delete_past_schedules
@@ -300,3 +301,4 @@ def _purge_jobs(conn: Connection, ids: Sequence[str]) -> None:
         backfills.c.job_id,
     ):
         conn.execute(delete(column.table).where(column.in_(ids)))
+    delete_number_histories(conn, ids)

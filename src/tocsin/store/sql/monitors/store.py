@@ -11,6 +11,7 @@ from tocsin.domain.errors import StoreCorrupt
 from tocsin.domain.instant import DAY, MINUTE, Millis
 from tocsin.domain.monitors.model import Health, Monitor
 from tocsin.domain.monitors.state import MonitorState, MonitorUpdate, Outage, Report, Transition
+from tocsin.domain.numbers.history import Measurement
 from tocsin.domain.sources.deadlines import check_released_deadlines
 from tocsin.store.port.access import WrongNamespace
 from tocsin.store.port.monitors import (
@@ -76,6 +77,7 @@ from tocsin.store.sql.monitors.tables import (
     outages,
     watches,
 )
+from tocsin.store.sql.numbers.rows import record_measurements
 from tocsin.store.sql.sources.rows import SourceLookup
 
 # These statements are built once, because building them takes longer than running them.
@@ -217,6 +219,7 @@ class SqlMonitors(StoreBase, MonitorStore):
         results: list[MonitorWithState | StoreCorrupt | WrongNamespace | None] = []
         stored: list[tuple[str, Report]] = []
         queued: set[tuple[str, str]] = set()
+        measurements: list[Measurement] = []
         for monitor_id, report in reports:
             current = by_id.get(monitor_id)
             if report.namespace and (error := _check_sender(report.namespace, current)):
@@ -230,6 +233,8 @@ class SqlMonitors(StoreBase, MonitorStore):
             if isinstance(current, MonitorWithState):
                 step = ingest(current.monitor, current.state, report)
                 stored.append((monitor_id, step.report or report))
+                if step.measurement is not None:
+                    measurements.append(step.measurement)
                 if monitor_id in parents:
                     note_report(
                         tx, current.monitor, current.state, step.state, step.report or report
@@ -257,6 +262,8 @@ class SqlMonitors(StoreBase, MonitorStore):
                 conn.execute(UPDATE_STATE, {"key": key, "reports": total})
         if rows:
             self._statements.update_monitor_states(conn, rows)
+        if measurements:
+            record_measurements(conn, measurements)
         now = reports[-1][1].at if reports else 0
         record_transitions(tx, steps, now)
         store_twin_problems(conn, by_id.values(), now)

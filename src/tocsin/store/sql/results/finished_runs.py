@@ -27,6 +27,7 @@ from tocsin.store.sql.common.rows import decode_execution_counts, dump_json
 from tocsin.store.sql.common.transaction import DependencyWork, Transaction
 from tocsin.store.sql.dependencies.work import note_changed_runs
 from tocsin.store.sql.executions.success_gaps import shorten_gaps
+from tocsin.store.sql.numbers.rows import record_job_numbers
 from tocsin.store.sql.periods.since_windows import advance_windows
 from tocsin.store.sql.reliability.journal import append_results
 from tocsin.store.sql.results.extra_runs import flag_latest_periods_for_check
@@ -77,6 +78,7 @@ def record_outcomes(
     if lookups.parents or len(ended.results) < len(runs):
         note_changed_runs(tx, [run for run in runs if run.finished_at is not None], now)
     update_job_health(tx, ended, lookups, limits, now)
+    record_job_numbers(tx, runs)
     tx.alerts.ended += runs
 
 

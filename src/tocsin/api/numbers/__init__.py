@@ -1,0 +1,1 @@
+"""The numbers that jobs and monitors report."""

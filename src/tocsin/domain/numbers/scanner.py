@@ -1,0 +1,139 @@
+"""Finds numbers that a text gives as ``NAME=NUMBER`` or ``"NAME": NUMBER``. The last one counts."""
+
+import re
+from collections.abc import Sequence
+from functools import lru_cache
+from math import isfinite
+from typing import TypeAlias
+
+from msgspec import field
+
+from tocsin.domain.value import Value
+
+Reading: TypeAlias = int | float | str | None
+"""A number, or the text that stands in its place, or ``None`` if its name does not occur.
+
+The text is empty unless it begins like a number, because other output may be a secret.
+"""
+
+NAME = r"[A-Za-z][A-Za-z0-9_.-]{0,49}"
+
+CUT = "…".encode()
+"""Stands for omitted text. No name can follow it, and a number before it is ambiguous."""
+
+_IN_NAME = rb"[\w.\-\x80-\xff]"
+_CONTINUES_NAME = re.compile(_IN_NAME)
+_QUOTES = b"\"'"
+
+_VALUE = re.compile(
+    rb"""[ \t]{0,20}["']?([-+.\d][-+.,:/'_\deE]{0,39}[ \x80-\xff]{0,3}[\w%]{0,4})?"""
+)
+"""A number, and as much of the text after it as may change its meaning.
+
+Every beginning of a match matches too. A match that ends before its chunk does is thus final.
+"""
+
+_NUMBER = re.compile(rb"[-+]?(?:\d+(?:\.\d+)?|\.\d+)(?:[eE][-+]?\d+)?")
+_MAX_LENGTH = 32
+_AMBIGUOUS = re.compile(
+    rb"[-+.,:/'_]\d[-+.,:/'_\d]*"  # 1,204 or a date
+    rb"|[\w%\x80-\xff]+"  # 48M
+    rb"| (?:\d{3}|[KMG]|(?i:[kmgt]i?b))\b"  # 1 204 or 48 MB
+)
+_ANY_KEY = re.compile(rb"""(?<!%b)(%b)(?:=|["'] ?:)""" % (_IN_NAME, NAME.encode()))
+
+
+class Scan(Value, frozen=True, kw_only=True):
+    """What has been found so far in text that arrives in chunks."""
+
+    found: dict[str, Reading] = field(default_factory=dict)
+    """The readings if the text ends here. Names that have not occurred are omitted."""
+    offset: int = 0
+    """The position after the last byte that was scanned."""
+    partial: str = ""
+    """The end of the text, in hexadecimal, if a name or number may continue in the next chunk.
+
+    It holds at most four characters of the word after a number, so storing it reveals no secret.
+    """
+
+
+def read_numbers(names: Sequence[str], text: bytes) -> dict[str, Reading]:
+    """Read numbers from a whole text. Names that do not occur are omitted."""
+    return _find_last_values(names, text)[0]
+
+
+def scan_chunk(names: Sequence[str], before: Scan, data: bytes, offset: int | None = None) -> Scan:
+    """Scan a chunk that starts at ``offset``, by default after the last one.
+
+    Bytes that were scanned before are skipped, and nothing is matched across missing ones.
+    """
+    start = before.offset if offset is None else offset
+    if start + len(data) <= before.offset:
+        return before
+    new = CUT + data if start > before.offset else data[before.offset - start :]
+    text = bytes.fromhex(before.partial) + new
+    found, unfinished = _find_last_values(names, text)
+    keep = min(unfinished, _find_unfinished_key(names, text))
+    return Scan(
+        found=before.found | found,
+        offset=start + len(data),
+        partial=(_stand_in(text[max(0, keep - 1) : keep]) + text[keep:]).hex(),
+    )
+
+
+def find_all_numbers(text: bytes, limit: int) -> dict[str, int | float]:
+    """Return up to ``limit`` of the numbers in a text, whatever their names, for suggestions."""
+    names = dict.fromkeys(key[1].decode() for key in _ANY_KEY.finditer(text))
+    found = read_numbers(list(names)[-5 * limit :], text).items()
+    return dict([(name, value) for name, value in found if isinstance(value, int | float)][-limit:])
+
+
+def _find_last_values(names: Sequence[str], text: bytes) -> tuple[dict[str, Reading], int]:
+    """Return the readings, and where the first name begins whose value may continue."""
+    found, unfinished = {}, len(text)
+    for name in names:
+        if (key := _last_key_pattern(name).match(text)) and (
+            value := _VALUE.match(text, key.end())
+        ):
+            found[name] = _parse_value(value[1] or b"")
+            if value.end() == len(text):
+                unfinished = min(unfinished, key.start(1) - len(name))
+    return found, unfinished
+
+
+@lru_cache(maxsize=1_024)
+def _last_key_pattern(name: str) -> re.Pattern[bytes]:
+    # A greedy start makes the engine search from the end. It does that quickly only if a literal
+    # follows, so the character before the name is checked afterwards.
+    word = re.escape(name).encode()
+    plain, quoted = rb"(?<!%b%b)=" % (_IN_NAME, word), rb"""(?<=["']%b)["'] ?:""" % word
+    return re.compile(rb"(?s:.*)%b(%b|%b)" % (word, plain, quoted))
+
+
+def _parse_value(text: bytes) -> Reading:
+    if (number := _NUMBER.match(text)) is None:
+        return ""
+    if suffix := _AMBIGUOUS.match(text, number.end()):
+        return text[: suffix.end()].decode(errors="ignore").rstrip(",.")
+    digits = number[0]
+    if len(digits) > _MAX_LENGTH or not isfinite(value := float(digits)):
+        return digits.decode()
+    return int(value) if value.is_integer() and abs(value) <= 2**53 else value
+
+
+def _find_unfinished_key(names: Sequence[str], text: bytes) -> int:
+    """Return where the longest end of a text begins that may become a name with its separator."""
+    keys = [f"{name}{quote} ".encode() for name in names for quote in "\"'"]
+    longest = max(map(len, keys), default=0)
+    for start in range(max(0, len(text) - longest), len(text)):
+        end = text[start:]
+        if any(key.startswith(end) for key in keys):
+            return start
+    return len(text)
+
+
+def _stand_in(byte: bytes) -> bytes:
+    """Return a byte that has the same effect on a name after it, and reveals nothing."""
+    if _CONTINUES_NAME.match(byte):
+        return b"_"
+    return byte if byte in _QUOTES else b" "

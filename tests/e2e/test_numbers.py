@@ -1,0 +1,45 @@
+"""Choosing numbers in the editor, and seeing them on the page of a monitor or job."""
+
+from playwright.sync_api import Page, expect
+
+from tests.support.process import Receiver, Tocsin, wait_until
+
+
+def test_a_suggested_bound_fails_the_next_run_and_is_charted(page: Page, node: Tocsin) -> None:
+    def report(size: int) -> None:
+        body = {"status": "succeeded", "message": f"bytes={size} errors=0", "run": str(size)}
+        node.post("/monitors/backup/reports", body, expect=202)
+
+    node.post("/monitors", {"name": "backup"})
+    report(11_204_331)
+    page.goto("/monitors/backup/edit")
+    if not page.get_by_text("Numbers in the output").is_visible():
+        page.get_by_text("More options").click()
+    page.get_by_text("Numbers in the output").click()
+    expect(page.get_by_text("The last output has bytes=11204331, errors=0.")).to_be_visible()
+    for label, option in (("Bounds", "bytes>=6000000"), ("Warn if unusual", "bytes")):
+        page.get_by_role("combobox", name=label).click()
+        page.get_by_role("option", name=option, exact=True).click()
+        page.keyboard.press("Escape")
+    page.get_by_role("button", name="Save").click()
+    wait_until(lambda: node.get("/monitors/backup")["usual"] == ["bytes"], "it is saved")
+
+    report(11_300_000)
+    report(20)
+    page.goto("/monitors/backup")
+    chart = page.get_by_role("region", name="bytes")
+    expect(chart.get_by_role("img")).to_have_accessible_name(
+        "Recent runs: bytes from 20 to 11,300,000, latest 20"
+    )
+    expect(chart).to_contain_text("Dashed: at least 6,000,000.")
+
+
+def test_the_page_of_a_job_charts_its_duration(
+    page: Page, node: Tocsin, receiver: Receiver
+) -> None:
+    node.create([{"name": "load", "target": {"url": receiver.url("/")}, "usual": ["duration"]}])
+    node.post("/jobs/load/trigger", expect=202)
+    wait_until(lambda: node.get("/jobs/load/numbers")["items"][0]["points"], "it has run")
+    page.goto("/jobs/load")
+    chart = page.get_by_role("region", name="duration", exact=True)
+    expect(chart).to_contain_text("still learning what is usual")

@@ -1,0 +1,140 @@
+"""Numbers in output: what is read, what is refused, and that chunks make no difference."""
+
+import json
+import random
+import time
+
+import pytest
+from hypothesis import given
+from hypothesis import strategies as st
+
+from tocsin.domain.numbers.scanner import Scan, find_all_numbers, read_numbers, scan_chunk
+from tocsin.domain.numbers.wording import format_range
+
+NAMES = ["rows", "r", "db.rows"]
+
+
+def scan(chunks, names=NAMES):
+    found = Scan()
+    for chunk in chunks:
+        found = scan_chunk(names, found, chunk)
+    return found
+
+
+@pytest.mark.parametrize(
+    ("text", "reading"),
+    [
+        ("rows=12", 12),
+        ("done: rows=12, skipped=3.", 12),
+        ("rows=12,errors=0", 12),
+        ("Imported rows=12.", 12),
+        ("rows=      12\r\n", 12),  # As `wc` prints it on macOS.
+        ('rows="12"', 12),
+        ("rows=-.5 in 3s", -0.5),
+        ("rows=1.5e3", 1500),
+        ('{"rows":12,"x":1}', 12),
+        ('{"rows" : "12"}', 12),
+        ("{'rows': 12}", 12),
+        ("rows=1\nrows=12\nbad_rows=3", 12),
+        ("rows=12 2027-01-01", 12),
+        *((f"{prefix}rows=1", None) for prefix in ("bad_", "bad-", "x.", "--", "ar", "é")),
+        ('rows_bad=1 "bad rows": 1 ROWS=1 rows: 1', None),
+        *(
+            (f"rows={text} and more", text)
+            for text in ("1,204", "1.204.000", "1,5", "1 204", "1'204", "1_204", "1\u202f204")
+        ),
+        *((f"rows={text}\n", text) for text in ("48M", "48 MB", "4.8GiB", "48%", "0x1F", "1e999")),
+        ("rows=2027-01-01", "2027-01-01"),
+        ("rows=3/10", "3/10"),
+        *((f"rows=12\nrows={text}", "") for text in ("", "\n5", "null", "NaN", "hunter2", "-")),
+    ],
+)
+def test_a_number_is_read_or_refused_wherever_the_text_is_split(text, reading):
+    data = text.encode()
+    assert read_numbers(["rows"], data).get("rows") == reading
+    for at in range(len(data)):
+        assert scan([data[:at], data[at:]]).found.get("rows") == reading
+    assert scan(bytes([byte]) for byte in data).found.get("rows") == reading
+
+
+PIECES = [
+    *NAMES,
+    *"=:\"' \n,._-e1",
+    "rows=",
+    '"rows": ',
+    "r=",
+    "204",
+    " MB",
+    "é",
+    "x" * 60,
+    "9" * 45,
+]
+TEXTS = st.lists(st.sampled_from(PIECES).map(str.encode) | st.binary(max_size=2)).map(b"".join)
+
+
+@given(TEXTS, st.randoms(use_true_random=True))
+def test_chunks_and_repeated_chunks_give_the_readings_of_the_whole_text(text, rng):
+    found, end = Scan(), 0
+    while end < len(text):
+        start, end = max(0, end - rng.choice([0, 0, 3])), end + rng.choice([1, 2, 5, 40])
+        found = scan_chunk(NAMES, found, text[start:end], start)
+        assert len(found.partial) < 300
+    assert found.found == read_numbers(NAMES, text)
+
+
+@given(
+    st.dictionaries(
+        st.sampled_from([*NAMES, "bad_rows", "rows2"]),
+        st.integers(-(2**53), 2**53) | st.floats(allow_nan=False, allow_infinity=False),
+    ),
+    st.sampled_from([None, 2]),
+)
+def test_what_programs_print_is_read_back(numbers, indent):
+    wanted = {name: value for name, value in numbers.items() if name in NAMES}
+    pairs = " ".join(f"{name}={value}" for name, value in numbers.items())
+    for text in (json.dumps(numbers, indent=indent), repr(numbers), pairs):
+        assert read_numbers(NAMES, text.encode()) == wanted
+        assert find_all_numbers(text.encode(), 10) == numbers
+
+
+@pytest.mark.parametrize(("before", "after"), [(b"rows=12", b"34\n"), (b"bad", b"rows=5\n")])
+def test_nothing_is_read_across_missing_bytes(before, after):
+    found = scan_chunk(NAMES, scan([before]), after, len(before) + 1).found
+    assert not isinstance(found.get("rows"), int)
+
+
+def test_the_state_between_chunks_keeps_no_other_text():
+    for text in (b"password=hunter2", b"rows=hunter2", b"rows=1 hunter2"):
+        assert b"hunter" not in bytes.fromhex(scan([text]).partial)
+
+
+@pytest.mark.parametrize(
+    ("name", "low", "high", "text"),
+    [
+        ("bytes", 11_204_331, 11_900_000, "11 to 12 million"),
+        ("bytes", 11_204_331, 11_300_000, "about 11 million"),
+        ("bytes", 950_000, 1_240_000, "950,000 to 1.2 million"),
+        ("paid", 280, 340, "280 to 340"),
+        ("paid", 7, 7, "7"),
+        ("duration", 2_890.2, 3_130, "48m to 52m"),
+    ],
+)
+def test_a_range_is_written_briefly(name, low, high, text):
+    assert format_range(name, low, high) == text
+
+
+def log_lines():
+    rng = random.Random(0)
+    return "".join(f"12:00:01 INFO copied bytes of table t{rng.random()}\n" for _ in range(2_000))
+
+
+@pytest.mark.parametrize("text", [log_lines(), "bytes=1 " * 12_500, "xbytes=" * 15_000], ids=len)
+def test_five_numbers_are_read_from_100_kb_in_under_5_ms(text):
+    names, data = ["bytes", "rows", "tables", "errors", "seconds"], text.encode()[:100_000]
+
+    def measure():
+        began = time.process_time()
+        scan([data], names)
+        return time.process_time() - began
+
+    assert min(measure() for _ in range(5)) < 0.005
