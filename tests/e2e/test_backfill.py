@@ -66,8 +66,8 @@ def test_a_backfill_shows_its_periods_and_its_childrens_results(
         expect(panel).to_contain_text("FailedA later job did not succeed. This job: 7 of 7 runs")
         expect(panel.get_by_role("listitem")).to_contain_text(re.compile("billing.*7 failed"))
         expect(panel).to_contain_text("2024-12-21 03:00 to 2024-12-27 03:00")
-        children = page.get_by_role("region", name="Children", exact=True)
-        expect(children).to_contain_text("billing7 runs undone")
+        children = page.get_by_role("list", name="Graph")
+        expect(children).to_contain_text("billingLate7 undone")
         expect(page.get_by_role("button", name="Repair orders")).to_be_enabled()
 
         page.get_by_role("tab", name="History").click()
@@ -75,7 +75,10 @@ def test_a_backfill_shows_its_periods_and_its_childrens_results(
             [f"{day} Dec 2024" for day in range(27, 20, -1)]
         )
 
+        page.get_by_role("tab", name="Overview").click()
         panel.get_by_role("link", name="billing").click()
+        expect(page.locator("h1")).to_contain_text("billing")
+        page.get_by_role("tab", name="Periods").click()
         panel.get_by_role("button", name="Give up").click()
         submit(page, "Mark 7 runs as skipped")
         expect(page.get_by_role("gridcell", name=": Skipped.")).to_have_count(7)

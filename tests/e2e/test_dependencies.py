@@ -29,8 +29,8 @@ def test_from_the_editor_to_a_waiting_run_and_its_release(
         page.get_by_role("option", name=option, exact=True).click()
     page.get_by_label("Maximum wait").fill("4h")
     page.get_by_role("button", name="Save changes").click()
-    expect(page.get_by_role("region", name="Parents")).to_contain_text("vendor-feed")
-    expect(page.get_by_role("region", name="Children")).to_contain_text("mail")
+    expect(page.get_by_test_id("parents")).to_contain_text("vendor-feed")
+    expect(page.get_by_test_id("children")).to_contain_text("mail")
 
     once = {"schedule": {"at": rfc3339(now_ms())}}
     node.client.patch("/api/v1/jobs/report", json=once).raise_for_status()

@@ -216,7 +216,7 @@ def test_a_rate_limit_is_reported_and_reading_continues(
     expect(page.get_by_role("alert").first).to_contain_text(
         re.compile("more than 6 writes in .*; try again in")
     )
-    expect(page.locator("[data-status=active]").first).to_be_visible()
+    expect(page.locator("h1 [data-health]").first).to_be_visible()
     # Reading goes on.
     page.get_by_role("navigation", name="Pages").get_by_role("link", name="Jobs").click()
     expect(page.locator("[data-job=often]")).to_be_visible()

@@ -136,7 +136,7 @@ def test_the_backfill_of_a_yearly_job_opens_with_a_period(
     target = {"url": receiver.url("/ok?token=hidden")}
     job = node.post("/jobs", {"schedule": {"cron": "0 0 1 7 *"}, "target": target})
     page = visit().open(f"/jobs/{job['id']}")
-    expect(page.get_by_role("heading", level=1)).to_contain_text("/okActive")  # It has no name.
+    expect(page.get_by_role("heading", level=1)).to_contain_text("/okNew")  # It has no name.
     open_run(page, "For a range")
     expect(page.get_by_role("button", name="Start 1 run")).to_be_enabled()
     expect(page.get_by_role("dialog").get_by_role("alert")).to_have_count(0)

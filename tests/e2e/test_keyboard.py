@@ -152,12 +152,7 @@ def test_from_a_new_job_to_its_repair_by_keys_alone(
     for name in ("Run…", "Run now"):
         go(page, page.get_by_role("button", name=name, disabled=False))
         keys.press("Enter")
-    # What the chart shows is said too.
-    chart = page.get_by_role(
-        "img", name=re.compile("Recent executions: duration with retries from")
-    )
-    expect(chart).to_be_visible()
-    last = page.get_by_role("region", name="Recent executions")
+    last = page.get_by_role("region", name="Recent runs")
     expect(last).to_contain_text("HTTP 500")
     # Past the link to the whole history.
     go(page, last.locator("a[href*='/executions/']").first)
@@ -169,6 +164,10 @@ def test_from_a_new_job_to_its_repair_by_keys_alone(
         keys.press("Enter")
     expect(page.get_by_role("dialog")).to_contain_text("left work undone")
     expect(page.get_by_role("button", name="Done")).to_be_focused()
+    # With the repair, there are runs for a chart. What it shows is said too.
+    page.go_back()
+    chart = page.get_by_role("img", name=re.compile("Recent runs: duration with retries from"))
+    expect(chart).to_be_visible()
 
 
 def focus_problems(page: Page, *, stops: int = 40) -> list[str]:

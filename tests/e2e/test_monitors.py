@@ -84,13 +84,13 @@ def test_the_overview_shows_what_is_down_and_offers_actions(
 
     look.navigate("/jobs/breaks")
     expect(page.get_by_test_id("condition")).to_have_text(re.compile(r"^Fail(ed|ing since) "))
-    expect(page.locator("h1")).to_contain_text("Failing")
-    expect(page.locator("h1")).not_to_contain_text("Active")
+    expect(page.locator("h1")).to_contain_text("Down")
+    expect(page.locator("h1")).not_to_contain_text("Up")
 
 
 def test_what_came_with_a_report_is_shown_as_text(visit: VisitFactory, watched: None) -> None:
     page = visit().open("/monitors/fails")
-    runs = page.get_by_role("region", name="Runs")
+    runs = page.get_by_role("region", name="Recent runs")
     expect(runs.get_by_role("listitem")).to_have_count(2)
     runs.get_by_role("button", name="Show output").first.click()
     expect(runs.get_by_label("Output", exact=True)).to_have_text("<b>of tar</b>")
@@ -213,7 +213,7 @@ def test_each_snippet_reports_when_it_is_pasted(
             assert said == ["failed" if fails else "succeeded", "started"], f"{label}: {text}"
     # The page has seen it.
     expect(page.get_by_test_id("condition")).to_contain_text("Up since")
-    expect(page.get_by_role("region", name="Runs").get_by_role("listitem")).to_have_count(10)
+    expect(page.get_by_role("region", name="Recent runs").get_by_role("listitem")).to_have_count(10)
 
 
 def snippet_of(page: Page, label: str) -> str:
@@ -256,7 +256,7 @@ def test_a_run_is_cancelled_and_a_pause_before_it_is_shown(
         node.post(f"/monitors/stuck/{verb}", expect=200)
     node.client.get(f"{ping}/start").raise_for_status()
     page = visit().open("/monitors/stuck")
-    runs = page.get_by_role("region", name="Runs")
+    runs = page.get_by_role("region", name="Recent runs")
     expect(runs).to_contain_text("Paused by")
     page.get_by_role("button", name="Cancel run").click()
     page.get_by_role("button", name="Stop waiting").click()

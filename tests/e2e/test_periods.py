@@ -14,7 +14,7 @@ from tests.support.process import Tocsin, now_ms, rfc3339, wait_until
 from tests.support.service import Answer, Asked, Service, answering
 
 CHAIN = ("extract", "load", "report")
-MAIN_BUTTON = ".page-head button[data-variant=filled]"
+MAIN_BUTTON = "main button[data-variant=filled]"
 FIRST, SECOND = (f"{datetime.now(UTC) - timedelta(days=ago):%Y-%m-%d}" for ago in (3, 2))
 
 
@@ -60,7 +60,7 @@ def test_a_failed_chain_is_repaired_from_its_page(
     visit: VisitFactory, node: Tocsin, service: Service
 ) -> None:
     look = visit()
-    page = look.open("/jobs/extract")
+    page = look.open("/jobs/extract?tab=periods")
     expect(page.locator(MAIN_BUTTON)).to_have_text("Repair…")
     page.get_by_role("button", name="Repair extract").click()
     dialog = page.get_by_role("dialog")
@@ -113,7 +113,7 @@ def test_the_grid_is_used_by_keyboard_and_on_a_phone(
     visit: VisitFactory, node: Tocsin, service: Service
 ) -> None:
     look = visit()
-    page = look.open("/jobs/load")
+    page = look.open("/jobs/load?tab=periods")
     grid, details = page.get_by_role("grid"), page.get_by_role("region", name="Selected period")
     expect(grid.get_by_role("rowheader")).to_have_text(CHAIN)
     expect(details).to_contain_text(re.compile(f"Not done.*load.*{SECOND}"))
@@ -173,7 +173,7 @@ def test_a_repair_lists_what_needs_a_decision_and_a_viewer_cannot_start_it(
     expect(dialog.get_by_role("button", name="Repair 1 run")).to_be_enabled()
 
     key = node.post("/keys", {"name": "reader", "role": "viewer"})["key"]
-    page = visit(key=key).open("/jobs/extract")
+    page = visit(key=key).open("/jobs/extract?tab=periods")
     for name in ("Repair extract", "Run this period", "Mark this period"):
         guard = page.locator("[data-tip='Requires the operator role']")
         expect(guard.get_by_role("button", name=name)).to_be_disabled()
@@ -196,10 +196,14 @@ def test_an_incident_leads_with_the_failed_parent_which_needs_a_check_after_an_e
         expect(page.locator(".cause").first).to_contain_text("HTTP 500")
         expect(page.get_by_role("button", name="Repair extract")).to_be_enabled()
 
-        run_now(look.navigate("/jobs/extract"))
+        run_now(look.navigate("/jobs/extract?tab=periods"))
         expect(page.get_by_role("gridcell", name=re.compile("On demand.*Done"))).to_be_visible()
-        expect(page.get_by_role("region", name="Current problem")).to_have_count(0)
-        expect(page.get_by_role("gridcell", name=re.compile("^load.*blocked"))).to_be_visible()
+        problem = page.get_by_role("region", name="Current problem")
+        expect(problem).not_to_contain_text("Failed ")
+        expect(page.locator("h1")).not_to_contain_text("Down")
+        expect(
+            page.get_by_role("gridcell", name=re.compile("^load.*: Waiting.*blocked"))
+        ).to_be_visible()
 
         look.navigate("/incidents/1")
         page.get_by_role("button", name="Repair load").click()

@@ -131,7 +131,7 @@ def test_a_day_is_billed_once_whatever_extra_runs_fail(look, node, failures, don
     finish_repair(page, 1)
     assert (done["bill"], listed(node, "bill")) == (NIGHTS[2:], [])
 
-    selected = look.open("/jobs/bill").get_by_role("region", name="Selected period")
+    selected = look.open("/jobs/bill?tab=periods").get_by_role("region", name="Selected period")
     expect(selected).to_contain_text("A run succeeded")
     expect(page.get_by_role("button", name="Repair")).to_have_count(0)
 

@@ -15,7 +15,14 @@ from tocsin.api.access import (
     sso,
     user_sessions,
 )
-from tocsin.api.alerts import attention, channels, incidents, pause_notes, quick_silences
+from tocsin.api.alerts import (
+    attention,
+    channels,
+    incidents,
+    pause_notes,
+    quick_silences,
+    recipients,
+)
 from tocsin.api.alerts import rules_silences_boards as alert_settings
 from tocsin.api.auth.default_key import DefaultKeyMiddleware
 from tocsin.api.auth.rate_limit_middleware import RateLimitMiddleware
@@ -41,7 +48,7 @@ from tocsin.api.monitors import routes as monitors
 from tocsin.api.monitors.healthchecks_auth import HealthchecksAuthMiddleware
 from tocsin.api.monitors.ping_urls import PingMiddleware
 from tocsin.api.numbers import routes as numbers
-from tocsin.api.periods import marks, undone
+from tocsin.api.periods import chains, marks, undone
 from tocsin.api.periods import routes as periods
 from tocsin.api.pools import routes as pools
 from tocsin.api.reliability import routes as reliability
@@ -92,6 +99,7 @@ RESOURCES = {
     calendars: "schedules",
     periods: "executions",
     marks: "executions",
+    chains: "jobs",
     undone: "executions",
     backfills: "executions",
     executions: "executions",
@@ -114,6 +122,7 @@ RESOURCES = {
     incidents: "alerts",
     quick_silences: "alerts",
     pause_notes: "alerts",
+    recipients: "alerts",
     channels: "alerts",
     alert_settings: "alerts",
     owners: "alerts",

@@ -21,6 +21,7 @@ from tocsin.services.alerts.incident_retries import IncidentRetryService
 from tocsin.services.alerts.incident_timeline import IncidentTimelineService
 from tocsin.services.alerts.incidents import IncidentService
 from tocsin.services.alerts.quick_silences import QuickSilenceService
+from tocsin.services.alerts.recipients import RecipientService
 from tocsin.services.alerts.stats import AlertStatsService
 from tocsin.services.alerts.unproven_monitors import UnprovenMonitorService
 from tocsin.services.backfills.service import BackfillService
@@ -39,6 +40,7 @@ from tocsin.services.monitors.ping_urls import PingKeyLookup, PingService
 from tocsin.services.monitors.report_batching import ReportIngester
 from tocsin.services.monitors.self_registration import RegistrationService
 from tocsin.services.numbers.service import NumberService
+from tocsin.services.periods.chains import ChainService
 from tocsin.services.periods.marks import MarkService
 from tocsin.services.periods.service import PeriodService
 from tocsin.services.reliability.service import ReliabilityService
@@ -103,6 +105,8 @@ class Services(ResourceServices):
     pings: PingService
     quick_silences: QuickSilenceService
     active_silences: ActiveSilenceService
+    recipients: RecipientService
+    chains: ChainService
     reliability: ReliabilityService
     restores: RestoreService
     alert_stats: AlertStatsService
@@ -277,6 +281,8 @@ def make_services(
         numbers=NumberService(store=store, now=now),
         quick_silences=QuickSilenceService(store=store, now=now, new_id=new_id),
         active_silences=ActiveSilenceService(store=store, now=now),
+        recipients=RecipientService(store=store, now=now),
+        chains=ChainService(store=store, now=now),
         reliability=ReliabilityService(store=store, now=now, jobs=jobs, monitors=monitors),
         restores=RestoreService(store=store, now=now, new_id=new_id),
         draft=factory.draft,

@@ -39,6 +39,18 @@ async def test_the_timeline_shows_only_the_pauses_of_visible_jobs(site, editor):
     assert [band["job_name"] for band in bands] == ["mine"]
 
 
+async def test_a_chain_neither_lists_nor_counts_hidden_jobs(site, editor, monkeypatch):
+    monkeypatch.setattr("tocsin.domain.periods.chain_graph.MAX_SHOWN", 2)
+    await site.api.create(name="mine", **MINE)
+    for name, fields in (("hidden", {}), ("first", MINE), ("second", MINE)):
+        await site.api.create(name=name, schedule=None, after=["mine"], **fields)
+    seen, whole = [(await who.get(f"{JOBS}/mine/chain")).json() for who in (editor, site.admin)]
+    assert [member["name"] for member in seen["members"]] == ["mine", "first"]
+    assert (seen["omitted"], whole["omitted"]) == (1, 2)
+    for route in ("chain", "recipients"):
+        assert (await editor.get(f"{JOBS}/hidden/{route}")).status_code == 404
+
+
 async def test_only_the_visible_parents_of_a_job_are_described(site, editor):
     await site.api.create(name="mine", **MINE)
     await site.api.create(name="hidden", schedule={"cron": "7 7 7 7 *"})

@@ -70,19 +70,13 @@ function IncidentCondition({ incident }: { incident: IncidentOut }) {
 }
 
 /** The Repair and Acknowledge buttons of an open incident. */
-export function IncidentActions({
-  incident,
-  withRepair = true,
-}: {
-  incident: IncidentOut;
-  withRepair?: boolean;
-}) {
+function IncidentActions({ incident }: { incident: IncidentOut }) {
   const { refusal } = useSession();
   const { acknowledge } = useIncident(incident);
   const jobs = jobsToRepair(incident);
   return (
     <div className="entry-actions">
-      {withRepair && jobs.length > 0 && (
+      {jobs.length > 0 && (
         <WorkButton action="repair" jobs={jobs} of={describeSelection(jobs, "job")} />
       )}
       {incident.acknowledged_at ? (

@@ -12,7 +12,7 @@ export function jobQuery(ref: string) {
 }
 
 async function fetchJob(ref: string, signal?: AbortSignal): Promise<Job> {
-  const params = { path: { ref } };
+  const params = { path: { ref }, query: { include: "health" as const } };
   return readJob(
     await unwrap(api.GET("/api/v1/jobs/{ref}", { ...FOR_DEFINITIONS, params, signal })),
   );

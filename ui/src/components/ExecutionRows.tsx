@@ -282,7 +282,8 @@ function PhoneCells({ execution, withJob }: RowProps) {
           </a>
         )}
         <span className="dim cut small" style={{ display: "block" }}>
-          {withJob && <ClockTime at={periodOf(execution)} />} <Details execution={execution} />
+          {withJob && <ClockTime at={periodOf(execution)} />}{" "}
+          <ExecutionDetails execution={execution} />
         </span>
       </div>
       <div className="right" role="cell">
@@ -338,14 +339,14 @@ function Cells({ execution, withJob }: RowProps) {
           [formatParams(execution), execution.error].filter(Boolean).join("\n") || undefined
         }
       >
-        <Details execution={execution} />
+        <ExecutionDetails execution={execution} />
       </span>
     </>
   );
 }
 
 /** A run's parameters and result. If it is for a past period, also when it was requested. */
-function Details({ execution }: { execution: ExecutionOut }) {
+export function ExecutionDetails({ execution }: { execution: ExecutionOut }) {
   const params = formatParams(execution);
   const result = detailsText(execution);
   return (

@@ -4,6 +4,16 @@ import { queryKeys } from "../api/queries";
 import type { JobOut } from "../api/schema";
 import { serverTime } from "../lib/clock";
 import { DAY, HOUR } from "../lib/time";
+import { PERIODS, POLL_INTERVAL_MS } from "../periods/queries";
+
+export function chainQuery(kind: "job" | "monitor", ref: string) {
+  return queryOptions({
+    queryKey: [PERIODS, "chain", ref],
+    queryFn: ({ signal }) =>
+      unwrap(api.GET(`/api/v1/${kind}s/{ref}/chain`, { params: { path: { ref } }, signal })),
+    refetchInterval: POLL_INTERVAL_MS,
+  });
+}
 
 export function dependenciesQuery({ id, version }: Pick<JobOut, "id" | "version">) {
   return queryOptions({

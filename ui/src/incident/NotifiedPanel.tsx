@@ -9,15 +9,14 @@ import type { DeliveryOut, IncidentOut } from "../api/schema";
 import { ErrorNote } from "../components/ErrorNote";
 import { Panel, SkeletonLines } from "../components/Panel";
 import { ClockTime } from "../components/Time";
+import { explainNoNotification, lastOfEachChannel } from "./notified";
 
 /** The last delivery to each channel, or why there was none. */
 export function NotifiedPanel({ incident }: { incident: IncidentOut }) {
   const deliveries = useQuery(incidentDeliveriesQuery(String(incident.number)));
   const [all, setAll] = useState(false);
   const items = deliveries.data?.items ?? [];
-  const last = items.filter(
-    (delivery) => delivery === items.find(({ channel }) => channel === delivery.channel),
-  );
+  const last = lastOfEachChannel(items);
   return (
     <Panel title="Notifications" flush>
       {deliveries.error && !deliveries.data ? (
@@ -48,21 +47,6 @@ export function NotifiedPanel({ incident }: { incident: IncidentOut }) {
       )}
     </Panel>
   );
-}
-
-function explainNoNotification(incident: IncidentOut, attempted: boolean): string {
-  const open = incident.closed_at === null;
-  if (attempted) return "Every delivery failed.";
-  if (incident.muted) return "The alert rule or monitor is set to notify no channel.";
-  if (incident.suppressed) {
-    return open
-      ? "Alerts are silenced. Anything still down when the silence ends raises an alert."
-      : "Alerts were silenced.";
-  }
-  if (incident.channels.length === 0) return `No channel ${open ? "is" : "was"} enabled.`;
-  return open
-    ? `The notification to ${incident.channels.join(", ")} is waiting to be sent.`
-    : "The incident closed before a notification was sent.";
 }
 
 function DeliveryRow({ delivery }: { delivery: DeliveryOut }) {

@@ -63,88 +63,84 @@ export function JobBackfill({ job }: { job: Named }) {
     items.find(isRunning) ??
     items.find(isOpen) ??
     items.find((ended) => serverTime.now() - Date.parse(ended.finished_at ?? "") < DAY);
-  const grid = useQuery(periodGridQuery(job.id)).data;
+  const grid = useQuery({ ...periodGridQuery(job.id), enabled: backfill !== undefined }).data;
   if (!backfill || (grid && isRepairedSince(backfill, grid))) return null;
   const { failures, children, next_period: next, timezone } = backfill;
   const running = backfill.state === "running";
   const period = (instant: string) => formatPeriod(instant, timezone);
   const overall = overallState(backfill);
   return (
-    <div style={{ marginBottom: 14 }}>
-      <Panel
-        title={backfill.repair ? "Repair" : "Backfill of past dates"}
-        aside={
-          running ? (
-            <div className="actions">
-              {backfill.restored && <ChangeButton backfill={backfill} change="resume" />}
-              <ChangeButton backfill={backfill} change="cancel" />
-            </div>
-          ) : (
-            isOpen(backfill) && <GiveUp job={job} backfill={backfill} />
-          )
-        }
-      >
-        <div className="grid" style={{ gap: 8 }}>
-          <div className="backfill-status">
-            <BackfillSummary
-              progress={{ ...backfill, state: overall }}
-              note={overall === backfill.state ? undefined : CHILD_NOTES[overall]}
-            />
-            {next && backfill.execution_id && (
-              <Link className="link" to={`/executions/${backfill.execution_id}`}>
-                Now at {period(next)}
-              </Link>
-            )}
-            {backfill.waiting_for && <span>Waiting for {backfill.waiting_for}</span>}
-            {next && !running && <span>Stopped at {period(next)}</span>}
+    <Panel
+      title={backfill.repair ? "Repair" : "Backfill of past dates"}
+      aside={
+        running ? (
+          <div className="actions">
+            {backfill.restored && <ChangeButton backfill={backfill} change="resume" />}
+            <ChangeButton backfill={backfill} change="cancel" />
           </div>
-          <BackfillBar parts={[backfill, ...children]} />
-          {failures.length > 0 && (
-            <ul className="backfill-failures" aria-label="Failed runs">
-              {failures.slice(0, MAX_FAILURES_SHOWN).map((failure) => (
-                <li key={failure.fire_time} className="wrap">
-                  <Link className="link num" to={`/executions/${failure.execution_id}`}>
-                    {period(failure.fire_time)}
-                  </Link>{" "}
-                  <span style={{ display: "inline-block" }}>{failure.error}</span>
+        ) : (
+          isOpen(backfill) && <GiveUp job={job} backfill={backfill} />
+        )
+      }
+    >
+      <div className="grid" style={{ gap: 8 }}>
+        <div className="backfill-status">
+          <BackfillSummary
+            progress={{ ...backfill, state: overall }}
+            note={overall === backfill.state ? undefined : CHILD_NOTES[overall]}
+          />
+          {next && backfill.execution_id && (
+            <Link className="link" to={`/executions/${backfill.execution_id}`}>
+              Now at {period(next)}
+            </Link>
+          )}
+          {backfill.waiting_for && <span>Waiting for {backfill.waiting_for}</span>}
+          {next && !running && <span>Stopped at {period(next)}</span>}
+        </div>
+        <BackfillBar parts={[backfill, ...children]} />
+        {failures.length > 0 && (
+          <ul className="backfill-failures" aria-label="Failed runs">
+            {failures.slice(0, MAX_FAILURES_SHOWN).map((failure) => (
+              <li key={failure.fire_time} className="wrap">
+                <Link className="link num" to={`/executions/${failure.execution_id}`}>
+                  {period(failure.fire_time)}
+                </Link>{" "}
+                <span style={{ display: "inline-block" }}>{failure.error}</span>
+              </li>
+            ))}
+            {failures.length > MAX_FAILURES_SHOWN && (
+              <li className="dim">and {failures.length - MAX_FAILURES_SHOWN} more</li>
+            )}
+          </ul>
+        )}
+        {children.length > 0 && (
+          <ul className="backfill-children" aria-label="Children's backfills">
+            {children
+              .toSorted(failedFirst)
+              .slice(0, MAX_CHILDREN_SHOWN)
+              .map((child) => (
+                <li key={child.job_id}>
+                  <Link
+                    className="link wrap"
+                    to={parentPage({ kind: "job", name: child.job_name })}
+                  >
+                    {child.job_name}
+                  </Link>
+                  <BackfillSummary progress={child} />
                 </li>
               ))}
-              {failures.length > MAX_FAILURES_SHOWN && (
-                <li className="dim">and {failures.length - MAX_FAILURES_SHOWN} more</li>
-              )}
-            </ul>
-          )}
-          {children.length > 0 && (
-            <ul className="backfill-children" aria-label="Children's backfills">
-              {children
-                .toSorted(failedFirst)
-                .slice(0, MAX_CHILDREN_SHOWN)
-                .map((child) => (
-                  <li key={child.job_id}>
-                    <Link
-                      className="link wrap"
-                      to={parentPage({ kind: "job", name: child.job_name })}
-                    >
-                      {child.job_name}
-                    </Link>
-                    <BackfillSummary progress={child} />
-                  </li>
-                ))}
-              {children.length > MAX_CHILDREN_SHOWN && (
-                <li className="dim">
-                  and {count(children.length - MAX_CHILDREN_SHOWN, "more job")}
-                </li>
-              )}
-            </ul>
-          )}
-          <div className="dim small wrap">
-            {period(backfill.first)}
-            {backfill.last !== backfill.first && ` to ${period(backfill.last)}`}, {timezone}.
-            Started <RelTime at={backfill.created_at} /> by {backfill.created_by}.
-          </div>
+            {children.length > MAX_CHILDREN_SHOWN && (
+              <li className="dim">and {count(children.length - MAX_CHILDREN_SHOWN, "more job")}</li>
+            )}
+          </ul>
+        )}
+        <div className="dim small wrap">
+          {period(backfill.first)}
+          {backfill.last !== backfill.first && ` to ${period(backfill.last)}`}, {timezone}. Started{" "}
+          <RelTime at={backfill.created_at} /> by {backfill.created_by}.
         </div>
-      </Panel>
-    </div>
+      </div>
+    </Panel>
   );
 }
 

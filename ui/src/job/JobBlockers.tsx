@@ -1,24 +1,16 @@
 import { Button } from "@mantine/core";
-import { IconAlertTriangle, IconClockPause, IconPlayerSkipForward } from "@tabler/icons-react";
+import { IconClockPause, IconPlayerSkipForward } from "@tabler/icons-react";
 import type { JobOut } from "../api/schema";
 import { useSession } from "../api/session";
 import { ClockTime, RelTime } from "../components/Time";
 import { useJobActions } from "../components/useJobActions";
 
-/** Banners for what keeps a job from running: a missing runner, a timed pause or a skipped run. */
+/** Banners for what keeps a job from running: a timed pause or a skipped run. */
 export function JobBlockers({ job }: { job: JobOut }) {
   const { refusal } = useSession();
   const { run } = useJobActions();
   return (
     <>
-      {job.warning && (
-        <div className="note silence-note trouble" data-testid="job-warning">
-          <IconAlertTriangle size={17} className="tone-warn" aria-hidden="true" />
-          <div className="grow wrap">
-            <strong>Check the runner:</strong> {job.warning}
-          </div>
-        </div>
-      )}
       {job.paused_until && (
         <div className="note silence-note trouble" data-testid="paused-until">
           <IconClockPause size={17} className="tone-warn" aria-hidden="true" />

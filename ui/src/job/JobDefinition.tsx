@@ -16,9 +16,10 @@ import { trackQuery } from "../periods/queries";
 import { poolPage } from "../pools/query";
 import { kindOf, TARGETS } from "../targets";
 import { KEYWORDS } from "../targets/KeywordFields";
+import { NextRuns } from "./NextRuns";
 import { TriggerUrl } from "./TriggerUrl";
 
-/** The Definition tab: the job as JSON, YAML, curl or Python, and a summary of its settings. */
+/** The Definition tab: the job as JSON, YAML, curl or Python, its settings and its next runs. */
 export function JobDefinition({ job }: { job: Job }) {
   const connection = useConnection();
   const kind = TARGETS[kindOf(job.target)];
@@ -38,19 +39,22 @@ export function JobDefinition({ job }: { job: Job }) {
           : asPython(job.definition, connection);
   return (
     <div className="grid cols-main">
-      <Panel
-        title="Definition"
-        aside={
-          <Segments
-            data={["JSON", "YAML", "curl", "Python"]}
-            value={format}
-            onChange={setFormat}
-            label="Format"
-          />
-        }
-      >
-        <Code text={text} label={`Definition as ${format}`} maxHeight={640} />
-      </Panel>
+      <div className="grid">
+        <Panel
+          title="Definition"
+          aside={
+            <Segments
+              data={["JSON", "YAML", "curl", "Python"]}
+              value={format}
+              onChange={setFormat}
+              label="Format"
+            />
+          }
+        >
+          <Code text={text} label={`Definition as ${format}`} maxHeight={640} />
+        </Panel>
+        {!(job.inherited_schedule ?? job.schedule).on_demand && <NextRuns job={job} />}
+      </div>
       <div className="grid" style={{ alignContent: "start" }}>
         <Panel title="Summary">
           <dl className="facts">
@@ -164,7 +168,7 @@ export function JobDefinition({ job }: { job: Job }) {
               </>
             )}
             <Tracking job={job} />
-            <dt>Misfires</dt>
+            <dt>Missed times</dt>
             <dd>
               {POLICY_HELP.misfire[job.misfire.policy]}{" "}
               <span className="dim mono">{job.misfire.policy}</span>

@@ -12,18 +12,17 @@ import {
   IconPlayerSkipForward,
   IconTool,
   IconTrash,
-  IconX,
 } from "@tabler/icons-react";
-import { useQuery } from "@tanstack/react-query";
 import { Link, useNavigate } from "react-router";
-import { Links } from "../alerts/Links";
 import { SilenceMenu } from "../alerts/SilenceMenu";
 import { useConnection, useSession } from "../api/session";
 import { askForPauseEnd } from "../components/askForPauseEnd";
 import { Guarded } from "../components/Guarded";
+import { HealthBadge } from "../components/HealthBadge";
 import { LinkButton } from "../components/LinkButton";
-import { StatusBadge } from "../components/State";
+import { StateBadge, StatusBadge } from "../components/State";
 import { usePageShortcuts } from "../components/shortcuts";
+import { ClockTime, RelTime } from "../components/Time";
 import { useJobActions } from "../components/useJobActions";
 import { canTrigger } from "../jobs/query";
 import { jobTitle } from "../jobs/title";
@@ -31,14 +30,16 @@ import { copyText } from "../lib/copy";
 import type { Job } from "../lib/definition";
 import { asCurl, asPython, asYaml } from "../lib/export";
 import { useZone } from "../lib/prefs";
+import { Fact, SubjectHeader } from "../subject/SubjectHeader";
+import { kindOf, TARGETS } from "../targets";
 import { refusalToDefine } from "../targets/permissions";
 import { openWorkDialog } from "../work/dialog";
-import { choicesQuery } from "../work/requests";
 import { WorkButton } from "../work/WorkButton";
 import { useDeclaration } from "./useDeclaration";
+import type { JobProblem } from "./useJobProblem";
 
 /** The header of a job's page, with its name, status and actions. */
-export function JobHeader({ job }: { job: Job }) {
+export function JobHeader({ job, problem }: { job: Job; problem: JobProblem | null }) {
   const navigate = useNavigate();
   const { refusal } = useSession();
   const connection = useConnection();
@@ -51,12 +52,6 @@ export function JobHeader({ job }: { job: Job }) {
   const pausable = paused || job.status === "active";
   const triggerable = canTrigger(job);
   const subject = { kind: "job", id: job.id, name: job.name } as const;
-  // A repair omits paused jobs.
-  const mayRepair = triggerable && !paused;
-  const { data: choices } = useQuery({ ...choicesQuery(job.id), enabled: mayRepair });
-  const repairable =
-    mayRepair &&
-    (job.failing_since !== null || Boolean(choices?.some((choice) => choice.preselected)));
   const path = `/jobs/${encodeURIComponent(job.name)}`;
   const toggleAction = paused ? "resume" : "pause";
   const toggle = () => pausable && confirmAndRun(toggleAction, [job]);
@@ -81,168 +76,183 @@ export function JobHeader({ job }: { job: Job }) {
   };
 
   return (
-    <div className="page-head">
-      <div className="grow" style={{ minWidth: 240 }}>
-        <h1 style={{ display: "flex", gap: "4px 10px", alignItems: "center", flexWrap: "wrap" }}>
-          {jobTitle(job)}
-          <span style={{ fontSize: "0.8125rem" }}>
-            {job.status === "active" && job.failing_since ? (
-              <span className="state tone-bad" data-status="failing">
-                <IconX size={14} stroke={2.25} aria-hidden="true" />
-                Failing
-              </span>
-            ) : (
-              <StatusBadge status={job.status} />
-            )}
-          </span>
-          {job.tags.map((tag) => (
-            <Link key={tag} className="tag" to={`/jobs?tag=${encodeURIComponent(tag)}`}>
-              {tag}
-            </Link>
-          ))}
-        </h1>
-        <div className="dim">{job.description || job.schedule.description}</div>
-        {job.managed_by && job.status !== "retired" && (
-          <div className="dim">
-            Defined in the file of the runner <Link to="/runners">{job.managed_by}</Link>
-          </div>
+    <SubjectHeader
+      kind="job"
+      subject={job}
+      title={jobTitle(job)}
+      badge={<JobBadge job={job} waiting={problem?.onlyWaits ?? false} />}
+      about={[
+        job.description,
+        job.schedule.description,
+        TARGETS[kindOf(job.target)].summary(job.target),
+      ]}
+      facts={<JobFacts job={job} />}
+    >
+      <WorkButton action="run" job={job} primary={!problem} disabled={!triggerable} />
+      <Guarded reason={refusal(toggleAction)}>
+        {(disabled) => (
+          <Button
+            variant="default"
+            leftSection={
+              paused ? (
+                <IconPlayerPlay size={15} aria-hidden="true" />
+              ) : (
+                <IconPlayerPause size={15} aria-hidden="true" />
+              )
+            }
+            disabled={disabled || !pausable}
+            onClick={toggle}
+          >
+            {paused ? "Resume" : "Pause"}
+          </Button>
         )}
-        {(job.links || job.owner) && (
-          <div className="subject-links">
-            <Links links={job.links ?? []} />
-            {job.owner && <span className="dim wrap">Owner: {job.owner}</span>}
-          </div>
+      </Guarded>
+      <SilenceMenu
+        target={{ kind: "job", id: job.id }}
+        subjects={[{ kind: "job", name: job.name }]}
+      />
+      <Guarded reason={editRefusal}>
+        {(disabled) => (
+          <LinkButton
+            variant="default"
+            leftSection={<IconPencil size={15} aria-hidden="true" />}
+            disabled={disabled}
+            to={`${path}/edit`}
+          >
+            Edit
+          </LinkButton>
         )}
-      </div>
-      <div className="actions">
-        {repairable && <WorkButton action="repair" jobs={[job]} of={job.name} primary />}
-        <WorkButton action="run" job={job} primary={!repairable} disabled={!triggerable} />
-        <Guarded reason={refusal(toggleAction)}>
-          {(disabled) => (
-            <Button
-              variant="default"
-              leftSection={
-                paused ? (
-                  <IconPlayerPlay size={15} aria-hidden="true" />
-                ) : (
-                  <IconPlayerPause size={15} aria-hidden="true" />
-                )
-              }
-              disabled={disabled || !pausable}
-              onClick={toggle}
+      </Guarded>
+      <Menu position="bottom-end" width={200}>
+        <Menu.Target>
+          <Button variant="default" px={8} aria-label="More">
+            <IconDots size={16} aria-hidden="true" />
+          </Button>
+        </Menu.Target>
+        <Menu.Dropdown>
+          {refusal("trigger") === null && (
+            <Menu.Item
+              leftSection={<IconChecklist size={15} aria-hidden="true" />}
+              disabled={!triggerable}
+              onClick={() => openWorkDialog({ action: "mark", subjects: [subject] })}
             >
-              {paused ? "Resume" : "Pause"}
-            </Button>
+              Mark…
+            </Menu.Item>
           )}
-        </Guarded>
-        <SilenceMenu
-          target={{ kind: "job", id: job.id }}
-          subjects={[{ kind: "job", name: job.name }]}
-        />
-        <Guarded reason={editRefusal}>
-          {(disabled) => (
-            <LinkButton
-              variant="default"
-              leftSection={<IconPencil size={15} aria-hidden="true" />}
-              disabled={disabled}
-              to={`${path}/edit`}
+          {refusal("retry") === null && !problem?.repairable && (
+            <Menu.Item
+              leftSection={<IconTool size={15} aria-hidden="true" />}
+              disabled={!triggerable}
+              onClick={() => openWorkDialog({ action: "repair", jobs: [job] })}
             >
-              Edit
-            </LinkButton>
+              Repair…
+            </Menu.Item>
           )}
-        </Guarded>
-        <Menu position="bottom-end" width={200}>
-          <Menu.Target>
-            <Button variant="default" px={8} aria-label="More">
-              <IconDots size={16} aria-hidden="true" />
-            </Button>
-          </Menu.Target>
-          <Menu.Dropdown>
-            {refusal("trigger") === null && (
+          {refusal("pause") === null && (
+            <>
               <Menu.Item
-                leftSection={<IconChecklist size={15} aria-hidden="true" />}
-                disabled={!triggerable}
-                onClick={() => openWorkDialog({ action: "mark", subjects: [subject] })}
+                leftSection={<IconClockPause size={15} aria-hidden="true" />}
+                disabled={!pausable}
+                onClick={() => askForPauseEnd(zone, (until) => void pause([job], until))}
               >
-                Mark…
+                Pause until…
               </Menu.Item>
-            )}
-            {refusal("retry") === null && !repairable && (
               <Menu.Item
-                leftSection={<IconTool size={15} aria-hidden="true" />}
-                disabled={!triggerable}
-                onClick={() => openWorkDialog({ action: "repair", jobs: [job] })}
+                leftSection={<IconPlayerSkipForward size={15} aria-hidden="true" />}
+                disabled={!job.next_fire_at || Boolean(job.skipped_fire_at)}
+                onClick={() => confirmAndRun("skip", [job])}
               >
-                Repair…
+                Skip next run
               </Menu.Item>
-            )}
-            {refusal("pause") === null && (
-              <>
-                <Menu.Item
-                  leftSection={<IconClockPause size={15} aria-hidden="true" />}
-                  disabled={!pausable}
-                  onClick={() => askForPauseEnd(zone, (until) => void pause([job], until))}
-                >
-                  Pause until…
-                </Menu.Item>
-                <Menu.Item
-                  leftSection={<IconPlayerSkipForward size={15} aria-hidden="true" />}
-                  disabled={!job.next_fire_at || Boolean(job.skipped_fire_at)}
-                  onClick={() => confirmAndRun("skip", [job])}
-                >
-                  Skip next run
-                </Menu.Item>
-                <Menu.Divider />
-              </>
-            )}
-            <Menu.Label>Copy as</Menu.Label>
-            <Menu.Item
-              leftSection={<IconCopy size={15} aria-hidden="true" />}
-              onClick={() => void copy("curl", asCurl(job.definition, connection))}
-            >
-              curl
-            </Menu.Item>
-            <Menu.Item
-              leftSection={<IconCopy size={15} aria-hidden="true" />}
-              onClick={() => void copy("YAML", asYaml(job.definition))}
-            >
-              YAML
-            </Menu.Item>
-            <Menu.Item
-              leftSection={<IconCopy size={15} aria-hidden="true" />}
-              onClick={() => void copy("Python", asPython(job.definition, connection))}
-            >
-              Python
-            </Menu.Item>
-            {defineRefusal === null && (
-              <>
-                <Menu.Divider />
-                <Menu.Item
-                  component={Link}
-                  to={`/jobs/new?from=${encodeURIComponent(job.name)}`}
-                  leftSection={<IconCopy size={15} aria-hidden="true" />}
-                >
-                  Duplicate
-                </Menu.Item>
-                <Menu.Item
-                  component={Link}
-                  to={`/jobs/new?after=${encodeURIComponent(job.name)}`}
-                  leftSection={<IconCornerDownRight size={15} aria-hidden="true" />}
-                >
-                  Run a job after this…
-                </Menu.Item>
-                <Menu.Item
-                  c="var(--bad)"
-                  leftSection={<IconTrash size={15} aria-hidden="true" />}
-                  onClick={() => confirmAndRun("remove", [job])}
-                >
-                  Delete
-                </Menu.Item>
-              </>
-            )}
-          </Menu.Dropdown>
-        </Menu>
-      </div>
-    </div>
+              <Menu.Divider />
+            </>
+          )}
+          <Menu.Label>Copy as</Menu.Label>
+          <Menu.Item
+            leftSection={<IconCopy size={15} aria-hidden="true" />}
+            onClick={() => void copy("curl", asCurl(job.definition, connection))}
+          >
+            curl
+          </Menu.Item>
+          <Menu.Item
+            leftSection={<IconCopy size={15} aria-hidden="true" />}
+            onClick={() => void copy("YAML", asYaml(job.definition))}
+          >
+            YAML
+          </Menu.Item>
+          <Menu.Item
+            leftSection={<IconCopy size={15} aria-hidden="true" />}
+            onClick={() => void copy("Python", asPython(job.definition, connection))}
+          >
+            Python
+          </Menu.Item>
+          {defineRefusal === null && (
+            <>
+              <Menu.Divider />
+              <Menu.Item
+                component={Link}
+                to={`/jobs/new?from=${encodeURIComponent(job.name)}`}
+                leftSection={<IconCopy size={15} aria-hidden="true" />}
+              >
+                Duplicate
+              </Menu.Item>
+              <Menu.Item
+                component={Link}
+                to={`/jobs/new?after=${encodeURIComponent(job.name)}`}
+                leftSection={<IconCornerDownRight size={15} aria-hidden="true" />}
+              >
+                Run a job after this…
+              </Menu.Item>
+              <Menu.Item
+                c="var(--bad)"
+                leftSection={<IconTrash size={15} aria-hidden="true" />}
+                onClick={() => confirmAndRun("remove", [job])}
+              >
+                Delete
+              </Menu.Item>
+            </>
+          )}
+        </Menu.Dropdown>
+      </Menu>
+    </SubjectHeader>
+  );
+}
+
+function JobBadge({ job, waiting }: { job: Job; waiting: boolean }) {
+  const health = job.health?.state;
+  if (!health || health === "ended" || job.status === "paused")
+    return <StatusBadge status={job.status} />;
+  return waiting && health !== "down" ? (
+    <StateBadge state="pending" />
+  ) : (
+    <HealthBadge health={health} />
+  );
+}
+
+function JobFacts({ job }: { job: Job }) {
+  const runner = job.managed_by && (
+    <Link className="link" to="/runners">
+      {job.managed_by}
+    </Link>
+  );
+  return (
+    <>
+      {job.next_fire_at && (
+        <Fact label="Next run">
+          <RelTime at={job.next_fire_at} />, <ClockTime at={job.next_fire_at} />
+        </Fact>
+      )}
+      {runner && (
+        <Fact
+          label={
+            job.status === "retired"
+              ? "No longer scheduled in the file of the runner"
+              : "Defined in the file of the runner"
+          }
+        >
+          {runner}
+        </Fact>
+      )}
+    </>
   );
 }

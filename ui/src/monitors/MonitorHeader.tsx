@@ -13,15 +13,18 @@ import type { MonitorOut } from "../api/schema";
 import { useSession } from "../api/session";
 import { confirmShortcut } from "../components/confirmShortcut";
 import { Guarded } from "../components/Guarded";
+import { HealthBadge } from "../components/HealthBadge";
 import { LinkButton } from "../components/LinkButton";
 import { PauseNote } from "../components/PauseNote";
 import { usePageShortcuts } from "../components/shortcuts";
+import { SubjectHeader } from "../subject/SubjectHeader";
 import { WorkButton } from "../work/WorkButton";
+import { MonitorFacts } from "./MonitorState";
 import { PauseMenu } from "./PauseMenu";
 import { monitorPath } from "./paths";
 import { useMonitorActions } from "./useMonitorActions";
 
-/** The header of a monitor's page, with its name and actions. */
+/** The header of a monitor's page, with its name, health and actions. */
 export function MonitorHeader({ monitor }: { monitor: MonitorOut }) {
   const navigate = useNavigate();
   const { refusal } = useSession();
@@ -46,105 +49,100 @@ export function MonitorHeader({ monitor }: { monitor: MonitorOut }) {
   });
   return (
     <>
-      <div className="page-head">
-        <div className="grow" style={{ minWidth: 240 }}>
-          <h1 style={{ display: "flex", gap: "4px 10px", alignItems: "center", flexWrap: "wrap" }}>
-            {monitor.title || monitor.name}
-            {monitor.tags.map((tag) => (
-              <Link key={tag} className="tag" to={`/monitors?tag=${encodeURIComponent(tag)}`}>
-                {tag}
-              </Link>
-            ))}
-          </h1>
-          <div className="dim">
-            {[monitor.title && monitor.name, monitor.description].filter(Boolean).join(" · ") ||
-              (monitor.schedule?.description ?? "No schedule")}
-          </div>
-        </div>
-        <div className="actions">
-          {monitor.runs.length > 0 && (
-            <Guarded reason={refusal("cancel")}>
-              {(disabled) => (
-                <Button
-                  variant="default"
-                  leftSection={<IconBan size={15} aria-hidden="true" />}
-                  disabled={disabled}
-                  onClick={askToCancel}
-                >
-                  {monitor.runs.length > 1 ? "Cancel runs" : "Cancel run"}
-                </Button>
-              )}
-            </Guarded>
-          )}
-          {(monitor.schedule?.cron || monitor.schedule?.oncalendar) && (
-            <WorkButton
-              action="mark"
-              subjects={[{ kind: "monitor", id: monitor.id, name: monitor.name }]}
-            />
-          )}
-          <Guarded reason={toggleRefusal}>
-            {(disabled) =>
-              paused ? (
-                <Button
-                  leftSection={<IconPlayerPlay size={15} aria-hidden="true" />}
-                  disabled={disabled}
-                  loading={resume.isPending}
-                  onClick={() => resume.mutate()}
-                >
-                  Resume
-                </Button>
-              ) : (
-                <PauseMenu
-                  disabled={disabled}
-                  pending={pause.isPending}
-                  onPause={(until) => pause.mutate(until)}
-                />
-              )
-            }
-          </Guarded>
-          <SilenceMenu
-            target={{ kind: "monitor", id: monitor.id }}
-            subjects={[{ kind: "monitor", name: monitor.name }]}
-          />
-          <Guarded reason={refusal("define")}>
+      <SubjectHeader
+        kind="monitor"
+        subject={monitor}
+        title={monitor.title || monitor.name}
+        badge={<HealthBadge health={monitor.health} />}
+        about={[
+          monitor.title && monitor.name,
+          monitor.description,
+          monitor.schedule?.description ?? "No schedule",
+        ]}
+        facts={<MonitorFacts monitor={monitor} />}
+      >
+        {monitor.runs.length > 0 && (
+          <Guarded reason={refusal("cancel")}>
             {(disabled) => (
-              <LinkButton
+              <Button
                 variant="default"
-                leftSection={<IconPencil size={15} aria-hidden="true" />}
+                leftSection={<IconBan size={15} aria-hidden="true" />}
                 disabled={disabled}
-                to={editRoute}
+                onClick={askToCancel}
               >
-                Edit
-              </LinkButton>
+                {monitor.runs.length > 1 ? "Cancel runs" : "Cancel run"}
+              </Button>
             )}
           </Guarded>
-          {refusal("define") === null && (
-            <Menu position="bottom-end" width={180}>
-              <Menu.Target>
-                <Button variant="default" px={8} aria-label="More">
-                  <IconDots size={16} aria-hidden="true" />
-                </Button>
-              </Menu.Target>
-              <Menu.Dropdown>
-                <Menu.Item
-                  component={Link}
-                  to={`/monitors/new?from=${encodeURIComponent(monitor.name)}`}
-                  leftSection={<IconCopy size={15} aria-hidden="true" />}
-                >
-                  Duplicate
-                </Menu.Item>
-                <Menu.Item
-                  c="var(--bad)"
-                  leftSection={<IconTrash size={15} aria-hidden="true" />}
-                  onClick={askToRemove}
-                >
-                  Delete
-                </Menu.Item>
-              </Menu.Dropdown>
-            </Menu>
+        )}
+        {(monitor.schedule?.cron || monitor.schedule?.oncalendar) && (
+          <WorkButton
+            action="mark"
+            subjects={[{ kind: "monitor", id: monitor.id, name: monitor.name }]}
+          />
+        )}
+        <Guarded reason={toggleRefusal}>
+          {(disabled) =>
+            paused ? (
+              <Button
+                leftSection={<IconPlayerPlay size={15} aria-hidden="true" />}
+                disabled={disabled}
+                loading={resume.isPending}
+                onClick={() => resume.mutate()}
+              >
+                Resume
+              </Button>
+            ) : (
+              <PauseMenu
+                disabled={disabled}
+                pending={pause.isPending}
+                onPause={(until) => pause.mutate(until)}
+              />
+            )
+          }
+        </Guarded>
+        <SilenceMenu
+          target={{ kind: "monitor", id: monitor.id }}
+          subjects={[{ kind: "monitor", name: monitor.name }]}
+        />
+        <Guarded reason={refusal("define")}>
+          {(disabled) => (
+            <LinkButton
+              variant="default"
+              leftSection={<IconPencil size={15} aria-hidden="true" />}
+              disabled={disabled}
+              to={editRoute}
+            >
+              Edit
+            </LinkButton>
           )}
-        </div>
-      </div>
+        </Guarded>
+        {refusal("define") === null && (
+          <Menu position="bottom-end" width={180}>
+            <Menu.Target>
+              <Button variant="default" px={8} aria-label="More">
+                <IconDots size={16} aria-hidden="true" />
+              </Button>
+            </Menu.Target>
+            <Menu.Dropdown>
+              <Menu.Item
+                component={Link}
+                to={`/monitors/new?from=${encodeURIComponent(monitor.name)}`}
+                leftSection={<IconCopy size={15} aria-hidden="true" />}
+              >
+                Duplicate
+              </Menu.Item>
+              <Menu.Item
+                c="var(--bad)"
+                leftSection={<IconTrash size={15} aria-hidden="true" />}
+                onClick={askToRemove}
+              >
+                Delete
+              </Menu.Item>
+            </Menu.Dropdown>
+          </Menu>
+        )}
+      </SubjectHeader>
       {paused && (
         <PauseNote
           kind="monitor"

@@ -53,12 +53,6 @@ export function MonitorSettings({ monitor }: { monitor: MonitorOut }) {
             <dd>{value}</dd>
           </Fragment>
         ))}
-        <dt>Notifies</dt>
-        <dd>
-          {monitor.channels === null
-            ? "Set by rules and defaults"
-            : monitor.channels.join(", ") || "Nobody"}
-        </dd>
         {monitor.parent && (
           <>
             <dt>Depends on</dt>
@@ -99,6 +93,7 @@ function optionalSettings(monitor: MonitorOut) {
     ["Slug", monitor.slug !== monitor.name && monitor.slug],
     ["Accepted pings", monitor.post_only && "POST only"],
     ["A pause ends", monitor.resume_on_report && "With the next ping"],
+    ["Own channels", monitor.channels && (monitor.channels.join(", ") || "None")],
     ["Slack user", monitor.mention],
   ];
   return rows.filter(([, value]) => value);

@@ -1,107 +1,124 @@
-import { Links } from "../alerts/Links";
-import { OpenIncident } from "../alerts/OpenIncident";
+import { useQuery } from "@tanstack/react-query";
+import { describeCondition } from "../alerts/format";
 import type { MonitorOut } from "../api/schema";
-import { HealthIcon } from "../components/HealthBadge";
-import { Figure } from "../components/Panel";
 import { ClockTime, RelTime, useTicking } from "../components/Time";
 import { serverTime } from "../lib/clock";
 import { useZone } from "../lib/prefs";
-import { formatDuration, formatMillis } from "../lib/time";
+import { capitalize } from "../lib/text";
+import { formatDuration } from "../lib/time";
+import { ProblemPanel } from "../subject/ProblemPanel";
+import { Fact } from "../subject/SubjectHeader";
+import { useOpenIncident } from "../subject/useOpenIncident";
 import { AcceptUnproven } from "./AcceptUnproven";
-import { describeHealth, healthDisplay } from "./labels";
-import { monitorMutations } from "./queries";
+import { describeHealth } from "./labels";
+import { monitorMutations, outputQuery } from "./queries";
+import type { MonitorRun } from "./runs";
 
-/** A monitor's health, error, links and key figures. */
-export function MonitorState({ monitor }: { monitor: MonitorOut }) {
+/** The characters of output that the panel shows. The list of runs has all of it. */
+const OUTPUT_SHOWN = 4_000;
+
+/** A monitor's health in words, and whether it or an open incident needs the panel. */
+function useCondition(monitor: MonitorOut) {
   const zone = useZone();
-  const condition = useTicking(() => describeHealth(monitor, zone, serverTime.now()));
-  const { tone } = healthDisplay(monitor.health);
-  const [run] = monitor.runs;
-  const overdue = monitor.due_at !== null && Date.parse(monitor.due_at) < serverTime.now();
+  const { incident, entry } = useOpenIncident(monitor.id);
   const waiver =
     monitor.reason === "status_1"
-      ? "accept_status_1"
-      : monitor.reason === "unproven" && "accept_unproven";
-  const down = monitor.health === "down";
+      ? ("accept_status_1" as const)
+      : monitor.reason === "unproven" && ("accept_unproven" as const);
+  const isUnhealthy = ["down", "late", "unknown"].includes(monitor.health);
+  const text = useTicking(() =>
+    entry && monitor.health === "up"
+      ? capitalize(describeCondition(entry, zone, serverTime.now()))
+      : describeHealth(monitor, zone, serverTime.now()),
+  );
+  return { text, incident, entry, waiver, isProblem: Boolean(isUnhealthy || entry || waiver) };
+}
+
+/** The times in the header of a monitor's page. */
+export function MonitorFacts({ monitor }: { monitor: MonitorOut }) {
+  const { text, isProblem } = useCondition(monitor);
+  const { runs, last_report_at, due_at, deadline_at } = monitor;
+  const overdue = due_at !== null && Date.parse(due_at) < serverTime.now();
   return (
-    <section className="panel" aria-label="Health">
-      <div className="verdict">
-        <span className={`verdict-mark mark-${tone}`} aria-hidden="true">
-          <HealthIcon health={monitor.health} size={21} />
+    <>
+      {!isProblem && (
+        <span data-testid="condition" aria-live="polite">
+          {text}
         </span>
-        <div className="grow">
-          <h2 className="condition" data-testid="condition" aria-live="polite">
-            {condition}
-          </h2>
-          {down && monitor.error && <div className="error-line">{monitor.error}</div>}
-          {monitor.no_result?.includes(":") && (
-            <div>{monitor.no_result.replace(/^[^:]*/, "Why")}</div>
+      )}
+      {runs[0] && (
+        <Fact label={runs.length > 1 ? `${runs.length} active runs for` : "Running for"}>
+          <Elapsed since={runs[0].started_at} />
+        </Fact>
+      )}
+      {last_report_at && (
+        <Fact label="Last report">
+          <RelTime at={last_report_at} />
+        </Fact>
+      )}
+      {due_at && (
+        <Fact label={overdue ? "Was due" : "Next due"}>
+          <RelTime at={due_at} />
+          {deadline_at && (
+            <>
+              , deadline <ClockTime at={deadline_at} />
+            </>
           )}
-          {monitor.accept_unproven && (
-            <div className="dim">Only starts are checked. A reported failure still alerts.</div>
-          )}
-          {(monitor.links.length > 0 || monitor.owner) && (
-            <div className="help">
-              <Links links={monitor.links} />
-              {monitor.owner && (
-                <span className="dim" style={{ display: "inline-block" }}>
-                  Owner: {monitor.owner}
-                </span>
-              )}
-            </div>
-          )}
-        </div>
-        {waiver && (
+        </Fact>
+      )}
+      {!isProblem && <NoResult monitor={monitor} />}
+      {monitor.accept_unproven && (
+        <span className="dim">Only starts are checked. A reported failure still alerts.</span>
+      )}
+    </>
+  );
+}
+
+/** What is wrong with a monitor, with the output of its failed run. Nothing if it is healthy. */
+export function MonitorProblem({
+  monitor,
+  runs,
+}: {
+  monitor: MonitorOut;
+  runs: readonly MonitorRun[];
+}) {
+  const { text, incident, entry, waiver, isProblem } = useCondition(monitor);
+  const isDown = monitor.health === "down";
+  const failed = isDown && monitor.reason === "failed" ? runs.find(hasFailed) : undefined;
+  const report = failed?.outputs.at(-1)?.id;
+  const body = useQuery({
+    ...outputQuery(monitor.id, report ?? ""),
+    enabled: Boolean(report),
+  }).data;
+  if (!isProblem) return null;
+  const cause = (isDown && monitor.error) || entry?.error;
+  const output = body?.slice(-OUTPUT_SHOWN) ?? entry?.output;
+  return (
+    <ProblemPanel
+      tone={isDown ? "bad" : "warn"}
+      headline={text}
+      cause={cause}
+      output={output && output.trim() !== cause ? { text: output, is_end: true } : null}
+      incident={incident}
+      since={entry?.since}
+      otherActions={
+        waiver && (
           <AcceptUnproven
             setting={waiver}
             accept={() => monitorMutations.accept(monitor.id, waiver).then(() => 1)}
           />
-        )}
-        <OpenIncident subject={monitor.id} />
-      </div>
-      <div className="figures">
-        {run ? (
-          <Figure
-            label={monitor.runs.length > 1 ? `${monitor.runs.length} active runs` : "Running"}
-            value={<Elapsed since={run.started_at} />}
-            note={
-              <>
-                since <ClockTime at={run.started_at} />
-              </>
-            }
-            tone="busy"
-          />
-        ) : (
-          <Figure label="Status" value="Idle" note="no active run" />
-        )}
-        <Figure
-          label="Last report"
-          value={<RelTime at={monitor.last_report_at} none="–" />}
-          note={monitor.last_report_at ? <ClockTime at={monitor.last_report_at} /> : "never"}
-        />
-        <Figure
-          label={overdue ? "Overdue" : "Next due"}
-          value={<RelTime at={monitor.due_at} none="–" />}
-          note={
-            monitor.deadline_at ? (
-              <>
-                deadline <ClockTime at={monitor.deadline_at} />
-              </>
-            ) : monitor.status === "paused" ? (
-              "paused"
-            ) : (
-              "no schedule"
-            )
-          }
-        />
-        <Figure
-          label="Last duration"
-          value={formatMillis(monitor.last_duration_ms)}
-          note={monitor.longest_run ? `limit ${monitor.longest_run}` : "from start to finish"}
-        />
-      </div>
-    </section>
+        )
+      }
+    >
+      <NoResult monitor={monitor} />
+    </ProblemPanel>
   );
+}
+
+const hasFailed = (run: MonitorRun) => run.status === "failed";
+
+function NoResult({ monitor: { no_result } }: { monitor: MonitorOut }) {
+  return no_result?.includes(":") && <div>{no_result.replace(/^[^:]*/, "Why")}</div>;
 }
 
 function Elapsed({ since }: { since: string }) {

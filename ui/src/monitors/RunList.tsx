@@ -69,7 +69,7 @@ export function RunList({
     ({ until }) => !until || Date.parse(until) > from,
   );
   return (
-    <Panel title="Runs" flush>
+    <Panel title="Recent runs" flush>
       {runs.length === 0 ? (
         <div className="blank">No reports yet.</div>
       ) : (

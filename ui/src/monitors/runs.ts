@@ -70,3 +70,14 @@ export function groupIntoRuns(
   }
   return runs;
 }
+
+/** The durations of the runs that have ended, oldest first. */
+export function durationsOf(runs: readonly MonitorRun[]) {
+  return runs
+    .flatMap(({ status, endedAt, durationMs }) =>
+      endedAt === null || durationMs === null || status === "log"
+        ? []
+        : [{ at: Date.parse(endedAt), values: [durationMs] }],
+    )
+    .reverse();
+}

@@ -9,25 +9,29 @@ import { History } from "../components/History";
 import { SkeletonLines } from "../components/Panel";
 import { PauseNote } from "../components/PauseNote";
 import { useJobActions } from "../components/useJobActions";
+import { chainQuery } from "../dependencies/query";
 import { JobBackfill } from "../job/JobBackfill";
 import { JobBlockers } from "../job/JobBlockers";
 import { JobDefinition } from "../job/JobDefinition";
 import { JobHeader } from "../job/JobHeader";
 import { JobOverview } from "../job/JobOverview";
-import { JobProblem } from "../job/JobProblem";
+import { JobProblemPanel } from "../job/JobProblemPanel";
+import { useJobProblem } from "../job/useJobProblem";
 import { jobTitle } from "../jobs/title";
 import type { Job as JobRead } from "../lib/definition";
 import { useTitle } from "../lib/useTitle";
 import { oneOf, useUrlState } from "../lib/useUrlState";
+import { PeriodGrid } from "../periods/PeriodGrid";
+import { POLL_INTERVAL_MS, trackQuery } from "../periods/queries";
 import { useLiveGrid } from "../periods/useLiveGrid";
-import { UndoneWork } from "../work/UndoneWork";
 import { NotFound } from "./NotFound";
 
-const TABS = ["overview", "history", "definition"] as const;
+const TABS = ["overview", "history", "periods", "definition"] as const;
 
 export default function Job() {
   const { ref = "" } = useParams();
-  const job = useQuery(jobQuery(ref));
+  // No event announces that a job has become overdue.
+  const job = useQuery({ ...jobQuery(ref), refetchInterval: POLL_INTERVAL_MS });
   useTitle(job.data ? jobTitle(job.data) : "Job");
   if (job.error && !job.data) {
     if (job.error instanceof ApiError && job.error.status === 404) {
@@ -42,7 +46,7 @@ export default function Job() {
       </section>
     );
   }
-  return <JobView job={job.data} />;
+  return <JobView key={job.data.id} job={job.data} />;
 }
 
 function JobView({ job }: { job: JobRead }) {
@@ -50,9 +54,12 @@ function JobView({ job }: { job: JobRead }) {
   const { run } = useJobActions();
   useLiveGrid(job.id);
   const tab = oneOf(params.get("tab"), TABS);
+  const problem = useJobProblem(job);
+  const isTracked = useQuery(trackQuery(job)).data?.track === "every";
+  const isInChain = (useQuery(chainQuery("job", job.id)).data?.members.length ?? 0) > 1;
   return (
     <>
-      <JobHeader job={job} />
+      <JobHeader job={job} problem={problem} />
       {job.status === "paused" && (
         <PauseNote
           kind="job"
@@ -62,9 +69,7 @@ function JobView({ job }: { job: JobRead }) {
       )}
       <JobBlockers job={job} />
       <SubjectSilences kind="job" id={job.id} />
-      <JobProblem job={job} />
-      <UndoneWork job={job.id} />
-      <JobBackfill job={job} />
+      {problem && <JobProblemPanel job={job} problem={problem} />}
       <Tabs
         value={tab}
         onChange={(value) =>
@@ -78,9 +83,12 @@ function JobView({ job }: { job: JobRead }) {
         }
         keepMounted={false}
       >
-        <Tabs.List mb={14}>
+        <Tabs.List mb={10}>
           <Tabs.Tab value="overview">Overview</Tabs.Tab>
           <Tabs.Tab value="history">History</Tabs.Tab>
+          {(isTracked || isInChain || tab === "periods") && (
+            <Tabs.Tab value="periods">Periods</Tabs.Tab>
+          )}
           <Tabs.Tab value="definition">Definition</Tabs.Tab>
         </Tabs.List>
         <Tabs.Panel value="overview">
@@ -88,6 +96,12 @@ function JobView({ job }: { job: JobRead }) {
         </Tabs.Panel>
         <Tabs.Panel value="history">
           <History job={job.id} />
+        </Tabs.Panel>
+        <Tabs.Panel value="periods">
+          <div className="grid">
+            <PeriodGrid jobId={job.id} />
+            <JobBackfill job={job} />
+          </div>
         </Tabs.Panel>
         <Tabs.Panel value="definition">
           <JobDefinition job={job} />

@@ -8,17 +8,18 @@ import { bandsQuery } from "../api/queries";
 import type { MonitorOut } from "../api/schema";
 import { ErrorNote } from "../components/ErrorNote";
 import { SkeletonLines } from "../components/Panel";
+import { Chain } from "../dependencies/Chain";
 import { useTitle } from "../lib/useTitle";
-import { Durations } from "../monitors/Durations";
 import { HealthLog } from "../monitors/HealthLog";
 import { MonitorHeader } from "../monitors/MonitorHeader";
 import { MonitorSettings } from "../monitors/MonitorSettings";
-import { MonitorState } from "../monitors/MonitorState";
+import { MonitorProblem } from "../monitors/MonitorState";
 import { monitorQuery, reportsQuery, transitionsQuery } from "../monitors/queries";
 import { RunList } from "../monitors/RunList";
-import { groupIntoRuns } from "../monitors/runs";
+import { durationsOf, groupIntoRuns } from "../monitors/runs";
 import { SnippetTabs } from "../monitors/SnippetTabs";
 import { NumberCharts } from "../numbers/NumberCharts";
+import { DurationChart } from "../subject/DurationChart";
 import "../monitors/monitors.css";
 import { MonitorUptime } from "../reliability/MonitorUptime";
 import { NotFound } from "./NotFound";
@@ -72,15 +73,12 @@ function MonitorView({ monitor }: { monitor: MonitorOut }) {
     <>
       <MonitorHeader monitor={monitor} />
       <SubjectSilences kind="monitor" id={monitor.id} />
+      <MonitorProblem monitor={monitor} runs={runs} />
       <div className="grid">
-        <MonitorState monitor={monitor} />
         {first && <DeliveryWarning />}
         <div className="grid cols-main">
           <div className="grid">
             {first && needsPings && <SnippetTabs monitor={monitor} />}
-            {monitor.health !== "new" && <MonitorUptime monitor={monitor} />}
-            <NumberCharts kind="monitors" of={monitor} />
-            <Durations runs={runs} />
             {reports.error && !reports.data ? (
               <ErrorNote error={reports.error} retry={() => void reports.refetch()} />
             ) : (
@@ -98,6 +96,10 @@ function MonitorView({ monitor }: { monitor: MonitorOut }) {
                 }
               />
             )}
+            <Chain kind="monitor" id={monitor.id} />
+            <NumberCharts kind="monitors" of={monitor} />
+            <DurationChart title="Duration" points={durationsOf(runs)} />
+            {monitor.health !== "new" && <MonitorUptime monitor={monitor} />}
             {!first && needsPings && <SnippetTabs monitor={monitor} />}
           </div>
           <div className="grid">

@@ -5,7 +5,7 @@ import type { GridCellOut, GridOut, GridRowOut } from "../api/schema";
 import { parentPage } from "../dependencies/parents";
 import { hrefOf } from "../lib/namespace";
 import { axisOf, columnKey, movePosition, type Position } from "./grid";
-import { formatPeriod, STATUSES } from "./states";
+import { formatPeriod, STATUSES, shownStatus } from "./states";
 
 /** A narrower group has no room for its label, unless it is the last. */
 const MIN_LABELLED_SPAN = 3;
@@ -138,7 +138,7 @@ const Row = memo(function Row({ row, index, headers, isCurrent, selected }: RowP
             data-tip={cell ? label : undefined}
             data-row={index}
             data-column={column}
-            data-period={cell?.status}
+            data-period={cell ? shownStatus(cell) : undefined}
             data-several={(cell && cell.count > 1) || undefined}
           />
         );
@@ -148,5 +148,5 @@ const Row = memo(function Row({ row, index, headers, isCurrent, selected }: RowP
 });
 
 function describeCell(cell: GridCellOut | null | undefined): string {
-  return cell ? `${STATUSES[cell.status]}. ${cell.description}` : "No period";
+  return cell ? `${STATUSES[shownStatus(cell)]}. ${cell.description}` : "No period";
 }

@@ -8,7 +8,14 @@ import { formatParams } from "../lib/runs";
 import { count } from "../lib/text";
 import { WorkButton } from "../work/WorkButton";
 import { PeriodBadge } from "./PeriodBadge";
-import { canMark, canRunPeriod, describePeriod, formatPeriod, needsAttention } from "./states";
+import {
+  canMark,
+  canRunPeriod,
+  describePeriod,
+  formatPeriod,
+  needsAttention,
+  shownStatus,
+} from "./states";
 
 /** The selected cell of the grid: its state, the reason, and links to its runs. */
 export function PeriodDetails({
@@ -31,7 +38,7 @@ export function PeriodDetails({
         <>
           <div className="grow">
             <div className="period-title">
-              <PeriodBadge status={cell.status} />
+              <PeriodBadge status={shownStatus(cell)} />
               {name}
               <span className="num">{formatPeriod(cell.fire_time, zone)}</span>
               {cell.nominal_time !== cell.fire_time && (

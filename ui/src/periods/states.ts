@@ -1,12 +1,19 @@
 import type { JobPeriodOut } from "../api/schema";
 import { toWallTime } from "../lib/time";
 
-export type PeriodStatus = JobPeriodOut["status"];
+export type PeriodStatus = JobPeriodOut["status"] | "waiting";
+
+/** The status to display. The API counts a period that waits for a parent as in progress. */
+export function shownStatus({ status, reason }: JobPeriodOut): PeriodStatus {
+  const waits = reason === "waiting" || reason === "blocked" || reason === "not_started";
+  return status === "in_progress" && waits ? "waiting" : status;
+}
 
 /** In the order of the legend. */
 export const STATUSES: Record<PeriodStatus, string> = {
   done: "Done",
   in_progress: "In progress",
+  waiting: "Waiting",
   not_done: "Not done",
   check: "Check",
   skipped: "Skipped",

@@ -1,7 +1,8 @@
 import { useThrottledCallback } from "@mantine/hooks";
 import { useQuery, useQueryClient } from "@tanstack/react-query";
 import { useLiveEvents } from "../api/liveContext";
-import { PERIODS, periodGridQuery } from "./queries";
+import { chainQuery } from "../dependencies/query";
+import { PERIODS } from "./queries";
 
 const REFRESH_INTERVAL_MS = 1_500;
 
@@ -11,13 +12,13 @@ const REFRESH_INTERVAL_MS = 1_500;
  */
 export function useLiveGrid(jobId: string) {
   const client = useQueryClient();
-  const grid = useQuery(periodGridQuery(jobId)).data;
+  const chain = useQuery(chainQuery("job", jobId)).data;
   const refresh = useThrottledCallback(
     () => void client.invalidateQueries({ queryKey: [PERIODS] }, { cancelRefetch: false }),
     REFRESH_INTERVAL_MS,
   );
   useLiveEvents((events) => {
-    const ids = new Set(grid?.rows.map((row) => row.id));
-    if (events.some(({ data }) => !grid || !data || ids.has(data.job_id ?? data.id))) refresh();
+    const ids = new Set(chain?.members.map(({ id }) => id));
+    if (events.some(({ data }) => !chain || !data || ids.has(data.job_id ?? data.id))) refresh();
   });
 }

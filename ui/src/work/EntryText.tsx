@@ -2,11 +2,18 @@ import type { UndoneOut } from "../api/schema";
 import { formatParams } from "../lib/runs";
 import { count } from "../lib/text";
 import { PeriodBadge } from "../periods/PeriodBadge";
-import { describePeriod, formatPeriod, formatPeriodOf } from "../periods/states";
+import { describePeriod, formatPeriod, formatPeriodOf, shownStatus } from "../periods/states";
 import "./work.css";
 
 /** A period's time, status and reason, or those of the times that a pause has left owed. */
-export function EntryText({ entry: { period, timezone, range } }: { entry: UndoneOut }) {
+export function EntryText({
+  entry: { period, timezone, range },
+  brief = false,
+}: {
+  entry: UndoneOut;
+  /** Whether to leave out the reason, because the page gives it already. */
+  brief?: boolean;
+}) {
   const isNext = period.reason === "expected";
   return (
     <span className="work-entry">
@@ -14,12 +21,12 @@ export function EntryText({ entry: { period, timezone, range } }: { entry: Undon
         {range && `${formatPeriod(range.first, period.former_timezone ?? timezone)} to `}
         {formatPeriodOf(period, timezone)}
       </span>{" "}
-      {!isNext && <PeriodBadge status={period.status} />}{" "}
+      {!isNext && <PeriodBadge status={shownStatus(period)} />}{" "}
       <span className="dim wrap">
         {period.trigger_id && "Started on demand. "}
         {range
           ? `The job was paused, and owes ${count(range.count, "run")}.`
-          : describePeriod(period)}{" "}
+          : !brief && describePeriod(period)}{" "}
         {formatParams(period)}
       </span>
     </span>

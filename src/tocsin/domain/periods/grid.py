@@ -1,9 +1,7 @@
 """The grid of a chain: a row for each job or monitor, and a column for each period of one job."""
 
-from collections import deque
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
-from graphlib import TopologicalSorter
 from typing import NamedTuple, TypeAlias
 
 from msgspec.structs import replace
@@ -13,6 +11,7 @@ from tocsin.domain.executions.model import Reason
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.model import Job
 from tocsin.domain.monitors.model import Monitor
+from tocsin.domain.periods.chain_graph import Visibility, sort_parents_first, walk_chain
 from tocsin.domain.periods.chains import list_spans
 from tocsin.domain.periods.identity import PeriodKey
 from tocsin.domain.periods.listing import BATCH, list_periods
@@ -66,7 +65,7 @@ def build_grid(
     job: Job,
     before: PeriodKey,
     limit: int,
-    is_visible: Callable[[Job | Monitor], bool],
+    is_visible: Visibility,
 ) -> Grid:
     """Build the grid of the visible jobs and monitors that are linked to a job, nearest first."""
     page = list_periods(reader, job, 0, before, limit=limit)
@@ -74,54 +73,32 @@ def build_grid(
     columns = [cell.period.key for cell in own]
     subjects: dict[str, Job | Monitor] = {job.id: job}
     cells: dict[str, _Cells] = {job.id: own}
-    unvisited, more = deque[Job | Monitor]([job]), False
-    while unvisited and not more:
-        known = unvisited.popleft()
-        for subject, link in _list_relatives(reader, known):
-            if subject.id in subjects or not is_visible(subject):
-                continue
-            if more := len(subjects) == MAX_ROWS:
-                break
-            subjects[subject.id] = subject
-            unvisited.append(subject)
-            if link is not None and isinstance(known, Job):
-                cells[subject.id] = _pair_parent(reader, known, cells[known.id], link)
-            elif isinstance(subject, Job):
-                # If the parent has no period in a column yet, pair the child with the trigger that
-                # began the column, whose period it will inherit.
-                keys = [
-                    cell.period.key if cell else column if column.trigger_id else None
-                    for cell, column in zip(cells[known.id], columns, strict=True)
-                ]
-                cells[subject.id] = _pair_child(reader, known, keys, subject)
-    parents = {
-        subject.id: [link.id for link in reader.list_parents(subject) if link.id in subjects]
-        if isinstance(subject, Job)
-        else []
-        for subject in subjects.values()
-    }
+    more = False
+    for known, subject, link in walk_chain(reader, job, is_visible, max_children=MAX_ROWS):
+        if more := len(subjects) == MAX_ROWS:
+            break
+        subjects[subject.id] = subject
+        if link is not None and isinstance(known, Job):
+            cells[subject.id] = _pair_parent(reader, known, cells[known.id], link)
+        elif isinstance(subject, Job):
+            # If the parent has no period in a column yet, pair the child with the trigger that
+            # began the column, whose period it will inherit.
+            keys = [
+                cell.period.key if cell else column if column.trigger_id else None
+                for cell, column in zip(cells[known.id], columns, strict=True)
+            ]
+            cells[subject.id] = _pair_child(reader, known, keys, subject)
     rows = [
-        Row(subject=subjects[key], parent_ids=parents[key], cells=cells[key])
-        for key in TopologicalSorter(parents).static_order()
+        Row(subject=subject, parent_ids=parent_ids, cells=cells[subject.id])
+        for subject, parent_ids in sort_parents_first(reader, subjects)
     ]
     return Grid(job=job, columns=columns, rows=rows, more_rows=more, next=page.next)
-
-
-def _list_relatives(
-    reader: PeriodReader, subject: Job | Monitor
-) -> Iterator[tuple[Job | Monitor, LinkedParent | None]]:
-    """Yield the parents, each with its link, and then the children."""
-    for link in reader.list_parents(subject) if isinstance(subject, Job) else ():
-        if link.subject is not None:
-            yield link.subject, link
-    for child in reader.list_children(subject.id, MAX_ROWS):
-        yield child, None
 
 
 def _pair_parent(reader: PeriodReader, child: Job, cells: _Cells, parent: LinkedParent) -> _Cells:
     """Return the parent's periods that a child's cells need."""
     subject = parent.subject
-    # `_list_relatives` yields only the parents that this node can read.
+    # `walk_chain` yields only the parents that this node can read.
     assert subject is not None  # noqa: S101
     schedule = period_schedule(subject)
 

@@ -139,6 +139,9 @@ class AlertStore(DeliveryStore, JobAlertStore, Protocol):
     async def refresh_policies(self) -> Mapping[str, AlertPolicy]:
         """Load each namespace's alert policy, and cache its thresholds for late and slow runs."""
 
+    async def load_alert_policy(self, namespace: str) -> AlertPolicy:
+        """Return the policy that routes a namespace's alerts now. It may be empty."""
+
     async def record_overruns(self, found: Mapping[str, Signal]) -> None:
         """Raise alerts for executions (by id) that are late or slow, unless they have finished."""
 

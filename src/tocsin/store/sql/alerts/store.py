@@ -161,6 +161,11 @@ class SqlAlerts(StoreBase, AlertStore):
         return policies
 
     @override
+    @read_transaction
+    def load_alert_policy(self, conn: Connection, namespace: str) -> AlertPolicy:
+        return StoredPolicies(conn, self._cache.policies).get(namespace, AlertPolicy())
+
+    @override
     @write_transaction
     def record_overruns(self, tx: Transaction, found: Mapping[str, Signal]) -> None:
         # Lock the runs, so that a concurrent result waits for this transaction, sees the new alert

@@ -1,0 +1,105 @@
+import { useId, useLayoutEffect, useMemo } from "react";
+import { Link } from "react-router";
+import type { ChainMemberOut } from "../api/schema";
+import { useWidth } from "../charts/useWidth";
+import { HealthBadge } from "../components/HealthBadge";
+import { StateBadge, StatusBadge } from "../components/State";
+import { PeriodBadge } from "../periods/PeriodBadge";
+import { shownStatus } from "../periods/states";
+import { boxFor, drawChain, type Links } from "./layout";
+import { parentPage } from "./parents";
+import "./chain.css";
+
+interface Props {
+  members: readonly ChainMemberOut[];
+  current: string;
+  undone?: ReadonlyMap<string, number>;
+}
+
+/** The members of a chain with their states, and an arrow from each to those that wait for it. */
+export default function ChainGraph({ members, current, undone }: Props) {
+  const [viewRef, room] = useWidth<HTMLDivElement>();
+  const arrowhead = useId();
+  // States change far more often than links, and need no new layout.
+  const links = JSON.stringify(members.map(({ id, parent_ids }) => [id, parent_ids]));
+  const longestName = Math.max(...members.map(({ name }) => name.length));
+  const box = useMemo(() => boxFor(longestName), [longestName]);
+  const across = useMemo(() => drawChain(JSON.parse(links) as Links, box, "LR"), [links, box]);
+  const fits = across.width <= room;
+  const { width, height, corners, arrows } = useMemo(() => {
+    const down = fits ? across : drawChain(JSON.parse(links) as Links, box, "TB");
+    return down.width < across.width ? down : across;
+  }, [links, box, across, fits]);
+  useLayoutEffect(() => {
+    const [view, corner] = [viewRef.current, corners.get(current)];
+    if (!view || !corner) return;
+    view.scrollTo(
+      corner.left - (view.clientWidth - box.width) / 2,
+      corner.top - (view.clientHeight - box.height) / 2,
+    );
+  }, [viewRef, box, corners, current]);
+  const names = new Map(members.map(({ id, name }) => [id, name]));
+  return (
+    <div className="chain-view" ref={viewRef}>
+      <div className="chain" style={{ width, height }}>
+        <svg width={width} height={height} aria-hidden="true">
+          <marker id={arrowhead} markerWidth={6} markerHeight={6} refX={6} refY={3} orient="auto">
+            <path d="M0,0 6,3 0,6z" />
+          </marker>
+          {arrows.map(({ from, to, path }) => (
+            <path
+              key={`${from}/${to}`}
+              className="chain-arrow"
+              d={path}
+              markerEnd={`url(#${arrowhead})`}
+            />
+          ))}
+        </svg>
+        <ul aria-label="Graph">
+          {members.map((member) => (
+            <li key={member.id} style={{ ...box, ...corners.get(member.id) }}>
+              <Link
+                to={parentPage(member)}
+                aria-current={member.id === current ? "page" : undefined}
+                data-tip={[member.name, member.latest?.description].filter(Boolean).join("\n")}
+              >
+                <span className="chain-name cut">{member.name}</span>
+                <span className="chain-state">
+                  <MemberState member={member} undone={undone?.get(member.id) ?? 0} />
+                </span>
+                {member.parent_ids.length > 0 && (
+                  <span className="sr-only">
+                    Runs after {member.parent_ids.map((id) => names.get(id)).join(", ")}
+                  </span>
+                )}
+              </Link>
+            </li>
+          ))}
+        </ul>
+      </div>
+    </div>
+  );
+}
+
+function MemberState({ member, undone }: { member: ChainMemberOut; undone: number }) {
+  const { kind, health, status, latest } = member;
+  const shown = latest && shownStatus(latest);
+  const isRunning = latest?.executions.some(({ state }) => state === "claimed");
+  const badge =
+    health === "ended" && status ? (
+      <StatusBadge status={status} />
+    ) : shown === "waiting" && health !== "down" && health !== "paused" ? (
+      <PeriodBadge status="waiting" />
+    ) : isRunning && (health === "up" || health === "new") ? (
+      <StateBadge state="claimed" />
+    ) : (
+      health && <HealthBadge health={health} />
+    );
+  return (
+    <>
+      {badge}
+      {kind === "monitor" && <span className="dim">monitor</span>}
+      {undone > Number(health === "down") && <span className="tone-bad cut">{undone} undone</span>}
+    </>
+  );
+}

@@ -1,0 +1,23 @@
+import type { DeliveryOut, IncidentOut } from "../api/schema";
+
+/** Of deliveries that are listed newest first, the newest to each channel. */
+export function lastOfEachChannel(items: readonly DeliveryOut[]): DeliveryOut[] {
+  return items.filter(
+    (delivery) => delivery === items.find(({ channel }) => channel === delivery.channel),
+  );
+}
+
+export function explainNoNotification(incident: IncidentOut, attempted: boolean): string {
+  const open = incident.closed_at === null;
+  if (attempted) return "Every delivery failed.";
+  if (incident.muted) return "The alert rule or monitor is set to notify no channel.";
+  if (incident.suppressed) {
+    return open
+      ? "Alerts are silenced. Anything still down when the silence ends raises an alert."
+      : "Alerts were silenced.";
+  }
+  if (incident.channels.length === 0) return `No channel ${open ? "is" : "was"} enabled.`;
+  return open
+    ? `The notification to ${incident.channels.join(", ")} is waiting to be sent.`
+    : "The incident closed before a notification was sent.";
+}

@@ -1,0 +1,133 @@
+import { useQuery } from "@tanstack/react-query";
+import { Link } from "react-router";
+import { describeCondition } from "../alerts/format";
+import { abbreviateList } from "../alerts/scope";
+import { messageOf } from "../api/problem";
+import { executionQuery } from "../api/queries";
+import type { JobOut, UndoneOut } from "../api/schema";
+import { useTicking } from "../components/Time";
+import { ParentResults, WaitDeadline } from "../dependencies/ParentWait";
+import { unmetNames } from "../dependencies/parents";
+import { serverTime } from "../lib/clock";
+import type { Tone } from "../lib/labels";
+import { useZone } from "../lib/prefs";
+import { capitalize, count } from "../lib/text";
+import { CHECK_HELP } from "../periods/states";
+import { ProblemPanel } from "../subject/ProblemPanel";
+import { EntryText } from "../work/EntryText";
+import { WorkButton } from "../work/WorkButton";
+import type { JobProblem } from "./useJobProblem";
+
+interface Props {
+  job: JobOut;
+  problem: JobProblem;
+}
+
+/** A job's failure, wait, missing runner and undone work, in one panel. */
+export function JobProblemPanel({ job, problem }: Props) {
+  const zone = useZone();
+  const { condition, entry, waiting, onlyWaits, undone } = problem;
+  const runId = onlyWaits ? null : problem.run;
+  const run = useQuery({ ...executionQuery(runId ?? ""), enabled: runId !== null }).data;
+  const described = useTicking(() =>
+    condition ? capitalize(describeCondition(condition, zone, serverTime.now())) : "",
+  );
+  const [tone, headline] = summarize(job, problem, described);
+  // The entry of an incident may be about an earlier run, and only a failure is told by its run.
+  const attempt = condition?.trouble === "failed" ? run?.latest_attempt : undefined;
+  const cause = (job.failing_since && (attempt?.cause ?? run?.error)) || problem.error;
+  const stored = entry?.output ? { text: entry.output, is_end: false } : null;
+  const subject = { kind: "job", id: job.id, name: job.name } as const;
+  return (
+    <ProblemPanel
+      tone={tone}
+      headline={headline}
+      cause={
+        waiting && onlyWaits ? (
+          <WaitDeadline execution={waiting} />
+        ) : (
+          cause && (
+            <>
+              {cause}
+              {attempt?.host && <span className="dim"> on {attempt.host}</span>}{" "}
+              {runId && (
+                <Link className="link nowrap" to={`/executions/${runId}`}>
+                  View execution
+                </Link>
+              )}
+            </>
+          )
+        )
+      }
+      output={onlyWaits ? null : (run?.output_excerpt ?? stored)}
+      incident={problem.incident}
+      since={entry?.since}
+      remedy={
+        problem.repairable && <WorkButton action="repair" jobs={[job]} of={job.name} primary />
+      }
+      otherActions={
+        Boolean(undone?.total) && (
+          <WorkButton action="mark" subjects={[subject]} of={`runs of ${job.name}`} />
+        )
+      }
+    >
+      {job.warning && <div data-testid="job-warning">{capitalize(job.warning)}</div>}
+      {waiting && onlyWaits && (
+        <section aria-label="Waiting run">
+          <ParentResults execution={waiting} />
+        </section>
+      )}
+      <Undone job={job} problem={problem} />
+    </ProblemPanel>
+  );
+}
+
+function summarize(job: JobOut, problem: JobProblem, condition: string): [Tone, string] {
+  const { waiting, onlyWaits, repairable, undone, toRepair } = problem;
+  if (waiting && onlyWaits)
+    return [condition || repairable ? "warn" : "quiet", `Waiting for ${unmetNames(waiting)}`];
+  if (condition)
+    return [job.failing_since || job.health?.state === "down" ? "bad" : "warn", condition];
+  if (job.warning) return ["warn", "Check the runner"];
+  if (problem.undoneError) return ["warn", "Work may be undone"];
+  const isOwn =
+    undone?.total || undone?.expired || toRepair.some(({ job_id }) => job_id === job.id);
+  return ["warn", isOwn ? "Work is undone" : "Later jobs have undone work"];
+}
+
+/** The first runs that need a repair or a decision, and the number of the others. */
+function Undone({ job, problem: { undone, undoneError, toRepair, run, waiting } }: Props) {
+  const own = toRepair.filter(({ job_id }) => job_id === job.id);
+  const later = toRepair.filter(({ job_id }) => job_id !== job.id);
+  // The list has only tracked work, but an untracked job's latest run can be repaired too.
+  const unlisted = own.filter(({ period }) =>
+    period.executions.every(({ id }) => id !== run && id !== waiting?.id),
+  );
+  const entries: readonly UndoneOut[] = undone?.total ? undone.items : unlisted.slice(0, 1);
+  const more =
+    (undone?.total ?? 0) - entries.reduce((sum, { range }) => sum + (range?.count ?? 1), 0);
+  if (undoneError) return <div>Could not list undone work: {messageOf(undoneError)}</div>;
+  if (entries.length + later.length === 0 && !undone?.expired) return null;
+  const notes = [
+    more > 0 && `${count(more, "more run is", "more runs are")} undone.`,
+    later.length > 0 &&
+      `Also undone: ${count(later.length, "run")} of ${abbreviateList([...new Set(later.map(({ job_name }) => job_name))])}.`,
+    entries.some(({ period }) => period.status === "check") && CHECK_HELP,
+    undone?.expired &&
+      `${count(undone.expired, "older run")} left the list without being done or marked; dismiss that on the overview.`,
+  ].filter(Boolean);
+  return (
+    <section className="problem-undone" aria-label="Undone work">
+      {entries.map((entry) => (
+        <EntryText key={entry.period.id} entry={entry} brief={isExplainedBy(entry, run)} />
+      ))}
+      {notes.length > 0 && <div className="dim">{notes.join(" ")}</div>}
+    </section>
+  );
+}
+
+/** Whether an entry's description would only repeat the error of the run that the panel shows. */
+function isExplainedBy({ period }: UndoneOut, run: string | null): boolean {
+  const hasFailed = period.status === "not_done" && period.reason === "failed";
+  return hasFailed && !period.extra && period.executions[0]?.id === run;
+}

@@ -1,0 +1,60 @@
+import { useQuery } from "@tanstack/react-query";
+import { executionPageQuery } from "../api/queries";
+import type { JobOut, Trouble } from "../api/schema";
+import { awaitsParents } from "../dependencies/parents";
+import { canTrigger } from "../jobs/query";
+import { PERIODS, POLL_INTERVAL_MS } from "../periods/queries";
+import { useOpenIncident } from "../subject/useOpenIncident";
+import { choicesQuery, listUndone } from "../work/requests";
+
+/** More would push the recent runs off the screen. Repair and Mark list them all. */
+const UNDONE_SHOWN = 2;
+
+/** The executions that the parts of a job's page share. */
+export const recentRunsQuery = (job: string) => executionPageQuery({ job, limit: 100 });
+
+export type JobProblem = NonNullable<ReturnType<typeof useJobProblem>>;
+
+/** Everything that is wrong with a job or holds it up, or `null` if nothing does. */
+export function useJobProblem(job: JobOut) {
+  const { incident, entry } = useOpenIncident(job.id);
+  const runs = useQuery(recentRunsQuery(job.id)).data?.items ?? [];
+  const undone = useQuery({
+    queryKey: [PERIODS, "first undone", job.id],
+    queryFn: () => listUndone({ job: job.id, ranges: true, limit: UNDONE_SHOWN }),
+    refetchInterval: POLL_INTERVAL_MS,
+  });
+  // A repair omits paused jobs.
+  const mayRepair = canTrigger(job) && job.status !== "paused";
+  const choices = useQuery({ ...choicesQuery(job.id), enabled: mayRepair }).data ?? [];
+  const toRepair = mayRepair ? choices.filter((choice) => choice.preselected) : [];
+
+  const { failing_since: since, failures_in_a_row: count } = job;
+  const failure = since ? { trouble: "failed" as const, since, count, recovered_at: null } : null;
+  // A large incident lists only some of its jobs, but their health says the same.
+  const { reason, since: began, execution_id, error } = job.health ?? {};
+  const alert =
+    entry ??
+    (reason && reason !== "undone" && began
+      ? { trouble: reason as Trouble, since: began, count: 1, recovered_at: null }
+      : null);
+  const waiting = runs.find(awaitsParents);
+  const { total = 0, expired = 0 } = undone.data ?? {};
+  const lacksWork = total + expired + toRepair.length > 0;
+  if (!(failure || alert || waiting || job.warning || lacksWork || undone.error)) return null;
+  const failed = [job.last_execution, ...runs].find((run) => run?.state === "failed");
+  return {
+    incident: failure || alert || waiting ? incident : undefined,
+    entry,
+    condition: failure ?? alert,
+    error: entry?.error ?? (alert && error),
+    /** The id of the run that explains the condition. */
+    run: (failure && failed?.id) ?? entry?.execution_id ?? (alert && execution_id) ?? null,
+    waiting,
+    onlyWaits: waiting !== undefined && !failure,
+    undone: undone.data,
+    undoneError: undone.error,
+    toRepair,
+    repairable: mayRepair && (failure !== null || total + toRepair.length > 0),
+  };
+}

@@ -1,0 +1,137 @@
+import { Button } from "@mantine/core";
+import { useQuery } from "@tanstack/react-query";
+import { type CSSProperties, Fragment, type ReactNode } from "react";
+import { Link } from "react-router";
+import { incidentTitle } from "../alerts/format";
+import { incidentDeliveriesQuery } from "../alerts/queries";
+import { useIncident } from "../alerts/useIncident";
+import type { IncidentOut, OutputExcerptOut } from "../api/schema";
+import { useSession } from "../api/session";
+import { Guarded } from "../components/Guarded";
+import { ClockTime, RelTime } from "../components/Time";
+import { explainNoNotification, lastOfEachChannel } from "../incident/notified";
+import type { Tone } from "../lib/labels";
+import { count } from "../lib/text";
+import "./subject.css";
+
+interface Props {
+  tone: Tone;
+  headline: string;
+  cause?: ReactNode;
+  output?: OutputExcerptOut | null;
+  incident?: IncidentOut;
+  /** When the problem began. It may have joined an incident whose notifications are older. */
+  since?: string;
+  /** The action that ends the problem. Without one, the main action is to acknowledge it. */
+  remedy?: ReactNode;
+  otherActions?: ReactNode;
+  children?: ReactNode;
+}
+
+/** The one panel that says what is wrong with a job or monitor, who was told, and what to do. */
+export function ProblemPanel(props: Props) {
+  const { tone, headline, cause, output, incident, since, remedy, otherActions, children } = props;
+  return (
+    <section
+      className="panel problem"
+      aria-label="Current problem"
+      style={{ "--problem": `var(--${tone}-fill)` } as CSSProperties}
+    >
+      <div className="problem-cause">
+        <h2 className={`tone-${tone}`} data-testid="condition" aria-live="polite">
+          {headline}
+        </h2>
+        {cause && <div>{cause}</div>}
+      </div>
+      {output?.text.trim() && (
+        <section
+          className="code wrap"
+          aria-label="Response or output"
+          data-end={output.is_end || undefined}
+          // biome-ignore lint/a11y/noNoninteractiveTabindex: allows scrolling with the keyboard
+          tabIndex={0}
+        >
+          {output.text.trim()}
+        </section>
+      )}
+      {children}
+      {incident && <Notified incident={incident} since={since} />}
+      {(remedy || otherActions || incident) && (
+        <div className="problem-actions">
+          {remedy}
+          {otherActions}
+          {incident && !incident.acknowledged_at && (
+            <Acknowledge incident={incident} primary={!remedy} />
+          )}
+        </div>
+      )}
+    </section>
+  );
+}
+
+/** The last delivery to each channel. The incident's page has all of them. */
+function Notified({ incident, since }: { incident: IncidentOut; since?: string }) {
+  const items = useQuery(incidentDeliveriesQuery(String(incident.number))).data?.items;
+  const reached = lastOfEachChannel(items?.filter(({ error }) => error === null) ?? []);
+  const failed = lastOfEachChannel(items ?? []).filter(({ error }) => error !== null);
+  return (
+    <div className="subject-facts" data-testid="notified">
+      <Link className="link" to={`/incidents/${incident.number}`}>
+        Incident {incident.number}
+        {incident.subject_count > 1 && `, with ${count(incident.subject_count - 1, "other")}`}
+      </Link>
+      {items && reached.length === 0 && (
+        <span>
+          <strong>Nobody was notified.</strong> {explainNoNotification(incident, items.length > 0)}
+        </span>
+      )}
+      {reached.length > 0 && (
+        <span>
+          <span className="dim">Notified</span>{" "}
+          {reached.map(({ channel, at }, index) => (
+            <Fragment key={channel}>
+              {index > 0 && ", "}
+              {channel}{" "}
+              <span className="dim">
+                <ClockTime at={at} />
+              </span>
+            </Fragment>
+          ))}
+          {since && reached.every(({ at }) => Date.parse(at) < Date.parse(since)) && (
+            <span className="dim">, before this problem began</span>
+          )}
+        </span>
+      )}
+      {failed.length > 0 && (
+        <span className="tone-bad">
+          Not delivered to {failed.map(({ channel }) => channel).join(", ")}
+        </span>
+      )}
+      {incident.acknowledged_at && (
+        <span className="dim">
+          Acknowledged by {incident.acknowledged_by} <RelTime at={incident.acknowledged_at} />
+        </span>
+      )}
+    </div>
+  );
+}
+
+function Acknowledge({ incident, primary }: { incident: IncidentOut; primary: boolean }) {
+  const { refusal } = useSession();
+  const { acknowledge } = useIncident(incident);
+  return (
+    <Guarded reason={refusal("acknowledge")}>
+      {(disabled) => (
+        <Button
+          variant={primary ? "filled" : "default"}
+          disabled={disabled}
+          loading={acknowledge.isPending}
+          aria-label={`Acknowledge ${incidentTitle(incident)}`}
+          onClick={() => acknowledge.mutate()}
+        >
+          Acknowledge
+        </Button>
+      )}
+    </Guarded>
+  );
+}
