@@ -37,7 +37,8 @@ def requests(job: str) -> dict[str, str]:
     since, until = (quote(rfc3339(now_ms() + hours * HOUR)) for hours in (-12, 12))
     window = f"since={since}&until={until}"
     return {name: path for name, (path, _) in OVERVIEW.items()} | {
-        "jobs": "/jobs?limit=100",
+        "jobs": "/jobs?sort=health&include=health&limit=100",
+        "jobs: counts": "/jobs:count",
         "jobs: recent runs": f"/jobs:recent?job={job}&count=20",
         "job": f"/jobs/{job}",
         "job: statistics": f"/jobs/{job}/stats?window=24h",

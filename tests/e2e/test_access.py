@@ -120,9 +120,9 @@ def test_what_changes_is_said(visit: VisitFactory, names: list[str]) -> None:
     page.get_by_role("navigation", name="Pages").get_by_role("link", name="Jobs").click()
     expect(page.get_by_test_id("announcer")).to_have_text(re.compile("^Jobs"))
     row = page.locator("[data-job=first]")
-    expect(row.get_by_role("img", name="No executions yet")).to_be_visible()
-    expect(page.get_by_role("table", name="Jobs").get_by_role("columnheader")).to_have_count(9)
-    expect(row.get_by_role("cell")).to_have_count(9)
+    expect(row.get_by_role("img", name="No runs yet")).to_be_visible()
+    expect(page.get_by_role("table", name="Jobs").get_by_role("columnheader")).to_have_count(7)
+    expect(row.get_by_role("cell")).to_have_count(7)
 
 
 @pytest.mark.exhaustive

@@ -192,11 +192,12 @@ def test_bulk_pause_and_its_undo(visit: VisitFactory, node: Tocsin, many: list[s
     page.get_by_role("button", name="Pause", exact=True).click()
     expect(page.get_by_text("10 jobs paused")).to_be_visible()
     assert len(node.get("/jobs", status="paused", text="many-00")["items"]) == 10
+    expect(page.locator("[data-job] [data-health=paused]")).to_have_count(10)
     page.get_by_role("button", name="Undo").click()
     wait_until(
         lambda: not node.get("/jobs", status="paused", text="many-00")["items"], "all are resumed"
     )
-    expect(page.locator("[data-job] [data-status=paused]")).to_have_count(0)
+    expect(page.locator("[data-job] [data-health=paused]")).to_have_count(0)
 
 
 @pytest.mark.exhaustive

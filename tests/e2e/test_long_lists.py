@@ -147,7 +147,7 @@ def opened(visit: VisitFactory, stock: Stock, path: str) -> tuple[Visit, Page, T
     look.page.add_init_script(WATCH)
     look.page.add_init_script("window.setInterval = () => 0")  # Polls would be counted.
     traffic = Traffic(look.page, f"/api/v1{path}")
-    page = look.open(path)
+    page = look.open(path + "?sort=name" * (path == "/jobs"))
     row_of(page, 0).wait_for()
     return look, page, traffic
 
@@ -239,13 +239,14 @@ def test_filters_and_orders_read_one_part_each(visit: VisitFactory, stock: Stock
         page.get_by_role("button", name="Paused").click()
         starts_with("job-000000")
     with costs_little():
-        page.get_by_role("button", name="Sort by recent results, failing first").click()
+        page.get_by_role("button", name="Recent results, sort: Failing first").click()
         expect(rows.first.get_by_role("img", name="Failed").first).to_be_visible()
     assert rows.first.get_attribute("data-job") in failing
     expect(page.get_by_role("columnheader", name="Recent results")).to_have_attribute(
         "aria-sort", "ascending"
     )
     for order, first in (
+        ("Unhealthy first", min(failing)),
         ("Name (Z-A)", stock.jobs[-1].name),
         ("Oldest first", "job-000000"),
         ("Newest first", stock.jobs[-1].name),

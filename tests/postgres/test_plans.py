@@ -32,6 +32,7 @@ from tests.support.postgres import new_database
 from tocsin.domain.claims.misfire_and_overlap import build_timer, plan_fires
 from tocsin.domain.executions.after_attempt import cancellation_reason
 from tocsin.domain.executions.model import Reason, State, close_execution
+from tocsin.domain.jobs.health import UNHEALTHY
 from tocsin.domain.jobs.model import JobStatus, Overlap
 from tocsin.store.port import ClaimScope, ExecutionQuery, JobQuery, JobSort
 from tocsin.store.postgres import database
@@ -449,6 +450,13 @@ def test_a_list_of_jobs_is_read_in_its_order(
     plan = plans.of(lambda c: Within(c, STATEMENTS).list_jobs(query), read=True)
     if plans.analyzed:
         uses(plan, index)
+
+
+def test_unhealthy_jobs_are_found_without_reading_the_others(plans: Plans) -> None:
+    query = JobQuery(sort=JobSort.HEALTH, healths=UNHEALTHY, now=NOW)
+    plan = plans.of(lambda c: Within(c, STATEMENTS).list_jobs(query), read=True)
+    uses(plan, "health_failing", "incident_subjects_dismissed", "timers_due", "jobs_pkey")
+    assert "jobs_name" not in str(plan)
 
 
 @pytest.mark.parametrize(

@@ -42,7 +42,7 @@ from tocsin.api.http.openapi import openapi_document
 from tocsin.api.http.routing import LazyRoute
 from tocsin.api.jobs import conversions, dependencies, previews, rehearsals, trial_calls, upserts
 from tocsin.api.jobs import routes as jobs
-from tocsin.api.monitors import healthchecks_api, self_registration
+from tocsin.api.monitors import healthchecks_api, recent_results, self_registration
 from tocsin.api.monitors import metrics as monitor_metrics
 from tocsin.api.monitors import routes as monitors
 from tocsin.api.monitors.healthchecks_auth import HealthchecksAuthMiddleware
@@ -115,6 +115,7 @@ RESOURCES = {
     crontabs: "runners",
     monitor_metrics: "monitors",
     monitors: "monitors",
+    recent_results: "monitors",
     sources: "monitors",
     self_registration: "monitors",
     healthchecks_api: "monitors",

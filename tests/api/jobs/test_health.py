@@ -155,6 +155,25 @@ async def test_pages_have_unhealthy_jobs_first_and_a_key_counts_only_its_tags(ap
     assert +Counter(counts) == {JobHealth.DOWN: 1, JobHealth.NEW: 1, JobHealth.UP: 1}
 
 
+async def test_rows_have_the_last_success_even_if_it_is_not_among_the_recent_results(api):
+    job = await add(api, "bill", True, False, False)
+    (recent,) = (await api.get(f"{JOBS}:recent", job=job["id"], count=2))["items"]
+    last = (await api.get(f"{JOBS}/bill/status"))["last_succeeded"]
+    assert recent["last_success_at"] == last["finished_at"]
+
+    url = "/api/v1/monitors"
+    monitor = (await api.ask("POST", url, status=201, json={"name": "backup"})).json()
+    foreign = await api.ask("POST", url, status=201, json={"name": "backup"}, headers=QUIET)
+    succeeded_at = format_instant(api.clock.now)
+    for status in ("succeeded", "failed", "started", "heartbeat", "ended", "log"):
+        await api.ask("POST", f"{url}/backup/reports", status=202, json={"status": status})
+        api.clock.now += MINUTE
+    ids = [foreign.json()["id"], monitor["id"]]
+    (recent,) = (await api.get(f"{url}:recent", monitor=ids, count=2))["items"]
+    assert [result["status"] for result in recent["results"]] == ["ended", "failed"]
+    assert recent["last_success_at"] == succeeded_at
+
+
 async def test_a_cursor_without_a_health_is_refused(api):
     job = await api.create()
     for key in ("", "9a", "a", 0):

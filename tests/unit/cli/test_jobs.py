@@ -99,6 +99,27 @@ def test_list_passes_its_filters_on(api: FakeApi) -> None:
     }
 
 
+@pytest.mark.parametrize("option", [("sort", "health"), ("health", "down")])
+def test_a_list_by_health_shows_the_health_and_its_cause(
+    api: FakeApi, capsys: Captured, monkeypatch: pytest.MonkeyPatch, option: tuple[str, str]
+) -> None:
+    down = {
+        "state": "down",
+        "reason": "failed",
+        "error": "HTTP 503",
+        "since": "2026-01-01T00:00:00Z",
+    }
+    api.on("GET", "/jobs", {"items": [a_job(LONG, health=down)], "next_cursor": None})
+    monkeypatch.setenv("COLUMNS", "80")
+    name, value = option
+    assert api.tocsin("jobs", "list", f"--{name}", value) == 0
+    assert api.asked[0].query == {name: [value], "include": ["health"], "limit": ["100"]}
+    shown = capsys.readouterr().out
+    assert "down failed" in shown
+    assert "HTTP 503" in shown
+    assert max(map(len, shown.splitlines())) <= 80
+
+
 def test_list_goes_through_the_pages(api: FakeApi, capsys: Captured) -> None:
     def page(asked: Asked) -> Answer:
         start = int(asked.query.get("cursor", ["0"])[0])

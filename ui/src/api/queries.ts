@@ -81,23 +81,27 @@ export function clusterQuery() {
   });
 }
 
+/** No event says that a job has become late, so its health is also polled. */
 const HEALTH_POLL_MS = 15_000;
 
 export function jobChunks(query: JobQuery): ChunkSource<JobOut> {
   return {
     key: [queryKeys.jobs, "chunks", query],
     size: PAGE_SIZE,
+    pollIntervalMs: HEALTH_POLL_MS,
     read: (cursor, signal) =>
       unwrap(
         api.GET("/api/v1/jobs", {
-          params: { query: { ...query, limit: PAGE_SIZE, cursor: cursor ?? undefined } },
+          params: {
+            query: { ...query, include: "health", limit: PAGE_SIZE, cursor: cursor ?? undefined },
+          },
           signal,
         }),
       ),
   };
 }
 
-/** The number of jobs by health. It is also polled, because no event says that a job is late. */
+/** The number of jobs by health. */
 export function jobCountQuery() {
   return queryOptions({
     queryKey: [queryKeys.jobs, "count"],

@@ -14,8 +14,8 @@ import type { JobOut } from "../api/schema";
 import { useSession } from "../api/session";
 import { type JobAction, PERMISSIONS } from "../components/useJobActions";
 import { refusalToDefine } from "../targets/permissions";
-import { jobPath } from "./JobRow";
 import { canTrigger } from "./query";
+import { jobPath } from "./title";
 
 export interface MenuTarget {
   job: JobOut;

@@ -4,7 +4,13 @@ import { compactTime } from "../lib/time";
 
 type HealthFields = Pick<
   JobOut,
-  "health" | "status" | "failing_since" | "failures_in_a_row" | "paused_until" | "last_execution"
+  | "health"
+  | "status"
+  | "failing_since"
+  | "failures_in_a_row"
+  | "paused_until"
+  | "last_execution"
+  | "skipped_fire_at"
 >;
 
 /** Describes a job's health in the words of a monitor's, such as `Failed Thu 01:30`. */
@@ -29,5 +35,8 @@ export function describeJobHealth(job: HealthFields, zone: string, now: number):
     const until = job.paused_until ? ` until ${when(job.paused_until)}` : "";
     return `${capitalize(job.status)}${until}${job.failing_since ? "; the last run failed" : ""}`;
   }
+  const { last_execution: last } = job;
+  if (last?.state === "pending" && last.reason === "upstream") return "Waiting for its parents";
+  if (job.skipped_fire_at) return `Skips the run due ${when(job.skipped_fire_at)}`;
   return health?.state === "new" ? "Waiting for the first result" : "";
 }

@@ -1,28 +1,62 @@
 import type { JobQuery } from "../api/queries";
 import type { JobStatus } from "../api/schema";
-import { knownValues, oneOf } from "../lib/useUrlState";
+import type { ListKind } from "../lists/kind";
+import { HEALTHS } from "../monitors/labels";
 
-export const STATUSES = ["active", "paused", "completed", "cancelled", "retired"] as const;
-export const SORTS = [
-  "name",
-  "-name",
-  "next_fire_at",
-  "-next_fire_at",
-  "last_result",
-  "-last_result",
-  "updated_at",
-  "-updated_at",
-  "created_at",
-  "-created_at",
-] as const;
-const KINDS = ["", "cron", "oncalendar", "every", "at", "on_demand"] as const;
-const RESULTS = ["", "failed", "succeeded"] as const;
+export const JOB_LIST: ListKind = {
+  noun: "job",
+  title: "Jobs",
+  searches: "Name, description or target",
+  healths: [...HEALTHS, "ended"],
+  sorts: {
+    health: "Unhealthy first",
+    "-health": "Unhealthy last",
+    name: "Name (A-Z)",
+    "-name": "Name (Z-A)",
+    next_fire_at: "Next run (soonest)",
+    "-next_fire_at": "Next run (latest)",
+    last_result: "Failing first",
+    "-last_result": "Failing last",
+    "-created_at": "Newest first",
+    created_at: "Oldest first",
+    "-updated_at": "Recently updated",
+    updated_at: "Least recently updated",
+  },
+  filters: [
+    {
+      name: "status",
+      label: "Status",
+      multiple: true,
+      values: {
+        active: "Active",
+        paused: "Paused",
+        completed: "Completed",
+        cancelled: "Cancelled",
+        retired: "Retired",
+      },
+    },
+    {
+      name: "kind",
+      label: "Schedule",
+      values: {
+        cron: "Cron",
+        oncalendar: "systemd",
+        every: "Interval",
+        at: "Once",
+        on_demand: "No schedule",
+      },
+    },
+    {
+      name: "last_result",
+      label: "Last result",
+      values: { failed: "Last run failed", succeeded: "Last run succeeded" },
+    },
+  ],
+};
 
 export function canTrigger({ status }: { status: JobStatus }): boolean {
   return status !== "cancelled" && status !== "retired";
 }
-
-export type Sort = (typeof SORTS)[number];
 
 /** Matches the active and paused jobs whose last run failed. */
 export const FAILING = {
@@ -35,39 +69,3 @@ export const FAILING_JOBS_ROUTE = `/jobs?${new URLSearchParams([
   ["last_result", FAILING.last_result],
   ...FAILING.status.map((status) => ["status", status]),
 ])}`;
-
-/** The filters and sort order of the job list, which are kept in the URL. */
-export interface JobListFilter {
-  text: string;
-  statuses: JobStatus[];
-  tags: string[];
-  kind: (typeof KINDS)[number];
-  result: (typeof RESULTS)[number];
-  sort: Sort;
-}
-
-export function parseFilter(params: URLSearchParams): JobListFilter {
-  return {
-    text: params.get("text") ?? "",
-    statuses: knownValues(params.getAll("status"), STATUSES),
-    tags: params.getAll("tag"),
-    kind: oneOf(params.get("kind"), KINDS),
-    result: oneOf(params.get("last_result"), RESULTS),
-    sort: oneOf(params.get("sort"), SORTS),
-  };
-}
-
-export function isFiltered({ text, statuses, tags, kind, result }: JobListFilter): boolean {
-  return Boolean(text || statuses.length || tags.length || kind || result);
-}
-
-export function toQuery({ text, statuses, tags, kind, result, sort }: JobListFilter): JobQuery {
-  return {
-    ...(text ? { text } : {}),
-    ...(statuses.length ? { status: statuses } : {}),
-    ...(tags.length ? { tag: tags } : {}),
-    ...(kind ? { kind } : {}),
-    ...(result ? { last_result: result } : {}),
-    sort,
-  };
-}

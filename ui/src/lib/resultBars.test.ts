@@ -46,9 +46,9 @@ describe("the strip of last results", () => {
   });
 
   it("has a summary and tooltips", () => {
-    expect(describeResults([])).toBe("No executions yet");
+    expect(describeResults([])).toBe("No runs yet");
     expect(describeResults([glance("succeeded"), glance("failed")])).toBe(
-      "Last 2 executions: 1 succeeded, 1 failed; latest: failed",
+      "Last 2 runs: 1 succeeded, 1 failed; latest: failed",
     );
     expect(describeBar(glance("failed", { http_status: 503 }), "UTC")).toBe(
       "Failed · 503 · 100 ms\n2026-11-27 10:00:00 UTC",

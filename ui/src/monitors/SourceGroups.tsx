@@ -9,8 +9,10 @@ import type { ReactNode } from "react";
 import type { HealthCountOut, SourceOut } from "../api/schema";
 import { HealthIcon } from "../components/HealthBadge";
 import { RelTime } from "../components/Time";
-import { NO_SOURCE } from "./filter";
 import { HEALTHS, healthDisplay } from "./labels";
+
+/** The group of the monitors without a source. No source can have this name. */
+export const NO_SOURCE = "-";
 
 const STATUSES = {
   new: { label: "Starting", tone: "busy", Icon: IconCircleDashed },

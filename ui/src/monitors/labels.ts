@@ -3,7 +3,7 @@ import type { Tone } from "../lib/labels";
 import { capitalize } from "../lib/text";
 import { compactTime, formatDuration } from "../lib/time";
 
-export const HEALTHS: readonly Health[] = ["down", "late", "unknown", "new", "paused", "up"];
+export const HEALTHS: readonly Health[] = ["down", "unknown", "late", "new", "paused", "up"];
 
 /** The label and tone of a health. An unknown health is shown verbatim. */
 export function healthDisplay(health: string): { label: string; tone: Tone } {

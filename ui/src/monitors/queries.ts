@@ -27,6 +27,18 @@ export function monitorChunks(query: MonitorQuery): ChunkSource<MonitorOut> {
   };
 }
 
+export function recentResultsQuery(ids: readonly string[]) {
+  return queryOptions({
+    queryKey: [MONITORS, "recent", ids],
+    queryFn: ({ signal }) =>
+      unwrap(
+        api.GET("/api/v1/monitors:recent", { params: { query: { monitor: [...ids] } }, signal }),
+      ),
+    enabled: ids.length > 0,
+    refetchInterval: POLL_INTERVAL_MS,
+  });
+}
+
 export function monitorPageQuery(query: MonitorQuery) {
   return queryOptions({
     queryKey: [MONITORS, "some", query],

@@ -1,102 +1,82 @@
 import { Button } from "@mantine/core";
-import { IconPlus } from "@tabler/icons-react";
-import { useQuery } from "@tanstack/react-query";
-import { useMemo, useState } from "react";
-import { Link } from "react-router";
+import { type UseQueryResult, useQueries, useQuery } from "@tanstack/react-query";
+import { useState } from "react";
+import { Link, useSearchParams } from "react-router";
 import { useChunks } from "../api/chunks";
-import { jobChunks, statsQuery } from "../api/queries";
-import { useSession } from "../api/session";
-import { ErrorNote } from "../components/ErrorNote";
+import {
+  type JobQuery,
+  jobChunks,
+  jobCountQuery,
+  recentExecutionsQuery,
+  statsQuery,
+} from "../api/queries";
+import type { JobOut, RecentOut } from "../api/schema";
 import { FirstJob } from "../components/FirstJob";
-import { Guarded } from "../components/Guarded";
 import { LinkButton } from "../components/LinkButton";
 import { useSelection } from "../components/selection";
 import { useJobActions } from "../components/useJobActions";
+import { describeJobHealth } from "../jobs/health";
 import { JobBulkBar } from "../jobs/JobBulkBar";
-import { JobRows } from "../jobs/JobRows";
-import { JobToolbar } from "../jobs/JobToolbar";
-import { OrderSelect } from "../jobs/OrderSelect";
-import { isFiltered, parseFilter, type Sort, toQuery } from "../jobs/query";
+import { JOB_LIST } from "../jobs/query";
+import { type MenuTarget, RowMenu } from "../jobs/RowMenu";
+import { jobPath, jobTitle } from "../jobs/title";
 import { count } from "../lib/text";
-import { useTitle } from "../lib/useTitle";
-import { useUrlState } from "../lib/useUrlState";
+import { readQuery, usedFilters } from "../lists/kind";
+import { ListHead } from "../lists/ListHead";
+import type { RowContent } from "../lists/ListRow";
+import { ListTable } from "../lists/ListTable";
+import { ListToolbar } from "../lists/ListToolbar";
+import type { Recent } from "../lists/useRecent";
 import { Copy } from "../plan/Copy";
 import { PlanDialog, type PlanDialogContent } from "../plan/PlanDialog";
 
 /** The job list, with filters and bulk actions. */
 export default function Jobs() {
-  useTitle("Jobs");
-  const [params, change] = useUrlState();
-  const filter = useMemo(() => parseFilter(params), [params]);
-  const { refusal } = useSession();
-  const filtered = isFiltered(filter);
-  const list = useChunks(jobChunks(toQuery(filter)));
-  const totals = useQuery(statsQuery("1h", "1m"));
+  const query = readQuery(useSearchParams()[0], JOB_LIST);
+  const filtered = usedFilters(query).length > 0;
+  const list = useChunks(jobChunks(query as JobQuery));
+  const counts = useQuery(jobCountQuery()).data;
+  const retired = useQuery(statsQuery("1h", "1m")).data?.jobs.retired;
   const selection = useSelection(list);
   // Jobs for which an action failed stay selected.
   const { confirmAndRun } = useJobActions((_, done) => selection.remove(done));
   const [dialog, setDialog] = useState<PlanDialogContent>();
-  const onSort = (sort: Sort) => change({ sort: sort === "name" ? null : sort });
-  const counts = totals.data?.jobs;
-  const total = counts
-    ? counts.active + counts.paused + counts.completed + counts.cancelled
-    : undefined;
+  const [menu, setMenu] = useState<MenuTarget>();
   const empty = !list.pending && !list.stale && !list.error && list.count === 0;
-
+  const copy = { title: "Copy between namespaces and servers", content: <Copy /> };
   return (
     <>
-      <div className="page-head">
-        <h1>Jobs</h1>
-        <span className="dim" style={{ alignSelf: "center" }} role="status">
-          {total === undefined
-            ? ""
-            : filtered
-              ? `Filtered from ${count(total, "job")}`
-              : count(total, "job")}
-        </span>
-        {counts?.retired !== undefined && (
-          <Link to="/jobs?status=retired" style={{ alignSelf: "center" }}>
-            {count(counts.retired, "retired job")}
-          </Link>
-        )}
-        <div className="actions">
-          <OrderSelect sort={filter.sort} onSort={onSort} />
-          <Button
-            variant="default"
-            onClick={() =>
-              setDialog({ title: "Copy between namespaces and servers", content: <Copy /> })
-            }
-          >
-            Copy…
-          </Button>
-          <LinkButton variant="default" to="/start/import" visibleFrom="xs">
-            Import
-          </LinkButton>
-          <Guarded reason={refusal("define")}>
-            {(disabled) => (
-              <LinkButton
-                to="/jobs/new"
-                leftSection={<IconPlus size={15} aria-hidden="true" />}
-                disabled={disabled}
-              >
-                New job
-              </LinkButton>
-            )}
-          </Guarded>
-        </div>
-      </div>
-      <JobToolbar filter={filter} counts={counts} change={change} />
-      {list.error && list.count === 0 ? (
-        <ErrorNote error={list.error} retry={list.retry} />
-      ) : empty && !filtered ? (
+      <ListHead
+        kind={JOB_LIST}
+        sort={query.sort}
+        counts={counts}
+        filtered={filtered}
+        note={retired && <Link to="/jobs?status=retired">{count(retired, "retired job")}</Link>}
+      >
+        <Button variant="default" onClick={() => setDialog(copy)}>
+          Copy…
+        </Button>
+        <LinkButton variant="default" to="/start/import" visibleFrom="xs">
+          Import
+        </LinkButton>
+      </ListHead>
+      {empty && !filtered ? (
         <FirstJob />
       ) : (
-        <JobRows
-          list={list}
-          sort={filter.sort}
-          onSort={onSort}
-          selection={selection}
-          onTag={(tag) => change({ tag: [...new Set([...filter.tags, tag])] })}
+        <>
+          <ListToolbar kind={JOB_LIST} query={query} counts={counts} />
+          <ListTable
+            kind={JOB_LIST}
+            {...{ query, list, selection, describe, useRecentBlocks }}
+            onMenu={(job, button) => setMenu({ job, button })}
+          />
+        </>
+      )}
+      {menu && (
+        <RowMenu
+          key={menu.job.id}
+          opened={menu}
+          onClose={() => setMenu(undefined)}
           onAction={(action, job) => confirmAndRun(action, [job])}
         />
       )}
@@ -104,4 +84,31 @@ export default function Jobs() {
       <PlanDialog dialog={dialog} onClose={() => setDialog(undefined)} />
     </>
   );
+}
+
+function describe(job: JobOut): RowContent {
+  return {
+    title: jobTitle(job),
+    path: jobPath(job),
+    health: job.health?.state ?? "unknown",
+    cause: (zone, now) => describeJobHealth(job, zone, now),
+    error: job.health?.error,
+    note: job.description,
+    nextAt: job.next_fire_at,
+    schedule: job.schedule.description,
+  };
+}
+
+function useRecentBlocks(blocks: string[][]): Recent[] {
+  return useQueries({ queries: blocks.map((ids) => recentExecutionsQuery(ids, 20)), combine });
+}
+
+function combine(blocks: UseQueryResult<RecentOut>[]): Recent[] {
+  return blocks
+    .flatMap((block) => block.data?.items ?? [])
+    .map(({ job_id, last_success_at, executions }) => ({
+      id: job_id,
+      lastSuccessAt: last_success_at,
+      results: executions.map((run) => ({ ...run, path: `/executions/${run.id}` })),
+    }));
 }

@@ -1,90 +1,124 @@
-import { IconPlus } from "@tabler/icons-react";
-import { useQuery } from "@tanstack/react-query";
-import { useMemo } from "react";
+import { type UseQueryResult, useQueries, useQuery } from "@tanstack/react-query";
 import { useChunks } from "../api/chunks";
-import { useSession } from "../api/session";
-import { ErrorNote } from "../components/ErrorNote";
-import { Guarded } from "../components/Guarded";
+import type { MonitorOut, RecentResultsOut } from "../api/schema";
 import { LinkButton } from "../components/LinkButton";
 import { useSelection } from "../components/selection";
-import { count } from "../lib/text";
-import { useTitle } from "../lib/useTitle";
+import { RelTime } from "../components/Time";
 import { useUrlState } from "../lib/useUrlState";
+import { type ListKind, readQuery, usedFilters } from "../lists/kind";
+import { ListHead } from "../lists/ListHead";
+import type { RowContent } from "../lists/ListRow";
+import { ListTable } from "../lists/ListTable";
+import { ListToolbar } from "../lists/ListToolbar";
+import type { Recent } from "../lists/useRecent";
 import { FirstMonitor } from "../monitors/FirstMonitor";
-import { isFiltered, parseFilter, toQuery } from "../monitors/filter";
+import { describeHealth, HEALTHS } from "../monitors/labels";
 import { MonitorBulkBar } from "../monitors/MonitorBulkBar";
-import { MonitorRows } from "../monitors/MonitorRows";
-import { MonitorToolbar } from "../monitors/MonitorToolbar";
 import "../monitors/monitors.css";
-import { monitorChunks, monitorCountQuery, sourcesQuery } from "../monitors/queries";
-import { countsOfGroup, SourceGroups } from "../monitors/SourceGroups";
+import { monitorPath } from "../monitors/paths";
+import {
+  type MonitorQuery,
+  monitorChunks,
+  monitorCountQuery,
+  recentResultsQuery,
+  sourcesQuery,
+} from "../monitors/queries";
+import { countsOfGroup, NO_SOURCE, SourceGroups } from "../monitors/SourceGroups";
+
+const MONITOR_LIST: ListKind = {
+  noun: "monitor",
+  title: "Monitors",
+  searches: "Name or description",
+  healths: HEALTHS,
+  sorts: { health: "Unhealthy first", name: "Name (A-Z)" },
+  filters: [],
+};
 
 /** The monitor list, with filters and bulk actions. */
 export default function Monitors() {
-  useTitle("Monitors");
   const [params, change] = useUrlState();
-  const filter = useMemo(() => parseFilter(params), [params]);
-  const { refusal } = useSession();
-  const filtered = isFiltered(filter);
-  const list = useChunks(monitorChunks(toQuery(filter)));
+  const common = readQuery(params, MONITOR_LIST);
+  const source = params.get("source") ?? "";
+  const query = source ? { ...common, source } : common;
+  const filtered = usedFilters(query).length > 0;
+  const list = useChunks(monitorChunks(limitToSource(common as MonitorQuery, source)));
   const selection = useSelection(list);
-  const counts = useQuery(monitorCountQuery());
+  const counts = useQuery(monitorCountQuery()).data;
   const sources = useQuery(sourcesQuery()).data?.items ?? [];
-  const all =
-    counts.data &&
-    Object.values(counts.data).reduce((sum: number, value: number) => sum + value, 0);
-  const none = !list.pending && !list.stale && !list.error && list.count === 0;
+  const empty = !list.pending && !list.stale && !list.error && list.count === 0;
   return (
     <>
-      <div className="page-head">
-        <h1>Monitors</h1>
-        <span className="dim" style={{ alignSelf: "center" }} role="status">
-          {all === undefined ? "" : `${filtered ? "Filtered from " : ""}${count(all, "monitor")}`}
-        </span>
-        <div className="actions">
-          <LinkButton variant="default" to="/start/import?from=host">
-            Import
-          </LinkButton>
-          <Guarded reason={refusal("define")}>
-            {(disabled) => (
-              <LinkButton
-                to="/monitors/new"
-                leftSection={<IconPlus size={15} aria-hidden="true" />}
-                disabled={disabled}
-              >
-                New monitor
-              </LinkButton>
-            )}
-          </Guarded>
-        </div>
-      </div>
+      <ListHead kind={MONITOR_LIST} sort={query.sort} counts={counts} filtered={filtered}>
+        <LinkButton variant="default" to="/start/import?from=host">
+          Import
+        </LinkButton>
+      </ListHead>
       <SourceGroups
         sources={sources}
-        total={counts.data}
-        selected={filter.source}
-        onSelect={(source) => change({ source })}
+        total={counts}
+        selected={source}
+        onSelect={(group) => change({ source: group })}
       />
-      {none && !filtered ? (
+      {empty && !filtered ? (
         <FirstMonitor />
       ) : (
         <>
-          <MonitorToolbar
-            filter={filter}
-            counts={countsOfGroup(filter.source, sources, counts.data)}
-            change={change}
+          <ListToolbar
+            kind={MONITOR_LIST}
+            query={query}
+            counts={countsOfGroup(source, sources, counts)}
           />
-          {list.error && list.count === 0 ? (
-            <ErrorNote error={list.error} retry={list.retry} />
-          ) : (
-            <MonitorRows
-              list={list}
-              selection={selection}
-              onTag={(tag) => change({ tag: [...new Set([...filter.tags, tag])] })}
-            />
-          )}
+          <ListTable
+            kind={MONITOR_LIST}
+            {...{ query, list, selection, describe, useRecentBlocks }}
+          />
         </>
       )}
       <MonitorBulkBar selection={selection} />
     </>
   );
+}
+
+function limitToSource(query: MonitorQuery, source: string): MonitorQuery {
+  if (source === NO_SOURCE) return { ...query, has_source: false };
+  return source ? { ...query, tag: [`source:${source}`, ...(query.tag ?? [])] } : query;
+}
+
+function describe(monitor: MonitorOut): RowContent {
+  const { health, name, title, runs } = monitor;
+  return {
+    title: title || name,
+    path: monitorPath(monitor),
+    health,
+    cause: (zone, now) => (health === "up" ? "" : describeHealth(monitor, zone, now)),
+    error: health === "down" ? monitor.error : null,
+    note: runs[0] ? (
+      <span className="tone-busy">
+        Running, started <RelTime at={runs[0].started_at} />
+      </span>
+    ) : (
+      monitor.description || (title ? name : "")
+    ),
+    nextAt: monitor.due_at,
+    schedule: monitor.schedule?.description ?? "No schedule",
+  };
+}
+
+function useRecentBlocks(blocks: string[][]): Recent[] {
+  return useQueries({ queries: blocks.map(recentResultsQuery), combine });
+}
+
+function combine(blocks: UseQueryResult<RecentResultsOut>[]): Recent[] {
+  return blocks
+    .flatMap((block) => block.data?.items ?? [])
+    .map(({ monitor_id, last_success_at, results }) => ({
+      id: monitor_id,
+      lastSuccessAt: last_success_at,
+      results: results.map(({ status, at, duration_ms }) => ({
+        state: status === "ended" ? "Result unknown" : status,
+        fire_time: at,
+        duration_ms,
+        path: monitorPath({ name: monitor_id }),
+      })),
+    }));
 }

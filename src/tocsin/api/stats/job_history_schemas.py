@@ -11,7 +11,7 @@ from tocsin.api.http.schemas import Instant
 from tocsin.api.system.render import success_ratio
 from tocsin.api.system.schemas import PercentilesOut, SuccessRatio
 from tocsin.domain.executions.model import ErrorKind, Execution, Reason, State
-from tocsin.domain.instant import Millis, format_instant
+from tocsin.domain.instant import Millis, format_instant, format_optional
 from tocsin.domain.stats.counters import lateness
 from tocsin.services.stats.job_history import CalendarDay, RecentExecutions
 
@@ -37,6 +37,7 @@ class JobRecentOut(TypedDict):
 
     job_id: str
     executions: Annotated[list[GlanceOut], Field(description="Newest first.")]
+    last_success_at: Annotated[Instant | None, Field(description="null: none in the history.")]
     success_ratio: SuccessRatio
     duration_ms: PercentilesOut
 
@@ -79,12 +80,14 @@ def recent_executions_json(found: Sequence[RecentExecutions]) -> RecentOut:
 
 
 def _job_summary(recent: RecentExecutions) -> JobRecentOut:
+    success = recent.last_success
     return {
         "job_id": recent.job_id,
         "executions": [
             _execution_summary(execution, waiting=execution.id in recent.waiting)
             for execution in recent.executions
         ],
+        "last_success_at": format_optional(success.finished_at if success else None),
         "success_ratio": success_ratio(recent.succeeded, recent.failed, recent.missed),
         "duration_ms": {
             "p50": recent.duration.p50,

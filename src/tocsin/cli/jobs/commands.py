@@ -27,6 +27,7 @@ from tocsin.cli.display.output import (
     Cells,
     Item,
     ListTable,
+    format_age,
     format_outcome,
     format_state,
     format_target,
@@ -53,6 +54,7 @@ from tocsin.cli.jobs.repair import repair
 from tocsin.cli.jobs.stop import confirm_end_of_schedules, stop
 from tocsin.cli.jobs.trigger_url import trigger_url
 from tocsin.cli.jobs.update import update
+from tocsin.cli.monitors.details import format_health
 from tocsin.cli.remote.api import connect, resource_path
 from tocsin.cli.remote.errors import errors_with_option_names
 from tocsin.cli.remote.operations import (
@@ -68,7 +70,21 @@ from tocsin.cli.remote.repeats import post_after_asking
 if TYPE_CHECKING:
     from tocsin.cli.remote.client import Client
 
+HEALTHS = ("down", "unknown", "late", "new", "paused", "up", "ended")
+
 app = create_command_group("Create, inspect and change jobs.")
+
+
+def _format_health_row(job: Item, now: int) -> Cells:
+    health = job["health"]
+    return (
+        job["name"],
+        format_health({"health": health["state"], "reason": health["reason"]}),
+        format_age(health["since"], now),
+        format_job_schedule(job),
+        format_relative_time(job.get("next_fire_at"), now),
+        health["error"] or "",
+    )
 
 
 @app.command("list", rich_help_panel=READ_PANEL)
@@ -87,6 +103,15 @@ def list_jobs(
             autocompletion=complete_choices(
                 "active", "paused", "completed", "cancelled", "retired"
             ),
+        ),
+    ] = None,
+    health: Annotated[
+        list[str] | None,
+        typer.Option(
+            "--health",
+            metavar="HEALTH",
+            help=f"{', '.join(HEALTHS[:-1])} or {HEALTHS[-1]}; repeatable.",
+            autocompletion=complete_choices(*HEALTHS),
         ),
     ] = None,
     tag: TagFilter = None,
@@ -110,8 +135,8 @@ def list_jobs(
         str | None,
         typer.Option(
             metavar="FIELD",
-            help="name, created_at, updated_at, next_fire_at or last_result; prefix - for "
-            "descending.",
+            help="name, health, created_at, updated_at, next_fire_at or last_result; prefix - for "
+            "descending. health lists the worst first, and shows why.",
         ),
     ] = None,
     limit: Limit = 100,
@@ -120,8 +145,12 @@ def list_jobs(
     as_json: AsJson = False,
 ) -> None:
     """List jobs. Retired ones are shown only with --status retired."""
+    # Only on request, because a server of 0.5.0 refuses `include`.
+    shows_health = bool(health) or sort in {"health", "-health"}
     params = {
         "text": text,
+        "health": health,
+        "include": "health" if shows_health else None,
         "status": status,
         "tag": tag,
         "kind": kind,
@@ -143,8 +172,13 @@ def list_jobs(
         "NAME", "STATUS", "SCHEDULE", "TARGET", "NEXT", "LAST",
         flexible=("TARGET", "SCHEDULE", "NAME"), spare=("TARGET",),
     )  # fmt: skip
+    if shows_health:
+        table = ListTable(
+            "NAME", "HEALTH", "FOR", "SCHEDULE", "NEXT", "CAUSE",
+            flexible=("SCHEDULE", "NAME"), spare=("SCHEDULE",), below="CAUSE",
+        )  # fmt: skip
     list_items(
-        server, "/jobs", params, table, format_row,
+        server, "/jobs", params, table, _format_health_row if shows_health else format_row,
         limit=None if everything else limit, as_json=as_json,
         empty_message="there are no such jobs", limit_note=FIRST_NOTE,
     )  # fmt: skip

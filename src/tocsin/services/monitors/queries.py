@@ -60,6 +60,19 @@ class MonitorQueries(AuditedService[MonitorServiceStore]):
         reports = await self._store.list_reports(found.monitor.id, limit=limit, before=before)
         return found, reports
 
+    async def list_recent_results(
+        self, ids: Sequence[str], count: int
+    ) -> Sequence[tuple[MonitorWithState, Sequence[Report]]]:
+        """Return each visible monitor with the newest reports that ended a run."""
+        found = []
+        for monitor_id in dict.fromkeys(ids):
+            if (record := await self.find(monitor_id)) is not None:
+                ends = await self._store.list_reports(
+                    record.monitor.id, limit=count, only_ends=True
+                )
+                found.append((record, [report for report in ends if not report.ignored]))
+        return found
+
     async def get_report_body(self, ref: str, report_id: str) -> bytes:
         """Return a report's body; raises ``NotFound`` if the report is unknown or has no body."""
         found = await self.get(ref)

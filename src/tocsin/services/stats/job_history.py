@@ -4,7 +4,7 @@ Each query reads a bounded number of rows; daily counts indicate if they are inc
 """
 
 from collections.abc import Callable, Collection, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import UTC, date, datetime, timedelta
 from typing import Protocol
 
@@ -41,6 +41,8 @@ class RecentExecutions:
     failed: int
     missed: int
     duration: Percentiles
+    last_success: Execution | None
+    """It may be older than ``executions``."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -75,8 +77,13 @@ class JobHistoryService(ScopedService):
         durations = [execution.duration_ms for execution in page if execution.state.final]
         deferred = [execution for execution in page if execution.deferred]
         described = await self._store.describe_executions(deferred) if deferred else {}
+        successes: Sequence[Execution] = [run for run in page if run.state is State.SUCCEEDED]
+        if not successes and len(page) == count:
+            older = replace(query, states=(State.SUCCEEDED,), limit=1)
+            successes = (await self._store.list_executions(older)).items
         return RecentExecutions(
             job_id=job_id,
+            last_success=next(iter(successes), None),
             executions=page,
             waiting={key for key, detail in described.items() if detail.waiting_for},
             succeeded=sum(execution.state is State.SUCCEEDED for execution in page),

@@ -166,9 +166,17 @@ class MonitorDefinitionStore(Protocol):
         """Delete a monitor and its history; return whether it existed."""
 
     async def list_reports(
-        self, monitor_id: str, *, limit: int = 100, before: str | None = None
+        self,
+        monitor_id: str,
+        *,
+        limit: int = 100,
+        before: str | None = None,
+        only_ends: bool = False,
     ) -> Sequence[Report]:
-        """List a monitor's reports without bodies, newest first; ``before`` is an id cursor."""
+        """List a monitor's reports without bodies, newest first; ``before`` is an id cursor.
+
+        ``only_ends`` leaves out starts, heartbeats and log entries.
+        """
 
     async def load_report_body(self, monitor_id: str, report_id: str) -> bytes | None:
         """Return a report's body, or ``None`` if it has none."""

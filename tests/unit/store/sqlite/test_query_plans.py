@@ -31,6 +31,7 @@ from tests.support.one_connection import Within
 from tocsin.domain.claims.misfire_and_overlap import plan_fires
 from tocsin.domain.executions.after_attempt import cancellation_reason
 from tocsin.domain.executions.model import ErrorKind, Reason, State, close_execution
+from tocsin.domain.jobs.health import UNHEALTHY
 from tocsin.domain.jobs.model import JobStatus, Overlap
 from tocsin.store.port import ClaimScope, ExecutionQuery, JobQuery, JobSort
 from tocsin.store.port.documents import Document, DocumentKind
@@ -380,6 +381,14 @@ def test_jobs_by_their_last_result_are_read_in_the_order_of_their_ids(
     lines = plans.of(lambda c: Within(c, STATEMENTS).list_jobs(query))
     assert way in [line.replace("COVERING ", "") for line in lines]
     assert not [line for line in lines if "ORDER BY" in line]
+
+
+def test_unhealthy_jobs_are_found_without_reading_the_others(plans: Plans) -> None:
+    query = JobQuery(sort=JobSort.HEALTH, healths=UNHEALTHY, now=NOW)
+    lines = plans.of(lambda c: Within(c, STATEMENTS).list_jobs(query))
+    uses(lines, "health_failing", "incident_subjects_dismissed", "timers_due")
+    assert not [line for line in lines if line.startswith(("SCAN jobs", "SCAN h_"))]
+    assert not [line for line in lines if "jobs_name" in line or "AUTOMATIC" in line]
 
 
 @pytest.mark.parametrize("ascending", [False, True])

@@ -8,7 +8,7 @@ from sqlalchemy import Connection, Table, delete, select
 
 from tocsin.domain.instant import SECOND, Millis
 from tocsin.domain.monitors.model import REPORTS_KEPT
-from tocsin.domain.monitors.state import Report, ReportStatus, Transition
+from tocsin.domain.monitors.state import NO_RESULTS, RESULTS, Report, ReportStatus, Transition
 from tocsin.store.sql.common.ids import is_id, min_id_at_time, sorted_chunks
 from tocsin.store.sql.common.report_statements import ReportStatements
 from tocsin.store.sql.common.upsert import insert_new_rows
@@ -87,10 +87,16 @@ def add_transitions(conn: Connection, new: Sequence[tuple[str, Transition]]) -> 
 
 
 def list_reports(
-    conn: Connection, monitor_id: str, *, limit: int = 100, before: str | None = None
+    conn: Connection,
+    monitor_id: str,
+    *,
+    limit: int = 100,
+    before: str | None = None,
+    only_ends: bool = False,
 ) -> list[Report]:
     """List the newest reports, without their bodies."""
-    return [report_from_row(row) for row in _newest_rows(conn, reports, monitor_id, limit, before)]
+    ends = [reports.c.said.in_(sorted(map(str, RESULTS | NO_RESULTS)))] if only_ends else []
+    return list(map(report_from_row, _newest_rows(conn, reports, monitor_id, limit, before, *ends)))
 
 
 def list_transitions(
@@ -136,11 +142,11 @@ _HISTORY = (reports, report_bodies, transitions)
 
 
 def _newest_rows(
-    conn: Connection, table: Table, monitor_id: str, limit: int, before: str | None
+    conn: Connection, table: Table, monitor_id: str, limit: int, before: str | None, *where: Any
 ) -> Sequence[Any]:
     if not is_id(monitor_id):
         return []
-    page = select(table).where(table.c.monitor_id == monitor_id)
+    page = select(table).where(table.c.monitor_id == monitor_id, *where)
     if before is not None:
         if not is_id(before):
             return []

@@ -1,31 +1,31 @@
 import { type MouseEvent, memo } from "react";
 import { useNavigate } from "react-router";
-import type { GlanceOut } from "../api/schema";
 import { useZone } from "../lib/prefs";
 import { barPaths, describeBar, describeResults, HEIGHT, STEP } from "../lib/resultBars";
+import type { Recent } from "./useRecent";
 
 /**
- * A bar chart of a job's recent executions, oldest on the left. Height shows duration; failures
+ * A bar chart of recent results, oldest on the left. Height shows duration; failures
  * have full height, and skipped runs are hollow. A list shows dozens of these, so bars are not
- * separate elements: tooltips and clicks find the execution from the pointer's position.
+ * separate elements: tooltips and clicks find the result from the pointer's position.
  */
 export const RecentResults = memo(function RecentResults({
-  executions,
-  slots = 20,
+  results,
+  slots,
 }: {
-  executions: readonly GlanceOut[];
-  slots?: number;
+  results: Recent["results"];
+  slots: number;
 }) {
   const zone = useZone();
   const navigate = useNavigate();
-  const shown = executions.slice(0, slots).reverse();
+  const shown = results.slice(0, slots).reverse();
   const at = (event: MouseEvent<SVGSVGElement>) => {
     const box = event.currentTarget.getBoundingClientRect();
     const slot = Math.floor(((event.clientX - box.left) / box.width) * slots);
     return shown[slot - (slots - shown.length)];
   };
   return (
-    // biome-ignore lint/a11y/useKeyWithClickEvents: the job's page has the same links
+    // biome-ignore lint/a11y/useKeyWithClickEvents: the row's page has the same links
     <svg
       className="strip"
       viewBox={`0 0 ${slots * STEP} ${HEIGHT}`}
@@ -35,12 +35,12 @@ export const RecentResults = memo(function RecentResults({
       aria-label={describeResults(shown)}
       data-tip=""
       onPointerMove={(event) => {
-        const execution = at(event);
-        event.currentTarget.dataset.tip = execution ? describeBar(execution, zone) : "";
+        const result = at(event);
+        event.currentTarget.dataset.tip = result ? describeBar(result, zone) : "";
       }}
       onClick={(event) => {
-        const execution = at(event);
-        if (execution) void navigate(`/executions/${execution.id}`);
+        const result = at(event);
+        if (result) void navigate(result.path);
       }}
     >
       {barPaths(shown, slots).map(([tone, path]) => (
