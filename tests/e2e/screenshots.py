@@ -105,6 +105,7 @@ def _furnish(node: Tocsin, receiver: Receiver) -> None:
     """Keys, secrets and what the audit log tells of them; all made up, and gone with the server."""
     _set_up_alerts(node, receiver)
     _add_namespace(node, receiver)
+    _add_healthy_work(node, receiver)
     keys: tuple[dict[str, Any], ...] = (
         {"name": "deploy-pipeline", "role": "editor"},
         {"name": "grafana", "role": "viewer", "expires_at": rfc3339(now_ms() + 90 * DAY)},
@@ -130,6 +131,24 @@ def _furnish(node: Tocsin, receiver: Receiver) -> None:
             f"/api/v1/jobs/backup-databases/{act}",
             headers={"Authorization": f"Bearer {made['on-call']['key']}"},
         ).raise_for_status()
+
+
+def _add_healthy_work(node: Tocsin, receiver: Receiver) -> None:
+    """Most of a real installation works."""
+    for entry in node.get("/undone")["items"]:
+        mark = {"status": "done", "periods": [entry["period"]["id"]], "note": "Ran by hand"}
+        node.post(f"/jobs/{entry['job_name']}/marks", mark, expect=200)
+    node.post("/monitors/postgres-backup/reports", {"status": "succeeded"}, expect=202)
+    for region in ("austria", "belgium", "denmark", "france", "italy", "norway", "poland", "spain"):
+        for hour, work in enumerate(("update-tax-rates", "update-shipping", "warm-caches"), 1):
+            job = {"schedule": {"cron": f"20 {hour} * * *"}, "target": {"url": receiver.url()}}
+            node.post("/jobs", {"name": f"{work}-{region}", "tags": ["regions"], **job})
+            node.post(f"/jobs/{work}-{region}/trigger", expect=202)
+    for host in range(1, 25):
+        for work in ("logrotate", "restic"):
+            name = f"web-{host:02}.{work}"
+            node.post("/monitors", {"name": name, "schedule": {"every": "1d"}, "tags": ["web"]})
+            node.post(f"/monitors/{name}/reports", {"status": "succeeded"}, expect=202)
 
 
 def _add_namespace(node: Tocsin, receiver: Receiver) -> None:
@@ -214,7 +233,7 @@ def _take(node: Tocsin, folder: Path, only: set[str]) -> None:
         "channel": "/channels/on-call",
         "rules": "/rules",
         "silences": "/silences",
-        "cluster": "/cluster",
+        "cluster": "/cluster?window=6h",
         "keys": "/keys",
         "secrets": "/secrets",
         "audit": "/audit",
@@ -227,7 +246,14 @@ def _take(node: Tocsin, folder: Path, only: set[str]) -> None:
             context.request.post(f"{base}/api/v1/session", data={"key": KEY})
             page = context.new_page()
             for name, path in pages.items():
-                if scheme == "light" or name in {"overview", "timeline", "job", "jobs", "editor"}:
+                if scheme == "light" or name in {
+                    "overview",
+                    "timeline",
+                    "job",
+                    "jobs",
+                    "editor",
+                    "cluster",
+                }:
                     _shoot(page, base + path, folder, _named(name, scheme), only)
             if scheme == "light":
                 _special(page, base, folder, only)

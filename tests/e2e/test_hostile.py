@@ -294,7 +294,7 @@ def test_the_overview_fetches_little_and_in_parallel(visit: VisitFactory, node: 
         script.append(route)
 
     page.route(re.compile(r"/assets/first-.*\.js"), hold)
-    of_data = "session|stats|cluster|jobs|executions|incidents|alerting|monitors|undone"
+    of_data = "session|stats|cluster|jobs|incidents|alerting|monitors|undone|restore"
     wanted = re.compile(rf"/api/v1/({of_data})|/healthz|/readyz")
 
     def answered() -> set[str]:
@@ -311,7 +311,9 @@ def test_the_overview_fetches_little_and_in_parallel(visit: VisitFactory, node: 
         "/api/v1/stats",
         "/api/v1/cluster",
         "/api/v1/jobs",
-        "/api/v1/executions",
+        "/api/v1/jobs:count",
+        "/api/v1/monitors",
+        "/api/v1/restore",
         "/api/v1/incidents",
         "/api/v1/alerting",
         "/api/v1/undone",

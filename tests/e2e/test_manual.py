@@ -47,7 +47,7 @@ def test_search_recovers_finds_misspelt_words_and_works_by_keyboard(visit):
     expect(first_result(page)).to_be_hidden()
     field.fill("master key")
     page.keyboard.press("Enter")
-    expect(page.get_by_role("heading", name="Master key")).to_be_in_viewport()
+    expect(page.get_by_role("heading", name="Master key", exact=True)).to_be_in_viewport()
 
 
 @pytest.mark.parametrize(("device", "scheme"), [({}, "light"), (PHONE, "dark")])

@@ -7,7 +7,7 @@ def test_a_monitor_that_is_down_stays_on_the_overview_without_an_incident(visit,
     node = start_node()
     for name, status in (("backup", "failed"), ("report", "succeeded")):
         node.post("/monitors", {"name": name, "schedule": {"every": "1d"}})
-        node.post(f"/monitors/{name}/reports", {"status": status, "error": "disk full"}, expect=200)
+        node.post(f"/monitors/{name}/reports", {"status": status, "error": "disk full"}, expect=202)
     (incident,) = node.get("/incidents", open=True)["items"]
     node.post(f"/incidents/{incident['number']}/close", expect=200)
 

@@ -45,6 +45,7 @@
     prefetch("/api/v1/undone?ranges=true");
     prefetch("/api/v1/monitors:count");
     prefetch("/api/v1/cluster");
+    prefetch("/api/v1/restore");
     prefetch("/api/v1/jobs:count");
     prefetch("/api/v1/jobs?health=down&include=health&limit=10");
     prefetch("/api/v1/monitors?health=down&limit=10");

@@ -106,11 +106,11 @@ export function SilenceCount() {
   const active = useQuery({ ...alertingQuery(), retry: false }).data?.active_silences;
   if (!active || tags !== null) return null;
   return (
-    <div className="note">
-      <IconBellOff size={17} className="tone-warn" aria-hidden="true" />
+    <span className="state">
+      <IconBellOff size={14} className="tone-warn" aria-hidden="true" />
       <Link className="link" to="/silences">
         {count(active, "active silence")}
       </Link>
-    </div>
+    </span>
   );
 }

@@ -1,4 +1,5 @@
 import { Link } from "react-router";
+import { SilenceCount } from "../alerts/Silenced";
 import { HealthBadge } from "../components/HealthBadge";
 import { Panel, SkeletonLines } from "../components/Panel";
 import { count } from "../lib/text";
@@ -16,7 +17,7 @@ export function countAll(counts: HealthCounts | undefined): number {
 /** The health of jobs and monitors. A kind without any, or without a count, is left out. */
 export function Health({ counts }: { counts: Record<string, HealthCounts> | undefined }) {
   return (
-    <Panel title="Health" flush>
+    <Panel title="Health" flush aside={<SilenceCount />}>
       {counts ? (
         Object.entries(counts).map(([noun, ofKind]) => (
           <HealthRow key={noun} noun={noun} counts={ofKind} />

@@ -9,7 +9,6 @@ import { useQuery } from "@tanstack/react-query";
 import { lazy, type ReactNode, Suspense } from "react";
 import { DeliveryWarning } from "../alerts/DeliveryWarning";
 import { openIncidentsQuery } from "../alerts/queries";
-import { SilenceCount } from "../alerts/Silenced";
 import { ApiError } from "../api/problem";
 import {
   clusterQuery,
@@ -99,7 +98,6 @@ export default function Overview() {
       ) : (
         <>
           <DeliveryWarning />
-          <SilenceCount />
           <Health counts={counts} />
           {!(jobs && countAll(jobs) === 0) && (
             <NextRuns fires={stats.data?.next_fires} limited={limited} />

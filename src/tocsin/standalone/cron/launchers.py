@@ -40,7 +40,7 @@ _SKIPPED = re.compile(r"(--[\w-]+|[A-Z_]+)=.*|-[qs]|--(allow-root|quiet|silent|t
 """What may come before a subcommand, because it takes no further word as its value."""
 
 _SUBCOMMAND = re.compile(r"([A-Za-z][\w:./-]*)(\[.*)?", re.DOTALL)
-_RAILS_METHOD = re.compile(r"([A-Z][\w:]*\.\w+)(\W.*)?", re.DOTALL)
+_RAILS_METHOD = re.compile(r"([A-Z][\w:]{0,100}\.\w+)(\W.*)?", re.DOTALL)
 _VARIABLE = re.compile(r"\$\{?(\w+)\}?")
 _CONTAINER_FLAG = re.compile(r"-[ditT]+|--(detach|init|interactive|no-deps|rm|tty)|--[\w-]+=.*")
 _CONTAINER_OPTION = re.compile(r"-[euw]|--(env|env-file|user|workdir)")

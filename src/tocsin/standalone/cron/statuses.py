@@ -30,9 +30,10 @@ _LOCK_STATUS = re.compile(r" (?:-[a-z]*E|--conflict-exit-code)[ =]?(\d{1,3})")
 _TEST = re.compile(
     r"(?:\[\[?|test|expr|command -v|which|pidof|pgrep|mountpoint|systemctl (?:-\S+ )*is-\w+)(?: |$)"
 )
-_SHELL_CALL = re.compile(r"(?:^|[ /])((?:ba|da|k|z)?sh)((?: -[a-z]*o \w+| --?[a-z]+)+)$")
-_OPTIONS = r"(?: -s /\S+| -\S*| [\d.]+)"
-_WRAPPER_CALL = re.compile(rf"(?:^|[ /])(flock|su|runuser){_OPTIONS}* [^-\s]\S*{_OPTIONS}+$")
+SHELLS = frozenset({"sh", "bash", "dash", "ksh", "zsh"})
+_MAX_OPERANDS = dict.fromkeys(SHELLS, 0) | {"flock": 1, "su": 1, "runuser": 1}
+"""The programs whose ``-c`` takes shell text. With more operands, it is another program's."""
+_TAKES_VALUE = re.compile(r"-[a-z]*o|-s")
 _SETS_PIPEFAIL = re.compile(r" -[a-z]*o pipefail")
 _SETS_ERREXIT = re.compile(r" -[a-z]*(?:e|o errexit)")
 _AS_GUARD = {"false": "test", "search": "test"}
@@ -43,8 +44,8 @@ _NEVER_FAILING = frozenset({"date", "hostname", "logger", "ps", "seq", "yes"})
 _QUOTED = r"""'[^']*'|"(?:\\.|[^"\\])*"|\\.|`[^`]*`"""
 _PARENTHESES = r"\((?:[^()]|\((?:[^()]|\([^()]*\))*\))*\)"
 _TOKEN = re.compile(
-    rf"#.*|\[\[ .*? \]\]|(?=\(\([^;]*\)\)){_PARENTHESES}|&&|\|\||\|&|&>>?|;;|[;&|()]"
-    rf"|(?:{_QUOTED}|[$<>]{_PARENTHESES}|[<>][&|]|[^\s;&|()])+"
+    rf"#.*|\[\[ .{{0,200}}? \]\]|(?=\(\([^;]{{0,200}}\)\)){_PARENTHESES}"
+    rf"|&&|\|\||\|&|&>>?|;;|[;&|()]|(?:{_QUOTED}|[$<>]{_PARENTHESES}|[<>][&|]|[^\s;&|()])+"
 )
 _CLOSERS = frozenset({")", "}", "then", "elif", "else", "fi", "do", "done"})
 _ENDS_COMMAND = frozenset({"&&", "||", "|", "|&", ";", ";;", "&", "&>", "(", ")"})
@@ -252,15 +253,25 @@ class _Script:
 
     def _find_inner_script(self, words: list[str]) -> _Script | None:
         """Return the text that a command such as ``bash -c`` or ``flock FILE -c`` runs."""
-        for at, word in enumerate(words[:-1]):
-            if self._depth < _MAX_DEPTH and re.fullmatch(r"-[a-z]*c|--command", word):
-                head = " ".join(words[: at + 1])
-                if found := _SHELL_CALL.search(head):
-                    shell = self._shell if found[1] == "sh" else found[1]
-                    return _Script(words[at + 1], shell, found[2], self._depth + 1)
-                if found := _WRAPPER_CALL.search(head):
-                    shell = self._shell if found[1] == "flock" else ""
-                    return _Script(words[at + 1], shell, "", self._depth + 1)
+        program, start, operands = "", 0, 0
+        for at, word in enumerate(words[:-1] if self._depth < _MAX_DEPTH else ()):
+            if (
+                at
+                and _TAKES_VALUE.fullmatch(words[at - 1])
+                and not word.startswith("-")
+                and program
+            ):
+                continue
+            if basename(word) in _MAX_OPERANDS:
+                program, start, operands = basename(word), at, 0
+            elif not re.fullmatch(r"-.*|[\d.]+", word):
+                operands += 1
+            elif re.fullmatch(r"-[a-z]*c|--command", word) and operands <= _MAX_OPERANDS.get(
+                program, -1
+            ):
+                own = {"sh": self._shell, "flock": self._shell, "su": "", "runuser": ""}
+                options = f" {' '.join(words[start + 1 : at + 1])}" if program in SHELLS else ""
+                return _Script(words[at + 1], own.get(program, program), options, self._depth + 1)
         return None
 
 

@@ -7,7 +7,9 @@ import shlex
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
+from tocsin.standalone.cron.commands import basename
 from tocsin.standalone.cron.shells import DEFAULT_SHELL
+from tocsin.standalone.cron.statuses import SHELLS
 from tocsin.standalone.units import describe_failure, find_failure, has_ended
 from tocsin.standalone.watch.cron_results import Doubt, find_hiding
 from tocsin.standalone.watch.entries import Entry, Report
@@ -18,10 +20,6 @@ STOP_SECONDS = 2
 
 _SUCCEEDED = "7ad2d189f7e94e70a38c781354912448"
 _FALSE_CONDITION = re.compile(r"^Condition check resulted in | skipped,? .{0,40}condition check")
-_SHELL_TEXT = re.compile(
-    r"argv\[\]=((?:.*?[ /])??(?:ba|da|k|z)?sh(?: -\S+| \w+)*? -[a-z]*c) (.*) ; ignore_errors="
-)
-"""A shell's call and its text in what ``systemctl show`` prints, which has lost the quotes."""
 _SKIPPED = ("skipped", "a condition of the service is false")
 _SKIPPED_CURE = "On the host, `systemctl status` of the timer's service names the condition."
 
@@ -131,5 +129,14 @@ class UnitRuns:
 
 def _find_hiding(exec_start: str) -> Doubt | None:
     """Return why the success of a service proves nothing, if it runs text with a shell."""
-    commands = (f"{call} {shlex.quote(text)}" for call, text in _SHELL_TEXT.findall(exec_start))
-    return next(filter(None, (find_hiding(command, DEFAULT_SHELL) for command in commands)), None)
+    for line in exec_start.splitlines():
+        words = line.partition("argv[]=")[2].rpartition(" ; ignore_errors=")[0].split(" ")
+        shell = next((at for at, word in enumerate(words) if basename(word) in SHELLS), len(words))
+        for at in range(shell, len(words)):
+            if re.fullmatch("-[a-z]*c", words[at]):
+                # `systemctl show` has lost the quotes around the text.
+                command = shlex.join([*words[shell : at + 1], " ".join(words[at + 1 :])])
+                if doubt := find_hiding(command, DEFAULT_SHELL):
+                    return doubt
+                break
+    return None
