@@ -215,6 +215,7 @@ def _take(node: Tocsin, folder: Path, only: set[str]) -> None:
         "jobs": "/jobs",
         "job": "/jobs/nightly-report?window=7d",
         "job-often": "/jobs/sync-crm-contacts",
+        "job-failing": f"/jobs/{BROKEN}",
         "job-history": "/jobs/push-price-updates?tab=history",
         "job-definition": "/jobs/nightly-report?tab=definition",
         "editor": "/jobs/nightly-report/edit",
