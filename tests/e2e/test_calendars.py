@@ -32,7 +32,7 @@ def test_a_calendar_is_created_used_edited_and_refreshed(visit, node, subtests, 
 
     node.create([{"name": "pay", "schedule": {"cron": "0 7 * * *"}, "target": {"log": "x"}}])
     page = look.open("/jobs/pay/edit")
-    page.get_by_role("button", name="Business days").click()
+    page.locator("summary", has_text="Business days").click()
     page.get_by_label("Calendar", exact=True).fill("office")
     page.get_by_label("Closed days").select_option("monthly")
     expect(page.get_by_test_id("words")).to_contain_text("on the last business day")

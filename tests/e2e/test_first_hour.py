@@ -118,7 +118,7 @@ def test_payday_on_the_25th_gets_a_calendar_and_keeps_every_month(visit, node, r
     page = new_job(visit(**PHONE), "payday", receiver.url())
     page.get_by_label("Frequency").select_option("monthly")
     page.get_by_label("Day", exact=True).fill("25")
-    click(page, "Business days")
+    page.locator("summary", has_text="Business days").click()
     click(page, "Create calendar")
     expect(page.get_by_label("Closed days")).to_have_value("previous")
     schedule = save(page, node, "payday")["schedule"]

@@ -107,7 +107,7 @@ def test_payday_is_found_under_monthly_without_a_calendar(
     look.navigate("/jobs/payday/edit")
     expect(page.get_by_label("Frequency")).to_have_value("monthly")
     page.get_by_label("On", exact=True).select_option("A day of the month")
-    page.get_by_role("button", name="Business days and").click()
+    page.locator("summary", has_text="Business days and").click()
     page.get_by_label("Calendar", exact=True).fill(schedule["calendar"])
     page.get_by_label("Closed days").select_option("monthly")
     expect(page.get_by_label("On", exact=True)).to_have_value("-1")
@@ -140,3 +140,37 @@ def test_the_backfill_of_a_yearly_job_opens_with_a_period(
     open_run(page, "For a range")
     expect(page.get_by_role("button", name="Start 1 run")).to_be_enabled()
     expect(page.get_by_role("dialog").get_by_role("alert")).to_have_count(0)
+
+
+@pytest.mark.parametrize("size", [(1366, 650), (390, 800)], ids=["laptop", "phone"])
+def test_name_schedule_and_target_are_on_the_first_screen(visit, size):
+    page = visit(viewport={"width": size[0], "height": size[1]}).open("/jobs/new")
+    for name in ("Name", "URL"):
+        expect(page.get_by_role("textbox", name=name)).to_be_in_viewport(ratio=1)
+    expect(page.get_by_label("Frequency")).to_be_in_viewport(ratio=1)
+
+
+def test_placeholders_are_offered_where_they_are_typed(visit, node):
+    job = {"schedule": {"cron": "0 0 29 2 *"}, "params": {"region": {"default": "eu"}}}
+    node.create([{"name": "offers", "target": {"url": "https://example.com/?day=&x=1"}, **job}])
+    look = visit()
+    page = look.open("/jobs/offers/edit")
+    url = page.get_by_role("textbox", name="URL")
+    offered = page.get_by_role("listbox", name="Placeholders").get_by_role("option")
+    url.click()
+    for key in ("End", *["ArrowLeft"] * len("&x=1")):
+        page.keyboard.press(key)
+    page.keyboard.type("{{ fire_d")
+    expect(offered).to_contain_text(["fire_date The scheduled date", "fire_date-1 The day before"])
+    assert look.violations() == []
+    page.keyboard.press("ArrowDown")
+    page.keyboard.press("Enter")  # It does not submit the form.
+    page.keyboard.type("&in=")
+    page.get_by_role("button", name="Insert a placeholder").click()
+    offered.filter(has_text="param.region").click()
+    expected = "https://example.com/?day={{ fire_date-1 }}&in={{ param.region }}&x=1"
+    expect(url).to_have_value(expected)
+    expect(url).to_be_focused()
+    page.keyboard.press("Enter")
+    expect(page.get_by_role("link", name="Edit")).to_be_visible()
+    assert node.get("/jobs/offers")["target"]["url"] == expected

@@ -1,8 +1,8 @@
-import { Button, NativeSelect, TextInput } from "@mantine/core";
-import { IconChevronDown } from "@tabler/icons-react";
+import { NativeSelect, TextInput } from "@mantine/core";
 import { useQuery } from "@tanstack/react-query";
-import { type ChangeEvent, useId, useState } from "react";
+import { type ChangeEvent, useId } from "react";
 import { useSession } from "../api/session";
+import { Advanced } from "../forms/inputs";
 import { serverTime } from "../lib/clock";
 import { errorsAt, type FieldError } from "../lib/fields";
 import { dateOf, LOCAL_ZONE } from "../lib/time";
@@ -33,16 +33,23 @@ interface Props {
 }
 
 /** The calendar and repeat of a recurring schedule, collapsed while they are unused. */
-export function DayFields({ path, value, onDates, errors, onChange }: Props) {
-  const list = useId();
+export function DayFields(props: Props) {
+  const { value } = props;
   const isUsed = Boolean(value.calendar || value.unit || isMonthly(value));
-  const [expanded, setExpanded] = useState(isUsed);
+  return (
+    <Advanced title="Business days and alternate weeks" open={isUsed} lazy>
+      <Inputs {...props} />
+    </Advanced>
+  );
+}
+
+function Inputs({ path, value, onDates, errors, onChange }: Props) {
+  const list = useId();
   // Only suggestions, because a key that is limited to tags cannot list calendars.
   const mayList = useSession().tags === null;
-  const { data } = useQuery({ ...calendarsQuery, enabled: mayList && (expanded || isUsed) });
+  const { data } = useQuery({ ...calendarsQuery, enabled: mayList });
   const setCalendar = (calendar: string) => {
     const moves = onDates && !value.calendar && value.rule === "skip";
-    setExpanded(true);
     onChange({ ...value, calendar, rule: moves ? "previous" : value.rule });
   };
   const input = (field: keyof DaysForm, span: number, errorAt?: string) => ({
@@ -51,25 +58,9 @@ export function DayFields({ path, value, onDates, errors, onChange }: Props) {
     error: errorAt && errorsAt(errors, `${path}.${errorAt}`),
     onChange(event: ChangeEvent<{ value: string }>) {
       const from = value.from || (field === "unit" ? dateOf(serverTime.now(), LOCAL_ZONE) : "");
-      setExpanded(true);
       onChange({ ...value, from, [field]: event.currentTarget.value });
     },
   });
-  if (!expanded && !isUsed) {
-    return (
-      <div style={{ gridColumn: "1 / -1" }}>
-        <Button
-          variant="subtle"
-          color="gray"
-          px={4}
-          leftSection={<IconChevronDown size={14} aria-hidden="true" />}
-          onClick={() => setExpanded(true)}
-        >
-          Business days and alternate weeks
-        </Button>
-      </div>
-    );
-  }
   const monthly = isMonthly(value);
   const moves = value.rule === "next" || value.rule === "previous";
   return (

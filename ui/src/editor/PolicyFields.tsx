@@ -44,7 +44,7 @@ export function retrySummary({ retry, target }: JobForm): string {
 export function policySummary(form: JobForm): string {
   const { misfire, delivery } = form;
   const guarantee = (delivery || "at_least_once").replaceAll("_", " ");
-  return `Overlap: ${overlapOf(form)} · misfires: ${misfire.policy || "latest"} · ${guarantee}`;
+  return `Overlap: ${overlapOf(form)} · after an outage: ${misfire.policy || "latest"} · ${guarantee}`;
 }
 
 const IMPORTANCE: Record<Importance, { label: string; help: string }> = {
@@ -227,7 +227,7 @@ export function PolicyFields({ form, set, errors }: Props) {
       <TextInput
         style={{ gridColumn: "span 6" }}
         label="Misfire threshold"
-        description="A run that is noticed later is a misfire."
+        description="A run that Tocsin notices later than this, as after an outage, is a misfire."
         placeholder="One interval"
         value={form.misfire.grace}
         error={errorsAt(errors, "misfire.grace")}

@@ -1,9 +1,9 @@
-import { Button, Textarea, TextInput } from "@mantine/core";
-import { IconChevronDown } from "@tabler/icons-react";
-import { type ReactNode, useState } from "react";
+import { Textarea, TextInput } from "@mantine/core";
+import type { ReactNode } from "react";
 import { BusinessDayCalendar } from "../calendars/BusinessDayCalendar";
 import { DayFields } from "../calendars/DayFields";
 import { Segments } from "../components/Segments";
+import { Advanced } from "../forms/inputs";
 import { fromCron, namesDates } from "../lib/cron";
 import { errorsAt, type JobForm, type ScheduleKind } from "../lib/form";
 import { fromWallTime, toWallTime } from "../lib/time";
@@ -54,20 +54,8 @@ export function ScheduleFields({
   const follows = value.kind === "after";
   const onBusinessDay = value.kind === "simple" && isOnBusinessDay(value);
   const scheduleError = errors.find((error) => error.field === "schedule");
-  const [expanded, setExpanded] = useState(
-    Boolean(value.jitter || value.starts_at || value.ends_at || value.anchor),
-  );
-  const showMore =
-    expanded ||
-    Boolean(
-      errorsAt(
-        errors,
-        "schedule.jitter",
-        "schedule.starts_at",
-        "schedule.ends_at",
-        "schedule.anchor",
-      ),
-    );
+  const limits = ["jitter", "starts_at", "ends_at", "anchor"] as const;
+  const hasLimits = limits.some((name) => value[name] || errorsAt(errors, `schedule.${name}`));
   return (
     <>
       <div className="choice">
@@ -189,8 +177,8 @@ export function ScheduleFields({
             }
           />
         )}
-        {follows || value.kind === "on_demand" ? null : showMore ? (
-          <>
+        {!follows && value.kind !== "on_demand" && (
+          <Advanced title="Jitter, start and end" open={hasLimits} lazy>
             <TextInput
               style={{ gridColumn: "span 4" }}
               label="Jitter"
@@ -229,19 +217,7 @@ export function ScheduleFields({
                 onChange={(anchor) => onChange({ anchor })}
               />
             )}
-          </>
-        ) : (
-          <div style={{ gridColumn: "1 / -1" }}>
-            <Button
-              variant="subtle"
-              color="gray"
-              px={4}
-              leftSection={<IconChevronDown size={14} aria-hidden="true" />}
-              onClick={() => setExpanded(true)}
-            >
-              Jitter, start and end
-            </Button>
-          </div>
+          </Advanced>
         )}
       </div>
       {scheduleError && (

@@ -3,29 +3,13 @@ import { Segments } from "../components/Segments";
 import { KINDS, TARGETS, type TargetForm } from "../targets";
 import type { FieldsProps } from "../targets/kind";
 
-const PLACEHOLDERS = [
-  "fire_time",
-  "fire_time_ms",
-  "fire_time_s",
-  "fire_date",
-  "fire_date-1",
-  "period_date",
-  "period_key",
-  "since",
-  "param.NAME",
-  "execution_id",
-  "job_id",
-  "job_name",
-  "attempt",
-];
-
 export function TargetFields({
   value,
   onChange,
   errors,
   intro,
 }: FieldsProps<TargetForm> & { intro: ReactNode }) {
-  const { Fields, placeholders } = TARGETS[value.kind];
+  const { Fields } = TARGETS[value.kind];
   const kinds = KINDS.filter((kind) => kind !== "unknown" || value.unknown);
   // An error about the whole target is displayed at the kind's main input.
   const located = errors.map((error) =>
@@ -33,6 +17,7 @@ export function TargetFields({
   );
   return (
     <>
+      {intro}
       <div className="choice">
         <Segments
           value={value.kind}
@@ -41,18 +26,7 @@ export function TargetFields({
           label="Target type"
         />
       </div>
-      {intro}
       <Fields value={value} onChange={onChange} errors={located} />
-      {placeholders && (
-        <p className="dim" style={{ margin: "10px 0 0" }}>
-          Placeholders:{" "}
-          {PLACEHOLDERS.map((name) => (
-            <span key={name}>
-              <code className="nowrap">{`{{ ${name} }}`}</code>{" "}
-            </span>
-          ))}
-        </p>
-      )}
     </>
   );
 }

@@ -40,6 +40,7 @@ export function Advanced({
   title,
   summary,
   open = false,
+  lazy = false,
   plain,
   children,
 }: SectionProps & {
@@ -47,6 +48,8 @@ export function Advanced({
   summary?: string;
   /** Whether it starts expanded. */
   open?: boolean;
+  /** Whether to leave the children out while it is collapsed and `open` is false. */
+  lazy?: boolean;
 }) {
   const [initiallyOpen] = useState(open);
   const [expanded, setExpanded] = useState(open);
@@ -61,9 +64,11 @@ export function Advanced({
         {title}
         {summary && <span className="dim">{summary}</span>}
       </summary>
-      <Freeze frozen={!expanded && !updatesCollapsed}>
-        {plain ? children : <div className="fields">{children}</div>}
-      </Freeze>
+      {(!lazy || open || expanded) && (
+        <Freeze frozen={!expanded && !updatesCollapsed}>
+          {plain ? children : <div className="fields">{children}</div>}
+        </Freeze>
+      )}
     </details>
   );
 }

@@ -36,6 +36,7 @@ import { describeRetention } from "../lib/retention";
 import { NumberFields } from "../numbers/NumberFields";
 import { JobRehearsal } from "../rehearsal/JobRehearsal";
 import { TARGETS } from "../targets";
+import { ParameterNames } from "../targets/WithPlaceholders";
 
 export default function EditorPage({ onSaved }: { onSaved?: (job: JobOut) => void }) {
   const { ref } = useParams();
@@ -127,12 +128,6 @@ function JobEditor({ editor, title }: { editor: Editor<JobForm, JobOut>; title?:
           description="Optional. Use a-z, 0-9, dot, dash or underscore."
           placeholder={stored ? undefined : defaultJobName(editor.definition)}
         />
-        <TagsInput
-          label="Tags"
-          description="For filters and alert rules."
-          {...editor.list("tags")}
-        />
-        <Textarea label="Description" autosize minRows={1} {...editor.input("description", 12)} />
       </Section>
       <Section title="Schedule" plain>
         <ScheduleFields
@@ -143,19 +138,35 @@ function JobEditor({ editor, title }: { editor: Editor<JobForm, JobOut>; title?:
         />
       </Section>
       <Section title="Target" plain>
-        <CurlImport editor={editor}>
-          {(controls) => (
-            <TargetFields
-              intro={controls}
-              value={form.target}
-              onChange={(change) => set({ target: { ...form.target, ...change } })}
-              errors={errors}
-            />
-          )}
-        </CurlImport>
+        <ParameterNames value={form.params.map((row) => row.name.trim()).filter(Boolean)}>
+          <CurlImport editor={editor}>
+            {(controls) => (
+              <TargetFields
+                intro={controls}
+                value={form.target}
+                onChange={(change) => set({ target: { ...form.target, ...change } })}
+                errors={errors}
+              />
+            )}
+          </CurlImport>
+        </ParameterNames>
       </Section>
       <Section>
         <ImportanceField form={form} set={set} stored={stored} />
+      </Section>
+      <Section>
+        <TagsInput
+          label="Tags"
+          description="For filters and alert rules."
+          {...editor.list("tags")}
+        />
+        <Textarea
+          label="Description"
+          description="Shown in alerts."
+          autosize
+          minRows={1}
+          {...editor.input("description")}
+        />
       </Section>
       <Advanced
         title="Parameters"
@@ -180,7 +191,7 @@ function JobEditor({ editor, title }: { editor: Editor<JobForm, JobOut>; title?:
       <Advanced title="Retries" summary={retrySummary(form)} plain>
         <RetryFields form={form} set={set} errors={errors} />
       </Advanced>
-      <Advanced title="Concurrency and misfires" summary={policySummary(form)} plain>
+      <Advanced title="Overlapping and missed runs" summary={policySummary(form)} plain>
         <PolicyFields form={form} set={set} errors={errors} />
       </Advanced>
       <NumberFields kind="jobs" editor={editor} />

@@ -39,7 +39,7 @@ export function JobRehearsal({
       {error ? (
         <span className="dim">
           {field
-            ? `Fix ${field.startsWith("schedule.") ? "the schedule" : field} to see the simulation.`
+            ? `Fix ${field.startsWith("schedule.") ? "the schedule" : field === "target.url" ? "the URL" : field} to see the simulation.`
             : messageOf(error)}
         </span>
       ) : !data ? (
@@ -47,7 +47,10 @@ export function JobRehearsal({
       ) : saved === null && data.jobs.new === 0 ? (
         <span className="dim">Enter a unique name to see the simulation.</span>
       ) : (
-        <Findings rehearsal={data} />
+        // That the job is new, and what its schedule is, the editor says already.
+        <Findings
+          rehearsal={{ ...data, findings: data.findings.filter(({ kind }) => kind !== "new") }}
+        />
       )}
     </Panel>
   );

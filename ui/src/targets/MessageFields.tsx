@@ -7,6 +7,7 @@ import { errorsAt, type FieldError, formatJson, optionalJson, optionalText } fro
 import { jsonProblem, prettyJson } from "../lib/json";
 import { randomUuid } from "../lib/uuid";
 import type { FieldsProps } from "./kind";
+import { WithPlaceholders } from "./WithPlaceholders";
 
 type BodyKind = "none" | "json" | "text" | "base64";
 
@@ -91,13 +92,14 @@ export function HeaderFields({
               error={error ? errorsAt([error], error.field) : undefined}
               onChange={(event) => setHeader(header.id, { name: event.currentTarget.value })}
             />
-            <TextInput
-              className="grow"
-              aria-label="Header value"
-              spellCheck={false}
-              value={header.value}
-              onChange={(event) => setHeader(header.id, { value: event.currentTarget.value })}
-            />
+            <WithPlaceholders secrets onChange={(value) => setHeader(header.id, { value })}>
+              <TextInput
+                className="grow"
+                aria-label="Header value"
+                spellCheck={false}
+                value={header.value}
+              />
+            </WithPlaceholders>
             <ActionIcon
               variant="subtle"
               color="gray"
@@ -173,7 +175,7 @@ function Body({ value, onChange, errors }: FieldsProps<MessageForm>) {
         : "target.body_base64";
   const syntaxError =
     value.bodyKind === "json" && value.body.trim() ? jsonProblem(value.body) : null;
-  return (
+  const input = (
     <Textarea
       aria-label="Body"
       autosize
@@ -204,5 +206,12 @@ function Body({ value, onChange, errors }: FieldsProps<MessageForm>) {
       }}
       onChange={(event) => onChange({ body: event.currentTarget.value })}
     />
+  );
+  return value.bodyKind === "base64" ? (
+    input
+  ) : (
+    <WithPlaceholders secrets onChange={(body) => onChange({ body })}>
+      {input}
+    </WithPlaceholders>
   );
 }

@@ -1,6 +1,7 @@
 import { TextInput, type TextInputProps } from "@mantine/core";
 import { errorsAt } from "../lib/fields";
 import type { FieldsProps } from "./kind";
+import { WithPlaceholders } from "./WithPlaceholders";
 
 interface Props<F> extends Omit<TextInputProps, "form"> {
   form: FieldsProps<F>;
@@ -8,18 +9,29 @@ interface Props<F> extends Omit<TextInputProps, "form"> {
   name: keyof F & string;
   parent?: string;
   span?: number;
+  /** Whether to offer placeholders. */
+  placeholders?: boolean;
 }
 
-export function TargetInput<F>({ form, name, parent = "target", span = 6, ...rest }: Props<F>) {
-  return (
+export function TargetInput<F>({
+  form,
+  name,
+  parent = "target",
+  span = 6,
+  placeholders,
+  ...rest
+}: Props<F>) {
+  const onChange = (text: string) => form.onChange({ [name]: text } as Partial<F>);
+  const input = (
     <TextInput
       style={{ gridColumn: `span ${span}` }}
       spellCheck={false}
       autoComplete="off"
       value={String(form.value[name] ?? "")}
       error={errorsAt(form.errors, `${parent}.${name}`)}
-      onChange={(event) => form.onChange({ [name]: event.currentTarget.value } as Partial<F>)}
+      onChange={(event) => onChange(event.currentTarget.value)}
       {...rest}
     />
   );
+  return placeholders ? <WithPlaceholders onChange={onChange}>{input}</WithPlaceholders> : input;
 }

@@ -18,7 +18,6 @@ interface AmqpForm extends MessageForm, Pick<HttpForm, "auth"> {
 
 export const amqp: TargetKind<AmqpForm> = {
   label: "RabbitMQ",
-  placeholders: true,
   mayTimeOut: true,
   summary: (target) => `Publishes to ${target.exchange ?? target.routing_key} at ${target.amqp}`,
   toForm: (target, exact) => ({
@@ -71,6 +70,7 @@ export const amqp: TargetKind<AmqpForm> = {
         <TargetInput
           form={form}
           name="routing_key"
+          placeholders
           label="Routing key"
           description="The queue name, if no exchange is set."
         />

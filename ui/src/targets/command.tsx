@@ -14,6 +14,7 @@ import { labelsOf, runnersQuery } from "../runners/query";
 import { KeywordFields, type KeywordForm, keywordForm, keywordsOf } from "./KeywordFields";
 import type { FieldsProps, TargetKind } from "./kind";
 import { TargetInput } from "./TargetInput";
+import { WithPlaceholders } from "./WithPlaceholders";
 
 interface CommandForm extends KeywordForm {
   command: string;
@@ -204,18 +205,22 @@ function CommandFields(form: FieldsProps<CommandForm>) {
         </>
       )}
       {matching && <Matches form={value} runners={matching} />}
-      <Textarea
-        label="Arguments"
-        description="One per line, with placeholders."
-        placeholder="{{ fire_time }}"
-        {...textareaProps("args", 6)}
-      />
-      <Textarea
-        label="Environment"
-        description="One NAME=value per line, with placeholders."
-        placeholder="TOKEN={{ secret.TOKEN }}"
-        {...textareaProps("env", 6)}
-      />
+      <WithPlaceholders onChange={(args) => onChange({ args })}>
+        <Textarea
+          label="Arguments"
+          description="One per line, with placeholders."
+          placeholder="{{ fire_time }}"
+          {...textareaProps("args", 6)}
+        />
+      </WithPlaceholders>
+      <WithPlaceholders secrets onChange={(env) => onChange({ env })}>
+        <Textarea
+          label="Environment"
+          description="One NAME=value per line, with placeholders."
+          placeholder="TOKEN={{ secret.TOKEN }}"
+          {...textareaProps("env", 6)}
+        />
+      </WithPlaceholders>
       <Textarea label="Standard input" {...textareaProps("stdin", 12)} minRows={1} />
       <TargetInput
         form={form}

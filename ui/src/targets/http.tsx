@@ -13,6 +13,7 @@ import {
   messageDefinition,
   messageForm,
 } from "./MessageFields";
+import { WithPlaceholders } from "./WithPlaceholders";
 
 export interface HttpForm extends MessageForm, KeywordForm, AccessForm {
   url: string;
@@ -23,7 +24,6 @@ export interface HttpForm extends MessageForm, KeywordForm, AccessForm {
 
 export const http: TargetKind<HttpForm> = {
   label: "HTTP",
-  placeholders: true,
   mayTimeOut: true,
   summary: (target) => `${target.method} ${target.url}`,
   Fields,
@@ -73,18 +73,19 @@ function Fields({ value, onChange, errors }: FieldsProps<HttpForm>) {
         error={errorsAt(errors, "target.method")}
         onChange={(event) => onChange({ method: event.currentTarget.value })}
       />
-      <TextInput
-        style={{ gridColumn: "span 10" }}
-        label="URL"
-        required
-        placeholder="https://example.com/hook"
-        type="url"
-        spellCheck={false}
-        autoComplete="off"
-        value={value.url}
-        error={errorsAt(errors, "target.url")}
-        onChange={(event) => onChange({ url: event.currentTarget.value })}
-      />
+      <WithPlaceholders secrets onChange={(url) => onChange({ url })}>
+        <TextInput
+          style={{ gridColumn: "span 10" }}
+          label="URL"
+          required
+          placeholder="https://example.com/hook"
+          type="url"
+          spellCheck={false}
+          autoComplete="off"
+          value={value.url}
+          error={errorsAt(errors, "target.url")}
+        />
+      </WithPlaceholders>
       <HeaderFields value={value} onChange={onChange} errors={errors} />
       <BodyFields value={value} onChange={onChange} errors={errors} />
       <Advanced title="Authentication and signing" summary={accessSummary(value)}>

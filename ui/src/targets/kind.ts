@@ -12,8 +12,6 @@ export interface FieldsProps<F> {
 /** The UI of one target kind. `F` is its part of the editor's state. */
 export interface TargetKind<F> {
   label: string;
-  /** Whether its inputs accept placeholders. */
-  placeholders?: boolean;
   /** Why the target cannot be tested before the job is saved, if it cannot. */
   testCallUnavailable?: string;
   /** Whether a call can time out although it has arrived. */

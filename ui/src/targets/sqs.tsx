@@ -23,7 +23,6 @@ function withBody(form: SqsForm): SqsForm {
 
 export const sqs: TargetKind<SqsForm> = {
   label: "SQS",
-  placeholders: true,
   mayTimeOut: true,
   summary: (target) => `Sends a message to ${target.sqs}`,
   toForm: (target, exact) => ({
@@ -53,6 +52,7 @@ export const sqs: TargetKind<SqsForm> = {
       <TargetInput
         form={form}
         name="message_group"
+        placeholders
         span={12}
         label="Message group"
         description="For FIFO queues, defaults to the job ID."
