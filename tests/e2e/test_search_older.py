@@ -63,7 +63,7 @@ def test_a_search_stops_until_the_user_continues_it(
     # Neither a live event nor a reconnection repeats the search.
     cursors.clear()
     if noun == "executions":
-        with page.expect_response(re.compile(r"/api/v1/jobs/sitemap$")):
+        with page.expect_response(re.compile(r"/api/v1/jobs/sitemap\?include=health$")):
             call(node, "default", "POST", "/jobs/sitemap/trigger")
     with page.expect_response(re.compile(r"/api/v1/incidents\?open=true")):
         page.evaluate("for (const type of ['offline', 'online']) dispatchEvent(new Event(type))")
