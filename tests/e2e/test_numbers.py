@@ -1,18 +1,22 @@
 """Choosing numbers in the editor, and seeing them on the page of a monitor or job."""
 
-from playwright.sync_api import Page, expect
+from playwright.sync_api import expect
 
+from tests.e2e.conftest import VisitFactory
 from tests.support.process import Receiver, Tocsin, wait_until
 
 
-def test_a_suggested_bound_fails_the_next_run_and_is_charted(page: Page, node: Tocsin) -> None:
+def test_a_suggested_bound_fails_the_next_run_and_is_charted(
+    visit: VisitFactory, node: Tocsin
+) -> None:
     def report(size: int) -> None:
         body = {"status": "succeeded", "message": f"bytes={size} errors=0", "run": str(size)}
         node.post("/monitors/backup/reports", body, expect=202)
 
     node.post("/monitors", {"name": "backup"})
     report(11_204_331)
-    page.goto("/monitors/backup/edit")
+    look = visit()
+    page = look.open("/monitors/backup/edit")
     if not page.get_by_text("Numbers in the output").is_visible():
         page.get_by_text("More options").click()
     page.get_by_text("Numbers in the output").click()
@@ -26,20 +30,21 @@ def test_a_suggested_bound_fails_the_next_run_and_is_charted(page: Page, node: T
 
     report(11_300_000)
     report(20)
-    page.goto("/monitors/backup")
+    look.open("/monitors/backup")
     chart = page.get_by_role("region", name="bytes")
     expect(chart.get_by_role("img")).to_have_accessible_name(
         "Recent runs: bytes from 20 to 11,300,000, latest 20"
     )
     expect(chart).to_contain_text("Dashed: at least 6,000,000.")
+    assert look.violations() == []
 
 
 def test_the_page_of_a_job_charts_its_duration(
-    page: Page, node: Tocsin, receiver: Receiver
+    visit: VisitFactory, node: Tocsin, receiver: Receiver
 ) -> None:
     node.create([{"name": "load", "target": {"url": receiver.url("/")}, "usual": ["duration"]}])
     node.post("/jobs/load/trigger", expect=202)
     wait_until(lambda: node.get("/jobs/load/numbers")["items"][0]["points"], "it has run")
-    page.goto("/jobs/load")
+    page = visit().open("/jobs/load")
     chart = page.get_by_role("region", name="duration", exact=True)
     expect(chart).to_contain_text("still learning what is usual")

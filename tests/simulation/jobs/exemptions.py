@@ -72,8 +72,6 @@ EXEMPTIONS = {
     "It needs output, and days: see proof/test_numbers.py.": [
         "Job*.expect",
         "Job*.usual",
-        "*Monitor*.expect",
-        "*Monitor*.usual",
     ],
     "It is always refused.": ["OnDemandIn.on_demand=False", "OnDemandIn.jitter", "OnDemandIn.*_at"],
     "It only supplies dates, as `closed` does: see tests/api/calendars.": [

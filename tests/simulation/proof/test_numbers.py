@@ -124,6 +124,20 @@ def test_an_ambiguous_number_warns_at_once_and_only_a_run_is_a_recovery(request_
     run(story)
 
 
+def test_each_monitor_has_its_own_incident_so_closing_one_accepts_no_other():
+    async def story(site):
+        for name in ("backup", "import"):
+            await site.add_monitor(name, NIGHTLY, usual=["rows"])
+            await site.report(name, "succeeded")
+            await asyncio.sleep(20)
+        await site.api("POST", "/incidents/1/close")
+        await asyncio.sleep(60)
+        (incident,) = await site.open_incidents()
+        assert [subject["name"] for subject in incident["subjects"]] == ["monitor/import"]
+
+    run(story)
+
+
 @pytest.mark.slow
 @pytest.mark.parametrize("store", STORES)
 def test_a_job_warns_of_its_scheduled_runs_and_a_run_by_hand_can_only_end_that(store):

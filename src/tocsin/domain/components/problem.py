@@ -45,6 +45,8 @@ class Problem(Value, frozen=True, kw_only=True, omit_defaults=True):
     def grouping_key(self) -> str:
         """The key that is equal for the problems that may share an incident."""
         kind, key = PROBLEM_KINDS.get(self.kind), f"{SubjectKind.COMPONENT}:{self.kind}"
+        if kind is not None and kind.alone:
+            return f"{key}@{self.id}"
         return f"{key}@{self.host}" if kind is not None and kind.by_host and self.host else key
 
     @property
@@ -64,6 +66,8 @@ class ProblemKind(Value, frozen=True, kw_only=True):
     """For how long a running node must see the problem before it opens."""
     by_host: bool = False
     """Whether its problems share an incident only if they have the same host."""
+    alone: bool = False
+    """Whether each problem has its own incident, because closing that accepts the problem."""
 
     def problem(
         self,
@@ -124,10 +128,16 @@ def group_by_namespace(
 
 
 def _register(
-    name: str, component: str, *, critical: bool, after: Millis = 0, by_host: bool = False
+    name: str,
+    component: str,
+    *,
+    critical: bool,
+    after: Millis = 0,
+    by_host: bool = False,
+    alone: bool = False,
 ) -> ProblemKind:
     kind = ProblemKind(
-        name=name, component=component, critical=critical, after=after, by_host=by_host
+        name=name, component=component, critical=critical, after=after, by_host=by_host, alone=alone
     )
     PROBLEM_KINDS[name] = kind
     return kind
@@ -167,8 +177,8 @@ PARENT_INCOMPLETE = _register("parent_incomplete", "dependency", critical=False)
 RUNS_DROPPED = _register("runs_dropped", "job", critical=False, by_host=True)
 TWIN_HOSTS = _register("twin_hosts", "monitor", critical=False)
 TWIN_HOST_GONE = _register("twin_host_gone", "monitor", critical=False)
-JOB_UNUSUAL = _register("job_unusual", "job", critical=False)
-MONITOR_UNUSUAL = _register("monitor_unusual", "monitor", critical=False)
+JOB_UNUSUAL = _register("job_unusual", "job", critical=False, alone=True)
+MONITOR_UNUSUAL = _register("monitor_unusual", "monitor", critical=False, alone=True)
 DISK_LOW = _register("disk_low", "disk", critical=False)
 OPEN_FILES_LOW = _register("open_files_low", "limit", critical=False)
 CLOCK_SKEWED = _register("clock_skewed", "clock", critical=False)
