@@ -48,3 +48,21 @@ def test_the_page_of_a_job_charts_its_duration(
     page = visit().open("/jobs/load")
     chart = page.get_by_role("region", name="duration", exact=True)
     expect(chart).to_contain_text("still learning what is usual")
+
+
+def test_a_warning_shows_in_the_list_and_on_the_page(
+    visit: VisitFactory, node: Tocsin, receiver: Receiver
+) -> None:
+    node.create([{"name": "load", "target": {"url": receiver.url("/")}, "usual": ["rows"]}])
+    node.post("/jobs/load/trigger", expect=202)
+    node.post("/monitors", {"name": "load", "usual": ["bytes"]})
+    node.post("/monitors/load/reports", {"status": "succeeded", "message": "bytes=4M"}, expect=202)
+    wait_until(lambda: len(node.get("/alerting")["problems"]) == 2, "both have a warning")
+    look = visit()
+    for kind, cause in (("job", "rows is missing"), ("monitor", 'bytes is "4M"')):
+        page = look.open(f"/{kind}s")
+        expect(page.locator(f"[data-{kind}=load]")).to_contain_text(cause)
+        look.open(f"/{kind}s/load")
+        panel = page.get_by_role("region", name="Warning")
+        expect(panel).to_contain_text(cause)
+        expect(panel.get_by_role("link", name="Incident")).to_be_visible()

@@ -57,19 +57,10 @@ def test_a_number_is_read_or_refused_wherever_the_text_is_split(text, reading):
     assert scan(bytes([byte]) for byte in data).found.get("rows") == reading
 
 
-PIECES = [
-    *NAMES,
-    *"=:\"' \n,._-e1",
-    "rows=",
-    '"rows": ',
-    "r=",
-    "204",
-    " MB",
-    "é",
-    "x" * 60,
-    "9" * 45,
-]
-TEXTS = st.lists(st.sampled_from(PIECES).map(str.encode) | st.binary(max_size=2)).map(b"".join)
+KEYS = [form.format(name) for name in NAMES for form in ("{}=", '"{}": ', "'{}' :")]
+PIECES = [*NAMES, *"=:\"' \n,._-e", " MB", "é", "x" * 60, "9" * 45]
+PARTS = (st.sampled_from(texts).map(str.encode) for texts in (KEYS, PIECES, ["1", "204", " "]))
+TEXTS = st.lists(st.one_of(*PARTS, st.binary(max_size=2)), min_size=10, max_size=60).map(b"".join)
 
 
 @given(TEXTS, st.randoms(use_true_random=True))

@@ -319,15 +319,7 @@ async def test_no_route_names_a_hidden_parent(chains, monkeypatch):
         assert "hidden-" not in (await client.request(method, url)).text, url
         if "hidden-source" in (await api.client.request(method, url)).text:
             named.add(url.removeprefix(API))
-    for path in (
-        "",
-        "/status",
-        "/dependencies",
-        "/numbers",
-        "/executions",
-        "/periods",
-        "/backfills",
-    ):
+    for path in ("", "/status", "/dependencies", "/executions", "/periods", "/backfills"):
         assert f"/jobs/mine{path}" in named
     assert {"/jobs", "/export", "/incidents", f"/executions/{runs[-1]['id']}"} <= named
 

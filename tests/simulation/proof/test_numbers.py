@@ -173,12 +173,13 @@ def test_a_job_warns_of_its_scheduled_runs_and_a_run_by_hand_can_only_end_that(s
     run(story, store)
 
 
+@pytest.mark.parametrize("track", ["every", "latest"])
 @pytest.mark.parametrize("store", STORES)
-def test_a_rejected_payout_alerts_and_is_repeated_only_on_request(store):
+def test_a_rejected_payout_alerts_and_is_repeated_only_on_request(store, track):
     async def story(site):
         calls = respond(site, "payouts", {"paid": 310, "rejected": 2}, {"rejected": 0})
         retry = {"max_attempts": 3, "on": ["5xx", "keyword", "timeout"]}
-        await site.add_job("payouts", NIGHTLY, expect=["rejected<=0"], retry=retry, track="every")
+        await site.add_job("payouts", NIGHTLY, expect=["rejected<=0"], retry=retry, track=track)
         await site.add_job("report", NIGHTLY, after=["payouts"])
         await next_night(site)
         await asyncio.sleep(60)
@@ -187,9 +188,14 @@ def test_a_rejected_payout_alerts_and_is_repeated_only_on_request(store):
         assert [period["status"] for period in periods].count("check") == 1
 
         since = {"from": next(one["fire_time"] for one in periods if one["status"] == "check")}
-        await site.deployment.request("POST", "/api/v1/jobs/payouts/repairs", {})
-        await site.deployment.request("POST", "/api/v1/jobs/payouts/backfills", since)
-        await site.api("POST", "/executions:retry", {"since": since["from"]})
+        for path, body in (
+            ("/jobs/payouts/repairs", {}),
+            ("/jobs/payouts/backfills", since),
+            ("/incidents/1/retry", {}),
+            ("/executions:retry", {"since": since["from"]}),
+        ):
+            status, response = await site.deployment.request("POST", f"/api/v1{path}", body)
+            assert status in {200, 202, 409}, response
         await asyncio.sleep(20)
         assert (len(calls), site.ledger["report"]) == (1, [])
 

@@ -45,6 +45,8 @@ interface Props<T> extends RowPosition {
   describe: (item: T) => RowContent;
   recent: Recent | undefined;
   silence: ActiveSilenceOut | undefined;
+  /** A warning that leaves the health as it is, such as an unusual number. */
+  warning: string | undefined;
   selected: boolean;
   current: boolean;
   phone: boolean;
@@ -98,7 +100,7 @@ function Row<T extends Listed>(props: Props<T>) {
             </span>
           )}
         </div>
-        <Cause content={content} />
+        <Cause content={content} warning={props.warning} />
       </div>
       <span role="cell" className="num list-success">
         {phone && recent?.lastSuccessAt && "Last success "}
@@ -135,12 +137,19 @@ function Row<T extends Listed>(props: Props<T>) {
 
 export const ListRow = memo(Row) as typeof Row;
 
-function Cause({ content }: { content: RowContent }) {
+function Cause({ content, warning }: { content: RowContent; warning: string | undefined }) {
   const { health, error, note } = content;
   const zone = useZone();
   const cause = useTicking(() => content.cause(zone, serverTime.now()));
   const { tone } = healthDisplay(health);
   const isTrouble = tone === "bad" || tone === "warn";
+  if (warning && !isTrouble) {
+    return (
+      <div className="list-cause tone-warn" data-tip={warning}>
+        {warning}
+      </div>
+    );
+  }
   return (
     <div className="list-cause dim" data-tip={error ?? undefined}>
       <span className={isTrouble ? `tone-${tone}` : undefined}>{cause}</span>

@@ -62,7 +62,7 @@ function NumberChart({ number }: { number: NumberOut }) {
     ...bounds.map(({ words, limit }) => `Dashed: ${words} ${format(limit)}`),
   ];
   const until = points.at(-1)?.at ?? 0;
-  const since = Math.min(points[0]?.at ?? 0, until - 60_000);
+  const since = Math.min(points[0]?.at ?? 0, until - 600_000);
   const isFailed = number.points.at(-1)?.status === "failed";
   const tone = isFailed ? "tone-bad" : number.warning ? "tone-warn" : undefined;
   return (

@@ -24,6 +24,7 @@ import { oneOf, useUrlState } from "../lib/useUrlState";
 import { PeriodGrid } from "../periods/PeriodGrid";
 import { POLL_INTERVAL_MS, trackQuery } from "../periods/queries";
 import { useLiveGrid } from "../periods/useLiveGrid";
+import { WarningPanels } from "../subject/WarningPanels";
 import { NotFound } from "./NotFound";
 
 const TABS = ["overview", "history", "periods", "definition"] as const;
@@ -70,6 +71,7 @@ function JobView({ job }: { job: JobRead }) {
       <JobBlockers job={job} />
       <SubjectSilences kind="job" id={job.id} />
       {problem && <JobProblemPanel job={job} problem={problem} />}
+      <WarningPanels kind="job" name={job.name} />
       <Tabs
         value={tab}
         onChange={(value) =>
