@@ -5,6 +5,7 @@ import pytest
 from tests.api.harness import EXECUTIONS, JOBS
 from tests.api.resources.plans import API, job, send
 from tests.api.runners.commands import RUNNERS, CommandLab
+from tests.support.build import DAY
 from tocsin.domain.access.permissions import Grant, Role
 from tocsin.services.common.scope import CallerScope
 
@@ -63,6 +64,18 @@ async def test_only_the_visible_parents_of_a_job_are_described(site, editor):
     assert (seen[1]["id"], "hidden" in str(seen)) == (None, False)
     child = (await editor.get(f"{JOBS}/child")).json()
     assert child["schedule"]["description"].startswith("After mine")
+
+
+async def test_a_blocked_job_is_late_and_its_health_names_no_hidden_parent(site, editor):
+    await site.api.create(name="vault", schedule={"every": "1d"}, retry={"max_attempts": 1})
+    await site.api.create(name="child", schedule=None, after=["vault"], **MINE)
+    site.api.clock.now += DAY
+    await site.api.run(ok=False)
+    for client, parent in ((site.admin, "vault"), (editor, "a hidden parent")):
+        (child,) = (await client.get(f"{JOBS}?health=late&include=health")).json()["items"]
+        assert child["health"]["error"] == f"waiting for {parent}"
+    counts = (await editor.get(f"{JOBS}:count")).json()
+    assert {state: count for state, count in counts.items() if count} == {"late": 1}
 
 
 async def test_a_refused_cycle_names_no_hidden_job(site, editor):

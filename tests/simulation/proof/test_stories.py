@@ -241,6 +241,9 @@ def test_a_high_share_of_failures_warns_once_and_ends_at_half(kind, rule, result
         await site.api("PUT", "/rules/r", rule | {"failures": 3} if kind == "job" else rule)
         await end_runs(results)
         assert site.subjects() == ["Needs attention: sync"] * warns
+        if kind == "job" and results.endswith("S"):
+            health = (await site.api("GET", "/jobs/sync?include=health"))["health"]
+            assert health["state"] == ("unknown" if warns else "up")
         if warns and not rule:
             assert "9 of the last 20 runs failed" in site.inbox[0][2]
             await end_runs("S" * 12)
@@ -264,6 +267,8 @@ def test_a_job_that_no_alert_covers_is_warned_of_until_there_is_proof(proof, sto
             await site.jump(hour * HOUR + 5 * MINUTE, stay=40)
         ((_, subject, text),) = site.inbox
         assert subject == "No proven success: bill"
+        health = (await site.api("GET", "/jobs/bill?include=health"))["health"]
+        assert (health["state"], health["reason"]) == ("down", "unproven")
         assert "Last success: Tue 01:00" in text
         site.receivers.clear()
         if proof == "mark":

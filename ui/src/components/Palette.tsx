@@ -24,7 +24,6 @@ import { messageOf } from "../api/problem";
 import type { SearchHitOut } from "../api/schema";
 import { routeOfHit, searchQuery } from "../api/search";
 import { useSession } from "../api/session";
-import { FAILING_JOBS_ROUTE } from "../jobs/query";
 import { hrefOf } from "../lib/namespace";
 import type { NavItem } from "../lib/nav";
 import { setZone } from "../lib/prefs";
@@ -109,7 +108,7 @@ export default function Palette({
       id: "failing",
       label: "Show failing jobs",
       icon: <IconAlarm size={16} aria-hidden="true" />,
-      run: go(FAILING_JOBS_ROUTE),
+      run: go("/jobs?health=down"),
     },
     {
       id: "down",

@@ -1,4 +1,3 @@
-import type { JobQuery } from "../api/queries";
 import type { JobStatus } from "../api/schema";
 import type { ListKind } from "../lists/kind";
 import { HEALTHS } from "../monitors/labels";
@@ -57,15 +56,3 @@ export const JOB_LIST: ListKind = {
 export function canTrigger({ status }: { status: JobStatus }): boolean {
   return status !== "cancelled" && status !== "retired";
 }
-
-/** Matches the active and paused jobs whose last run failed. */
-export const FAILING = {
-  last_result: "failed",
-  status: ["active", "paused"],
-} satisfies JobQuery;
-
-/** The route of the job list with that filter. */
-export const FAILING_JOBS_ROUTE = `/jobs?${new URLSearchParams([
-  ["last_result", FAILING.last_result],
-  ...FAILING.status.map((status) => ["status", status]),
-])}`;

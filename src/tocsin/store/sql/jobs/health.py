@@ -73,9 +73,11 @@ def _of_job(value: Any, job_id: Any, *conditions: Any, order: Any = None) -> Col
     return found.limit(_literal(1)).correlate(jobs).scalar_subquery()
 
 
+_FAILING_SINCE = _of_job(_result.since, _result.job_id, text(FAILING))
 _trouble = JsonField(_subject.data, _literal("trouble"))
 _OF_ALERT = _of_job(
     case(
+        (_FAILING_SINCE.is_not(None), _rank(JobHealth.DOWN)),
         (_is_in(_trouble, AlertType.LATE), _rank(JobHealth.LATE)),
         (_is_in(_trouble, AlertType.UNPROVEN, AlertType.DEGRADED), _rank(JobHealth.UNKNOWN)),
         else_=_rank(JobHealth.DOWN),
@@ -83,7 +85,8 @@ _OF_ALERT = _of_job(
     _subject.subject_id,
     text(STILL_DOWN),
 )
-_FAILING_SINCE = _of_job(_result.since, _result.job_id, text(FAILING))
+"""The health of a job that is in an incident, and null for others."""
+
 _HAS_RESULT = _of_job(_result.since, _result.job_id).is_not(None)
 _DUE_AT = _of_job(_timer.due_at, _timer.job_id)
 _IS_SCHEDULED = _is_in(_run.trigger, TriggerKind.SCHEDULE)
