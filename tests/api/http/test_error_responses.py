@@ -225,7 +225,7 @@ class TestParameters:
         answer = await api.ask("GET", f"{JOBS}?stauts=active&x=1", status=422)
         messages = [one["message"] for one in answer.json()["errors"]]
         assert messages[0] == "is an unknown query parameter; did you mean status?"
-        assert "valid parameters are status, tag, text, kind" in messages[1]
+        assert "valid parameters are include, health, status, tag, text, kind" in messages[1]
 
     async def test_a_route_without_parameters_rejects_any(self, api: Api) -> None:
         problems = await api.problems("POST", f"{JOBS}?dry_run=1", json=JOB)

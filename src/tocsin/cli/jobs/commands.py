@@ -23,6 +23,7 @@ from tocsin.cli.common.parameters import (
     note_body,
 )
 from tocsin.cli.common.times import format_relative_time
+from tocsin.cli.display.health import format_health
 from tocsin.cli.display.output import (
     Cells,
     Item,
@@ -54,7 +55,6 @@ from tocsin.cli.jobs.repair import repair
 from tocsin.cli.jobs.stop import confirm_end_of_schedules, stop
 from tocsin.cli.jobs.trigger_url import trigger_url
 from tocsin.cli.jobs.update import update
-from tocsin.cli.monitors.details import format_health
 from tocsin.cli.remote.api import connect, resource_path
 from tocsin.cli.remote.errors import errors_with_option_names
 from tocsin.cli.remote.operations import (

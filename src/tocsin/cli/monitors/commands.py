@@ -21,6 +21,7 @@ from tocsin.cli.common.parameters import (
     note_body,
 )
 from tocsin.cli.common.times import format_relative_time
+from tocsin.cli.display.health import format_health
 from tocsin.cli.display.output import (
     Cells,
     Item,
@@ -33,7 +34,7 @@ from tocsin.cli.jobs.definition import parse_pause_end
 from tocsin.cli.jobs.marks import build_mark_command
 from tocsin.cli.jobs.preview import print_preview
 from tocsin.cli.monitors.create import create, update
-from tocsin.cli.monitors.details import format_health, print_confirmation, print_monitor
+from tocsin.cli.monitors.details import print_confirmation, print_monitor
 from tocsin.cli.monitors.healthchecks import import_healthchecks
 from tocsin.cli.monitors.ndjson_import import import_monitors
 from tocsin.cli.monitors.parameters import MonitorRef, MonitorRefs

@@ -6,6 +6,7 @@ from rich.text import Text
 
 from tocsin.cli.common.number_options import add_number_rows
 from tocsin.cli.common.times import format_elapsed, format_relative_time, now_ms
+from tocsin.cli.display.health import format_health
 from tocsin.cli.display.output import (
     DetailView,
     Item,
@@ -17,15 +18,6 @@ from tocsin.cli.display.output import (
 )
 from tocsin.cli.monitors.parameters import DURATIONS
 
-HEALTH_STYLES = {
-    "new": "cyan",
-    "up": "green",
-    "late": "yellow",
-    "down": "bold red",
-    "unknown": "magenta",
-    "paused": "yellow",
-}
-
 _LABELS = {
     "post_only": "POST only",
     "resume_on_report": "Resume on report",
@@ -35,13 +27,6 @@ _LABELS = {
     "parent": "Parent",
 }
 """The fields that get a row of their own while they are set."""
-
-
-def format_health(monitor: Item) -> Text:
-    """Format a monitor's health followed by the reason for it, such as ``down missed``."""
-    name = str(monitor.get("health"))
-    reason = str(monitor.get("reason") or "").replace("_", " ")
-    return Text(f"{name} {reason}".rstrip(), style=HEALTH_STYLES.get(name, ""))
 
 
 def print_confirmation(verb: str, monitor: Item, *, as_json: bool) -> None:

@@ -9,9 +9,9 @@ from rich.text import Text
 from tocsin.cli.common.failure import CommandFailed, ExitCode
 from tocsin.cli.common.parameters import DEFAULT_SERVER, AsJson, Limit, Server, ShowAll
 from tocsin.cli.common.times import format_elapsed, format_relative_time
+from tocsin.cli.display.health import format_health
 from tocsin.cli.display.output import Cells, Item, ListTable, single_line
 from tocsin.cli.display.terminal import sanitize
-from tocsin.cli.monitors.details import format_health
 from tocsin.cli.monitors.parameters import MonitorRef
 from tocsin.cli.remote.api import connect, resource_path
 from tocsin.cli.remote.operations import NEWEST_NOTE, list_items
