@@ -57,7 +57,7 @@ export function jobLane(lane: LaneOut): Lane {
 export function monitorLane(lane: MonitorLaneOut): Lane {
   const { monitor_id: id, monitor_name: name, ahead, down, reports_since: keptSince } = lane;
   const none = { at_least: false, cancelled: 0, live: 0, execution_id: null };
-  const past = lane.past.map((span) => ({ ...none, ...span }));
+  const past = lane.past.map((span) => ({ ...span, ...none }));
   return { kind: "monitor", id, name, past, ahead, down, keptSince };
 }
 
