@@ -4,15 +4,9 @@ import { HealthBadge } from "../components/HealthBadge";
 import { Panel, SkeletonLines } from "../components/Panel";
 import { count } from "../lib/text";
 import { healthDisplay } from "../monitors/labels";
-
-/** How many jobs or monitors have each health. */
-export type HealthCounts = Partial<Record<string, number>>;
+import type { HealthCounts } from "./problems";
 
 const ORDER = ["down", "unknown", "late", "new", "paused", "up"];
-
-export function countAll(counts: HealthCounts | undefined): number {
-  return Object.values(counts ?? {}).reduce<number>((sum, number) => sum + (number ?? 0), 0);
-}
 
 /** The health of jobs and monitors. A kind without any, or without a count, is left out. */
 export function Health({ counts }: { counts: Record<string, HealthCounts> | undefined }) {

@@ -2,6 +2,13 @@ import { displayName } from "../alerts/format";
 import type { IncidentOut, JobOut, MonitorOut, SubjectOut } from "../api/schema";
 import { count } from "../lib/text";
 
+/** How many jobs or monitors have each health. */
+export type HealthCounts = Partial<Record<string, number>>;
+
+export function countAll(counts: HealthCounts | undefined): number {
+  return Object.values(counts ?? {}).reduce<number>((sum, number) => sum + (number ?? 0), 0);
+}
+
 /** The first of the jobs or of the monitors that are down. */
 export interface DownList<Item> {
   items: readonly Item[];

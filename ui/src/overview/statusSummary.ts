@@ -1,8 +1,14 @@
 import type { FailureRateOut, ReplicationOut } from "../api/schema";
 import type { Tone } from "../lib/labels";
 import { capitalize, count } from "../lib/text";
-import { countAll, type HealthCounts } from "./Health";
-import { downHeadline, incidentsHeadline, type Problems, withoutIncident } from "./problems";
+import {
+  countAll,
+  downHeadline,
+  type HealthCounts,
+  incidentsHeadline,
+  type Problems,
+  withoutIncident,
+} from "./problems";
 
 export interface StatusInput {
   /** Whether the server responded. */

@@ -1,9 +1,10 @@
 """The monitors' rows of the timeline: their results, when they were down, and what is due."""
 
 from collections import Counter
-from collections.abc import Iterator, Sequence
+from collections.abc import Awaitable, Callable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from itertools import groupby
+from typing import TypeVar
 
 from tocsin.domain.executions.model import State
 from tocsin.domain.instant import Millis
@@ -25,7 +26,9 @@ MAX_REPORTS = 1_000
 UNKNOWN = State.CANCELLED
 """The state under which a span counts the runs that ended without a result."""
 
-_FIRST_REPORTS = 20
+_Entry = TypeVar("_Entry")
+
+_FIRST_LIMIT = 8
 _STATES = {
     ReportStatus.SUCCEEDED: State.SUCCEEDED,
     ReportStatus.FAILED: State.FAILED,
@@ -80,9 +83,10 @@ async def _read_row(
     store: MonitorDefinitionStore, record: MonitorWithState, axis: TimeAxis
 ) -> MonitorRow:
     monitor = record.monitor
-    reports = await store.list_reports(monitor.id, limit=_FIRST_REPORTS)
-    if len(reports) == _FIRST_REPORTS and reports[-1].at >= axis.since:
-        reports = await store.list_reports(monitor.id, limit=MAX_REPORTS)
+    reports = await _read_back(
+        lambda limit: store.list_reports(monitor.id, limit=limit),
+        lambda report: report.at < axis.since,
+    )
     is_cut = record.reports > len(reports) > 0 and reports[-1].at > axis.since
     ahead = [span async for span in cooperatively(_future_spans(record, axis))]
     return MonitorRow(
@@ -93,6 +97,18 @@ async def _read_row(
         down=await _read_down_times(store, record, axis),
         reports_since=reports[-1].at if is_cut else None,
     )
+
+
+async def _read_back(
+    read_newest: Callable[[int], Awaitable[Sequence[_Entry]]], is_too_old: Callable[[_Entry], bool]
+) -> Sequence[_Entry]:
+    """Read a history back to the axis's start, at a cost that older entries do not raise."""
+    limit = _FIRST_LIMIT
+    while True:
+        found = await read_newest(limit)
+        if len(found) < limit or limit == MAX_REPORTS or is_too_old(found[-1]):
+            return found
+        limit = min(2 * limit, MAX_REPORTS)
 
 
 def _past_spans(reports: Sequence[Report], axis: TimeAxis) -> Iterator[Span]:
@@ -130,7 +146,10 @@ async def _read_down_times(
     """Go back from the present health through its changes."""
     changes = [(record.state.since, record.state.health)]
     if record.state.since > axis.since:
-        stored = await store.list_transitions(record.monitor.id, limit=MAX_REPORTS)
+        stored = await _read_back(
+            lambda limit: store.list_transitions(record.monitor.id, limit=limit),
+            lambda change: change[1].at < axis.since,
+        )
         changes = [(change.at, change.health) for _, change in stored]
     found, end = [], axis.now
     for at, health in changes:
