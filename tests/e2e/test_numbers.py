@@ -35,7 +35,7 @@ def test_a_suggested_bound_fails_the_next_run_and_is_charted(
     expect(chart.get_by_role("img")).to_have_accessible_name(
         "Recent runs: bytes from 20 to 11,300,000, latest 20"
     )
-    expect(chart).to_contain_text("Dashed: at least 6,000,000.")
+    expect(chart).to_contain_text("Dashed: lower bound 6,000,000.")
     assert look.violations() == []
 
 

@@ -45,12 +45,23 @@ def test_an_empty_dump_alerts_and_keeps_old_backups_from_being_pruned(tmp_path):
         follow([*create, *prune])
         # Without a schedule, each success starts the child, so the test need not wait for 02:00.
         sandbox.request("PATCH", "/monitors/backup", {"schedule": None})
-        assert "bytes is 20, expected at least 1,000,000" in follow(empty)
+        listed = follow(empty)
+        (small,) = tmp_path.glob("backup-postgres-*")
+        cause = f"bytes is {small.stat().st_size:,}, expected at least 1,000,000"
+        assert cause in listed
         (post,) = wait_until(lambda: sandbox.slack.ops.posts, "the alert")
-        assert "bytes is 20, expected at least 1,000,000" in post.seen
+        assert cause in post.seen
         assert prunes() == []
 
         shown = follow(good)
         (dump,) = tmp_path.glob("backup-shop-*")
         assert f"bytes: {dump.stat().st_size:,}, still learning" in shown
         wait_until(prunes, "the run of prune")
+
+        # A dump that breaks off after its data has the right size.
+        (stub := tmp_path / "stub" / "pg_dump").parent.mkdir()
+        stub.write_text(f'#!/bin/sh\n{server.binaries}/pg_dump "$1"\nexit 1\n')
+        stub.chmod(0o755)
+        sandbox.env["PATH"] = f"{stub.parent}{os.pathsep}{sandbox.env['PATH']}"
+        follow([f"{good[0]} || true"])
+        assert sandbox.node.get("/monitors/backup")["health"] == "down"

@@ -18,7 +18,7 @@ BROKEN = ("failed", None, ["expect"])
     ("fields", "field", "message"),
     [
         ({"expect": ["bytes"]}, "expect.0", "such as 'bytes>=1000000'"),
-        ({"expect": ["a>=1", "rows>0"]}, "expect.1", ">= or <="),
+        ({"expect": ["a>=1", "rows=>0"]}, "expect.1", "such as 'bytes>=1000000'"),
         ({"expect": ["rows>=1,000"]}, "expect.0", "such as 'rows>=1000000'"),
         ({"expect": ["rows<=1M"]}, "expect.0", "without separators or units"),
         ({"expect": ["rows>=nan"]}, "expect.0", "must end in a number"),

@@ -83,6 +83,32 @@ def test_closing_the_incident_accepts_the_new_level(store):
 
 
 @pytest.mark.slow
+def test_closing_the_incident_after_a_repair_keeps_what_was_learned():
+    async def story(site):
+        await site.add_monitor("backup", NIGHTLY, usual=["bytes"])
+        await back_up(site, *WEEK, 20)
+        await site.api("POST", "/incidents/1/close")
+        await asyncio.sleep(20)
+        await back_up(site, 11_500_000, 20)
+        assert set(await closings(site)) == {"by_hand", None}
+        assert "bytes is 20, usually 11 to 12 million" in alerts(site)[-1][1]
+
+    run(story)
+
+
+def test_a_bound_can_exclude_its_limit():
+    async def story(site):
+        await site.add_monitor("import", NIGHTLY, expect=["rows>0", "errors<5"])
+        await site.report("import", "succeeded", message="rows=1 errors=4")
+        assert await site.health("import") == "up"
+        await site.report("import", "succeeded", message="rows=0 errors=5")
+        error = (await site.api("GET", "/monitors/import"))["error"]
+        assert error == "rows is 0, expected more than 0; errors is 5, expected less than 5"
+
+    run(story)
+
+
+@pytest.mark.slow
 @pytest.mark.parametrize(("minutes", "took"), [(15, "15m"), (180, "3h")])
 def test_an_import_of_50_minutes_warns_if_it_takes_far_less_or_more(minutes, took):
     async def story(site):

@@ -53,8 +53,8 @@ function NumberChart({ number }: { number: NumberOut }) {
   }));
   const bounds = (
     [
-      ["at least", scaled(number.minimum)],
-      ["at most", scaled(number.maximum)],
+      ["lower bound", scaled(number.minimum)],
+      ["upper bound", scaled(number.maximum)],
     ] as const
   ).flatMap(([words, limit]) => (limit === null ? [] : [{ words, limit }]));
   const legend = [

@@ -11,8 +11,8 @@ from tocsin.domain.monitors.state import NO_RESULTS, Report, ReportStatus, SkipR
 from tocsin.domain.numbers.history import Measurement, find_day
 
 _NO_OUTPUT = (
-    "the report had no output; tocsin exec sends none from a terminal, and a host watcher none "
-    "for a success"
+    "the report had no output; tocsin exec sends none from a terminal, or from > FILE without "
+    "2>&1, and a host watcher none for a success"
 )
 
 

@@ -51,6 +51,8 @@ class Series(Value, frozen=True, kw_only=True, omit_defaults=True):
 
     points: tuple[Point, ...] = ()
     baseline: Baseline = Baseline()
+    former: Baseline | None = None
+    """What had been learned when a person closed the warning, until the next run has ended."""
     unusual: str | None = None
     """The warning about the last value that could be compared."""
     unreadable: str | None = None
@@ -106,9 +108,15 @@ def add_measurement(history: NumberHistory, run: Measurement) -> NumberHistory:
 
 
 def accept_warnings(history: NumberHistory, names: frozenset[str]) -> NumberHistory:
-    """End the warnings about some numbers. The level of an unusual one is then learned anew."""
+    """End the warnings about some numbers. The level of an unusual one is then learned anew.
+
+    A person may also close the warning because they have removed its cause, so the former level
+    applies again if the next value is back at it.
+    """
     accepted = {
-        name: Series(points=own.points, baseline=Baseline() if own.unusual else own.baseline)
+        name: Series(points=own.points, former=own.baseline)
+        if own.unusual
+        else replace(own, unreadable=None)
         for name, own in history.series.items()
         if name in names
     }
@@ -142,8 +150,13 @@ def _add_unreadable(series: Series, name: str, reading: Reading) -> Series:
 
 
 def _add_value(series: Series, name: str, value: float, run: Measurement) -> tuple[Series, Verdict]:
+    is_duration, former = name == DURATION, series.former
+    if former and former.compare(value, run.day, is_duration=is_duration) is Verdict.NORMAL:
+        series = replace(series, baseline=former, former=None)
+    elif run.is_regular:
+        series = replace(series, former=None)
     baseline, unusual = series.baseline, series.unusual
-    verdict = baseline.compare(value, run.day, is_duration=name == DURATION)
+    verdict = baseline.compare(value, run.day, is_duration=is_duration)
     if run.is_regular:
         baseline = baseline.learn(value, run.day, verdict)
     elif verdict is Verdict.NORMAL:  # A run by hand can show that the cause has been removed.

@@ -3,6 +3,7 @@
 import re
 from collections.abc import Iterable, Mapping
 from functools import lru_cache
+from operator import ge, gt, le, lt
 from typing import Any, NamedTuple
 
 from tocsin.domain.duration import parse_duration
@@ -17,25 +18,37 @@ MAX_NAMES = 5
 NUMBERS = "numbers"
 """The entry of an attempt's ``details`` that holds its readings."""
 
-_BOUND = re.compile(rf" *({NAME}) *([<>]=) *(\S+) *")
+_BOUND = re.compile(rf" *({NAME}) *([<>]=?) *([^\s=]+) *")
 _LIMIT = re.compile(r"-?[0-9]{1,18}(\.[0-9]{1,18})?")
+_OPERATORS = {
+    ">=": (ge, "at least"),
+    "<=": (le, "at most"),
+    ">": (gt, "more than"),
+    "<": (lt, "less than"),
+}
 
 
 class Bound(NamedTuple):
     """The lowest or highest value that a number may have."""
 
     name: str
-    is_minimum: bool
+    operator: str
     limit: float
+
+    @property
+    def is_minimum(self) -> bool:
+        """Whether it is a lower bound."""
+        return self.operator.startswith(">")
 
     def check(self, reading: Reading) -> str | None:
         """Return why a reading breaks the bound, or ``None``."""
         name, limit = self.name, self.limit
         if not isinstance(reading, int | float):
             return describe_unreadable(name, reading)
-        if reading >= limit if self.is_minimum else reading <= limit:
+        is_met, words = _OPERATORS[self.operator]
+        if is_met(reading, limit):
             return None
-        expected = f"{'at least' if self.is_minimum else 'at most'} {format_number(name, limit)}"
+        expected = f"{words} {format_number(name, limit)}"
         return f"{name} is {format_number(name, reading)}, expected {expected}"
 
 
@@ -44,19 +57,19 @@ def parse_bound(text: str) -> Bound:
     """Parse an entry of ``expect``; raises ``ValueError`` with an example if it is invalid."""
     if (parts := _BOUND.fullmatch(text)) is None:
         raise ValueError(
-            "must be a name, >= or <=, and a number, such as 'bytes>=1000000' or 'rejected<=0'; "
-            "a shell needs the quotes"
+            "must be a name, one of >= <= > <, and a number, such as 'bytes>=1000000' or "
+            "'rejected<=0'; a shell needs the quotes"
         )
     name, operator, limit = parts.groups()
     if name == DURATION:
         try:
-            return Bound(name, operator == ">=", parse_duration(limit) / SECOND)
+            return Bound(name, operator, parse_duration(limit) / SECOND)
         except ValueError:
             raise ValueError(f"must end in a duration, such as 'duration{operator}10m'") from None
     if not _LIMIT.fullmatch(limit):
         example = f"'{name}{operator}1000000'"
         raise ValueError(f"must end in a number without separators or units, such as {example}")
-    return Bound(name, operator == ">=", float(limit))
+    return Bound(name, operator, float(limit))
 
 
 class NumberRules(Value, frozen=True, kw_only=True):

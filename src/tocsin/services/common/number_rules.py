@@ -18,7 +18,7 @@ ExpectIn: TypeAlias = Annotated[
     list[_Entry] | None,
     Field(
         max_length=2 * (MAX_NAMES + 1),
-        description="Bounds for numbers in the output, with `>=` or `<=`. A success that breaks "
+        description="Bounds for numbers in the output, such as `rows>=1`. A success that breaks "
         "one, or lacks the number, is a failure.",
         examples=[["bytes>=1000000"]],
     ),
@@ -65,4 +65,5 @@ def read_number_rules(
 def _exclude_each_other(first: Bound, second: Bound) -> bool:
     if first.name != second.name or first.is_minimum == second.is_minimum:
         return False
-    return first.limit > second.limit if first.is_minimum else first.limit < second.limit
+    middle = (first.limit + second.limit) / 2  # If any value meets both bounds, this one does.
+    return bool(first.check(middle) or second.check(middle))
