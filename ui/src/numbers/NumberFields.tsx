@@ -47,7 +47,7 @@ export function NumberFields({
       <p className="dim wrap" style={{ gridColumn: "span 12", margin: 0 }}>
         {found.length > 0
           ? `The last output has ${found.map((pair) => pair.join("=")).join(", ")}.`
-          : 'To notice a success that did nothing, have each run print rows=1204 or return {"rows": 1204}.'}
+          : "To notice a success that did nothing, have each run print rows=1204, or return JSON with a field such as rows."}
       </p>
       <TagsInput
         style={{ gridColumn: "span 6" }}
