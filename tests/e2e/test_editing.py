@@ -225,7 +225,8 @@ def test_an_unknown_target_kind_is_displayed_and_preserved(
     browser = visit()
     page = browser.open(f"/executions/{execution}")
     expect(page.get_by_role("region", name="Traceback")).to_contain_text("rows[key]")
-    expect(browser.open("/jobs/newer?tab=definition").get_by_text("printer: lobby")).to_be_visible()
+    browser.open("/jobs/newer?tab=definition")
+    expect(page.get_by_role("region", name="Summary")).to_contain_text("printer: lobby")
 
     def save() -> Fields:
         page.get_by_role("button", name="Save changes").click()

@@ -63,6 +63,11 @@ def test_a_warning_shows_in_the_list_and_on_the_page(
         page = look.open(f"/{kind}s")
         expect(page.locator(f"[data-{kind}=load]")).to_contain_text(cause)
         look.open(f"/{kind}s/load")
-        panel = page.get_by_role("region", name="Warning")
+        panel = page.get_by_role("region", name="Current problem")
         expect(panel).to_contain_text(cause)
         expect(panel.get_by_role("link", name="Incident")).to_be_visible()
+    # A failure takes over the one panel, and the warning stays in it.
+    node.post("/monitors/load/reports", {"status": "failed"}, expect=202)
+    expect(panel.get_by_role("heading")).to_contain_text("Failed")
+    expect(page.locator(".problem")).to_contain_text([f"Warning: {cause}"])
+    expect(page.locator(".problem")).to_have_count(1)

@@ -13,7 +13,7 @@ pytestmark = pytest.mark.exhaustive
 
 def test_a_run_is_skipped_and_a_pause_gets_an_end(visit, node):
     node.create([{"name": "report", "schedule": {"every": "30d"}, "target": {"log": "hi"}}])
-    page = visit().open("/jobs/report")
+    page = visit().open("/jobs/report?tab=definition")
 
     def choose(item):
         page.get_by_role("button", name="More", exact=True).click()

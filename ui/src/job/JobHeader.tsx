@@ -39,7 +39,16 @@ import { useDeclaration } from "./useDeclaration";
 import type { JobProblem } from "./useJobProblem";
 
 /** The header of a job's page, with its name, status and actions. */
-export function JobHeader({ job, problem }: { job: Job; problem: JobProblem | null }) {
+export function JobHeader({
+  job,
+  problem,
+  isCalm,
+}: {
+  job: Job;
+  problem: JobProblem | null;
+  /** Whether the page shows no problem, whose panel would have the main action. */
+  isCalm: boolean;
+}) {
   const navigate = useNavigate();
   const { refusal } = useSession();
   const connection = useConnection();
@@ -88,7 +97,7 @@ export function JobHeader({ job, problem }: { job: Job; problem: JobProblem | nu
       ]}
       facts={<JobFacts job={job} />}
     >
-      <WorkButton action="run" job={job} primary={!problem} disabled={!triggerable} />
+      <WorkButton action="run" job={job} primary={isCalm} disabled={!triggerable} />
       <Guarded reason={refusal(toggleAction)}>
         {(disabled) => (
           <Button

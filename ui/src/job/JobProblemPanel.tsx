@@ -4,7 +4,7 @@ import { describeCondition } from "../alerts/format";
 import { abbreviateList } from "../alerts/scope";
 import { messageOf } from "../api/problem";
 import { executionQuery } from "../api/queries";
-import type { JobOut, UndoneOut } from "../api/schema";
+import type { ComponentProblemOut, JobOut, UndoneOut } from "../api/schema";
 import { useTicking } from "../components/Time";
 import { ParentResults, WaitDeadline } from "../dependencies/ParentWait";
 import { unmetNames } from "../dependencies/parents";
@@ -14,6 +14,7 @@ import { useZone } from "../lib/prefs";
 import { capitalize, count } from "../lib/text";
 import { CHECK_HELP } from "../periods/states";
 import { ProblemPanel } from "../subject/ProblemPanel";
+import { WarningLines } from "../subject/Warnings";
 import { EntryText } from "../work/EntryText";
 import { WorkButton } from "../work/WorkButton";
 import type { JobProblem } from "./useJobProblem";
@@ -24,7 +25,11 @@ interface Props {
 }
 
 /** A job's failure, wait, missing runner and undone work, in one panel. */
-export function JobProblemPanel({ job, problem }: Props) {
+export function JobProblemPanel({
+  job,
+  problem,
+  warnings,
+}: Props & { warnings: readonly ComponentProblemOut[] }) {
   const zone = useZone();
   const { condition, entry, waiting, onlyWaits, undone } = problem;
   const runId = onlyWaits ? null : problem.run;
@@ -78,6 +83,7 @@ export function JobProblemPanel({ job, problem }: Props) {
         </section>
       )}
       <Undone job={job} problem={problem} />
+      <WarningLines warnings={warnings} />
     </ProblemPanel>
   );
 }

@@ -18,7 +18,9 @@ export type JobProblem = NonNullable<ReturnType<typeof useJobProblem>>;
 /** Everything that is wrong with a job or holds it up, or `null` if nothing does. */
 export function useJobProblem(job: JobOut) {
   const { incident, entry } = useOpenIncident(job.id);
-  const runs = useQuery(recentRunsQuery(job.id)).data?.items ?? [];
+  // Only a job with parents can have a run that waits for one.
+  const hasParents = Boolean(job.after);
+  const runs = useQuery({ ...recentRunsQuery(job.id), enabled: hasParents }).data?.items;
   const undone = useQuery({
     queryKey: [PERIODS, "first undone", job.id],
     queryFn: () => listUndone({ job: job.id, ranges: true, limit: UNDONE_SHOWN }),
@@ -38,18 +40,22 @@ export function useJobProblem(job: JobOut) {
     (reason && reason !== "undone" && began
       ? { trouble: reason as Trouble, since: began, count: 1, recovered_at: null }
       : null);
-  const waiting = runs.find(awaitsParents);
+  const waiting = hasParents ? runs?.find(awaitsParents) : undefined;
   const { total = 0, expired = 0 } = undone.data ?? {};
   const lacksWork = total + expired + toRepair.length > 0;
   if (!(failure || alert || waiting || job.warning || lacksWork || undone.error)) return null;
-  const failed = [job.last_execution, ...runs].find((run) => run?.state === "failed");
+  const failed = job.last_execution?.state === "failed" ? job.last_execution : null;
   return {
     incident: failure || alert || waiting ? incident : undefined,
     entry,
     condition: failure ?? alert,
-    error: entry?.error ?? (alert && error),
+    error: entry?.error ?? ((failure || alert) && error),
     /** The id of the run that explains the condition. */
-    run: (failure && failed?.id) ?? entry?.execution_id ?? (alert && execution_id) ?? null,
+    run:
+      (failure && failed?.id) ??
+      entry?.execution_id ??
+      (failure || alert ? execution_id : null) ??
+      null,
     waiting,
     onlyWaits: waiting !== undefined && !failure,
     undone: undone.data,

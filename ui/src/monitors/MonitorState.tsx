@@ -9,6 +9,8 @@ import { formatDuration } from "../lib/time";
 import { ProblemPanel } from "../subject/ProblemPanel";
 import { Fact } from "../subject/SubjectHeader";
 import { useOpenIncident } from "../subject/useOpenIncident";
+import { useWarningsAbout } from "../subject/useWarnings";
+import { WarningLines, WarningPanel } from "../subject/Warnings";
 import { AcceptUnproven } from "./AcceptUnproven";
 import { describeHealth } from "./labels";
 import { monitorMutations, outputQuery } from "./queries";
@@ -90,7 +92,8 @@ export function MonitorProblem({
     ...outputQuery(monitor.id, report ?? ""),
     enabled: Boolean(report),
   }).data;
-  if (!isProblem) return null;
+  const warnings = useWarningsAbout("monitor", monitor.name);
+  if (!isProblem) return <WarningPanel warnings={warnings} />;
   const cause = (isDown && monitor.error) || entry?.error;
   const output = body?.slice(-OUTPUT_SHOWN) ?? entry?.output;
   return (
@@ -111,6 +114,7 @@ export function MonitorProblem({
       }
     >
       <NoResult monitor={monitor} />
+      <WarningLines warnings={warnings} />
     </ProblemPanel>
   );
 }

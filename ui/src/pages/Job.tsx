@@ -24,7 +24,8 @@ import { oneOf, useUrlState } from "../lib/useUrlState";
 import { PeriodGrid } from "../periods/PeriodGrid";
 import { POLL_INTERVAL_MS, trackQuery } from "../periods/queries";
 import { useLiveGrid } from "../periods/useLiveGrid";
-import { WarningPanels } from "../subject/WarningPanels";
+import { useWarningsAbout } from "../subject/useWarnings";
+import { WarningPanel } from "../subject/Warnings";
 import { NotFound } from "./NotFound";
 
 const TABS = ["overview", "history", "periods", "definition"] as const;
@@ -56,11 +57,12 @@ function JobView({ job }: { job: JobRead }) {
   useLiveGrid(job.id);
   const tab = oneOf(params.get("tab"), TABS);
   const problem = useJobProblem(job);
+  const warnings = useWarningsAbout("job", job.name);
   const isTracked = useQuery(trackQuery(job)).data?.track === "every";
   const isInChain = (useQuery(chainQuery("job", job.id)).data?.members.length ?? 0) > 1;
   return (
     <>
-      <JobHeader job={job} problem={problem} />
+      <JobHeader job={job} problem={problem} isCalm={!problem && warnings.length === 0} />
       {job.status === "paused" && (
         <PauseNote
           kind="job"
@@ -70,8 +72,11 @@ function JobView({ job }: { job: JobRead }) {
       )}
       <JobBlockers job={job} />
       <SubjectSilences kind="job" id={job.id} />
-      {problem && <JobProblemPanel job={job} problem={problem} />}
-      <WarningPanels kind="job" name={job.name} />
+      {problem ? (
+        <JobProblemPanel job={job} problem={problem} warnings={warnings} />
+      ) : (
+        <WarningPanel warnings={warnings} />
+      )}
       <Tabs
         value={tab}
         onChange={(value) =>

@@ -20,7 +20,6 @@ import { durationsOf, groupIntoRuns } from "../monitors/runs";
 import { SnippetTabs } from "../monitors/SnippetTabs";
 import { NumberCharts } from "../numbers/NumberCharts";
 import { DurationChart } from "../subject/DurationChart";
-import { WarningPanels } from "../subject/WarningPanels";
 import "../monitors/monitors.css";
 import { MonitorUptime } from "../reliability/MonitorUptime";
 import { NotFound } from "./NotFound";
@@ -75,7 +74,6 @@ function MonitorView({ monitor }: { monitor: MonitorOut }) {
       <MonitorHeader monitor={monitor} />
       <SubjectSilences kind="monitor" id={monitor.id} />
       <MonitorProblem monitor={monitor} runs={runs} />
-      <WarningPanels kind="monitor" name={monitor.name} />
       <div className="grid">
         {first && <DeliveryWarning />}
         <div className="grid cols-main">

@@ -15,8 +15,6 @@ import { count } from "../lib/text";
 import "./subject.css";
 
 interface Props {
-  /** The name of its region, if it is not the page's main problem. */
-  label?: string;
   tone: Tone;
   headline: string;
   cause?: ReactNode;
@@ -36,15 +34,11 @@ export function ProblemPanel(props: Props) {
   return (
     <section
       className="panel problem"
-      aria-label={props.label ?? "Current problem"}
+      aria-label="Current problem"
       style={{ "--problem": `var(--${tone}-fill)` } as CSSProperties}
     >
       <div className="problem-cause">
-        <h2
-          className={`tone-${tone}`}
-          data-testid={props.label ? undefined : "condition"}
-          aria-live="polite"
-        >
+        <h2 className={`tone-${tone}`} data-testid="condition" aria-live="polite">
           {headline}
         </h2>
         {cause && <div>{cause}</div>}

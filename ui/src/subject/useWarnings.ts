@@ -6,3 +6,7 @@ export function useWarnings(kind: "job" | "monitor") {
   const { data } = useQuery({ ...alertingQuery(), retry: false, refetchOnMount: false });
   return data?.problems.filter((problem) => problem.component === kind) ?? [];
 }
+
+export function useWarningsAbout(kind: "job" | "monitor", name: string) {
+  return useWarnings(kind).filter((warning) => warning.name === name);
+}
