@@ -179,3 +179,12 @@ def test_an_ambiguous_id_changes_nothing(shell, receiver):
     shown = shell.run("executions", "cancel", "01a28785", "--server", receiver.url, status=5)
     assert all(f"{one}  a\n" in shown for one in ids)
     assert receiver.calls() == ["POST /executions/01a28785/cancel", "GET /executions"]
+
+
+def test_status_counts_what_is_down_without_an_incident(shell):
+    shell.run("monitors", "create", "closed", "--every", "1d")
+    shell.run("monitors", "trigger", "closed", "--status", "failed")
+    for incident in listed(shell, "incidents", "list"):
+        shell.run("incidents", "close", str(incident["number"]))
+    assert "1 monitor; see `tocsin monitors list --health down`" in shell.run("status")
+    assert "closed" in shell.run("monitors", "list", "--health", "down")

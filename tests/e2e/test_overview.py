@@ -2,6 +2,8 @@
 
 from playwright.sync_api import expect
 
+from tests.support.process import wait_until
+
 
 def test_a_monitor_that_is_down_stays_on_the_overview_without_an_incident(visit, start_node):
     node = start_node()
@@ -28,3 +30,25 @@ def test_a_monitor_that_is_down_stays_on_the_overview_without_an_incident(visit,
     expect(page.locator("[data-lane=backup] [data-band=down]")).to_have_count(1)
     page.locator("[data-lane=report] [data-mark=succeeded]").click()
     expect(page.get_by_role("heading", level=1)).to_contain_text("report")
+
+
+def test_a_failing_job_of_another_team_is_two_clicks_from_an_empty_namespace(
+    visit, start_node, receiver
+):
+    node = start_node()
+    job = {"schedule": {"every": "1d"}, "target": {"url": receiver.url("/status?code=500")}}
+    node.post("/jobs?namespace=ops", {"name": "renew", "retry": {"max_attempts": 1}, **job})
+    node.client.put("/api/v1/rules/off?namespace=ops", json={"channels": []}).raise_for_status()
+    node.post("/jobs/renew/trigger?namespace=ops", expect=202)
+    (incident,) = wait_until(lambda: node.get("/incidents", namespace="ops")["items"], "it fails")
+    look = visit(at=node)
+    page = look.open("/ns/ops/")
+    expect(page.get_by_role("list", name="Current problems")).to_contain_text("Nobody is alerted")
+    node.post(f"/incidents/{incident['number']}/close?namespace=ops", expect=200)
+
+    page = look.open("/ns/default/")
+    page.get_by_role("main").get_by_role("link", name="All namespaces").click()
+    team = page.get_by_role("region", name="ops")
+    expect(team).not_to_contain_text("No open incidents")
+    team.get_by_role("link", name="1 down").click()
+    expect(page.get_by_role("link", name="renew")).to_be_visible()

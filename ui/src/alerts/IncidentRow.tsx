@@ -64,6 +64,9 @@ function IncidentCondition({ incident }: { incident: IncidentOut }) {
       <div>{capitalize(condition)}</div>
       {first?.error && <div className="dim cut">{first.error}</div>}
       {incident.undeliverable && <div className="tone-warn">No working channel</div>}
+      {incident.muted && (
+        <div className="tone-warn">Nobody is alerted: it is set to notify no channel</div>
+      )}
       {first && <Links links={first.links} />}
     </>
   );

@@ -23,7 +23,9 @@ export default function Namespaces() {
     queryFn: ({ signal }) => unwrap(api.GET("/api/v1/namespaces:summary", { signal })),
     refetchInterval: 15_000,
   });
-  const items = summary.data?.items.toSorted((a, b) => b.open_incidents - a.open_incidents);
+  const items = summary.data?.items.toSorted(
+    (a, b) => b.open_incidents - a.open_incidents || countDown(b) - countDown(a),
+  );
   const open = items?.reduce((sum, namespace) => sum + namespace.open_incidents, 0) ?? 0;
   return (
     <>
@@ -62,7 +64,7 @@ function Summary({ summary }: { summary: NamespaceSummaryOut }) {
             {name}
           </a>
         </h2>
-        {incidents.length === 0 && (
+        {incidents.length + countDown(summary) === 0 && (
           <div className="aside state tone-good">
             <IconCheck size={14} stroke={2.25} aria-hidden="true" /> No open incidents
           </div>
@@ -82,11 +84,16 @@ function Summary({ summary }: { summary: NamespaceSummaryOut }) {
           value={percent(runs > 0 ? succeeded / runs : null)}
           note={`${number(failed)} of ${number(runs)} failed${missed ? `, ${number(missed)} missed` : ""}`}
         />
-        <Figure label="Jobs" value={number(summary.active_jobs)} unit="active" />
+        <Figure
+          label="Jobs"
+          value={number(summary.active_jobs)}
+          unit="active"
+          note={<Down number={summary.jobs_down} to={hrefOf("/jobs?health=down", name)} />}
+        />
         <Figure
           label="Monitors"
           value={number(summary.monitors)}
-          note={`${number(summary.monitors_down)} down`}
+          note={<Down number={summary.monitors_down} to={hrefOf("/monitors?health=down", name)} />}
         />
       </div>
       {incidents.length > 0 && (
@@ -115,6 +122,19 @@ function Summary({ summary }: { summary: NamespaceSummaryOut }) {
         </a>
       )}
     </section>
+  );
+}
+
+function countDown(summary: NamespaceSummaryOut): number {
+  return summary.jobs_down + summary.monitors_down;
+}
+
+function Down({ number, to }: { number: number; to: string }) {
+  if (number === 0) return "0 down";
+  return (
+    <a className="link tone-bad" href={to}>
+      {number.toLocaleString("en")} down
+    </a>
   );
 }
 

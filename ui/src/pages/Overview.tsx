@@ -7,6 +7,7 @@ import {
 } from "@tabler/icons-react";
 import { useQuery } from "@tanstack/react-query";
 import { lazy, type ReactNode, Suspense } from "react";
+import { Link } from "react-router";
 import { DeliveryWarning } from "../alerts/DeliveryWarning";
 import { openIncidentsQuery } from "../alerts/queries";
 import { ApiError } from "../api/problem";
@@ -18,6 +19,7 @@ import {
   readyQuery,
   statsQuery,
 } from "../api/queries";
+import { useSession } from "../api/session";
 import { ClusterProblems } from "../components/Nodes";
 import { useTitle } from "../lib/useTitle";
 import { monitorCountQuery, monitorPageQuery } from "../monitors/queries";
@@ -93,6 +95,7 @@ export default function Overview() {
       <UndoneWork />
       {empty ? (
         <Suspense fallback={null}>
+          <OtherNamespaces />
           <StartCards />
         </Suspense>
       ) : (
@@ -104,6 +107,23 @@ export default function Overview() {
           )}
         </>
       )}
+    </div>
+  );
+}
+
+/** An admin starts in `default`, which is empty if every team has a namespace of its own. */
+function OtherNamespaces() {
+  const { namespaces } = useSession();
+  if (namespaces.length < 2) return null;
+  return (
+    <div className="note">
+      <div>
+        This namespace is empty. See the state of the others under{" "}
+        <Link className="link" to="/namespaces">
+          All namespaces
+        </Link>
+        .
+      </div>
     </div>
   );
 }

@@ -17,6 +17,7 @@ from tocsin.api.http.responses import items_json, json_response
 from tocsin.api.http.schemas import page_schema
 from tocsin.domain.access.permissions import DEFAULT_NAMESPACE, Action
 from tocsin.domain.instant import HOUR
+from tocsin.domain.jobs.health import JobHealth
 from tocsin.domain.jobs.model import JobStatus
 from tocsin.domain.monitors.model import Health
 from tocsin.services.common.scope import CallerScope
@@ -29,6 +30,7 @@ class NamespaceSummaryOut(TypedDict):
 
     name: str
     active_jobs: int
+    jobs_down: int
     succeeded: Annotated[int, Field(description="Executions in the last hour.")]
     failed: Annotated[int, Field(description="Executions in the last hour.")]
     missed: Annotated[int, Field(description="Runs that were missed in the last hour.")]
@@ -78,6 +80,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         return {
             "name": scope.namespace,
             "active_jobs": stats.jobs.get(JobStatus.ACTIVE, 0),
+            "jobs_down": (await services.jobs.with_scope(scope).count_by_health())[JobHealth.DOWN],
             "succeeded": stats.totals.succeeded,
             "failed": stats.totals.failed,
             "missed": stats.totals.missed,

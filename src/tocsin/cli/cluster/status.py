@@ -44,6 +44,10 @@ def status(server: Server = DEFAULT_SERVER, as_json: AsJson = False) -> None:
             "undone": (client.get_optional("/undone", limit=1) or {}).get("total"),
             "attention": client.get_optional("/attention", limit=LISTED_ITEMS) or {},
             "restore": client.get_optional("/restore") or {},
+            "down": {
+                kind: (client.get_optional(f"/{kind}:count") or {}).get("down", 0)
+                for kind in ("jobs", "monitors")
+            },
         }
     if as_json:
         print_json(report)
@@ -75,6 +79,13 @@ def _print_status(report: Item) -> None:
         table.add("" if index else "Alerts", Text(single_line(problem), style="red"))
     add_problem_rows(table, alerting)
     table.add("Jobs", _format_counts(stats.get("jobs") or {}))
+    # What is down may have no incident, for example because somebody has closed it.
+    down = [(kind, count) for kind, count in report.get("down", {}).items() if count]
+    for index, (kind, count) in enumerate(down):
+        text = (
+            f"{count:,} {kind if count > 1 else kind[:-1]}; see `tocsin {kind} list --health down`"
+        )
+        table.add("" if index else "Down", Text(text, style="red"))
     if report.get("undone"):
         table.add("Undone", format_undone(report["undone"]))
     executions = dict(stats.get("executions") or {})
