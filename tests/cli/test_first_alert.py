@@ -188,3 +188,4 @@ def test_status_counts_what_is_down_without_an_incident(shell):
         shell.run("incidents", "close", str(incident["number"]))
     assert "1 monitor; see `tocsin monitors list --health down`" in shell.run("status")
     assert "closed" in shell.run("monitors", "list", "--health", "down")
+    assert shell.run("namespaces").split()[-2:] == ["1", "0"]

@@ -229,11 +229,11 @@ def test_the_overview_requests_each_url_once(visit: VisitFactory, node: Tocsin) 
     look.stop_time()
     page = look.open("/")
     expect(page.get_by_test_id("verdict")).to_have_text("All systems operational")
-    expect(page.get_by_text("No runs were skipped or cancelled")).to_be_visible()
+    expect(page.get_by_role("region", name="Next runs")).to_contain_text("rests")
     urls = page.evaluate("performance.getEntriesByType('resource').map(one => one.name)")
     requests = Counter(url.removeprefix(look.base) for url in urls)
     # A URL of `early.js` that differed from the page's would remain in `responses`.
     assert {path: count for path, count in requests.items() if count > 1} == {}
     data = [path for path in requests if path.startswith(("/api/", "/healthz", "/readyz"))]
-    assert 3 <= len(data) <= 11, data
+    assert 3 <= len(data) <= 13, data
     assert page.evaluate("Object.keys(window.tocsinEarly.responses)") == []

@@ -14,7 +14,7 @@ _COUNTS = {
     "ACTIVE JOBS": "active_jobs",
     "FAILED IN 1H": "failed",
     "MONITORS": "monitors",
-    "DOWN": "monitors_down",
+    "DOWN": "down",
     "INCIDENTS": "open_incidents",
 }
 
@@ -41,8 +41,8 @@ def namespaces(
         return
     table = ListTable("NAME", *counts, flexible=("NAME",), right=tuple(counts))
     for namespace in items:
-        name = Text(
-            namespace["name"], style="bold red" if namespace.get("open_incidents") else "bold"
-        )
+        namespace["down"] = namespace.get("jobs_down", 0) + namespace.get("monitors_down", 0)
+        has_trouble = namespace["down"] or namespace.get("open_incidents")
+        name = Text(namespace["name"], style="bold red" if has_trouble else "bold")
         table.add(name, *(f"{namespace[field]:,}" for field in counts.values()))
     table.print()
