@@ -25,6 +25,9 @@ def test_a_monitor_that_is_down_stays_on_the_overview_without_an_incident(visit,
     expect(page.get_by_role("link", name="backup")).to_be_visible()
     expect(page.get_by_role("link", name="report")).to_have_count(0)
 
+    page.get_by_role("link", name="backup").click()
+    expect(page.get_by_test_id("notified")).to_contain_text("Closed by hand")
+
     page = look.open("/timeline")
     expect(page.locator("[data-lane]")).to_have_text(["backup", "report"], use_inner_text=True)
     expect(page.locator("[data-lane=backup] [data-band=down]")).to_have_count(1)
@@ -51,4 +54,14 @@ def test_a_failing_job_of_another_team_is_two_clicks_from_an_empty_namespace(
     team = page.get_by_role("region", name="ops")
     expect(team).not_to_contain_text("No open incidents")
     team.get_by_role("link", name="1 down").click()
-    expect(page.get_by_role("link", name="renew")).to_be_visible()
+    page.get_by_role("link", name="renew").click()
+    expect(page.get_by_test_id("notified")).to_contain_text("Nobody was notified")
+
+
+def test_a_failure_below_the_threshold_shows_in_the_list(visit, start_node):
+    node = start_node()
+    node.post("/monitors", {"name": "sync", "schedule": {"every": "1d"}, "failures": 2})
+    for status in ("succeeded", "failed"):
+        node.post("/monitors/sync/reports", {"status": status}, expect=202)
+    page = visit(at=node).open("/monitors")
+    expect(page.get_by_text("The last run failed, too few for an alert")).to_be_visible()

@@ -12,7 +12,7 @@ COMMANDS = {
     r"(sudo )?make ": "builds or tests this repository; only the targets are checked",
     r"(\w+=\w+ |sudo )*\.venv/bin/(pytest |python (-m bench |-m tests\.|tools/))": "developer tool",
     r"(pg_dump|pg_restore|psql) ": "run by tests/postgres/test_backup.py",
-    r"tocsin exec .* sh backup\.sh ": "run by test_backup.py",
+    r"tocsin exec .* bash backup\.sh ": "run by test_backup.py",
     r"sudo .* watch host": "run by tests/hosts/watching.py",
     r"(\w+=\S+ )*tocsin (database (restore|hold|release)|serve .*drill)": "run by "
     "tests/chaos/test_restores.py",
@@ -36,7 +36,7 @@ BLOCKS = {
     ("python", r"# scheduler\.py"): "does not end; run by tests/client/test_embedded_hosts.py",
     ("python", r"watch\(app, f"): "needs an application; tests/client/sources runs its options",
     ("python", r"from tocsin_client import watch|@app\.task"): "run by test_celery.py",
-    ("sh", r"#!/bin/sh\nset -e\nfile=~/backup"): "run by test_backup.py",
+    ("sh", r"#!/bin/bash\nset -eo pipefail\nfile=~/backup"): "run by test_backup.py",
     ("", r"acl "): "run by tests/chaos/test_proxy.py",
     ("text", r" *Tocsin starts the work"): "diagram",
     ("json", r'\{\s*"type": "(incident\.|urn:tocsin:problem:)'): "output",

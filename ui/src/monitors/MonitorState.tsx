@@ -104,6 +104,7 @@ export function MonitorProblem({
       output={output && output.trim() !== cause ? { text: output, is_end: true } : null}
       incident={incident}
       since={entry?.since}
+      down={isDown ? monitor : undefined}
       otherActions={
         waiver && (
           <AcceptUnproven

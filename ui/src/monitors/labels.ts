@@ -57,7 +57,11 @@ export function describeHealth(monitor: HealthFields, zone: string, now: number)
         ? `Paused until ${when(monitor.paused_until)}`
         : `Paused since ${since}`;
     },
-    up: () => `Up since ${since}`,
+    up: () => {
+      const failures = monitor.failures_in_a_row;
+      if (failures === 0) return `Up since ${since}`;
+      return `The last ${failures > 1 ? `${failures} runs` : "run"} failed, too few for an alert`;
+    },
   };
   return known[monitor.health as Health]?.() ?? `${capitalize(monitor.health)} since ${since}`;
 }

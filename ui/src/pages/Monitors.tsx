@@ -90,7 +90,8 @@ function describe(monitor: MonitorOut): RowContent {
     title: title || name,
     path: monitorPath(monitor),
     health,
-    cause: (zone, now) => (health === "up" ? "" : describeHealth(monitor, zone, now)),
+    cause: (zone, now) =>
+      health === "up" && !monitor.failures_in_a_row ? "" : describeHealth(monitor, zone, now),
     error: health === "down" ? monitor.error : null,
     note: runs[0] ? (
       <span className="tone-busy">

@@ -3,7 +3,7 @@ import { useQuery } from "@tanstack/react-query";
 import { type CSSProperties, Fragment, type ReactNode } from "react";
 import { Link } from "react-router";
 import { incidentTitle } from "../alerts/format";
-import { incidentDeliveriesQuery } from "../alerts/queries";
+import { incidentDeliveriesQuery, incidentsQuery } from "../alerts/queries";
 import { useIncident } from "../alerts/useIncident";
 import type { IncidentOut, OutputExcerptOut } from "../api/schema";
 import { useSession } from "../api/session";
@@ -22,6 +22,8 @@ interface Props {
   incident?: IncidentOut;
   /** When the problem began. It may have joined an incident whose notifications are older. */
   since?: string;
+  /** The id of a job or monitor that is down, and since when. Its incident may have been closed. */
+  down?: { id: string; since: string };
   /** The action that ends the problem. Without one, the main action is to acknowledge it. */
   remedy?: ReactNode;
   otherActions?: ReactNode;
@@ -30,7 +32,10 @@ interface Props {
 
 /** The one panel that says what is wrong with a job or monitor, who was told, and what to do. */
 export function ProblemPanel(props: Props) {
-  const { tone, headline, cause, output, incident, since, remedy, otherActions, children } = props;
+  const { tone, headline, cause, output, incident, since, down, remedy, otherActions, children } =
+    props;
+  const closed = useClosedIncident(incident ? undefined : down);
+  const told = incident ?? closed;
   return (
     <section
       className="panel problem"
@@ -55,7 +60,7 @@ export function ProblemPanel(props: Props) {
         </section>
       )}
       {children}
-      {incident && <Notified incident={incident} since={since} />}
+      {told && <Notified incident={told} since={since} />}
       {(remedy || otherActions || incident) && (
         <div className="problem-actions">
           {remedy}
@@ -69,6 +74,14 @@ export function ProblemPanel(props: Props) {
   );
 }
 
+/** The incident that somebody has closed although the problem goes on. */
+function useClosedIncident(down: Props["down"]): IncidentOut | undefined {
+  const query = incidentsQuery({ subject: down?.id, limit: 1 });
+  const latest = useQuery({ ...query, enabled: down !== undefined }).data?.items[0];
+  if (!(down && latest?.closed_at && latest.closing === "by_hand")) return undefined;
+  return Date.parse(latest.closed_at) >= Date.parse(down.since) ? latest : undefined;
+}
+
 /** The last delivery to each channel. The incident's page has all of them. */
 function Notified({ incident, since }: { incident: IncidentOut; since?: string }) {
   const items = useQuery(incidentDeliveriesQuery(String(incident.number))).data?.items;
@@ -80,6 +93,11 @@ function Notified({ incident, since }: { incident: IncidentOut; since?: string }
         Incident {incident.number}
         {incident.subject_count > 1 && `, with ${count(incident.subject_count - 1, "other")}`}
       </Link>
+      {incident.closed_at && (
+        <span className="tone-warn">
+          Closed by hand <RelTime at={incident.closed_at} />
+        </span>
+      )}
       {items && reached.length === 0 && (
         <span>
           <strong>Nobody was notified.</strong> {explainNoNotification(incident, items.length > 0)}
