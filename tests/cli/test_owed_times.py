@@ -56,5 +56,7 @@ def test_a_pause_asks_about_its_times_and_resuming_settles_them(
     output = shell.run("jobs", "resume", "bill")
     assert (output.count("The job was paused, and owes"), left) == (1, [])
     assert f"\n{verb} " in output
-    assert max(map(len, output.splitlines())) <= 80
+    # The server warns if a time has passed since its last sweep. Standard error is never wrapped.
+    printed = [line for line in output.splitlines() if not line.startswith("warning: POST")]
+    assert max(map(len, printed)) <= 80
     wait_until(lambda: not list_periods(shell, "check"), "the times are settled")

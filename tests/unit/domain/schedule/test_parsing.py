@@ -230,7 +230,7 @@ class TestRefusals:
             ({"every": "3654d"}, "every", "out_of_range", "3654d is out of range; use 1s to 3653d"),
             ({"every": True}, "every", "invalid", "number of seconds"),
             ({"every": {}}, "every", "invalid", "number of seconds"),
-            ({"every": "15 minutes"}, "every", "invalid", "number of seconds"),
+            ({"every": "15 moments"}, "every", "invalid", "number of seconds"),
             ({"every": "1M"}, "every", "invalid", "write 1m for minutes"),
             ({"every": "1h", "jitter": "1M"}, "jitter", "invalid", "write 1m for minutes"),
             ({"every": "1h", "anchor": "soon"}, "anchor", "invalid", "RFC 3339"),
