@@ -1,13 +1,12 @@
 """Numbers in output: what is read, what is refused, and that chunks make no difference."""
 
 import json
-import random
-import time
 
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from tests.inputs.growth import find_growth, measure
 from tocsin.domain.numbers.scanner import Scan, find_all_numbers, read_numbers, scan_chunk
 from tocsin.domain.numbers.wording import format_range
 
@@ -114,18 +113,20 @@ def test_a_range_is_written_briefly(name, low, high, text):
     assert format_range(name, low, high) == text
 
 
-def log_lines():
-    rng = random.Random(0)
-    return "".join(f"12:00:01 INFO copied bytes of table t{rng.random()}\n" for _ in range(2_000))
+LINES = ["12:00:01 INFO copied bytes of table t0.25\n", "bytes=1 ", "xbytes="]
+"""A log, and texts that consist of matches and of near matches."""
 
 
-@pytest.mark.parametrize("text", [log_lines(), "bytes=1 " * 12_500, "xbytes=" * 15_000], ids=len)
-def test_five_numbers_are_read_from_100_kb_in_under_5_ms(text):
-    names, data = ["bytes", "rows", "tables", "errors", "seconds"], text.encode()[:100_000]
+def read_five(text):
+    scan([text.encode()], ["bytes", "rows", "tables", "errors", "seconds"])
 
-    def measure():
-        began = time.process_time()
-        scan([data], names)
-        return time.process_time() - began
 
-    assert min(measure() for _ in range(5)) < 0.005
+@pytest.mark.parametrize("line", LINES)
+def test_reading_takes_linear_time(line):
+    assert not find_growth(read_five, lambda size: line * (size // len(line)), 10_000, floor=0.002)
+
+
+if __name__ == "__main__":
+    for line in LINES:
+        cost = min(measure(read_five, line * (100_000 // len(line))) for _ in range(5))
+        print(f"{cost * 1_000:.1f} ms for 100 kB of {line!r}")
