@@ -1,6 +1,7 @@
 """The command line alone, from a first channel to an acknowledged incident, with a real server."""
 
 import json
+import os
 import re
 import shlex
 from typing import get_type_hints
@@ -62,7 +63,7 @@ def test_first_alert(shell, receiver, complete):
     assert f"execution {execution['id']}" in shell.run("executions", "logs", "sync")
     assert "Did you mean 'sync'?" in shell.run("executions", "logs", "synk", status=4)
 
-    assert re.search(r"test-first-alert +1 +\d +0 +0 +1\n", shell.run("namespaces"))
+    assert re.search(r"test-first-alert +1 +\d +0 +1 +1\n", shell.run("namespaces"))
     assert "test-first-alert" in [one["name"] for one in listed(shell, "namespaces", "list")]
     assert complete("jobs list --namespace test-first") == ["test-first-alert"]
     assert complete("--namespace test-first") == ["test-first-alert"]
@@ -188,4 +189,5 @@ def test_status_counts_what_is_down_without_an_incident(shell):
         shell.run("incidents", "close", str(incident["number"]))
     assert "1 monitor; see `tocsin monitors list --health down`" in shell.run("status")
     assert "closed" in shell.run("monitors", "list", "--health", "down")
-    assert shell.run("namespaces").split()[-2:] == ["1", "0"]
+    row = rf"\n{os.environ['TOCSIN_NAMESPACE']} +0 +0 +1 +1 +0\n"
+    assert re.search(row, shell.run("namespaces"))

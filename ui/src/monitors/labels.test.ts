@@ -36,7 +36,11 @@ it("describes a monitor's health and its start", () => {
       last_report_at: "2026-12-23T00:00:00Z",
     }),
   ).toBe("Down since Tue 01:30: missed a run");
-  expect(how({ health: "up" })).toBe("Up since 01:30");
+  expect(how({ health: "up", failures_in_a_row: 0 })).toBe("Up since 01:30");
+  expect(how({ health: "up" })).toBe("The last run failed, too few for an alert");
+  expect(how({ health: "up", failures_in_a_row: 2 })).toBe(
+    "The last 2 runs failed, too few for an alert",
+  );
   expect(how({ health: "paused", paused_until: "2026-12-25T07:00:00Z" })).toBe(
     "Paused until Fri 08:00",
   );
