@@ -77,7 +77,7 @@ export function JobProblemPanel({
         )
       }
     >
-      {job.warning && <div data-testid="job-warning">{capitalize(job.warning)}</div>}
+      {job.warning && <div data-testid="job-warning">{job.warning}</div>}
       {waiting && onlyWaits && (
         <section aria-label="Waiting run">
           <ParentResults execution={waiting} />
