@@ -57,7 +57,14 @@ def test_markup_in_whatever_is_shown_stays_text(
                 "retry": {"max_attempts": 1},
                 "tags": ["<b>bold</b>"],
                 "metadata": {EVIL: EVIL},
-            }
+            },
+            # The list shows a description only for a job that is not failing.
+            {
+                "name": "described",
+                "description": EVIL,
+                "schedule": {"every": "30d"},
+                "target": {"log": "x"},
+            },
         ]
     )
     node.post("/jobs/evil/trigger", expect=202)

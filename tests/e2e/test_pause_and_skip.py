@@ -45,6 +45,10 @@ def test_repair_on_an_incident_runs_its_execution_and_not_a_newer_one(visit, nod
     wait_until(lambda: node.get("/incidents")["items"], "the incident opens")
     page = visit().open("/incidents/1")
     page.get_by_role("button", name="Repair invoice").click()
+    # The call timed out and may have done its work, so a person must select it.
+    uncertain = page.get_by_role("dialog").get_by_role("checkbox", name="Check")
+    expect(uncertain).not_to_be_checked()
+    uncertain.check()
     finish_repair(page, 1, "left work undone")
     assert node.get("/executions")["items"][0]["retry_of"] == failed
 
@@ -74,7 +78,7 @@ def test_the_servers_warnings_about_a_trigger_a_skip_and_an_edit_are_shown(visit
         [{"name": "load", "schedule": {"cron": "0 3 * * *"}, "target": {"log": "x"}}]
     )
     page = visit().open("/jobs/load")
-    page.route(re.compile(r"/api/v1/jobs/[\w-]+(/trigger|/skip)?$"), add_warning)
+    page.route(re.compile(r"/api/v1/jobs/[\w-]+(/trigger\?.*|/skip)?$"), add_warning)
     warning = page.get_by_role("alert").filter(has_text="Warning")
     run_now(page)
     expect(warning).to_contain_text("Warning about trigger")
