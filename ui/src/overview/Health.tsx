@@ -3,10 +3,8 @@ import { SilenceCount } from "../alerts/Silenced";
 import { HealthBadge } from "../components/HealthBadge";
 import { Panel, SkeletonLines } from "../components/Panel";
 import { count } from "../lib/text";
-import { healthDisplay } from "../monitors/labels";
+import { HEALTHS, healthDisplay } from "../monitors/labels";
 import type { HealthCounts } from "./problems";
-
-const ORDER = ["down", "unknown", "late", "new", "paused", "up"];
 
 /** The health of jobs and monitors. A kind without any, or without a count, is left out. */
 export function Health({ counts }: { counts: Record<string, HealthCounts> | undefined }) {
@@ -24,7 +22,7 @@ export function Health({ counts }: { counts: Record<string, HealthCounts> | unde
 }
 
 function HealthRow({ noun, counts }: { noun: string; counts: HealthCounts }) {
-  const present = ORDER.map((health) => ({ health, number: counts[health] ?? 0 })).filter(
+  const present = HEALTHS.map((health) => ({ health, number: counts[health] ?? 0 })).filter(
     ({ number }) => number > 0,
   );
   const total = present.reduce((sum, { number }) => sum + number, 0);

@@ -6,7 +6,7 @@ from fastapi import FastAPI, Request, Response
 from pydantic import Field
 from typing_extensions import TypedDict
 
-from tocsin.api.auth.authenticator import get_caller_scope
+from tocsin.api.auth.authenticator import scoped_to_caller
 from tocsin.api.auth.route_requirements import requires
 from tocsin.api.context import ApiContext
 from tocsin.api.http.openapi import response_docs
@@ -35,6 +35,8 @@ class RecipientsOut(TypedDict):
 def add_routes(app: FastAPI, context: ApiContext) -> None:
     """Add the routes that say who is alerted."""
     services = context.services
+    jobs = scoped_to_caller(services.jobs)
+    monitors = scoped_to_caller(services.monitors)
     responses = response_docs(200, RecipientsOut, "The channels, and when they are alerted", 404)
 
     @app.get(
@@ -44,7 +46,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     )
     @requires(Action.READ)
     async def get_job_recipients(ref: JobRef, request: Request) -> Response:
-        found = await services.jobs.with_scope(get_caller_scope(request)).get(ref)
+        found = await jobs(request).get(ref)
         return json_response(_recipients_json(await services.recipients.find(found.job)))
 
     @app.get(
@@ -54,7 +56,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     )
     @requires(Action.READ)
     async def get_monitor_recipients(ref: MonitorRef, request: Request) -> Response:
-        found = await services.monitors.with_scope(get_caller_scope(request)).get(ref)
+        found = await monitors(request).get(ref)
         return json_response(_recipients_json(await services.recipients.find(found.monitor)))
 
 

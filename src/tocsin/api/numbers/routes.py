@@ -6,7 +6,7 @@ from fastapi import FastAPI, Query, Request, Response
 from pydantic import Field
 from typing_extensions import TypedDict
 
-from tocsin.api.auth.authenticator import get_caller_scope
+from tocsin.api.auth.authenticator import scoped_to_caller
 from tocsin.api.auth.route_requirements import requires
 from tocsin.api.context import ApiContext
 from tocsin.api.http.openapi import response_docs
@@ -58,6 +58,8 @@ class NumbersOut(TypedDict):
 
 def add_routes(app: FastAPI, context: ApiContext) -> None:
     """Add the routes that list the numbers of a job or monitor."""
+    jobs = scoped_to_caller(context.services.jobs)
+    monitors = scoped_to_caller(context.services.monitors)
     responses = response_docs(200, NumbersOut, "The numbers and their latest values", 404)
 
     async def respond(subject: Job | Monitor, *, suggest: bool) -> Response:
@@ -71,7 +73,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     @app.get("/api/v1/jobs/{ref}/numbers", summary="List a job's numbers", responses=responses)
     @requires(Action.READ)
     async def get_job_numbers(ref: JobRef, request: Request, suggest: _Suggest = False) -> Response:
-        view = await context.services.jobs.with_scope(get_caller_scope(request)).get(ref)
+        view = await jobs(request).get(ref)
         return await respond(view.job, suggest=suggest)
 
     @app.get(
@@ -81,7 +83,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     async def get_monitor_numbers(
         ref: MonitorRef, request: Request, suggest: _Suggest = False
     ) -> Response:
-        found = await context.services.monitors.with_scope(get_caller_scope(request)).get(ref)
+        found = await monitors(request).get(ref)
         return await respond(found.monitor, suggest=suggest)
 
 

@@ -6,7 +6,7 @@ from fastapi import FastAPI, Request, Response
 from pydantic import Field
 from typing_extensions import TypedDict
 
-from tocsin.api.auth.authenticator import get_caller_scope
+from tocsin.api.auth.authenticator import scoped_to_caller
 from tocsin.api.auth.route_requirements import requires
 from tocsin.api.context import ApiContext
 from tocsin.api.http.openapi import response_docs
@@ -46,10 +46,13 @@ class ChainOut(TypedDict):
 def add_routes(app: FastAPI, context: ApiContext) -> None:
     """Add the routes that return a chain as a graph."""
     services = context.services
+    chains = scoped_to_caller(services.chains)
+    jobs = scoped_to_caller(services.jobs)
+    monitors = scoped_to_caller(services.monitors)
     responses = response_docs(200, ChainOut, "The chain", 404)
 
     async def respond(request: Request, start: Job | Monitor) -> Response:
-        chain = await services.chains.with_scope(get_caller_scope(request)).read(start)
+        chain = await chains(request).read(start)
         body: ChainOut = {
             "members": [_member_json(member, chain) for member in chain.graph.members],
             "omitted": chain.graph.omitted,
@@ -60,7 +63,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     @app.get("/api/v1/jobs/{ref}/chain", summary="Get a job's chain", responses=responses)
     @requires(Action.READ)
     async def get_job_chain(ref: JobRef, request: Request) -> Response:
-        found = await services.jobs.with_scope(get_caller_scope(request)).get(ref)
+        found = await jobs(request).get(ref)
         return await respond(request, found.job)
 
     @app.get(
@@ -71,7 +74,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     )
     @requires(Action.READ)
     async def get_monitor_chain(ref: MonitorRef, request: Request) -> Response:
-        found = await services.monitors.with_scope(get_caller_scope(request)).get(ref)
+        found = await monitors(request).get(ref)
         return await respond(request, found.monitor)
 
 

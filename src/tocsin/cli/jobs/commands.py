@@ -66,11 +66,12 @@ from tocsin.cli.remote.operations import (
     show_with_pause,
 )
 from tocsin.cli.remote.repeats import post_after_asking
+from tocsin.domain.jobs.health import JobHealth
 
 if TYPE_CHECKING:
     from tocsin.cli.remote.client import Client
 
-HEALTHS = ("down", "unknown", "late", "new", "paused", "up", "ended")
+HEALTHS = tuple(health.value for health in JobHealth)
 
 app = create_command_group("Create, inspect and change jobs.")
 
