@@ -22,7 +22,22 @@ def keys(known, *lines):
         ("php -r hunter2", "php"),
         ("sh -e /opt/sync.sh hunter2", "sync"),
         ("bash /opt/sync -c hunter2", "sync"),
+        ("bash -e /opt/sync -c hunter2", "bash"),
+        ("bash -eo pipefail -c work hunter2", "work"),
         ("echo hunter2 | gpg", "gpg"),
+        ("ash /opt/sync.sh hunter2", "sync"),
+        ("ksh93 -c 'work hunter2'", "work"),
+        ("bash -ce 'work hunter2' hunter2", "work"),
+        ("flock -n /run/lock -c 'cd /srv && rake pay hunter2'", "rake.pay"),
+        ("flock -n /run/lock work -c hunter2", "work"),
+        ("flock -n /run/lock sudo work su -c hunter2", "work"),
+        ("work sh -c hunter2", "work"),
+        ("su - hunter2 -c 'cd /srv && work hunter2'", "work"),
+        ("su -c 'work hunter2' hunter2", "work"),
+        ("su hunter2 -s /bin/bash -c 'set -o pipefail; dump | gzip'", "dump"),
+        ("runuser -l hunter2 -c 'work hunter2'", "work"),
+        ("runuser -u ann -- work -c hunter2", "work"),
+        ("runuser --user=ann -- work -c hunter2", "work"),
         ("'hunter2", "command"),
         ("sudo -iu hunter2 timeout --signal hunter2 60 work", "work"),
         ("bash -c 'sleep 5' && python3 -m shop.export hunter2", "shop-export"),
@@ -78,6 +93,8 @@ def test_a_line_keeps_its_key_through_edits():
     ("before", "after"),
     [
         ("@daily bundle exec rake pay", "@daily bundle exec rake warm"),
+        ("@daily flock lock -c 'cd /srv && pay'", "@daily flock lock -c 'cd /srv && warm'"),
+        ("@daily mksh /opt/pay", "@daily mksh /opt/warm"),
         ("@daily docker run shop/pay:1", "@daily docker run shop/warm:1"),
         ("#Ansible: job\n@daily pay", "#Ansible: job\n@daily warm"),
         ("#Ansible: pay\n@daily job pay", "#Ansible: warm\n@daily job warm"),
@@ -86,6 +103,18 @@ def test_a_line_keeps_its_key_through_edits():
 def test_another_job_does_not_inherit_a_key(before, after):
     known = {}
     assert keys(known, before) != keys(known, after)
+
+
+@pytest.mark.parametrize(
+    ("line", "cured"),
+    [
+        ("su ann -c 'dump | gzip'", "su ann -s /bin/bash -c 'set -o pipefail; dump | gzip'"),
+        ("flock x -c 'cd / && a | b'", "flock x bash -c 'set -o pipefail; cd / && a | b'"),
+    ],
+)
+def test_a_line_keeps_its_key_through_the_cure_for_its_pipe(line, cured):
+    known = {}
+    assert keys(known, f"@daily {line}") == keys(known, f"@daily {cured}")
 
 
 def test_the_keys_of_a_released_watcher_stay_with_their_jobs():

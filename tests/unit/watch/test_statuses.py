@@ -6,6 +6,7 @@ import time
 import pytest
 
 from tocsin.standalone.cron.statuses import analyze
+from tocsin.standalone.watch.cron_results import find_meaning
 
 HIDING = [
     ("work | cat > /dev/null$(true)", "|"),
@@ -24,6 +25,12 @@ HIDING = [
     ("bash -l -c 'cd / && work | cat'", "|"),
     ('nice sh -c "work; echo \\"done\\""', ";"),
     ("if work; then echo good; else echo bad; fi", "if"),
+    ("bash -ce 'work | cat'", "|"),
+    ("bash -Eec 'work | cat'", "|"),
+    ("bash -c -- 'work | cat'", "|"),
+    ("bash -O extglob -c 'work | cat'", "|"),
+    ("set -e; set +e; work; echo done", ";"),
+    ("set -o pipefail; set +o pipefail; work | cat", "|"),
     ("work &", "&"),
     ("work & wait", "&"),
     ("work", ""),
@@ -42,6 +49,9 @@ HIDING = [
     ("set -euo pipefail; work | cat; echo done", ""),
     ("bash -o pipefail -c 'work | cat'", ""),
     ("bash -ec 'work; echo done'", ""),
+    ("bash -c -e 'work; echo done'", ""),
+    ("bash -c -o pipefail 'work | cat'", ""),
+    ("set -Eeuo pipefail; work | cat; echo done", ""),
     ("if [ -d / ]; then work; fi", ""),
     ("[[ -d / && -d /. || -d /.. ]] && work", ""),
     ("test -x /missing || { cd / && work; }", ""),
@@ -79,6 +89,18 @@ def test_a_failure_is_hidden_exactly_if_bash_exits_with_0(command, operator):
 )
 def test_what_hides_a_failure_under_dash(command, operator):
     assert analyze(command, "/usr/bin/dash").hidden_by == operator
+
+
+@pytest.mark.parametrize("shell", ["sh", "ash", "bash", "dash", "ksh", "ksh93", "mksh", "zsh"])
+def test_the_text_of_every_posix_shell_is_read(shell):
+    assert analyze(f"/bin/{shell} -c 'dump | gzip'").hidden_by == "|"
+
+
+@pytest.mark.needs("linux")
+def test_sh_is_the_hosts_own_even_in_a_crontab_for_bash():
+    command = "/bin/sh -c 'false &> /dev/null'"
+    status = subprocess.run(["bash", "-c", command], check=False).returncode
+    assert find_meaning(command, "/bin/bash").hidden_by == ("" if status else "&>")
 
 
 @pytest.mark.parametrize(

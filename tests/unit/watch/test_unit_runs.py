@@ -29,6 +29,8 @@ def succeed(*commands, fields=(("schedule", {"oncalendar": "daily"}),)):
     [
         (["/bin/sh -c pg_dump shop | gzip > /srv/shop.gz"], "'|'", "set -o pipefail;"),
         (["/usr/bin/env bash -lc work ; touch done"], "';'", "&&"),
+        (["/bin/mksh -c dump | gzip"], "'|'", "set -o pipefail;"),
+        (["/bin/bash -ce dump | gzip"], "'|'", "set -o pipefail;"),
         (["/opt/prepare", "/bin/bash -e -c dump | gzip"], "'|'", "set -o pipefail;"),
     ],
 )

@@ -2,9 +2,9 @@
 
 import re
 
-from tocsin.importers.discovery.rewrite import SHELLS
 from tocsin.importers.shell.lists import split_list
 from tocsin.standalone.cron.lines import split_cron_stdin
+from tocsin.standalone.cron.shells import SHELLS
 from tocsin.standalone.cron.statuses import LEADING_TEST, fails_if_locked
 
 SKIP_IF_FALSE = "|| exit $(($? > 1))"

@@ -6,12 +6,10 @@ import shlex
 from tocsin.importers.errors import Untranslatable
 from tocsin.standalone.cron.commands import find_monitor_names
 from tocsin.standalone.cron.lines import split_cron_stdin
+from tocsin.standalone.cron.shells import SHELLS
 
 MAX_COMMAND_LENGTH = 998
 """The longest command that every cron implementation accepts."""
-
-SHELLS = frozenset({"sh", "bash", "dash", "ash", "ksh", "ksh93", "mksh", "zsh"})
-"""Shells with POSIX quoting rules."""
 
 _KEYWORDS = """
 ! { } [[ case coproc do done elif else esac fi for function if in select then time until while

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 import shlex
-from itertools import islice
+from itertools import islice, takewhile
 
 _SEPARATORS = frozenset({"&&", "||", ";", "|", "&", "(", ")", "{", "}", ";;", "|&"})
 
@@ -133,26 +133,41 @@ def split_statements(command: str) -> list[list[str]]:
     return statements
 
 
-def strip_wrapper_commands(words: list[str], *, enter_containers: bool = True) -> list[str]:
-    """Strip leading assignments and wrapper programs such as ``sudo``."""
+def strip_wrapper_commands(words: list[str], *, enter: bool = True) -> list[str]:
+    """Strip leading assignments and wrapper programs such as ``sudo``.
+
+    With ``enter``, it continues into a container's command, and into the first statement of the
+    text after a wrapper's ``-c``. Without it, all of that text is returned as ``sh -c TEXT``.
+    """
     while words:
         if re.match(r"\w+=", words[0]):
             words = words[1:]
             continue
         base = basename(words[0])
         takes_value, between = _WRAPPERS.get(base, ("", -1))
-        is_container = enter_containers and CONTAINERS.fullmatch(base)
+        is_container = enter and CONTAINERS.fullmatch(base)
         if is_container and (verb := _index_of_any(words, "exec", "run")):
             takes_value, between, words = "uewvpf", 1, words[verb:]
         if between < 0:
             break
         words = words[1:]
+        if not enter and base in {"su", "runuser"} and (text := _find_su_command(words)):
+            return ["sh", "-c", text]
         while words and words[0].startswith("-"):
             words = words[1 + _takes_next_word(words[0], takes_value) :]
         words = words[between:]
         if words[:1] == ["-c"]:
+            if not enter:
+                return ["sh", *words[:2]]
             words = split_statements(" ".join(words[1:2]))[0]
     return words
+
+
+def _find_su_command(arguments: list[str]) -> str:
+    """Return the text after ``-c``. After ``--`` or ``runuser -u``, it is another program's."""
+    own = list(takewhile(lambda word: not re.match("--$|--user|-[a-z]*u", word), arguments))
+    options = (at for at, word in enumerate(own[:-1]) if word in {"-c", "-lc", "--command"})
+    return next((own[at + 1] for at in options), "")
 
 
 def _takes_next_word(option: str, letters: str) -> bool:

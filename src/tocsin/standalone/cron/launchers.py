@@ -21,6 +21,7 @@ from tocsin.standalone.cron.commands import (
     split_statements,
     strip_wrapper_commands,
 )
+from tocsin.standalone.cron.shells import COMMAND_OPTION, SHELLS, skip_options
 
 _LAUNCHER_NAMES = """
 apt apt-get artisan borg bun cake certbot composer console django django-admin django-admin.py dnf
@@ -59,7 +60,7 @@ class Job(NamedTuple):
 def find_job(command: str, variables: Mapping[str, str], depth: int = 0) -> Job:
     """Return the job of a command's first statement that does work."""
     statements = split_statements(SUBSTITUTION.sub("_", command))
-    stripped = (strip_wrapper_commands(words, enter_containers=False) for words in statements)
+    stripped = (strip_wrapper_commands(words, enter=False) for words in statements)
     jobs = [
         (is_setup_command(words), _read_statement(words, variables, depth + 1))
         for words in stripped
@@ -70,7 +71,7 @@ def find_job(command: str, variables: Mapping[str, str], depth: int = 0) -> Job:
 
 
 def _read_statement(words: list[str], variables: Mapping[str, str], depth: int) -> Job:
-    words = strip_wrapper_commands(words, enter_containers=False)
+    words = strip_wrapper_commands(words, enter=False)
     if not words or depth > _MAX_DEPTH:
         return Job("command")
     name, rest = basename(words[0]), words[1:]
@@ -78,11 +79,10 @@ def _read_statement(words: list[str], variables: Mapping[str, str], depth: int) 
         inner = [*variables[variable[1]].split(), *rest]
     elif variable or name == "_":
         inner = rest if rest and _is_script(rest[0]) else []
-    elif INTERPRETERS.fullmatch(name):
-        options = (at for at, word in enumerate(rest) if re.fullmatch("-[a-z]*c", word))
+    elif _is_interpreter(name):
+        if name in SHELLS and (text := _find_shell_text(rest)):
+            return find_job(text, variables, depth)
         inner = _find_script(rest)
-        if name.endswith("sh") and (at := next(options, len(rest))) < len(rest) - len(inner):
-            return find_job("".join(rest[at + 1 : at + 2]), variables, depth)
         if name.startswith("python") and "-m" in rest[: len(rest) - len(inner)]:
             inner = rest[rest.index("-m") + 1 :]
     elif CONTAINERS.fullmatch(name) and (verb := _find_container_verb(rest)):
@@ -96,6 +96,17 @@ def _read_statement(words: list[str], variables: Mapping[str, str], depth: int) 
     program = name_program(words[0])
     subcommand = _find_subcommand(name, rest) if name in _LAUNCHERS else ""
     return Job(program, subcommand, name if variable else "")
+
+
+def _is_interpreter(name: str) -> bool:
+    return name in SHELLS or bool(INTERPRETERS.fullmatch(name))
+
+
+def _find_shell_text(arguments: list[str]) -> str:
+    """Return what a shell's ``-c`` runs. After a script's name, ``-c`` is that script's option."""
+    at = skip_options(arguments, 0)
+    has_text = any(map(COMMAND_OPTION.fullmatch, arguments[:at]))
+    return "".join(arguments[at : at + 1]) if has_text else ""
 
 
 def _is_script(word: str) -> bool:
@@ -137,9 +148,7 @@ def _enter_container(arguments: list[str], *, is_exec: bool) -> tuple[str, list[
         at += 1 if is_flag else 2
     operand, *command = arguments[at:] or [""]
     name = basename("".join(command[:1]))
-    is_known = (
-        name in _LAUNCHERS or INTERPRETERS.fullmatch(name) or _strip_runner(name, command[1:])
-    )
+    is_known = name in _LAUNCHERS or _is_interpreter(name) or _strip_runner(name, command[1:])
     return operand, command if is_certain or is_known else []
 
 

@@ -8,6 +8,11 @@ from __future__ import annotations
 
 import re
 
+SHELLS = frozenset({"sh", "ash", "bash", "dash", "ksh", "ksh93", "mksh", "zsh"})
+"""The shells with POSIX syntax."""
+COMMAND_OPTION = re.compile(r"-[A-Zabd-z]*c[A-Za-z]*")
+"""A shell's ``-c``, alone or among other letters, as in ``-lc`` and ``-ce``."""
+
 DEFAULT_SHELL = "/bin/sh"
 SCRIPTS = "/usr/local/lib/tocsin"
 PLAIN_PATH = re.compile(r"(/\w[\w.+-]*)+", re.ASCII)
@@ -27,3 +32,10 @@ def real_shell(shell: str) -> str:
 def script_for(shell: str) -> str:
     """Return the path of the script that runs commands as a value of ``SHELL`` does."""
     return SCRIPTS + real_shell(shell)
+
+
+def skip_options(words: list[str], at: int) -> int:
+    """Return the position after a shell's options. Its text need not follow ``-c`` directly."""
+    while at < len(words) and words[at].startswith(("-", "+")):
+        at += 2 if re.fullmatch("[-+][A-Za-z]*[oO]|--rcfile|--init-file", words[at]) else 1
+    return at

@@ -18,6 +18,7 @@ from tocsin.standalone.cron.commands import (
     is_setup_command,
     strip_wrapper_commands,
 )
+from tocsin.standalone.cron.shells import COMMAND_OPTION, SHELLS, skip_options
 
 LEADING_TEST = re.compile(r"\s*(?:\[\[?|(?:/usr/bin/)?test|expr|command -v) |\s*\(\(")
 
@@ -30,12 +31,11 @@ _LOCK_STATUS = re.compile(r" (?:-[a-z]*E|--conflict-exit-code)[ =]?(\d{1,3})")
 _TEST = re.compile(
     r"(?:\[\[?|test|expr|command -v|which|pidof|pgrep|mountpoint|systemctl (?:-\S+ )*is-\w+)(?: |$)"
 )
-SHELLS = frozenset({"sh", "bash", "dash", "ksh", "zsh"})
 _MAX_OPERANDS = dict.fromkeys(SHELLS, 0) | {"flock": 1, "su": 1, "runuser": 1}
 """The programs whose ``-c`` takes shell text. With more operands, it is another program's."""
-_TAKES_VALUE = re.compile(r"-[a-z]*o|-s")
-_SETS_PIPEFAIL = re.compile(r" -[a-z]*o pipefail")
-_SETS_ERREXIT = re.compile(r" -[a-z]*(?:e|o errexit)")
+_TAKES_VALUE = re.compile(r"-[A-Za-z]*[oO]|-s")
+_PIPEFAIL = re.compile(r" ([-+])[A-Za-z]*o pipefail")
+_ERREXIT = re.compile(r" ([-+])[A-Za-z]*(?:e|o errexit)")
 _AS_GUARD = {"false": "test", "search": "test"}
 """A test is a guard only if it skips a command. At the end of a line, it checks the work."""
 _NEVER_FAILING = frozenset({"date", "hostname", "logger", "ps", "seq", "yes"})
@@ -68,9 +68,13 @@ class Meaning(NamedTuple):
     """Its exit status if its lock is taken."""
 
 
-def analyze(command: str, shell: str = "/bin/bash") -> Meaning:
-    """Return the meaning of a command's statuses. ``shell`` has no symbolic link left."""
-    script = _Script(command[:_MAX_LENGTH], shell, "", 0)
+def analyze(command: str, shell: str = "/bin/bash", sh: str = "") -> Meaning:
+    """Return the meaning of a command's statuses.
+
+    ``shell`` runs the command, and ``sh`` is what ``sh -c`` starts, if that is another shell.
+    Neither has a symbolic link left.
+    """
+    script = _Script(command[:_MAX_LENGTH], shell, sh or shell, "", 0)
     ends = script.run({_Path()})
     hidden = {path.hidden_by for path in ends if path.status == "ok"}
     guards = {path.status for path in ends}
@@ -108,8 +112,8 @@ class _Path(NamedTuple):
 class _Script:
     """Reads shell text once from left to right, with the set of paths that reach each command."""
 
-    def __init__(self, text: str, shell: str, options: str, depth: int) -> None:
-        self._shell, self._options, self._depth = shell, options, depth
+    def __init__(self, text: str, shell: str, sh: str, options: str, depth: int) -> None:
+        self._shell, self._sh, self._options, self._depth = shell, sh, options, depth
         # Dash reads "work &> log" as "work &" and "> log".
         plain = "&>" if basename(shell) in {"dash", "ash"} else ">"
         tokens = (token for token in _TOKEN.findall(text) if not token.startswith("#"))
@@ -124,6 +128,10 @@ class _Script:
             paths = self._list(paths)
         return paths
 
+    def _is_set(self, option: re.Pattern[str]) -> bool:
+        """The last mention decides, because ``set +e`` undoes ``set -e``."""
+        return option.findall(self._options)[-1:] == ["-"]
+
     def _take(self, *tokens: str) -> str:
         return self._tokens.popleft() if self._tokens and self._tokens[0] in tokens else ""
 
@@ -134,7 +142,7 @@ class _Script:
                 paths = {path.discard(operator)._replace(status="ok") for path in paths}
                 if operator == "&>":
                     self._tokens.appendleft(">")
-            elif _SETS_ERREXIT.search(self._options):
+            elif self._is_set(_ERREXIT):
                 paths = {
                     path._replace(has_exited=True)
                     if path.status != "ok" and not path.was_tested
@@ -161,7 +169,7 @@ class _Script:
         paths = self._command(paths - exited, after)
         while self._take("|", "|&"):
             kept = {path for path in paths if path.status in {"failed", "lock"}}
-            kept = kept if _SETS_PIPEFAIL.search(self._options) else set()
+            kept = kept if self._is_set(_PIPEFAIL) else set()
             going = {path._replace(has_exited=False).discard("|") for path in paths - kept}
             paths = kept | self._command(going, "|")
         if is_negated:
@@ -266,12 +274,14 @@ class _Script:
                 program, start, operands = basename(word), at, 0
             elif not re.fullmatch(r"-.*|[\d.]+", word):
                 operands += 1
-            elif re.fullmatch(r"-[a-z]*c|--command", word) and operands <= _MAX_OPERANDS.get(
-                program, -1
+            elif operands <= _MAX_OPERANDS.get(program, -1) and (
+                word == "--command" or COMMAND_OPTION.fullmatch(word)
             ):
-                own = {"sh": self._shell, "flock": self._shell, "su": "", "runuser": ""}
-                options = f" {' '.join(words[start + 1 : at + 1])}" if program in SHELLS else ""
-                return _Script(words[at + 1], own.get(program, program), options, self._depth + 1)
+                own = {"sh": self._sh, "flock": self._shell, "su": "", "runuser": ""}
+                text_at = min(skip_options(words, at), len(words) - 1)
+                shell = own.get(program, program)
+                options = f" {' '.join(words[start + 1 : text_at])}" if program in SHELLS else ""
+                return _Script(words[text_at], shell, self._sh, options, self._depth + 1)
         return None
 
 

@@ -9,6 +9,7 @@ from collections.abc import Callable
 from pathlib import Path
 
 from tocsin.standalone.adopt.drift import find_drift
+from tocsin.standalone.cron.shells import SHELLS
 from tocsin.standalone.runner.addresses import call_any_node
 from tocsin.standalone.runner.config import ConfigError
 from tocsin.standalone.runner.files import ConfigFiles
@@ -17,7 +18,7 @@ from tocsin.standalone.runner.policy import NotStarted, Policy, ProcessSpec
 from tocsin.standalone.runner.schedules import describe_refusals, read_schedules
 from tocsin.standalone.runner.server import Unavailable
 
-_SHELLS = frozenset({"sh", "bash", "dash", "ash", "ksh", "ksh93", "mksh", "zsh", "fish"})
+_CHECKED_SHELLS = SHELLS | {"fish"}
 """The shells in which ``-n`` only parses. For another program, it may mean anything."""
 
 
@@ -87,7 +88,7 @@ def _check_schedules(
 def _check_syntax(spec: ProcessSpec) -> None:
     """Raise ``NotStarted`` if a script's shell finds a syntax error in it."""
     shell, _, script, name = spec.argv
-    if Path(shell).name not in _SHELLS:
+    if Path(shell).name not in _CHECKED_SHELLS:
         return
     account = spec.account
     options = ["-O", "extglob"] if shell.endswith("bash") and "extglob" in script else []

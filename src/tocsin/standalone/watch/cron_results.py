@@ -70,7 +70,7 @@ def find_shell(line: CronLine) -> str:
 @lru_cache(maxsize=2_000)
 def find_meaning(command: str, shell: str) -> Meaning:
     """Return what the statuses of a command mean under a ``SHELL`` on this host."""
-    return analyze(command, os.path.realpath(real_shell(shell)))
+    return analyze(command, os.path.realpath(real_shell(shell)), os.path.realpath(DEFAULT_SHELL))
 
 
 def find_run_limit(line: CronLine) -> str:

@@ -8,8 +8,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
 from tocsin.standalone.cron.commands import basename
-from tocsin.standalone.cron.shells import DEFAULT_SHELL
-from tocsin.standalone.cron.statuses import SHELLS
+from tocsin.standalone.cron.shells import COMMAND_OPTION, DEFAULT_SHELL, SHELLS
 from tocsin.standalone.units import describe_failure, find_failure, has_ended
 from tocsin.standalone.watch.cron_results import Doubt, find_hiding
 from tocsin.standalone.watch.entries import Entry, Report
@@ -133,7 +132,7 @@ def _find_hiding(exec_start: str) -> Doubt | None:
         words = line.partition("argv[]=")[2].rpartition(" ; ignore_errors=")[0].split(" ")
         shell = next((at for at, word in enumerate(words) if basename(word) in SHELLS), len(words))
         for at in range(shell, len(words)):
-            if re.fullmatch("-[a-z]*c", words[at]):
+            if COMMAND_OPTION.fullmatch(words[at]):
                 # `systemctl show` has lost the quotes around the text.
                 command = shlex.join([*words[shell : at + 1], " ".join(words[at + 1 :])])
                 if doubt := find_hiding(command, DEFAULT_SHELL):
