@@ -10,6 +10,7 @@ import pytest
 from tests.released.releases import LATEST, read, releases_with
 from tests.support.scale import sampled
 from tocsin.cli.main import run
+from tocsin.store import sqlite
 
 
 @pytest.fixture(autouse=True)
@@ -93,3 +94,22 @@ def test_a_log_beside_a_damaged_file_is_named(tocsin):
     for end in ("", "-wal"):
         Path(f"tocsin.db{end}").write_bytes(b"damaged" * 1_000)
     assert "tocsin.db-wal" in tocsin("hold", code=1)
+
+
+def test_a_backup_without_jobs_and_monitors_is_pointed_out(tocsin):
+    assert "no job and no monitor" not in tocsin("restore", "backup.db")
+    sqlite.migrate("copied.db")
+    output = tocsin("restore", "copied.db")
+    assert "no job and no monitor" in output
+    assert "a backup of" not in output
+
+
+def test_a_release_names_each_namespace_that_has_work_to_check(tocsin, backup):
+    with closing(sqlite3.connect(backup)) as conn, conn:
+        conn.execute(
+            "UPDATE jobs SET namespace = 'pay', spec = json_set(spec, '$.delivery', 'at_most_once')"
+            " WHERE id = (SELECT job_id FROM timers ORDER BY fire_at LIMIT 1)"
+        )
+    tocsin("restore", "backup.db")
+    output = tocsin("release", "--yes", "--database", "sqlite:///tocsin.db")
+    assert "tocsin undone --namespace pay" in output

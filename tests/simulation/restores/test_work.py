@@ -55,6 +55,23 @@ async def test_lost_work_is_listed_and_later_work_runs(site, store):
     assert await site.checks("import") == await site.checks("refund") == []
 
 
+@story
+async def test_a_one_off_job_of_the_lost_time_is_not_repeated_by_default(site):
+    lost, held = ({"at": rfc3339(at(time))} for time in ("01-13T09:00", "01-14T13:00"))
+    await site.add_job("refund", schedule=lost)
+    await site.add_job("warm-cache", schedule=lost, track="latest")
+    await site.add_job("remind", schedule=held)
+    await site.restore("01-14T12:00")
+    await site.stay_held("01-14T14:00")
+    assert await site.preview() == {"refund": 1, "warm-cache": 0, "remind": 0}
+
+    await site.release()
+    assert sorted(site.called()) == ["remind", "warm-cache"]
+    assert await site.checks("refund") == [13]
+    await site.select("refund", "01-13T09:00")
+    assert (site.days("refund"), await site.undone()) == ([13], [])
+
+
 @pytest.mark.parametrize("fields", [ONCE, TRACKED], ids=["once", "tracked"])
 @story
 async def test_only_a_selection_repeats_it(site, fields):

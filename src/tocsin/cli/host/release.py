@@ -78,7 +78,9 @@ def release(
     if as_json:
         print_json(preview)
     elif not dry_run:
-        print_line("released: jobs run again, and `tocsin undone` lists the work to check")
+        print_line("released: jobs run again")
+        for namespace in sorted({job["namespace"] for job in preview["jobs"] if job["check"]}):
+            print_line(f"list the work to check: tocsin undone --namespace {namespace}")
 
 
 def _print_preview(preview: Item) -> None:

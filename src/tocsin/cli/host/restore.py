@@ -86,7 +86,13 @@ def _print_next_steps(settings: "Settings", restored: "Restored") -> None:
             if restored.restore.kind is RestoreKind.DRILL
             else "then run `tocsin database release`."
         )
-        say(f"\nThis is {restored.restore.describe_backup()}. It is held, and starts no work.")
+        if restored.is_empty:
+            say(
+                "\nWarning: this database has no job and no monitor. A plain copy of a running "
+                "server's file lacks the latest data, so look for another backup. It is held."
+            )
+        else:
+            say(f"\nThis is {restored.restore.describe_backup()}. It is held, and starts no work.")
         say(f"Start the server, and {then}")
     if restored.key is not None:
         say("\nSessions and unused links have ended. This admin key works for 24 hours:")

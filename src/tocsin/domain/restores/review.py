@@ -48,8 +48,19 @@ def find_protection(reader: PeriodReader, restore: Restore, job: Job) -> Protect
     if restore.kind is RestoreKind.BY_HAND:
         return Protection()
     is_tracked = any(find_track(reader, member) is Track.EVERY for member in chain)
+    is_tracked = is_tracked or _is_lost_one_off(restore, job)
     scheduled = is_tracked if job.spec.schedule.is_once else tracks_schedule(reader, job)
     return Protection(scheduled=scheduled, triggered=is_tracked, backfills=True)
+
+
+def _is_lost_one_off(restore: Restore, job: Job) -> bool:
+    """Whether the original may have run a one-off job, such as a refund, whose run matters."""
+    return (
+        job.spec.schedule.is_once
+        and job.spec.track is not Track.LATEST
+        and job.created_at < restore.restored_at
+        and job.spec.schedule.next_after(restore.restored_at) is None
+    )
 
 
 def list_followers(reader: PeriodReader, job: Job) -> list[Job]:

@@ -15,6 +15,7 @@ from tocsin.node import databases
 from tocsin.node.master_key import require_master_key
 from tocsin.node.recovery import open_store
 from tocsin.node.settings import Settings
+from tocsin.node.watchdog_reasons import is_empty
 from tocsin.services.access.keys import KeyService
 from tocsin.services.common.ids import Uuid7
 from tocsin.services.common.store_metadata import CLUSTER_ID
@@ -38,6 +39,8 @@ class Restored:
     """The secret of a new admin key, unless authentication is off."""
     kept: Path | None = None
     """The new name of the database that was replaced."""
+    is_empty: bool = False
+    """Whether it has no job and no monitor."""
 
 
 def restore_file(
@@ -111,7 +114,11 @@ async def _hold(
         if kind is RestoreKind.DRILL and (cluster := await store.get_metadata(CLUSTER_ID)):
             # With the same id, the copy would share events and counters in Redis with the original.
             await store.set_metadata(CLUSTER_ID, Uuid7(now)(), if_value=cluster)
-        return Restored(restore=await restores.get(), key=await _make_key(settings, store, now))
+        return Restored(
+            restore=await restores.get(),
+            key=await _make_key(settings, store, now),
+            is_empty=await is_empty(store, now()),
+        )
 
 
 async def _require_stopped_nodes(store: NodeReader, now: Callable[[], Millis]) -> None:
