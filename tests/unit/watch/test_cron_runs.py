@@ -4,6 +4,7 @@ import json
 
 import pytest
 
+from tocsin.domain.alerts.safety_net import MAX_HINT
 from tocsin.standalone.watch import cron_results
 from tocsin.standalone.watch.cron_runs import CronRuns
 from tocsin.standalone.watch.entries import Entry
@@ -183,3 +184,59 @@ def test_a_result_that_the_journal_dropped_is_not_blamed_on_the_script():
 def test_the_cure_fits_the_line(line, advice, cured):
     assert advice in replay(line, [START, END])[-1].hint
     assert replay(cured, [START, END])[-1].status == "succeeded"
+
+
+@pytest.mark.parametrize(
+    ("command", "shell", "status", "expected"),
+    [
+        ("mountpoint -q /mnt && work", "/bin/dash", 32, "guarded"),
+        ("mountpoint -q /mnt || exit; work", "/bin/dash", 32, "guarded"),
+        ("systemctl is-active --quiet web && work", "/bin/dash", 3, "guarded"),
+        ("sh -c 'systemctl -q is-active web && work'", "/bin/dash", 4, "guarded"),
+        ("command -v x >/dev/null && x", "/bin/dash", 127, "guarded"),
+        ("command -v x >/dev/null && x", "/bin/bash", 127, "failed"),
+        ("mountpoint -q /mnt && work", "/bin/dash", 3, "failed"),
+        ("! mountpoint -q /mnt && mount /mnt", "/bin/dash", 32, "failed"),
+        ("[ -f x ] && work && systemctl is-active web", "/bin/dash", 3, "failed"),
+    ],
+)
+def test_a_guards_own_status_counts_as_status_1(command, shell, status, expected):
+    events = [START, f"pid=8 status={status}"]
+    end = replay(command, events, shell=shell)[-1]
+    assert (outcome(end), end.exit_status) == (expected, status)
+    assert str(status) in end.error
+    assert outcome(replay(command, events, shell=shell, strict=True)[-1]) == "failed"
+
+
+@pytest.mark.needs("linux")
+@pytest.mark.parametrize("line", ["if [ -x {0} ]; then {0}; fi", "[ ! -x {0} ] || {0} --all"])
+def test_a_line_that_skips_its_missing_script_proves_nothing(tmp_path, line):
+    script = tmp_path / "work"
+    assert outcome(replay(line.format(script), [START, END])[-1]) == "ended"
+    script.touch(0o644)
+    assert outcome(replay(line.format(script), [START, END])[-1]) == "ended"
+    script.chmod(0o755)
+    assert outcome(replay(line.format(script), [START, END])[-1]) == "succeeded"
+
+
+@pytest.mark.parametrize(
+    "command", ["work 2>&1 | grep -v DEBUG", "work | grep -v A | logger", "sh -c 'work | grep A'"]
+)
+def test_the_cure_for_a_pipe_also_covers_its_grep(command):
+    hint = replay(command, [START, END], shell=SCRIPT)[-1].hint
+    assert "pipefail" in hint
+    assert "{ grep ... || true; }" in hint
+    assert len(hint) <= MAX_HINT
+
+
+@pytest.mark.parametrize("prefix", ["", "set -o pipefail; "])
+def test_status_1_of_a_filter_advises_against_accepting_it(prefix):
+    end = replay(f"{prefix}work | grep -v DEBUG", [START, EXIT_1, END], shell="/bin/bash")[-1]
+    assert "do not accept" in end.error
+    assert "{ grep ... || true; }" in end.error
+
+
+@pytest.mark.parametrize(("events", "expected"), [([END], "succeeded"), ([EXIT_1, END], "failed")])
+def test_a_cured_filter_hides_nothing(events, expected):
+    command = "set -o pipefail; work 2>&1 | { grep -v DEBUG || true; }"
+    assert outcome(replay(command, [START, *events], shell="/bin/bash")[-1]) == expected

@@ -33,6 +33,17 @@ HIDING = [
     ("set -o pipefail; set +o pipefail; work | cat", "|"),
     ("work &", "&"),
     ("work & wait", "&"),
+    ('out=$(work 2>&1); echo "$out" >> /dev/null', "$("),
+    ('out=$(work 2>&1); echo "$out" | cat', "$("),
+    ('echo "$(date): $(work "a b")"', "$("),
+    ("echo `work`", "$("),
+    ('out=$(work) || echo "$out"', "||"),
+    ("out=$(work | cat)", "|"),
+    ("set -o pipefail; out=$(work | cat)", ""),
+    ('out=$(work 2>&1); s=$?; echo "$out"; exit $s', ""),
+    ('out=$(work) && echo "$out"', ""),
+    ('key=$(cat /dev/null); echo "$(uname)"; work', ""),
+    ("set -o pipefail; work 2>&1 | { grep -v DEBUG || true; }", ""),
     ("work", ""),
     ("work &> /dev/null", ""),
     ("work > /dev/null 2>&1 # dump & prune; done", ""),
@@ -81,6 +92,17 @@ def test_a_failure_is_hidden_exactly_if_bash_exits_with_0(command, operator):
         ("/opt/export; /usr/bin/touch done", ";"),
         ("/bin/sleep 5; . env; work", ""),
         (r"find /tmp -exec rm {} \; -print", ""),
+        ('logger "$(/opt/work)"', "$("),
+        ('work > "log-$(date +%F)"', ""),
+        ("""echo "$(date)" '$(work)' $((1 + n)) > "log-$(whoami)" """, ""),
+        ("su --command='dump | gzip' postgres", "|"),
+        ("sudo systemd-run --unit x work", "systemd-run"),
+        ("systemd-run --wait work", ""),
+        ("systemd-run -p CPUQuota=5 --scope work", ""),
+        ("setsid work -w", "setsid"),
+        ("setsid -f sh -c 'work'", "setsid"),
+        ("setsid -w work", ""),
+        ("work setsid", ""),
         ("pgrep work || work", ""),
         ("ps ax | grep -q work || work", ""),
         ("systemctl -q is-active web || systemctl restart web", ""),
@@ -128,7 +150,7 @@ def test_sh_is_the_hosts_own_even_in_a_crontab_for_bash():
     ],
 )
 def test_a_guard_is_what_exits_with_1_although_nothing_failed(command, guard, lock_status):
-    assert analyze(command)[1:] == (guard, lock_status)
+    assert analyze(command)[1:] == (guard, lock_status, ())
 
 
 @pytest.mark.parametrize(

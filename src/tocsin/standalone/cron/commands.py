@@ -49,6 +49,11 @@ _LONG_OPTIONS = re.compile(
 )
 """The wrappers' long options that take a value."""
 
+_WAITING_OPTIONS = {
+    "setsid": re.compile("--wait|-[cf]*w[cf]*"),
+    "systemd-run": re.compile("--(wait|scope|pipe|pty)|-[qdG]*[Pt][qdGPt]*"),
+}
+
 INTERPRETERS = re.compile(
     r"(ba|da|k|z)?sh|python[\d.]*|perl|php[\d.]*|ruby|node|java|Rscript|run-parts"
 )
@@ -161,6 +166,19 @@ def strip_wrapper_commands(words: list[str], *, enter: bool = True) -> list[str]
                 return ["sh", *words[:2]]
             words = split_statements(" ".join(words[1:2]))[0]
     return words
+
+
+def find_detaching_wrapper(words: list[str]) -> str:
+    """Return "setsid" or "systemd-run" if it starts a statement's work and may not wait for it."""
+    for at, word in enumerate(words[:_MAX_WORDS]):
+        name, options = basename(word), words[at + 1 :]
+        if name not in _WAITING_OPTIONS or strip_wrapper_commands([*words[:at], "_"]) != ["_"]:
+            continue
+        if name == "setsid":  # Its options take no values, so their end is known.
+            options = list(takewhile(lambda option: option.startswith("-"), options))
+        if not any(map(_WAITING_OPTIONS[name].fullmatch, options)):
+            return name
+    return ""
 
 
 def _find_su_command(arguments: list[str]) -> str:

@@ -15,6 +15,7 @@ from typing import NamedTuple
 
 from tocsin.standalone.cron.commands import (
     basename,
+    find_detaching_wrapper,
     is_setup_command,
     strip_wrapper_commands,
 )
@@ -31,6 +32,13 @@ _LOCK_STATUS = re.compile(r" (?:-[a-z]*E|--conflict-exit-code)[ =]?(\d{1,3})")
 _TEST = re.compile(
     r"(?:\[\[?|test|expr|command -v|which|pidof|pgrep|mountpoint|systemctl (?:-\S+ )*is-\w+)(?: |$)"
 )
+_OTHER_FALSE_STATUSES = {
+    r"mountpoint ": (32,),
+    r"systemctl (?:-\S+ )*is-active ": (3, 4),
+    r"systemctl (?:-\S+ )*is-(?:enabled|failed) ": (4,),
+}
+_DASH = frozenset({"dash", "ash"})
+_HIDERS = ("&>", "&", "setsid", "systemd-run", "|", "$(", ";", "||", "if", "-E 0")
 _MAX_OPERANDS = dict.fromkeys(SHELLS, 0) | {"flock": 1, "su": 1, "runuser": 1}
 """The programs whose ``-c`` takes shell text. With more operands, it is another program's."""
 _TAKES_VALUE = re.compile(r"-[A-Za-z]*[oO]|-s")
@@ -47,6 +55,10 @@ _TOKEN = re.compile(
     rf"#.*|\[\[ .{{0,200}}? \]\]|(?=\(\([^;]{{0,200}}\)\)){_PARENTHESES}"
     rf"|&&|\|\||\|&|&>>?|;;|[;&|()]|(?:{_QUOTED}|[$<>]{_PARENTHESES}|[<>][&|]|[^\s;&|()])+"
 )
+_SUBSTITUTION = re.compile(
+    rf"""\\.|'[^']*'|> ?(?:"[^"]*"|\S+)|\$(?!\(\()({_PARENTHESES})|(`[^`]*`)"""
+)
+"""The alternatives without a group skip literal text and the names of output files."""
 _CLOSERS = frozenset({")", "}", "then", "elif", "else", "fi", "do", "done"})
 _ENDS_COMMAND = frozenset({"&&", "||", "|", "|&", ";", ";;", "&", "&>", "(", ")"})
 _MAX_LENGTH = 2_000
@@ -60,12 +72,15 @@ class Meaning(NamedTuple):
     hidden_by: str = ""
     """What lets it exit with 0 after a failure: ``|``, ``;``, ``||``, ``if``, ``&`` or ``&>``.
 
-    It is ``-E 0`` if ``flock`` exits with 0 although it could not run the work.
+    It is ``-E 0`` if ``flock`` exits with 0 although it could not run the work, ``$(`` if only
+    the work's output is used, and ``setsid`` or ``systemd-run`` if they do not wait for it.
     """
     guard: str = ""
     """What lets it exit with 1 when nothing has failed: a "lock", a "test" or a "search"."""
     lock_status: int | None = None
     """Its exit status if its lock is taken."""
+    guard_statuses: tuple[int, ...] = ()
+    """The statuses besides 1 with which a guard says that there is nothing to do."""
 
 
 def analyze(command: str, shell: str = "/bin/bash", sh: str = "") -> Meaning:
@@ -76,14 +91,21 @@ def analyze(command: str, shell: str = "/bin/bash", sh: str = "") -> Meaning:
     """
     script = _Script(command[:_MAX_LENGTH], shell, sh or shell, "", 0)
     ends = script.run({_Path()})
+    # Beside other work, "$(...)" usually only computes an argument. Otherwise it is the work.
+    if not script.has_work:
+        script = _Script(command[:_MAX_LENGTH], shell, sh or shell, "", 0)
+        script.reads_substitutions = True
+        ends = script.run({_Path()})
+    statuses = {code for path in ends if path.status == "test" for code in path.false_statuses}
     hidden = {path.hidden_by for path in ends if path.status == "ok"}
     guards = {path.status for path in ends}
     if script.lock_status != 1:
         guards.discard("lock")
     return Meaning(
-        next(filter(hidden.__contains__, ("&>", "&", "|", ";", "||", "if", "-E 0")), ""),
+        next(filter(hidden.__contains__, _HIDERS), ""),
         next(filter(guards.__contains__, ("lock", "test", "search")), ""),
         script.lock_status,
+        tuple(sorted(statuses)),
     )
 
 
@@ -101,11 +123,16 @@ class _Path(NamedTuple):
     has_exited: bool = False
     was_tested: bool = False
     """The status has skipped a command after ``&&``, so ``set -e`` ignores it."""
+    false_statuses: tuple[int, ...] = ()
+    """The statuses besides 1 that the last test may have exited with."""
+    is_captured: bool = False
+    """The status is that of an assignment such as ``out=$(work)``."""
 
     def discard(self, operator: str) -> _Path:
         """Return the path after an operator has dropped its status."""
         if self.has_exited or self.status != "failed":
             return self
+        operator = "$(" if self.is_captured and operator == ";" else operator
         return _Path("ok", self.hidden_by or operator)
 
 
@@ -115,10 +142,11 @@ class _Script:
     def __init__(self, text: str, shell: str, sh: str, options: str, depth: int) -> None:
         self._shell, self._sh, self._options, self._depth = shell, sh, options, depth
         # Dash reads "work &> log" as "work &" and "> log".
-        plain = "&>" if basename(shell) in {"dash", "ash"} else ">"
+        plain = "&>" if basename(shell) in _DASH else ">"
         tokens = (token for token in _TOKEN.findall(text) if not token.startswith("#"))
         self._tokens = deque(plain if token.startswith("&>") else token for token in tokens)
         self.lock_status: int | None = None
+        self.has_work = self.reads_substitutions = False
 
     def run(self, paths: set[_Path]) -> set[_Path]:
         """Return the paths at the end of the text. What it cannot parse separates commands."""
@@ -230,7 +258,15 @@ class _Script:
         paths = {path.discard(after) for path in paths}
         if words[:1] == ["set"]:
             self._options += f" {' '.join(words)}"
+        program = "".join(strip_wrapper_commands(words)[:1])
+        if basename(program) in {"", "echo", "printf", "logger"}:
+            paths = self._substitute(" ".join(tokens), paths)
+            if words and all(re.match(r"\w+=", word) for word in words):
+                return {path._replace(is_captured=True) for path in paths}
+            paths = {path.discard("$(") for path in paths}
         ends = self._run_program(words, paths)
+        if wrapper := find_detaching_wrapper(words):
+            ends |= {path.discard(wrapper) for path in ends}
         lock = _LOCK_OPTIONS.search(" ".join(word for word in words if " " not in word))
         if lock and _LOCK_MAY_FAIL.search(lock[1]):
             self.lock_status = int([1, *_LOCK_STATUS.findall(lock[1])][-1])
@@ -239,28 +275,47 @@ class _Script:
             return ends | _end_with(paths, "lock")
         return ends
 
+    def _substitute(self, text: str, paths: set[_Path]) -> set[_Path]:
+        """Run the substitutions that are work. One that captures its errors always is."""
+        paths = _end_with(paths, "ok")
+        for found in _SUBSTITUTION.findall(text) if self._depth < _MAX_DEPTH else ():
+            command = "".join(found)[1:-1]
+            if command and (self.reads_substitutions or "2>&1" in command):
+                inner = _Script(command, self._shell, self._sh, self._options, self._depth + 1)
+                paths = self._run_inner(inner, {path.discard("$(") for path in paths})
+        return paths
+
+    def _run_inner(self, inner: _Script, paths: set[_Path]) -> set[_Path]:
+        inner.reads_substitutions = self.reads_substitutions
+        ends = {path._replace(has_exited=False) for path in inner.run(paths)}
+        self.lock_status = inner.lock_status if self.lock_status is None else self.lock_status
+        self.has_work |= inner.has_work
+        return ends
+
     def _run_program(self, words: list[str], paths: set[_Path]) -> set[_Path]:
         if (inner := self._find_inner_script(words)) is not None:
-            ends = {path._replace(has_exited=False) for path in inner.run(paths)}
-            self.lock_status = inner.lock_status if self.lock_status is None else self.lock_status
-            return ends
+            return self._run_inner(inner, paths)
         main = strip_wrapper_commands(words)
         # /opt/export is a program of the user's, and not the shell's command of that name.
         program = re.sub(r"^(/usr)?/s?bin/", "", main[0]) if main else ""
         text = " ".join([program, *main[1:]])
         if _TEST.match(text) or "".join(words[:1]).startswith(("[[", "((")):
-            return _end_with(paths, "ok", "false")
+            statuses = _find_false_statuses(text, self._shell)
+            false = {_Path("false", path.hidden_by, false_statuses=statuses) for path in paths}
+            return _end_with(paths, "ok") | false
         if program.endswith("grep"):
             return _end_with(paths, "ok", "search")
         if program == "false":
             return _end_with(paths, "failed")
         is_work = program and not re.match(r"\d*[<>]", program) and program not in _NEVER_FAILING
         if is_work and not is_setup_command([program, *main[1:]]):
+            self.has_work = True
             return _end_with(paths, "ok", "failed")
         return _end_with(paths, "ok")
 
     def _find_inner_script(self, words: list[str]) -> _Script | None:
         """Return the text that a command such as ``bash -c`` or ``flock FILE -c`` runs."""
+        words = [part for word in words for part in re.split("(?<=^--command)=", word)]
         program, start, operands = "", 0, 0
         for at, word in enumerate(words[:-1] if self._depth < _MAX_DEPTH else ()):
             if (
@@ -283,6 +338,14 @@ class _Script:
                 options = f" {' '.join(words[start + 1 : text_at])}" if program in SHELLS else ""
                 return _Script(words[text_at], shell, self._sh, options, self._depth + 1)
         return None
+
+
+def _find_false_statuses(test: str, shell: str) -> tuple[int, ...]:
+    if test.startswith("command -v") and basename(shell) in _DASH:
+        return (127,)
+    return next(
+        (codes for name, codes in _OTHER_FALSE_STATUSES.items() if re.match(name, test)), ()
+    )
 
 
 def _end_with(paths: Iterable[_Path], *statuses: str) -> set[_Path]:

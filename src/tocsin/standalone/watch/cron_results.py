@@ -6,6 +6,7 @@ Monitors with the same cure share a warning, so a cure has nothing of a single l
 from __future__ import annotations
 
 import os
+import re
 import shutil
 from collections.abc import Iterable
 from contextlib import suppress
@@ -52,7 +53,23 @@ _HIDDEN = {
         "its 'flock -E 0' hides a lock that is never released",
         "Write 'flock -E 75' instead. A run that finds an earlier one still going is then skipped.",
     ),
+    "$(": (
+        "its '$(...)' keeps the output of the work, but not its status",
+        "Keep the status: write 'out=$(work); s=$?; other \"$out\"; exit $s'.",
+    ),
+    "setsid": ("its 'setsid' may not wait for the work", "Write 'setsid -w' instead."),
+    "systemd-run": (
+        "its 'systemd-run' does not wait for the work",
+        "Write 'systemd-run --wait' instead, without --no-block or an --on-... option.",
+    ),
 }
+_FILTER = re.compile(r"(?<!\|)\|&? *(?:/usr)?(?:/bin/)?[ef]?grep (?!-[A-Za-z]*q|--quiet)")
+_FILTER_CURE = "'| { grep ... || true; }'"
+"""Grep exits with 1 if it prints nothing, which pipefail cannot tell from a failure of the work."""
+_OPTIONAL_SCRIPTS = (
+    re.compile(r"if (?:\[\[?|test) -([xfe]) (/[\w./+-]+)[ \]]*; *then +\2(?: [^;]*)?; *fi\b"),
+    re.compile(r"(?:\[\[?|test) ! -([xfe]) (/[\w./+-]+)[ \]]*\|\| *\2(?![\w./+-])"),
+)
 
 
 class Doubt(NamedTuple):
@@ -93,6 +110,11 @@ def find_hiding(command: str, shell: str) -> Doubt | None:
             place = f"give it a crontab line, with SHELL={script_for(DEFAULT_SHELL)} above it."
         reason = "this host's run-parts exits with 0 even if a script fails"
         return Doubt(reason, f"Move each of your scripts out of the directory, and {place}")
+    if _skips_missing_script(command):
+        return Doubt(
+            "it skips its script, which is missing or not executable",
+            "Restore the script and make it executable, or remove the line.",
+        )
     if not (operator := find_meaning(command, shell).hidden_by):
         return None
     reason, cure = _HIDDEN[operator]
@@ -109,7 +131,31 @@ def find_hiding(command: str, shell: str) -> Doubt | None:
             f"Put SHELL={bash} above the line, and begin its command with 'set -o pipefail;'. "
             "The lines below it then use bash too."
         )
+    if operator == "|" and _FILTER.search(command):
+        cure += f" If grep only filters the output, also change '| grep ...' to {_FILTER_CURE}."
     return Doubt(reason, cure)
+
+
+def find_guard_advice(command: str, shell: str) -> str | None:
+    """Return what to do instead of accepting status 1, if that may come from a filter."""
+    if find_meaning(command, shell).guard != "search" or not _FILTER.search(command):
+        return None
+    return (
+        "if grep only filters the output, do not accept this, which would hide failures. "
+        f"Write {_FILTER_CURE}, and begin with 'set -o pipefail;' under bash"
+    )
+
+
+def _skips_missing_script(command: str) -> bool:
+    """Whether a line tests for its own script, and that test is false now."""
+    for pattern in _OPTIONAL_SCRIPTS:
+        if found := pattern.match(command):
+            try:
+                mode = Path(found[2]).stat().st_mode
+            except OSError as error:  # The line's user may see a file that the watcher cannot.
+                return isinstance(error, FileNotFoundError)
+            return found[1] == "x" and not mode & 0o111
+    return False
 
 
 def _calls_run_parts(command: str) -> bool:

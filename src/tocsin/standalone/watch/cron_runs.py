@@ -15,7 +15,13 @@ from typing import Any
 
 from tocsin.standalone.cron.refusals import find_uid
 from tocsin.standalone.cron.shells import is_script
-from tocsin.standalone.watch.cron_results import Doubt, explain_no_result, find_hiding, find_meaning
+from tocsin.standalone.watch.cron_results import (
+    Doubt,
+    explain_no_result,
+    find_guard_advice,
+    find_hiding,
+    find_meaning,
+)
 from tocsin.standalone.watch.entries import Entry, Report
 from tocsin.standalone.watch.journal import Message, logged_at
 from tocsin.standalone.watch.shell_script import IDENTIFIER, Result, parse_result, take_output
@@ -175,6 +181,8 @@ class CronRuns:
             "boot": message["_BOOT_ID"],
             "pid": message["_PID"],
             "guard": meaning.guard,
+            "guard_statuses": meaning.guard_statuses,
+            "guard_advice": find_guard_advice(command, shell),
             "lock_status": meaning.lock_status,
             "hidden": find_hiding(command, shell),
             "doubt": "",
@@ -212,8 +220,14 @@ class CronRuns:
         ):
             error = "an earlier run holds its lock"
             return end._replace(status="skipped", error=error, skip_reason="locked")
-        if status == 1 and run["guard"] and not self._strict_guards:
-            return end._replace(status="ended", exit_status=1, guarded=True)
+        if (
+            run["guard"]
+            and status in {1, *run.get("guard_statuses", ())}
+            and not self._strict_guards
+        ):
+            other = f"the actual status was {status}, which counts as 1 for this guard"
+            note = run.get("guard_advice") if status == 1 else other
+            return end._replace(status="ended", error=note, exit_status=status, guarded=True)
         if status:
             return end._replace(status="failed", error=f"exit status {status}", exit_status=status)
         doubts = [Doubt(*found) for found in (doubt, run.get("hidden")) if found]
