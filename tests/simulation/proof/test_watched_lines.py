@@ -1,6 +1,7 @@
 """The warnings about what a host's watcher cannot decide: status 1, and hidden results."""
 
 import asyncio
+from unittest.mock import patch
 
 import pytest
 
@@ -8,6 +9,9 @@ from tests.simulation.alerts.clock import DAY, HOUR
 from tests.simulation.components.installation import STORES
 from tests.simulation.proof.hourly import HOURLY, headlines, report_hourly
 from tests.simulation.proof.site import run
+from tocsin.standalone.watch import server
+from tocsin.standalone.watch.entries import Report
+from tocsin.standalone.watch.settings import Settings
 
 STATUS_1 = {"guarded": True, "exit_status": 1}
 PIPE = {"error": "its pipe hides the status", "hint": "Begin the line with set -o pipefail."}
@@ -134,5 +138,56 @@ def test_status_0_ends_the_failure_of_a_line_that_can_prove_no_success():
         assert site.subjects() == ["Failed: dump", "No proven success: dump"]
         await report_hourly(site, ["dump"], ["failed"], exit_status=2)
         assert site.subjects()[2:] == ["Failed: dump, 2 in a row"]
+
+    run(story)
+
+
+async def add_line(site, name):
+    """Create a monitor by a report with its source's tag, as a watcher does."""
+    await site.report(name, "log", monitor={"tags": ["source:db"], "schedule": {"cron": HOURLY}})
+
+
+def as_sent(**fields):
+    """Return those of a report's fields that the watcher puts in its request."""
+    with (
+        patch.object(server, "read_machine", str),
+        patch.object(server.SourceClient, "_call") as call,
+    ):
+        server.SourceClient(Settings(name="db")).send_report(Report("a", "ended", "", 0, **fields))
+    return {name: value for name, value in call.call_args.args[2].items() if name in fields}
+
+
+def test_the_watchers_status_0_ends_the_failure_of_a_first_run():
+    async def story(site):
+        await add_line(site, "db.dump")
+        await report_hourly(site, ["db.dump"], ["failed"], **as_sent(exit_status=1))
+        await report_hourly(site, ["db.dump"], ["ended"], **as_sent(exit_status=0, **PIPE))
+        assert await site.health("db.dump") == "unknown"
+        assert site.subjects() == ["Failed: db.dump", "No proven success: db.dump"]
+
+    run(story)
+
+
+@pytest.mark.parametrize(
+    ("status", "error"),
+    [
+        ("skipped", "an earlier run holds its lock"),
+        ("skipped", "a condition of the service is false"),
+        ("ended", "the service was stopped"),
+    ],
+)
+def test_a_released_watchers_run_without_a_result_is_neither_proof_nor_failure(status, error):
+    """It sends no ``skip_reason``, ``guarded`` or ``hint``."""
+
+    async def story(site):
+        await add_line(site, "db.dump")
+        await report_hourly(site, ["db.dump"], ["succeeded"])
+        await report_hourly(site, ["db.dump"], [status], error=error)
+        assert site.inbox == []
+        await report_hourly(site, ["db.dump"], [status] * 2, error=error)
+        assert site.subjects() == ["No proven success: db.dump"]
+        await report_hourly(site, ["db.dump"], ["failed"], error="exit status 2")
+        await report_hourly(site, ["db.dump"], [status], error=error)
+        assert await site.health("db.dump") == "down"
 
     run(story)

@@ -55,6 +55,8 @@ class SourceClient:
     def send_report(self, report: Report) -> Refusal | None:
         """Send a report, which creates its monitor if the inventory has not done so yet."""
         body = {name: value for name, value in report._asdict().items() if value and name != "key"}
+        if report.exit_status is not None:  # Status 0 ends a failure, even without a result.
+            body["exit_status"] = report.exit_status
         body |= {"at": format_time(report.at), "monitor": {"tags": [source_tag(self._name)]}}
         path = self._reports_path(report.key)
         response = self._call("POST", path, body)
