@@ -32,3 +32,31 @@ async def test_a_retirement_deletes_the_sources_that_retired_before_the_retentio
     names = [monitor["name"] for monitor in (await api.get(MONITORS))["items"]]
     assert names == ["new.load", "recent.load", "silent.load"]
     assert len((await api.get(SOURCES))["items"]) == 3
+
+
+async def contact(api, machine, **fields):
+    body = {"kind": "host", "instance": machine, "environment": machine, **fields}
+    return (await api.ask("PUT", f"{SOURCES}/db", json=body)).json()
+
+
+async def test_a_name_is_shared_until_the_other_host_is_offline_or_retired(api):
+    await contact(api, "prod", entries=[entry()])
+    assert not (await contact(api, "prod"))["shared"]
+    assert (await contact(api, "stage"))["shared"]
+    api.clock.now += 4 * MINUTE
+    assert not (await contact(api, "stage"))["shared"]
+    await contact(api, "prod", retired=True)
+    assert not (await contact(api, "stage"))["shared"]
+
+
+async def test_the_warning_about_a_shared_name_says_that_failures_do_not_alert(api):
+    for _ in range(12):
+        api.clock.now += MINUTE // 2
+        for machine in ("prod", "stage"):
+            await contact(api, machine, entries=[entry(machine)])
+    assert (await api.get(f"{MONITORS}/db.prod"))["health"] == "paused"
+    assert "paused, and their failures do not alert" in (await api.get(f"{SOURCES}/db"))["error"]
+    for _ in range(2):
+        api.clock.now += MINUTE // 2
+        await contact(api, "prod", entries=[entry("prod")])
+    assert (await api.get(f"{MONITORS}/db.prod"))["health"] != "paused"

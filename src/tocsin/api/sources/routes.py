@@ -122,6 +122,7 @@ def _contact_json(contact: Contact, now: Millis) -> dict[str, Any]:
     return _summary_json(contact.source, now) | {
         "leading": contact.leading,
         "entries_needed": contact.entries_needed,
+        **({} if contact.shared is None else {"shared": contact.shared}),
         "monitors": contact.monitors,
         "changes": {"created": 0, "updated": 0, "removed": 0, **contact.changes},
     }

@@ -1,6 +1,6 @@
 """Response schemas for sources."""
 
-from typing import Annotated
+from typing import Annotated, NotRequired
 
 from pydantic import Field
 from typing_extensions import TypedDict
@@ -58,6 +58,15 @@ class SourceContactOut(_SourceSummary):
 
     leading: Annotated[bool, Field(description="Whether this instance's inventory counts.")]
     entries_needed: Annotated[bool, Field(description="Whether to send the entries now.")]
+    shared: NotRequired[
+        Annotated[
+            bool,
+            Field(
+                description="Whether another `environment` uses this name. Only in the response "
+                "to a request without `entries`, `digest` or `error`."
+            ),
+        ]
+    ]
     monitors: Annotated[
         dict[str, str], Field(description="The monitor's name for each key that was sent.")
     ]

@@ -30,6 +30,14 @@ def is_refused(source: Source, environment: str) -> bool:
     }
 
 
+def has_other_environment(source: Source, environment: str, now: Millis) -> bool:
+    """Whether a different environment has used the source's name, and is not offline or retired."""
+    return source.retired_at is None and any(
+        sender.id != environment and not sender.is_refused and source.is_recent(sender.seen_at, now)
+        for sender in source.environments
+    )
+
+
 def describe_conflict(source: Source, now: Millis) -> str | None:
     """Say how several environments use the source's name, if they do."""
     live = [sender for sender in source.environments if source.is_recent(sender.seen_at, now)]
@@ -47,5 +55,9 @@ def describe_conflict(source: Source, now: Millis) -> str | None:
     )
     if is_shared:
         who = "Several hosts" if source.is_host else "Schedulers with different keys or brokers"
-        return f"{who} use this name, so the runs of one hide the missed runs of another"
+        return (
+            f"{who} use this name. The monitors of the jobs that the last one to start lacks are "
+            "paused, and their failures do not alert. For a job that they share, the runs of one "
+            "hide the missed runs of another"
+        )
     return None

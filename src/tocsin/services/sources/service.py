@@ -26,7 +26,7 @@ from tocsin.domain.monitors.diagnosis import MAX_ERROR
 from tocsin.domain.resources.kinds import DocumentKind
 from tocsin.domain.secrets.credential_patterns import mask_credentials
 from tocsin.domain.sources import contacts
-from tocsin.domain.sources.environments import record_environment
+from tocsin.domain.sources.environments import has_other_environment, record_environment
 from tocsin.domain.sources.model import DEFAULT_INTERVAL, AdapterError, Source
 from tocsin.domain.sources.names import SOURCE_PATTERN, monitor_name, source_tag
 from tocsin.domain.value import Json
@@ -63,6 +63,8 @@ class Contact:
     source: Source
     leading: bool
     entries_needed: bool
+    shared: bool | None = None
+    """Whether another environment uses the name. Only a request that changes nothing is told."""
     monitors: Mapping[str, str] = field(default_factory=dict)
     """The name of each sent entry's monitor, by key."""
     changes: Mapping[str, int] = field(default_factory=dict)
@@ -137,9 +139,10 @@ class SourceService(AuditedService[_Store]):
         )
         owner, now = await self._find_owner(known), self._now()
         error, has_inventory = _read_error(request, now), entries is not None or digest is not None
+        environment = request.get("environment") or ""
         note_environment = partial(
             record_environment,
-            id_=request.get("environment") or "",
+            id_=environment,
             key=self._scope.actor.name,
             now=now,
             refused=owner is None,
@@ -152,7 +155,8 @@ class SourceService(AuditedService[_Store]):
             leads = contacts.is_leading(
                 contacts.record_contact(known, instance, now), instance, now
             )
-            return Contact(source=known, leading=leads, entries_needed=leads)
+            shared = has_other_environment(known, environment, now)
+            return Contact(source=known, leading=leads, entries_needed=leads, shared=shared)
         if stored is None:
             await self._add(known)
         retired_at = now if request.get("retired") else None

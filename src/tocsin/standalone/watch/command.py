@@ -8,6 +8,7 @@ import os
 import re
 import shlex
 import shutil
+import sys
 import textwrap
 from collections.abc import Sequence
 from itertools import groupby
@@ -29,10 +30,16 @@ from tocsin.standalone.watch import cron_logging, shell_setup
 from tocsin.standalone.watch.cron_entries import CronEntries
 from tocsin.standalone.watch.cron_results import describe_hiding, find_meaning
 from tocsin.standalone.watch.entries import Entry
-from tocsin.standalone.watch.identity import identify, load_own_settings, record_identity
+from tocsin.standalone.watch.identity import (
+    describe_shared_name,
+    identify,
+    load_own_settings,
+    record_identity,
+)
 from tocsin.standalone.watch.retirement import retire
 from tocsin.standalone.watch.server import SourceClient
 from tocsin.standalone.watch.settings import (
+    RETIRED,
     SETTINGS,
     STATE,
     STATE_DIRECTORY,
@@ -40,6 +47,7 @@ from tocsin.standalone.watch.settings import (
     UNIT_NAME,
     UNIT_TEXT,
     Settings,
+    load_settings,
     load_state,
     matches,
 )
@@ -99,6 +107,7 @@ def _run(options: argparse.Namespace) -> None:
         retire(_require_server(settings))
     elif options.foreground:
         STATE.parent.mkdir(0o700, exist_ok=True)
+        RETIRED.unlink(missing_ok=True)
         Watcher(_require_server(settings)).run()
     else:
         _install(record_identity(_require_server(settings)), options, variables)
@@ -124,10 +133,14 @@ def _require_server(settings: Settings) -> Settings:
 
 def _install(settings: Settings, options: argparse.Namespace, variables: dict[str, str]) -> None:
     try:
-        SourceClient(settings).put(complete=True)
+        contact = SourceClient(settings).put(complete=True)
     except Refused as error:
         raise Failed(str(error)) from None
     lines = _print_preview(settings)
+    # After an upgrade or a renaming, the server takes this host's running watcher for another host.
+    if contact.get("shared") and settings.name != load_settings().name:
+        sys.stdout.flush()
+        print(f"Warning: {describe_shared_name(settings.name)}", file=sys.stderr)
     if not (options.yes or ask(f"Install {UNIT_NAME}?")):
         raise Failed("nothing was changed; reply y, or pass --yes")
     _choose_cron_logging(options)

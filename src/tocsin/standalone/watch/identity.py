@@ -16,7 +16,14 @@ from tocsin.domain.sources.names import SOURCE_PATTERN
 from tocsin.files import write_private_file
 from tocsin.standalone.runner.config import ConfigError
 from tocsin.standalone.runner.installer import default_name
-from tocsin.standalone.watch.settings import SETTINGS, STATE, Settings, load_settings, load_state
+from tocsin.standalone.watch.settings import (
+    RETIRED,
+    SETTINGS,
+    STATE,
+    Settings,
+    load_settings,
+    load_state,
+)
 
 _INSTALL = "sudo /usr/local/bin/tocsin watch host"
 
@@ -48,8 +55,13 @@ def record_identity(settings: Settings) -> Settings:
 
 
 def is_clone(settings: Settings) -> bool:
-    """Whether both the host name and the machine id have changed since the installation."""
-    return len(_list_changes(settings)) == 2
+    """Whether both the host name and the machine id have changed since the installation.
+
+    After a retirement, a new host name is enough. Under the old name, a copy would end the
+    retirement, and that source would alert as soon as the copy got a name of its own.
+    """
+    is_renamed = bool(settings.machine) and default_name() != settings.host
+    return is_renamed and (read_machine() != settings.machine or RETIRED.exists())
 
 
 def describe_doubt(settings: Settings) -> str:
@@ -60,6 +72,15 @@ def describe_doubt(settings: Settings) -> str:
         f"{changes[0]} since the watcher was installed on {settings.host}. If this host is a copy, "
         f"its runs hide those that the original misses: run '{_INSTALL} --name NEW' on it. "
         f"Otherwise run '{_INSTALL}'"
+    )
+
+
+def describe_shared_name(name: str) -> str:
+    """Return the warning for an installation under a name that another host is using."""
+    return (
+        f"another host has just reported as the source {name}. If both use that name, the "
+        "monitors of the jobs that only the other host has are paused, and their failures do not "
+        "alert. Unless this host replaces it, run this command again with --name NEW."
     )
 
 

@@ -7,7 +7,7 @@ from pathlib import Path
 from tocsin.standalone.runner.failure import Failed, run_program
 from tocsin.standalone.runner.server import Refused, Unavailable
 from tocsin.standalone.watch.server import SourceClient
-from tocsin.standalone.watch.settings import UNIT, UNIT_NAME, Settings
+from tocsin.standalone.watch.settings import RETIRED, UNIT, UNIT_NAME, Settings
 
 
 def retire(settings: Settings) -> None:
@@ -27,5 +27,7 @@ def retire(settings: Settings) -> None:
             f"the source was not retired: {error}. Try again, or run 'tocsin sources delete "
             f"{settings.name}' after the host has stopped"
         ) from None
+    RETIRED.parent.mkdir(0o700, exist_ok=True)
+    RETIRED.touch()
     print(f"The source {settings.name} is retired: its monitors are paused, and nothing alerts.")
     print(f"To watch it again: sudo systemctl start {UNIT_NAME}")

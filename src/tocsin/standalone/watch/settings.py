@@ -13,6 +13,8 @@ from tocsin.standalone.runner.config import ConfigError
 SETTINGS = "/etc/tocsin/watch.json"
 STATE_DIRECTORY = "/var/lib/tocsin-watch"
 STATE = Path(STATE_DIRECTORY, "state.json")
+RETIRED = Path(STATE_DIRECTORY, "retired")
+"""Exists from ``--retire`` until the watcher starts again."""
 UNIT_NAME = "tocsin-watch.service"
 UNIT = f"/etc/systemd/system/{UNIT_NAME}"
 
