@@ -1,5 +1,7 @@
 """The overview and the timeline show jobs and monitors together."""
 
+import re
+
 from playwright.sync_api import expect
 
 from tests.support.process import wait_until
@@ -65,3 +67,19 @@ def test_a_failure_below_the_threshold_shows_in_the_list(visit, start_node):
         node.post("/monitors/sync/reports", {"status": status}, expect=202)
     page = visit(at=node).open("/monitors")
     expect(page.get_by_text("The last run failed, too few for an alert")).to_be_visible()
+
+
+def test_the_overview_is_not_green_while_one_of_its_requests_fails(visit, start_node):
+    node = start_node()
+    node.post("/monitors", {"name": "backup", "schedule": {"every": "1d"}})
+    node.post("/monitors/backup/reports", {"status": "succeeded"}, expect=202)
+    look = visit(at=node)
+    verdict = look.page.get_by_test_id("verdict")
+    for path in ("incidents", "undone", "stats", "cluster", "jobs", "monitors:count"):
+        failing = re.compile(rf"/api/v1/{path}(\?|$)")
+        look.page.route(failing, lambda route: route.fulfill(status=500, json={"detail": "broken"}))
+        look.open("/")
+        expect(verdict, path).to_have_text("The state is unknown")
+        look.page.unroute(failing)
+    look.open("/")
+    expect(verdict).to_have_text("All systems operational")

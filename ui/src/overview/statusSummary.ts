@@ -25,6 +25,8 @@ export interface StatusInput {
   problems: Problems | undefined;
   /** The number of runs on the list of undone work. */
   undone: number | undefined;
+  /** Why a request for any of these values has failed, so that it is missing or out of date. */
+  failure?: string;
   /** Whether the key is limited to tags, and so cannot read the namespace's totals. */
   limited: boolean;
   /** The number of runs that were missed in the last hour. */
@@ -71,6 +73,11 @@ export function summarizeStatus(status: StatusInput): StatusSummary {
     };
   }
   const { jobs, monitors, problems, undone, lapsedNodes } = status;
+  const down = problems && downHeadline(problems);
+  if (status.failure !== undefined) {
+    const detail = `Part of this page could not be loaded: ${status.failure}`;
+    return { tone: down ? "bad" : "warn", title: down || "The state is unknown", detail };
+  }
   if (
     !(jobs && monitors && problems && status.ready) ||
     undone === undefined ||
@@ -78,7 +85,6 @@ export function summarizeStatus(status: StatusInput): StatusSummary {
   ) {
     return { tone: "quiet", title: "Loading…", detail: "" };
   }
-  const down = downHeadline(problems);
   if (down) return summarizeProblems(problems, down, "bad");
   if (clusterProblems)
     return { tone: "warn", title: "The cluster needs attention", detail: clusterProblems };

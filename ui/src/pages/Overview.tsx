@@ -10,7 +10,7 @@ import { lazy, type ReactNode, Suspense } from "react";
 import { Link } from "react-router";
 import { DeliveryWarning } from "../alerts/DeliveryWarning";
 import { openIncidentsQuery } from "../alerts/queries";
-import { ApiError } from "../api/problem";
+import { ApiError, messageOf } from "../api/problem";
 import {
   clusterQuery,
   healthQuery,
@@ -44,12 +44,20 @@ export default function Overview() {
   const ready = useQuery(readyQuery());
   const cluster = useQuery(clusterQuery());
   const undone = useUndoneWork();
-  const jobs = useQuery(jobCountQuery()).data;
+  const { data: jobs, error: jobsError } = useQuery(jobCountQuery());
   const counted = useQuery(monitorCountQuery());
   // Totals cover the namespace, so the server denies them to a key that is limited to tags.
-  const limited = stats.error instanceof ApiError && stats.error.status === 403;
+  const limited = isDenied(stats.error);
   const monitors = counted.data ?? (limited ? {} : undefined);
-  const problems = useProblems(jobs?.down, counted.data?.down);
+  const { problems, errors } = useProblems(jobs?.down, counted.data?.down);
+  const failure = [
+    ...errors,
+    jobsError,
+    counted.error,
+    undone.error,
+    stats.error,
+    cluster.error,
+  ].find((error) => error && !isDenied(error));
 
   const replication = cluster.data?.replication ?? null;
   const headline = summarizeStatus({
@@ -64,6 +72,7 @@ export default function Overview() {
     monitors,
     problems,
     undone: undone.data?.pages[0]?.total ?? (undone.error ? 0 : undefined),
+    failure: failure ? messageOf(failure) : undefined,
     limited,
     missed: stats.data?.missed ?? 0,
     lapsedNodes: cluster.data?.totals.leases.lapsed,
@@ -128,24 +137,27 @@ function OtherNamespaces() {
   );
 }
 
-function useProblems(jobsDown?: number, monitorsDown?: number): Problems | undefined {
+function useProblems(jobsDown?: number, monitorsDown?: number) {
   const open = useQuery(openIncidentsQuery());
   const jobs = useQuery({
     ...jobPageQuery({ health: ["down"], include: "health", limit: MAX_ROWS }),
     refetchInterval: POLL_INTERVAL_MS,
-  }).data;
+  });
   const monitors = useQuery({
     ...monitorPageQuery({ health: ["down"], limit: MAX_ROWS }),
     refetchInterval: POLL_INTERVAL_MS,
-  }).data;
+  });
+  const errors = [open.error, jobs.error, monitors.error];
+  // What is down is still listed if the incidents cannot be read.
   const incidents = open.data?.items ?? (open.error ? [] : undefined);
-  if (!(incidents && jobs && monitors)) return undefined;
-  return {
+  if (!(incidents && jobs.data && monitors.data)) return { errors };
+  const problems: Problems = {
     incidents,
     hasMoreIncidents: Boolean(open.data?.next_cursor),
-    jobs: downList(jobs, jobsDown),
-    monitors: downList(monitors, monitorsDown),
+    jobs: downList(jobs.data, jobsDown),
+    monitors: downList(monitors.data, monitorsDown),
   };
+  return { problems, errors };
 }
 
 function downList<Item>(
@@ -165,4 +177,8 @@ const STATUS_ICONS: Record<string, ReactNode> = {
 
 function isUnreachable(error: unknown): boolean {
   return error instanceof ApiError && error.unreachable;
+}
+
+function isDenied(error: unknown): boolean {
+  return error instanceof ApiError && error.status === 403;
 }
