@@ -67,6 +67,6 @@ def build_single_file(version: str) -> bytes:
     content = io.BytesIO()
     with zipfile.ZipFile(content, "w") as archive:
         for name, data in sorted(files.items()):
-            archive.writestr(zipfile.ZipInfo(name), data)
+            archive.writestr(zipfile.ZipInfo(name), data, zipfile.ZIP_DEFLATED)
     # Offsets count from the start of the archive, so that the setup can replace the first line.
     return b"#!/usr/bin/env python3\n" + content.getvalue()
