@@ -60,7 +60,7 @@ def measure(year, seeds, every=1):
 @pytest.mark.slow
 @pytest.mark.parametrize("year", YEARS, ids=lambda year: year.title)
 def test_a_year_has_at_most_two_false_warnings_and_falls_are_noticed(year):
-    false, _, noticed = measure(year, seeds=3, every=3)
+    _, false, noticed = measure(year, seeds=3, every=3)
     assert false <= 2
     # A tenth of a month end's peak can be a normal amount.
     assert noticed >= (0.85 if "month end" in year.title or year.title == "all of it" else 0.98)
