@@ -54,3 +54,17 @@ def test_a_repaired_channel_receives_what_is_still_down(server, monkeypatch, cap
         assert "hunter2" not in alert + str(server.get("/incidents/1"))
         wait_until(lambda: "Alerts" not in status(), "the warnings have ended")
         assert "tocsin_incidents_undeliverable 0.0" in server.client.get("/metrics").text
+
+
+def test_an_all_clear_says_that_it_covers_only_one_namespace(server, monkeypatch, capfd):
+    def notes(*words):
+        assert run([*words, "--server", f"http://127.0.0.1:{server.port}"]) == 0
+        return " ".join(capfd.readouterr().err.split())
+
+    monkeypatch.setenv("TOCSIN_KEY", KEY)
+    assert notes("incidents", "list") == "no incident is open"
+    server.post("/monitors?namespace=pay", {"name": "backup"})
+    for command in (["status"], ["incidents", "list"]):
+        assert "`tocsin namespaces` shows all" in notes(*command)
+        assert "there is no namespace pya" in notes(*command, "--namespace", "pya")
+        assert "namespace" not in notes(*command, "--namespace", "pay")

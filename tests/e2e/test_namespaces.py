@@ -112,7 +112,7 @@ def test_each_overview_has_its_own_figures_and_one_spans_all(visit: VisitFactory
     look = visit()
     page = look.open("/ns/default")
     expect(page.get_by_test_id("verdict")).to_have_text("All systems operational")
-    page.get_by_role("link", name="All namespaces").click()
+    page.get_by_role("navigation").get_by_role("link", name="All namespaces").click()
     expect(page.get_by_role("region", name="storage")).to_contain_text("No open incidents")
     payments = page.get_by_role("region", name="payments")
     expect(payments).to_contain_text("1 of 1 failed")
@@ -161,7 +161,9 @@ def test_incidents_are_handled_by_keyboard(visit: VisitFactory) -> None:
 @pytest.mark.parametrize("height", [800, 730])
 def test_all_pages_of_the_sidebar_fit_into_a_low_window(visit, height):
     page = visit(viewport={"width": 1280, "height": height}).open("/jobs")
-    expect(page.get_by_role("link", name="All namespaces")).to_be_visible()
+    expect(
+        page.get_by_role("navigation").get_by_role("link", name="All namespaces")
+    ).to_be_visible()
     expect(page.get_by_role("link", name="Settings")).to_be_in_viewport(ratio=1)
     expect(page.get_by_role("button", name="Sign out")).to_be_in_viewport(ratio=1)
 

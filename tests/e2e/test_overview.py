@@ -83,3 +83,30 @@ def test_the_overview_is_not_green_while_one_of_its_requests_fails(visit, start_
         look.page.unroute(failing)
     look.open("/")
     expect(verdict).to_have_text("All systems operational")
+
+
+def test_a_failing_channel_and_an_unknown_result_show_across_teams(visit, start_node, receiver):
+    node = start_node()
+    settings = {"url": receiver.url("/status?code=404")}
+    node.post("/channels?namespace=pay", {"name": "ops", "kind": "webhook", "settings": settings})
+
+    def report(namespace, status):
+        path = f"/monitors/backup/reports?namespace={namespace}"
+        node.post(path, {"status": status}, expect=202)
+
+    for namespace, status in (("default", "succeeded"), ("pay", "failed"), ("data", "ended")):
+        node.post(f"/monitors?namespace={namespace}", {"name": "backup"})
+        report(namespace, status)
+    wait_until(lambda: node.get("/alerting", namespace="pay")["failing_channels"], "it fails")
+    report("pay", "succeeded")
+
+    look = visit(at=node)
+    page = look.open("/ns/pay/")
+    expect(page.get_by_test_id("verdict")).to_have_text("1 channel is failing")
+    page = look.open("/ns/default/")
+    expect(page.get_by_role("main")).to_contain_text("2 other namespaces need attention")
+    assert look.violations() == []
+    page.get_by_role("main").get_by_role("link", name="All namespaces").click()
+    for namespace, text in (("pay", "1 channel is failing"), ("data", "1 unknown")):
+        expect(page.get_by_role("region", name=namespace)).to_contain_text(text)
+        expect(page.get_by_role("region", name=namespace)).not_to_contain_text("No open incidents")

@@ -212,7 +212,7 @@ function SidebarContent({
 const LIVE_LABELS = {
   live: ["good", "Live"],
   connecting: ["quiet", "Connecting"],
-  lost: ["bad", "Connection lost"],
+  lost: ["bad", "Offline"],
   suspended: ["quiet", "Idle"],
 } as const;
 

@@ -27,6 +27,7 @@ export interface StatusInput {
   undone: number | undefined;
   /** Why a request for any of these values has failed, so that it is missing or out of date. */
   failure?: string;
+  failingChannels?: number;
   /** Whether the key is limited to tags, and so cannot read the namespace's totals. */
   limited: boolean;
   /** The number of runs that were missed in the last hour. */
@@ -107,6 +108,10 @@ export function summarizeStatus(status: StatusInput): StatusSummary {
     const detail = "Nothing is down. Repair the work below, or mark it as done.";
     return { tone: "warn", title: `${count(undone, "run is", "runs are")} undone`, detail };
   }
+  if (status.failingChannels) {
+    const title = `${count(status.failingChannels, "channel is", "channels are")} failing`;
+    return { tone: "warn", title, detail: "Nothing is down, but alerts may not arrive." };
+  }
   return summarizeHealth(status, jobs, monitors);
 }
 
@@ -138,7 +143,7 @@ function summarizeHealth(
     };
   }
   if (status.missed > 0) {
-    const detail = `${count(status.missed, "run")} missed in the last hour. Nothing is down.`;
+    const detail = `${count(status.missed, "missed run")} recorded in the last hour. Nothing is down.`;
     return { tone: "warn", title: "Some runs were missed", detail };
   }
   const unknown = (jobs.unknown ?? 0) + (monitors.unknown ?? 0);

@@ -4,7 +4,6 @@ import { NewNamespace } from "../access/NewNamespace";
 import { byUrgency, describeCondition, incidentTitle } from "../alerts/format";
 import { IncidentMark } from "../alerts/Severity";
 import { SilenceMark } from "../alerts/Silenced";
-import { api, unwrap } from "../api/client";
 import type { NamespaceSummaryOut, SubjectOut } from "../api/schema";
 import { ErrorNote } from "../components/ErrorNote";
 import { Figure, SkeletonLines } from "../components/Panel";
@@ -14,17 +13,17 @@ import { hrefOf } from "../lib/namespace";
 import { useZone } from "../lib/prefs";
 import { capitalize, count, percent } from "../lib/text";
 import { useTitle } from "../lib/useTitle";
+import { countTrouble, namespaceSummaryQuery } from "../overview/namespaceSummary";
 
 /** The state of every namespace that the key can access, those with incidents first. */
 export default function Namespaces() {
   useTitle("All namespaces");
   const summary = useQuery({
-    queryKey: ["namespaces"],
-    queryFn: ({ signal }) => unwrap(api.GET("/api/v1/namespaces:summary", { signal })),
+    ...namespaceSummaryQuery(),
     refetchInterval: 15_000,
   });
   const items = summary.data?.items.toSorted(
-    (a, b) => b.open_incidents - a.open_incidents || countDown(b) - countDown(a),
+    (a, b) => b.open_incidents - a.open_incidents || countTrouble(b) - countTrouble(a),
   );
   const open = items?.reduce((sum, namespace) => sum + namespace.open_incidents, 0) ?? 0;
   return (
@@ -64,7 +63,12 @@ function Summary({ summary }: { summary: NamespaceSummaryOut }) {
             {name}
           </a>
         </h2>
-        {incidents.length + countDown(summary) === 0 && (
+        {summary.failing_channels > 0 && (
+          <a className="aside link tone-warn" href={hrefOf("/channels", name)}>
+            {count(summary.failing_channels, "channel is", "channels are")} failing
+          </a>
+        )}
+        {countTrouble(summary) === 0 && (
           <div className="aside state tone-good">
             <IconCheck size={14} stroke={2.25} aria-hidden="true" /> No open incidents
           </div>
@@ -88,12 +92,12 @@ function Summary({ summary }: { summary: NamespaceSummaryOut }) {
           label="Jobs"
           value={number(summary.active_jobs)}
           unit="active"
-          note={<Down number={summary.jobs_down} to={hrefOf("/jobs?health=down", name)} />}
+          note={<Unhealthy summary={summary} list="jobs" />}
         />
         <Figure
           label="Monitors"
           value={number(summary.monitors)}
-          note={<Down number={summary.monitors_down} to={hrefOf("/monitors?health=down", name)} />}
+          note={<Unhealthy summary={summary} list="monitors" />}
         />
       </div>
       {incidents.length > 0 && (
@@ -125,16 +129,17 @@ function Summary({ summary }: { summary: NamespaceSummaryOut }) {
   );
 }
 
-function countDown(summary: NamespaceSummaryOut): number {
-  return summary.jobs_down + summary.monitors_down;
-}
-
-function Down({ number, to }: { number: number; to: string }) {
-  if (number === 0) return "0 down";
-  return (
-    <a className="link tone-bad" href={to}>
-      {number.toLocaleString("en")} down
+function Unhealthy({ summary, list }: { summary: NamespaceSummaryOut; list: "jobs" | "monitors" }) {
+  const link = (health: "down" | "unknown", tone: string) => (
+    <a className={`link tone-${tone}`} href={hrefOf(`/${list}?health=${health}`, summary.name)}>
+      {summary[`${list}_${health}`].toLocaleString("en")} {health}
     </a>
+  );
+  return (
+    <>
+      {summary[`${list}_down`] > 0 ? link("down", "bad") : "0 down"}
+      {summary[`${list}_unknown`] > 0 && <>, {link("unknown", "warn")}</>}
+    </>
   );
 }
 

@@ -7,9 +7,8 @@ import {
 } from "@tabler/icons-react";
 import { useQuery } from "@tanstack/react-query";
 import { lazy, type ReactNode, Suspense } from "react";
-import { Link } from "react-router";
 import { DeliveryWarning } from "../alerts/DeliveryWarning";
-import { openIncidentsQuery } from "../alerts/queries";
+import { alertingQuery, openIncidentsQuery } from "../alerts/queries";
 import { ApiError, messageOf } from "../api/problem";
 import {
   clusterQuery,
@@ -19,13 +18,13 @@ import {
   readyQuery,
   statsQuery,
 } from "../api/queries";
-import { useSession } from "../api/session";
 import { ClusterProblems } from "../components/Nodes";
 import { useTitle } from "../lib/useTitle";
 import { monitorCountQuery, monitorPageQuery } from "../monitors/queries";
 import { CurrentProblems, MAX_ROWS } from "../overview/CurrentProblems";
 import { Health } from "../overview/Health";
 import { NextRuns } from "../overview/NextRuns";
+import { OtherNamespaces } from "../overview/OtherNamespaces";
 import { countAll, type DownList, type Problems } from "../overview/problems";
 import { summarizeStatus } from "../overview/statusSummary";
 import { useRestore } from "../restore/useRestore";
@@ -43,6 +42,7 @@ export default function Overview() {
   const health = useQuery(healthQuery());
   const ready = useQuery(readyQuery());
   const cluster = useQuery(clusterQuery());
+  const alerting = useQuery({ ...alertingQuery(), retry: false });
   const undone = useUndoneWork();
   const { data: jobs, error: jobsError } = useQuery(jobCountQuery());
   const counted = useQuery(monitorCountQuery());
@@ -57,6 +57,7 @@ export default function Overview() {
     undone.error,
     stats.error,
     cluster.error,
+    alerting.error,
   ].find((error) => error && !isDenied(error));
 
   const replication = cluster.data?.replication ?? null;
@@ -73,6 +74,7 @@ export default function Overview() {
     problems,
     undone: undone.data?.pages[0]?.total ?? (undone.error ? 0 : undefined),
     failure: failure ? messageOf(failure) : undefined,
+    failingChannels: alerting.data?.failing_channels.length,
     limited,
     missed: stats.data?.missed ?? 0,
     lapsedNodes: cluster.data?.totals.leases.lapsed,
@@ -102,9 +104,9 @@ export default function Overview() {
         problems={replication?.problems.filter((problem) => !headline.detail.includes(problem))}
       />
       <UndoneWork />
+      <OtherNamespaces isEmpty={Boolean(empty)} />
       {empty ? (
         <Suspense fallback={null}>
-          <OtherNamespaces />
           <StartCards />
         </Suspense>
       ) : (
@@ -116,23 +118,6 @@ export default function Overview() {
           )}
         </>
       )}
-    </div>
-  );
-}
-
-/** An admin starts in `default`, which is empty if every team has a namespace of its own. */
-function OtherNamespaces() {
-  const { namespaces } = useSession();
-  if (namespaces.length < 2) return null;
-  return (
-    <div className="note">
-      <div>
-        This namespace is empty. See the state of the others under{" "}
-        <Link className="link" to="/namespaces">
-          All namespaces
-        </Link>
-        .
-      </div>
     </div>
   );
 }

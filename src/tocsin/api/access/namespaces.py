@@ -31,11 +31,14 @@ class NamespaceSummaryOut(TypedDict):
     name: str
     active_jobs: int
     jobs_down: int
+    jobs_unknown: int
     succeeded: Annotated[int, Field(description="Executions in the last hour.")]
     failed: Annotated[int, Field(description="Executions in the last hour.")]
     missed: Annotated[int, Field(description="Runs that were missed in the last hour.")]
     monitors: int
     monitors_down: int
+    monitors_unknown: int
+    failing_channels: int
     open_incidents: int
     undeliverable_incidents: Annotated[
         int, Field(description="Open incidents that have no working channel.")
@@ -77,17 +80,22 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         incidents = services.incidents.with_scope(scope)
         newest = (await incidents.list(open=True, limit=LISTED_INCIDENTS)).items
         silences = await services.active_silences.with_scope(scope).list_for_incidents(newest)
+        jobs = await services.jobs.with_scope(scope).count_by_health()
+        alerting = await incidents.alerting_status()
         return {
             "name": scope.namespace,
             "active_jobs": stats.jobs.get(JobStatus.ACTIVE, 0),
-            "jobs_down": (await services.jobs.with_scope(scope).count_by_health())[JobHealth.DOWN],
+            "jobs_down": jobs[JobHealth.DOWN],
+            "jobs_unknown": jobs[JobHealth.UNKNOWN],
             "succeeded": stats.totals.succeeded,
             "failed": stats.totals.failed,
             "missed": stats.totals.missed,
             "monitors": monitors.total,
             "monitors_down": monitors.healths.get(Health.DOWN, 0),
+            "monitors_unknown": monitors.healths.get(Health.UNKNOWN, 0),
+            "failing_channels": len(alerting.failing_channels),
             "open_incidents": await incidents.count_open() if newest else 0,
-            "undeliverable_incidents": len(await incidents.list_undeliverable()) if newest else 0,
+            "undeliverable_incidents": len(alerting.undeliverable),
             "incidents": [incident_json(view, silences[view.state.id]) for view in newest],
         }
 

@@ -55,6 +55,8 @@ def list_incidents(
     params = {"open": None if every else "true"}
     with connect(server) as client:
         items = list(client.pages("/incidents", limit=100 if every else None, **params))
+        if not (items or as_json):
+            client.note_other_namespaces()
     if as_json:
         print_json_lines(items)
         return
@@ -83,7 +85,7 @@ def list_incidents(
             else "open",
             single_line(reason),
         )
-    table.print("nothing is down")
+    table.print("there are no incidents" if every else "no incident is open")
 
 
 @app.command("show")

@@ -49,6 +49,8 @@ def status(server: Server = DEFAULT_SERVER, as_json: AsJson = False) -> None:
                 for kind in ("jobs", "monitors")
             },
         }
+        if not as_json:
+            client.note_other_namespaces()
     if as_json:
         print_json(report)
     else:

@@ -122,6 +122,16 @@ class Client(Transport):
             return None
         return resource
 
+    def note_other_namespaces(self) -> None:
+        """Print a note if an all-clear could mislead, because it leaves out other namespaces."""
+        listed = self.get_optional("/namespaces") or {"items": []}
+        names = [item["name"] for item in listed["items"]]
+        chosen = self._headers.get("Tocsin-Namespace")
+        if chosen and names and chosen not in names:
+            print_note(f"there is no namespace {chosen}; `tocsin namespaces` lists them")
+        elif not chosen and len(names) > 1:
+            print_note(f"this is one of {len(names):,} namespaces; `tocsin namespaces` shows all")
+
     def get_health(self, path: str) -> httpx.Response:
         """GET a health endpoint such as ``/readyz``, and return even an error response."""
         try:
