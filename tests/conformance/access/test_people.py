@@ -6,7 +6,7 @@ from dataclasses import replace
 
 from tests.support.build import HOUR, NOW
 from tocsin.domain.access.keys import Session
-from tocsin.domain.access.people import OWN_ISSUER, PasswordLink, Person
+from tocsin.domain.access.people import OWN_ISSUER, Link, Person
 from tocsin.domain.access.permissions import Role
 from tocsin.domain.access.sso_users import Identity
 
@@ -20,7 +20,7 @@ def identity(issuer=OWN_ISSUER):
 
 
 def account():
-    link = PasswordLink(hash="link", expires_at=NOW + HOUR, issuer_id="admin")
+    link = Link(hash="link", expires_at=NOW + HOUR, issuer_id="admin")
     return Person(
         identity=identity(), role=Role.EDITOR, namespaces=("a", "b"), link=link, created_at=NOW
     )

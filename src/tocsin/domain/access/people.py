@@ -18,7 +18,7 @@ OWN_ISSUER = ""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
-class PasswordLink:
+class Link:
     """An invitation or a reset: whoever has its token can set the password, once."""
 
     hash: str
@@ -38,7 +38,7 @@ class Person:
     role: Role | None = None
     namespaces: tuple[str, ...] = ()
     password_hash: str | None = field(default=None, repr=False)
-    link: PasswordLink | None = None
+    link: Link | None = None
     version: int = 1
 
     @classmethod

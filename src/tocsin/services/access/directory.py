@@ -11,12 +11,13 @@ from tocsin.domain.access.sso_users import Identity, User
 from tocsin.domain.instant import Millis
 from tocsin.store.port import AccessStore, NodeReader
 from tocsin.store.port.people import PeopleStore
+from tocsin.store.port.sign_in_attempts import SignInAttemptStore
 
 SsoUserLookup: TypeAlias = Callable[[Identity], User | None]
 """Applies the role rules to a user of single sign-on; ``None`` if they grant no role."""
 
 
-class DirectoryStore(PeopleStore, AccessStore, NodeReader, Protocol):
+class DirectoryStore(PeopleStore, SignInAttemptStore, AccessStore, NodeReader, Protocol):
     """The store methods that sign people in and manage them."""
 
 

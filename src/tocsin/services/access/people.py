@@ -11,7 +11,7 @@ from tocsin.domain.access.audit import AuditEntry, AuditSubject
 from tocsin.domain.access.keys import ApiKey, KeyStatus, secret_hash
 from tocsin.domain.access.people import (
     OWN_ISSUER,
-    PasswordLink,
+    Link,
     Person,
     administers,
     grant_in,
@@ -249,12 +249,10 @@ class PeopleService(AuditedService[DirectoryStore]):
             message = f"there are {MAX_ACCOUNTS:,} accounts, which is the limit; remove some"
             raise CapacityExceeded(message, limit="accounts")
 
-    def _new_link(self, lifetime: Millis) -> tuple[PasswordLink, str]:
+    def _new_link(self, lifetime: Millis) -> tuple[Link, str]:
         token, key, user = new_token(), self._scope.key, self._scope.user
         issuer_id = key.id if key else user.person_id if user else None
-        link = PasswordLink(
-            hash=secret_hash(token), expires_at=self._now() + lifetime, issuer_id=issuer_id
-        )
+        link = Link(hash=secret_hash(token), expires_at=self._now() + lifetime, issuer_id=issuer_id)
         return link, token
 
     async def _replace(self, action: str, old: Person, account: Person) -> PersonView:

@@ -71,6 +71,7 @@ from tocsin.store.port.restores import RestoreStore
 from tocsin.store.port.runners import RunnerDeletionStore, RunnerReader, RunnerStore
 from tocsin.store.port.search import SearchStore
 from tocsin.store.port.secrets import SecretStore, StoredSecret
+from tocsin.store.port.sign_in_attempts import SignInAttemptStore
 from tocsin.store.port.sources import SourceStore
 
 __all__ = [
@@ -173,6 +174,7 @@ class Store(
     SearchStore,
     AccessStore,
     PeopleStore,
+    SignInAttemptStore,
     MaintenanceStore,
     ReliabilityStore,
     RestoreStore,

@@ -1,15 +1,14 @@
-"""The store contract for people, and for their attempts to sign in."""
+"""The store contract for people."""
 
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Collection, Sequence
 from typing import Protocol
 
 from tocsin.domain.access.audit import AuditEntry
 from tocsin.domain.access.people import Person
-from tocsin.domain.instant import Millis
 
 
 class PeopleStore(Protocol):
-    """Storage for people. A change needs an audit entry in each namespace of the account."""
+    """Storage for people. A change needs an audit entry in each namespace that it affects."""
 
     async def list_people(self) -> Sequence[Person]:
         """List everybody, in no particular order."""
@@ -29,7 +28,8 @@ class PeopleStore(Protocol):
     async def replace_account(self, account: Person, *, audit: Sequence[AuditEntry]) -> bool:
         """Replace an account that still has this version, and raise the version; return success.
 
-        Sessions that were opened with another password are deleted. ``signed_in_at`` is unchanged.
+        A new password ends the sessions of the old one, and the links that the account has issued.
+        ``signed_in_at`` is unchanged.
         """
 
     async def record_sign_in(self, person: Person) -> None:
@@ -42,15 +42,3 @@ class PeopleStore(Protocol):
 
         Returns ``False``, and changes nothing, for an account that no longer has this version.
         """
-
-    async def take_attempt(
-        self, limits: Mapping[str, int], *, now: Millis, window: Millis
-    ) -> Millis | None:
-        """Count an attempt on each named counter, atomically across nodes.
-
-        If one is at its limit, count nothing and return when to try again. A counter is deleted
-        ``window`` after its first attempt.
-        """
-
-    async def refund_attempt(self, counters: Collection[str]) -> None:
-        """Take back an attempt that succeeded. A counter without attempts is deleted."""

@@ -13,6 +13,7 @@ from tocsin.store.port import Store  # noqa: TID251
 from tocsin.store.port.dependencies import DependencyChanges
 from tocsin.store.port.jobs import UnfinishedBatch
 from tocsin.store.sql.access.people import SqlPeople
+from tocsin.store.sql.access.sign_in_attempts import SqlSignInAttempts
 from tocsin.store.sql.access.store import SqlAccess
 from tocsin.store.sql.alerts.attention import SqlAttention
 from tocsin.store.sql.alerts.outbox import SqlOutbox
@@ -80,6 +81,7 @@ class SqlStore(
     SqlSearch,
     SqlAccess,
     SqlPeople,
+    SqlSignInAttempts,
     SqlMaintenance,
     SqlReliability,
     SqlRestores,

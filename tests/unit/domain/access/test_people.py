@@ -3,7 +3,7 @@
 import pytest
 
 from tests.support.access import build_key
-from tocsin.domain.access.people import OWN_ISSUER, PasswordLink, Person, keys_made_by, person_id
+from tocsin.domain.access.people import OWN_ISSUER, Link, Person, keys_made_by, person_id
 from tocsin.domain.access.permissions import Grant, Role
 from tocsin.domain.access.sso_users import Identity, User
 
@@ -23,7 +23,7 @@ def identity(issuer=OWN_ISSUER, subject="u1", name="Kim"):
     ],
 )
 def test_an_account_without_a_password_has_the_status_of_its_link(issuer, password, now, status):
-    link = PasswordLink(hash="", expires_at=10, issuer_id=None)
+    link = Link(hash="", expires_at=10, issuer_id=None)
     person = Person(identity=identity(issuer), created_at=0, password_hash=password, link=link)
     assert person.status(now) == status
 

@@ -4,7 +4,7 @@ import pytest
 
 from tests.support.access import build_key, build_session
 from tests.support.build import NOW
-from tocsin.domain.access.people import OWN_ISSUER, PasswordLink, Person
+from tocsin.domain.access.people import OWN_ISSUER, Link, Person
 from tocsin.domain.access.permissions import UNLIMITED, Grant, Role
 from tocsin.domain.access.sso_users import Identity
 from tocsin.services.access.directory import Directory
@@ -31,7 +31,7 @@ async def test_a_link_works_while_its_own_key_is_an_active_admin(store, fields, 
         build_key("lee", grant=UNLIMITED),
     ):
         await store.add_key(key)
-        link = PasswordLink(hash="", expires_at=NOW + 1, issuer_id=key.id)
+        link = Link(hash="", expires_at=NOW + 1, issuer_id=key.id)
         invited.append(
             Person(
                 identity=identity(key.name, OWN_ISSUER),

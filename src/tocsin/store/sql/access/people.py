@@ -1,20 +1,18 @@
-"""SQL storage for people, and for their attempts to sign in."""
+"""SQL storage for people."""
 
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Collection, Sequence
 from typing import Any
 
 from sqlalchemy import ColumnElement, Connection, Row, delete, select, update
 from typing_extensions import override
 
 from tocsin.domain.access.audit import AuditEntry
-from tocsin.domain.access.failure_limits import FailureLimit, Failures
-from tocsin.domain.access.people import PasswordLink, Person
+from tocsin.domain.access.people import Link, Person
 from tocsin.domain.access.permissions import Role
 from tocsin.domain.access.sso_users import Identity
-from tocsin.domain.instant import Millis
 from tocsin.store.port.people import PeopleStore
 from tocsin.store.sql.access.audit import write_audit
-from tocsin.store.sql.access.tables import people, sessions, sign_in_attempts
+from tocsin.store.sql.access.tables import people, sessions
 from tocsin.store.sql.common.base import StoreBase, read_transaction, write_transaction
 from tocsin.store.sql.common.ids import is_id, sorted_chunks
 from tocsin.store.sql.common.rows import dump_json, load_json, sanitize_text
@@ -92,44 +90,6 @@ class SqlPeople(StoreBase, PeopleStore):
         _write_audit(tx, audit, person)
         return True
 
-    @override
-    @write_transaction
-    def take_attempt(
-        self, tx: Transaction, limits: Mapping[str, int], *, now: Millis, window: Millis
-    ) -> Millis | None:
-        table, named = sign_in_attempts, sign_in_attempts.c.counter.in_(limits)
-
-        def find_end_of_block() -> Millis | None:
-            locked = select(table).where(named).order_by(table.c.counter).with_for_update()
-            ends = (
-                FailureLimit.per_window(limits[row.counter], window).blocked_until(
-                    Failures(count=row.attempts, forgive_at=row.expires_at), now
-                )
-                for row in tx.conn.execute(locked)
-            )
-            return max(filter(None, ends), default=None)
-
-        tx.conn.execute(delete(table).where(table.c.expires_at <= now))
-        # Checked before the inserts as well, so that a blocked client cannot add rows.
-        if (until := find_end_of_block()) is not None:
-            return until
-        for counter in sorted(limits):
-            row = {"counter": counter, "attempts": 0, "expires_at": now + window}
-            insert_if_new(tx.conn, table, row)
-        if (until := find_end_of_block()) is None:
-            tx.conn.execute(update(table).where(named).values(attempts=table.c.attempts + 1))
-        return until
-
-    @override
-    @write_transaction
-    def refund_attempt(self, tx: Transaction, counters: Collection[str]) -> None:
-        attempts = sign_in_attempts.c.attempts
-        for counter in sorted(counters):
-            used = update(sign_in_attempts).filter_by(counter=counter).where(attempts > 0)
-            tx.conn.execute(used.values(attempts=attempts - 1))
-            # The end of its window would reveal that somebody has signed in.
-            tx.conn.execute(delete(sign_in_attempts).filter_by(counter=counter, attempts=0))
-
 
 def _write_audit(tx: Transaction, audit: Sequence[AuditEntry], person: Person) -> None:
     """Write the entries; raises ``WrongNamespace`` if a namespace of the account has none."""
@@ -161,7 +121,7 @@ def _to_row(person: Person) -> dict[str, Any]:
 
 
 def _from_row(row: Row[Any]) -> Person:
-    link = row.link_hash and PasswordLink(
+    link = row.link_hash and Link(
         hash=row.link_hash, expires_at=row.link_expires_at, issuer_id=row.link_issuer_id
     )
     return Person(

@@ -8,7 +8,7 @@ from tests.support.build import (
     HOUR,
     NOW,
 )
-from tocsin.domain.access.people import OWN_ISSUER, PasswordLink, Person
+from tocsin.domain.access.people import OWN_ISSUER, Link, Person
 from tocsin.domain.access.permissions import Role
 from tocsin.domain.access.sso_users import Identity
 from tocsin.services.common.ids import Uuid7
@@ -52,7 +52,7 @@ async def test_a_sign_in_and_an_edit_do_not_undo_each_other(store):
 
 async def test_only_a_rotation_deletes_links_and_only_those_of_its_key(store):
     await store.add_key(key := build_key())
-    link = partial(PasswordLink, expires_at=NOW + HOUR)
+    link = partial(Link, expires_at=NOW + HOUR)
     ann = await add_account(store, "ann", link=link(hash="a", issuer_id=key.id))
     bob = await add_account(store, "bob", link=link(hash="b", issuer_id=build_key().id))
 
