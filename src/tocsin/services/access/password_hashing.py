@@ -11,6 +11,7 @@ from cryptography.exceptions import InvalidKey
 from cryptography.hazmat.primitives.kdf.argon2 import Argon2id
 
 from tocsin.domain.errors import RateLimitExceeded
+from tocsin.services.access.password_strength import is_guessable
 
 T = TypeVar("T")
 
@@ -43,6 +44,10 @@ class PasswordHasher:
         except InvalidKey:
             return False
         return True
+
+    async def is_guessable(self, password: str, email: str) -> bool:
+        """Whether a new password is too easy to guess. It waits in the same queue as hashes."""
+        return await self._run(lambda: is_guessable(password, email))
 
     async def _run(self, work: Callable[[], T]) -> T:
         if self._pending >= MAX_PENDING:
