@@ -1,15 +1,17 @@
 """SQL storage for attempts to sign in."""
 
-from collections.abc import Collection, Mapping
+from collections.abc import Collection, Mapping, Sequence
 
-from sqlalchemy import delete, select, update
+from sqlalchemy import Connection, delete, select, update
 from typing_extensions import override
 
+from tocsin.domain.access.audit import AuditEntry
 from tocsin.domain.access.failure_limits import FailureLimit, Failures
 from tocsin.domain.instant import Millis
 from tocsin.store.port.sign_in_attempts import SignInAttemptStore
+from tocsin.store.sql.access.audit import write_audit
 from tocsin.store.sql.access.tables import sign_in_attempts
-from tocsin.store.sql.common.base import StoreBase, write_transaction
+from tocsin.store.sql.common.base import StoreBase, read_transaction, write_transaction
 from tocsin.store.sql.common.transaction import Transaction
 from tocsin.store.sql.common.upsert import insert_if_new
 
@@ -20,7 +22,13 @@ class SqlSignInAttempts(StoreBase, SignInAttemptStore):
     @override
     @write_transaction
     def take_attempt(
-        self, tx: Transaction, limits: Mapping[str, int], *, now: Millis, window: Millis
+        self,
+        tx: Transaction,
+        limits: Mapping[str, int],
+        *,
+        now: Millis,
+        window: Millis,
+        audit: Sequence[AuditEntry] = (),
     ) -> Millis | None:
         table, named = sign_in_attempts, sign_in_attempts.c.counter.in_(limits)
 
@@ -43,7 +51,17 @@ class SqlSignInAttempts(StoreBase, SignInAttemptStore):
             insert_if_new(tx.conn, table, row)
         if (until := find_end_of_block()) is None:
             tx.conn.execute(update(table).where(named).values(attempts=table.c.attempts + 1))
+            write_audit(tx, audit, ())
         return until
+
+    @override
+    @read_transaction
+    def count_attempts(
+        self, conn: Connection, counters: Collection[str], *, now: Millis
+    ) -> Mapping[str, int]:
+        table = sign_in_attempts
+        query = select(table).where(table.c.counter.in_(counters), table.c.expires_at > now)
+        return {row.counter: row.attempts for row in conn.execute(query)}
 
     @override
     @write_transaction
