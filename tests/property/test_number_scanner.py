@@ -8,7 +8,7 @@ from hypothesis import strategies as st
 
 from tests.inputs.growth import find_growth, measure
 from tocsin.domain.numbers.scanner import Scan, find_all_numbers, read_numbers, scan_chunk
-from tocsin.domain.numbers.wording import format_range
+from tocsin.domain.numbers.wording import describe_unreadable, format_range
 
 NAMES = ["rows", "r", "db.rows"]
 
@@ -44,6 +44,18 @@ def scan(chunks, names=NAMES):
         ),
         *((f"rows={text}\n", text) for text in ("48M", "48 MB", "4.8GiB", "48%", "0x1F", "1e999")),
         ("rows=2027-01-01", "2027-01-01"),
+        ('{"rows":5,"batches":[{"rows":5},{"rows":0}]}', 5),
+        ('{"a":{"rows":1},"b":{"rows":5},"c":{"d":{"rows":0}}}', 5),
+        ('{"rows":null,"a":{"rows":0}}', ""),
+        (r'{"rows":5,"a":"}\"}\\","b":{"rows":0},"log":"rows=0"}', 5),
+        ('INFO 3" disk: {\r\n "rows": 5,\r\n "a": [\r\n{"rows": 0}\r\n]}', 5),
+        ("{'rows': 5, 'a': {'rows': 0}}", 5),
+        ('{"rows":1}\n{"summary":{"rows":5}}', 5),
+        ('{"rows":1,"cut\n{"rows":5}', 5),
+        ('a { b\n{"rows":1}\nc {{ d\n{"rows":5}', 5),
+        ('{"rows":1,"a":{\nrows=5', 5),
+        ("\x1b[36mrows\x1b[0m=\x1b[1;35m5\x1b[0m", 5),
+        ("rows=48\x1b[0mM", "48M"),
         ("rows=3/10", "3/10"),
         *((f"rows=12\nrows={text}", "") for text in ("", "\n5", "null", "NaN", "hunter2", "-")),
     ],
@@ -57,7 +69,7 @@ def test_a_number_is_read_or_refused_wherever_the_text_is_split(text, reading):
 
 
 KEYS = [form.format(name) for name in NAMES for form in ("{}=", '"{}": ', "'{}' :")]
-PIECES = [*NAMES, *"=:\"' \n,._-e", " MB", "é", "x" * 60, "9" * 45]
+PIECES = [*NAMES, *"=:\"' \n,._-e", " MB", "é", "x" * 60, "9" * 45, *"{{{}\\", "}\n{", "\x1b[0m"]
 PARTS = (st.sampled_from(texts).map(str.encode) for texts in (KEYS, PIECES, ["1", "204", " "]))
 TEXTS = st.lists(st.one_of(*PARTS, st.binary(max_size=2)), min_size=10, max_size=60).map(b"".join)
 
@@ -104,6 +116,7 @@ def test_the_state_between_chunks_keeps_no_other_text():
         ("bytes", 11_204_331, 11_900_000, "11 to 12 million"),
         ("bytes", 11_204_331, 11_300_000, "about 11 million"),
         ("bytes", 950_000, 1_240_000, "950,000 to 1.2 million"),
+        ("bytes", 20, 3_040_000, "20 to 3,040,000"),
         ("paid", 280, 340, "280 to 340"),
         ("paid", 7, 7, "7"),
         ("duration", 2_890.2, 3_130, "48m to 52m"),
@@ -113,8 +126,18 @@ def test_a_range_is_written_briefly(name, low, high, text):
     assert format_range(name, low, high) == text
 
 
-LINES = ["12:00:01 INFO copied bytes of table t0.25\n", "bytes=1 ", "xbytes="]
-"""A log, and texts that consist of matches and of near matches."""
+def test_a_missing_name_with_dots_suggests_its_last_part():
+    assert describe_unreadable("archive.stats.nfiles", None).endswith("try nfiles")
+
+
+LINES = [
+    "12:00:01 INFO copied bytes of table t0.25\n",
+    "bytes=1 ",
+    "xbytes=",
+    '{"message_type":"status","bytes":1204,"current":{"file":"/srv/a","rows":3}}\n',
+    '{"bytes":1204},',
+]
+"""A log, texts that consist of matches and of near matches, and JSON."""
 
 
 def read_five(text):

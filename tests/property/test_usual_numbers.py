@@ -7,7 +7,12 @@ import pytest
 
 from tests.property.generated_years import HARD_YEARS, YEARS
 from tocsin.domain.alerts.incident import SubjectKind
-from tocsin.domain.numbers.history import Measurement, NumberHistory, add_measurement
+from tocsin.domain.numbers.history import (
+    Measurement,
+    NumberHistory,
+    accept_warnings,
+    add_measurement,
+)
 from tocsin.domain.numbers.rules import NumberRules
 
 MONDAY = datetime(2027, 1, 4, tzinfo=UTC)
@@ -73,6 +78,42 @@ def test_a_weekday_with_a_new_level_stops_warning_after_three_weeks():
         history = add(history, "rows", MONDAY + timedelta(day), 0 if is_closed else 100)
         warned += [day] * bool(history.warnings)
     assert warned == [35, 42, 49]
+
+
+def find_warned_days(sizes, closed_on=None):
+    history, warned = NumberHistory(kind=SubjectKind.JOB), []
+    for day, size in enumerate(sizes):
+        history = add(history, "bytes", MONDAY + timedelta(day), size)
+        warned += [day] * bool(history.warnings)
+        if day == closed_on:
+            history = accept_warnings(history, frozenset(["bytes"]))
+    return warned
+
+
+@pytest.mark.parametrize("empty", [0, 20])
+@pytest.mark.parametrize("good", [0, 2, 3])
+def test_an_empty_dump_warns_while_an_accepted_level_is_learned(good, empty):
+    sizes = [1e7] * 20 + [3e6] * (1 + good) + [empty] * 11 + [3e6]
+    assert find_warned_days(sizes, closed_on=20) == [20, *range(21 + good, 32 + good)]
+
+
+@pytest.mark.parametrize(("good", "empty", "first"), [(5, 20, 5), (2, 20, 2), (5, 0, 8), (2, 0, 8)])
+def test_dumps_that_become_empty_in_the_first_week_keep_warning(good, empty, first):
+    assert find_warned_days([1e7] * good + [empty] * (60 - good)) == list(range(first, 60))
+
+
+@pytest.mark.parametrize(("early", "empty"), [(0, 20), (2, 20), (5, 20), (3, 0)])
+def test_one_empty_dump_in_the_first_week_does_not_hide_later_ones(early, empty):
+    # One that raised no warning may be a quiet weekday, until that weekday has been normal.
+    quiet = {early + 7} if early < 2 or not empty else set()
+    for later in set(range(7, 40)) - quiet:
+        assert later in find_warned_days(
+            empty if day in {early, later} else 1e7 for day in range(40)
+        )
+
+
+def test_a_weekday_of_zero_waits_for_a_second_run_if_weekends_are_zero():
+    assert find_warned_days(0 if day % 7 > 4 or day >= 23 else 300 for day in range(25)) == [24]
 
 
 if __name__ == "__main__":

@@ -267,3 +267,18 @@ def test_an_empty_dump_alerts_and_old_backups_are_not_pruned():
         assert (await site.health("backup"), len(site.ledger["prune"])) == ("up", 1)
 
     run(story)
+
+
+@pytest.mark.slow
+def test_the_incident_of_a_prune_that_sat_out_two_nights_closes_with_the_next_good_backup():
+    async def story(site):
+        await site.add_monitor("backup", NIGHTLY, expect=["bytes>=1000000"], grace="30m")
+        await site.add_job(
+            "prune", None, schedule=None, after=[{"monitor": "backup"}], track="latest"
+        )
+        await back_up(site, 2_000_000, 20, 20)
+        assert await closings(site) == [None]
+        await back_up(site, 2_000_000)
+        assert (await closings(site), len(site.ledger["prune"])) == (["recovered"], 2)
+
+    run(story)

@@ -114,13 +114,17 @@ def accept_warnings(history: NumberHistory, names: frozenset[str]) -> NumberHist
     applies again if the next value is back at it.
     """
     accepted = {
-        name: Series(points=own.points, former=own.baseline)
-        if own.unusual
-        else replace(own, unreadable=None)
+        name: _accept_level(own) if own.unusual else replace(own, unreadable=None)
         for name, own in history.series.items()
         if name in names
     }
     return replace(history, series=history.series | accepted)
+
+
+def _accept_level(series: Series) -> Series:
+    unusual = (point.value for point in series.points[::-1] if point.status is PointStatus.UNUSUAL)
+    baseline = series.baseline.start_anew(next(unusual, None) or 0)
+    return Series(points=series.points, baseline=baseline, former=series.baseline)
 
 
 def _add_reading(series: Series, name: str, run: Measurement) -> Series:
@@ -165,6 +169,8 @@ def _add_value(series: Series, name: str, value: float, run: Measurement) -> tup
         verdict = Verdict.UNKNOWN
     if verdict is Verdict.NORMAL:
         unusual = None
-    elif verdict is Verdict.UNUSUAL and (normal := series.baseline.find_range(run.day)):
+    elif verdict is Verdict.UNUSUAL and (
+        normal := series.baseline.find_range(run.day) or series.baseline.find_early_range(run.day)
+    ):
         unusual = f"{name} is {format_number(name, value)}, usually {format_range(name, *normal)}"
     return replace(series, baseline=baseline, unusual=unusual, unreadable=None), verdict

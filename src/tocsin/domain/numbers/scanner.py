@@ -1,4 +1,4 @@
-"""Finds numbers that a text gives as ``NAME=NUMBER`` or ``"NAME": NUMBER``. The last one counts."""
+"""Finds numbers that a text gives as ``NAME=NUMBER`` or ``"NAME": NUMBER``."""
 
 import re
 from collections.abc import Sequence
@@ -8,6 +8,7 @@ from typing import TypeAlias
 
 from msgspec import field
 
+from tocsin.domain.numbers.nesting import Nesting, choose_keys
 from tocsin.domain.value import Value
 
 Reading: TypeAlias = int | float | str | None
@@ -41,6 +42,8 @@ _AMBIGUOUS = re.compile(
     rb"| (?:\d{3}|[KMG]|(?i:[kmgt]i?b))\b"  # 1 204 or 48 MB
 )
 _ANY_KEY = re.compile(rb"""(?<!%b)(%b)(?:=|["'] ?:)""" % (_IN_NAME, NAME.encode()))
+_COLOR = re.compile(rb"\x1b\[[\d;]{0,40}m")
+_UNFINISHED_COLOR = re.compile(rb"\x1b(?:\[[\d;]{0,40})?\Z")
 
 
 class Scan(Value, frozen=True, kw_only=True):
@@ -55,11 +58,14 @@ class Scan(Value, frozen=True, kw_only=True):
 
     It holds at most four characters of the word after a number, so storing it reveals no secret.
     """
+    color: str = ""
+    """The beginning of an ANSI color code, if the text ends in one."""
+    nesting: Nesting = Nesting()
 
 
 def read_numbers(names: Sequence[str], text: bytes) -> dict[str, Reading]:
     """Read numbers from a whole text. Names that do not occur are omitted."""
-    return _find_last_values(names, text)[0]
+    return scan_chunk(names, Scan(), text).found
 
 
 def scan_chunk(names: Sequence[str], before: Scan, data: bytes, offset: int | None = None) -> Scan:
@@ -71,43 +77,84 @@ def scan_chunk(names: Sequence[str], before: Scan, data: bytes, offset: int | No
     if start + len(data) <= before.offset:
         return before
     new = CUT + data if start > before.offset else data[before.offset - start :]
-    text = bytes.fromhex(before.partial) + new
-    found, unfinished = _find_last_values(names, text)
+    new, color = _remove_colors(before.color.encode() + new)
+    partial = bytes.fromhex(before.partial)
+    text = partial + new
+    nesting = Nesting() if start > before.offset else before.nesting
+    separators, nesting = _find_separators(names, text, len(partial), nesting)
+    found, unfinished = _read_values(separators, text)
     keep = min(unfinished, _find_unfinished_key(names, text))
     return Scan(
         found=before.found | found,
         offset=start + len(data),
         partial=(_stand_in(text[max(0, keep - 1) : keep]) + text[keep:]).hex(),
+        color=color,
+        nesting=nesting,
     )
 
 
 def find_all_numbers(text: bytes, limit: int) -> dict[str, int | float]:
     """Return up to ``limit`` of the numbers in a text, whatever their names, for suggestions."""
-    names = dict.fromkeys(key[1].decode() for key in _ANY_KEY.finditer(text))
+    names = dict.fromkeys(key[1].decode() for key in _ANY_KEY.finditer(_COLOR.sub(b"", text)))
     found = read_numbers(list(names)[-5 * limit :], text).items()
     return dict([(name, value) for name, value in found if isinstance(value, int | float)][-limit:])
 
 
-def _find_last_values(names: Sequence[str], text: bytes) -> tuple[dict[str, Reading], int]:
+def _remove_colors(text: bytes) -> tuple[bytes, str]:
+    """Return a text without its ANSI color codes, and the unfinished one at its end."""
+    end = unfinished.start() if (unfinished := _UNFINISHED_COLOR.search(text)) else len(text)
+    return _COLOR.sub(b"", text[:end]), text[end:].decode()
+
+
+def _find_separators(
+    names: Sequence[str], text: bytes, seen: int, nesting: Nesting
+) -> tuple[dict[str, int], Nesting]:
+    """Return where the ``=`` or ``:`` is that counts for each name, and the nesting at the end.
+
+    The first ``seen`` bytes are from the previous chunk, and a name in them has been chosen there.
+    """
+    last = _find_last_separators(names, text)
+    if not nesting.depth and b"{" not in text:
+        return last, nesting
+    separators = _find_last_separators(names, text[:seen])
+    # Lines of JSON that precede the last occurrence of every name cannot change the result.
+    if (line_end := text.rfind(b"}\n{", seen, min(last.values(), default=len(text)))) >= 0:
+        seen, nesting = line_end + 2, Nesting()
+    keys = {
+        position: name
+        for name in last
+        for key in _key_pattern(name).finditer(text, max(0, seen - len(f'{name}" ')))
+        if (position := key.end() - 1 - seen) >= 0
+    }
+    chosen, nesting = choose_keys(nesting, text[seen:], keys)
+    return separators | {name: seen + position for name, position in chosen.items()}, nesting
+
+
+def _find_last_separators(names: Sequence[str], text: bytes) -> dict[str, int]:
+    keys = {
+        name: _key_pattern(name, last=True).match(text) for name in names if name.encode() in text
+    }
+    return {name: key.end() - 1 for name, key in keys.items() if key}
+
+
+def _read_values(separators: dict[str, int], text: bytes) -> tuple[dict[str, Reading], int]:
     """Return the readings, and where the first name begins whose value may continue."""
     found, unfinished = {}, len(text)
-    for name in names:
-        if (key := _last_key_pattern(name).match(text)) and (
-            value := _VALUE.match(text, key.end())
-        ):
+    for name, position in separators.items():
+        if value := _VALUE.match(text, position + 1):
             found[name] = _parse_value(value[1] or b"")
             if value.end() == len(text):
-                unfinished = min(unfinished, key.start(1) - len(name))
+                unfinished = min(unfinished, text.rfind(name.encode(), 0, position))
     return found, unfinished
 
 
-@lru_cache(maxsize=1_024)
-def _last_key_pattern(name: str) -> re.Pattern[bytes]:
-    # A greedy start makes the engine search from the end. It does that quickly only if a literal
-    # follows, so the character before the name is checked afterwards.
+@lru_cache(maxsize=2_048)
+def _key_pattern(name: str, *, last: bool = False) -> re.Pattern[bytes]:
+    # A greedy start makes the engine search from the end. In either direction it is quick only if
+    # a literal comes first, so the character before the name is checked afterwards.
     word = re.escape(name).encode()
-    plain, quoted = rb"(?<!%b%b)=" % (_IN_NAME, word), rb"""(?<=["']%b)["'] ?:""" % word
-    return re.compile(rb"(?s:.*)%b(%b|%b)" % (word, plain, quoted))
+    plain, quoted = rb"=(?<!%b%b=)" % (_IN_NAME, word), rb"""["'](?<=["']%b.) ?:""" % word
+    return re.compile(rb"%b%b(?:%b|%b)" % (b"(?s:.*)" * last, word, plain, quoted))
 
 
 def _parse_value(text: bytes) -> Reading:

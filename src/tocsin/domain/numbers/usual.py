@@ -7,9 +7,14 @@ outside everything that the past year has seen, and otherwise it takes two in a 
 Weekdays keep quiet weekends and weekly full backups apart from other days. The past year lets a
 holiday pass once the first one has been seen. ``tests/property/test_usual_numbers.py`` tries the
 rule on generated years.
+
+An empty run must not become the standard while there is no range yet. A fall of over 99 % therefore
+warns in the learning week too. A zero may be the first weekend, so it passes, but an empty day
+counts only for its own weekday, and only if that weekday is empty again.
 """
 
 from enum import StrEnum
+from statistics import median_high
 from typing import NamedTuple
 
 from msgspec import field
@@ -62,37 +67,83 @@ class Baseline(Value, frozen=True, kw_only=True, omit_defaults=True):
     """All values, including those out of range, by spans of 31 days."""
     last: Verdict = Verdict.NORMAL
     """The verdict on the last value that could be compared."""
+    accepted: float = 0
+    """The lowest level known to be healthy when a person closed a warning; 0 if there is none."""
 
     def find_range(self, day: int) -> Range | None:
         """Return the normal range on a day; ``None`` while too little is learned."""
-        days = self.days
-        if len(days) < _MIN_DAYS or day - min(days) < LEARNING_DAYS:
+        if self._is_learning(day):
             return None
-        alike = [own for other, own in days.items() if other != day and (day - other) % 7 == 0]
+        days, working = self.days, self._find_working_days()
+        alike = {other for other in days if other != day and (day - other) % 7 == 0}
+        if len(empty := alike - working.keys()) == 1:
+            if alike == empty:  # This run shows whether the weekday is always empty.
+                return None
+            alike -= empty
         if len(alike) > 1:
-            return _merge(*alike)
+            return _merge(*(days[other] for other in alike))
         # If the other days have gone on being normal, this weekday has a new level of its own.
-        return None if len(days) > _TWO_WEEKS else _merge(*days.values())
+        is_new_level = len(days) > _TWO_WEEKS and day - 7 not in alike
+        return None if is_new_level else _merge(*working.values())
+
+    def find_early_range(self, day: int) -> Range | None:
+        """Return what is known in the learning week, which is enough to notice an empty run."""
+        if not self._is_learning(day):
+            return None
+        known = [own for other, own in self.days.items() if other < day and own.high > 0]
+        if self.accepted > 0:
+            return _merge(Range(self.accepted, self.accepted), *known)
+        # A single day may have had the weekly full backup, or only the busy hours.
+        return _merge(*known) if len(known) > 1 else None
+
+    def start_anew(self, value: float) -> "Baseline":
+        """Return the baseline with which learning begins after a person has accepted a value."""
+        return Baseline(accepted=min([value, *(own.low for own in self.days.values())]))
 
     def compare(self, value: float, day: int, *, is_duration: bool) -> Verdict:
         """Compare a value with the normal range."""
         normal = self.find_range(day)
-        if normal is None or (normal.low <= 0 and not is_duration):
+        if normal is None:
+            return Verdict.UNKNOWN if is_duration else self._compare_early(value, day)
+        if normal.low <= 0 and not is_duration:
             return Verdict.UNKNOWN
         if not _is_outside(value, normal, is_duration):
             return Verdict.NORMAL
         is_new = _is_outside(value, _merge(normal, *self.months.values()), is_duration)
+        if value < _COLLAPSE * normal.low:  # One empty run in the past does not excuse another.
+            is_new |= sum(own.low <= max(0, value) * _FACTOR for own in self.days.values()) <= 1
         return Verdict.UNUSUAL if is_new or self.last is not Verdict.NORMAL else Verdict.DOUBTFUL
 
     def learn(self, value: float, day: int, verdict: Verdict) -> "Baseline":
         """Add a value. The normal range stands still for as long as a warning lasts."""
         last = self.last if verdict is Verdict.UNKNOWN else verdict
         days, months, normal = self.days, self.months, self.find_range(day)
+        if verdict is Verdict.UNUSUAL:
+            normal = normal or self.find_early_range(day)
         if verdict is not Verdict.DOUBTFUL and last is not Verdict.UNUSUAL:
             days = _add(days, day, value, span=_DAYS_KEPT, fewest=_FEWEST_KEPT)
         if normal is None or normal.low <= 0 or value >= _COLLAPSE * normal.low:
             months = _add(months, day // _MONTH, value, span=_MONTHS_KEPT)
         return replace(self, days=days, months=months, last=last)
+
+    def _is_learning(self, day: int) -> bool:
+        return len(self.days) < _MIN_DAYS or day - min(self.days) < LEARNING_DAYS
+
+    def _find_working_days(self) -> dict[int, Range]:
+        """Return the learned days, except those that are empty compared with a typical one."""
+        lows = [own.low for own in self.days.values() if own.low > 0]
+        if not lows:
+            return self.days
+        least = _COLLAPSE * median_high(lows)
+        return {day: own for day, own in self.days.items() if not 0 <= own.high < least}
+
+    def _compare_early(self, value: float, day: int) -> Verdict:
+        known = self.find_early_range(day)
+        if known is None or (value <= 0 and self.accepted <= 0):
+            return Verdict.UNKNOWN
+        if value < _COLLAPSE * known.low:
+            return Verdict.UNUSUAL
+        return Verdict.NORMAL if self.last is Verdict.UNUSUAL else Verdict.UNKNOWN
 
 
 def _is_outside(value: float, known: Range, is_duration: bool) -> bool:

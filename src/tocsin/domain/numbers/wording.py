@@ -20,6 +20,8 @@ def format_number(name: str, value: float) -> str:
 def format_range(name: str, low: float, high: float) -> str:
     """Write a range briefly, such as ``11 to 12 million`` or ``48m to 52m``."""
     (first, first_scale), (last, scale) = _shorten(name, low), _shorten(name, high)
+    if scale and abs(low) < 1_000:  # "20 to 3 million" would read as 20 million.
+        return f"{first} to {format_number(name, round(high))}"
     if first_scale != scale:
         return f"{first}{first_scale} to {last}{scale}"
     if first != last:
@@ -32,7 +34,9 @@ def describe_unreadable(name: str, reading: Reading) -> str:
     if name == DURATION:
         return "the duration is unknown, because no start was reported"
     if reading is None:
-        return f'{name} is missing: found neither {name}=NUMBER nor "{name}": NUMBER'
+        path, _, key = name.rpartition(".")
+        hint = f"; a name is not a JSON path, so try {key}" if path and key[:1].isalpha() else ""
+        return f'{name} is missing: found neither {name}=NUMBER nor "{name}": NUMBER{hint}'
     if not reading:
         return f"{name} is not a number"
     return f'{name} is "{reading}", which is ambiguous; write it without separators or units'
