@@ -13,6 +13,7 @@ from tocsin.channels import email_smtp
 from tocsin.channels.email import Email
 from tocsin.channels.port import NotificationError, Transport
 from tocsin.domain.alerts.notification import Notification, NotificationType
+from tocsin.engine.notifier_port import PartialDeliveryError
 
 
 @pytest.fixture(scope="module")
@@ -230,12 +231,15 @@ async def test_only_a_deferred_recipient_is_retried(
     assert len(box.envelopes[2].rcpt_tos) == 3
 
 
-async def test_an_unknown_recipient_is_reported_only_by_a_test_message(
+async def test_an_unknown_recipient_is_reported(
     box: MailBox, transport: Transport, authority: Authority
 ) -> None:
     given = settings(box, to=["a@a.example", "b@a.example"])
     box.refuse = {"b@a.example": "550 no such user"}
-    assert await notify(transport, authority, notice(), given) is not None
+    with pytest.raises(PartialDeliveryError, match=r"refused b@a\.example: 550") as partly:
+        await notify(transport, authority, notice(), given)
+    assert partly.value.reference is not None
+    assert [envelope.rcpt_tos for envelope in box.envelopes] == [["a@a.example"]]
     with pytest.raises(
         NotificationError, match=r"refused b@a\.example: 550 no such user"
     ) as refused:

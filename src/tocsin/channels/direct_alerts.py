@@ -16,6 +16,7 @@ from tocsin.domain.alerts.incident import Closing, Incident, Severity, Subject
 from tocsin.domain.alerts.notification import Notification, NotificationType
 from tocsin.domain.instant import MINUTE, SECOND, Millis
 from tocsin.engine.clock import Clock
+from tocsin.engine.notifier_port import PartialDeliveryError
 from tocsin.store.port import DocumentStore
 from tocsin.store.port.documents import Document, DocumentKind
 
@@ -137,6 +138,9 @@ class DirectAlerts:
         try:
             async with asyncio.timeout(SEND_TIMEOUT):
                 pending.reference = await self._make_channel(channel).notify(notice)
+        except PartialDeliveryError as error:
+            pending.reference = error.reference
+            log.warning("outage.partly_notified", error=str(error), **fields)
         except Exception as error:  # noqa: BLE001  # one channel must not stop the others
             pending.failures += 1
             wait = min(pending.failures * 5 * SECOND, MINUTE)

@@ -9,8 +9,6 @@ from dataclasses import replace
 from email.headerregistry import Address
 from functools import cache
 
-import structlog
-
 from tocsin.channels.email_message import build_email, parse_address
 from tocsin.channels.email_oauth import OAUTH_SETTINGS, TokenSource, validate_oauth_settings
 from tocsin.channels.email_smtp import (
@@ -31,8 +29,7 @@ from tocsin.domain.alerts.notification import Notification, NotificationType
 from tocsin.domain.errors import FieldProblem
 from tocsin.domain.instant import SECOND
 from tocsin.domain.jobs.model import Json
-
-log = structlog.stdlib.get_logger("tocsin.channel")
+from tocsin.engine.notifier_port import PartialDeliveryError
 
 
 class Email(ChannelKind):
@@ -197,9 +194,14 @@ class EmailChannel:
                     permanent=is_permanent_failure(code, message),
                     reference=None if test else " ".join([first, mail.id, *delivered]),
                 )
-            # The other recipients have the email, and a retry would not help this one.
-            log.warning(
-                "channel.address_refused", address=address, answer=format_reply(code, message)
+        if rejected:
+            refusals = "; ".join(
+                f"{address}: {format_reply(*reply)}" for address, reply in rejected.items()
+            )
+            raise PartialDeliveryError(
+                f"{self._server.endpoint} refused {refusals}; it accepted the other recipients",
+                permanent=True,
+                reference=first,
             )
         return notice.reference if test else first
 

@@ -28,6 +28,13 @@ class NotificationError(Exception):
         self.reference = reference
 
 
+class PartialDeliveryError(NotificationError):
+    """Some recipients have the notification, and the others were refused permanently.
+
+    The error is shown, but the notification counts as sent and is not retried.
+    """
+
+
 class Notifier(Protocol):
     """Sends notifications to a namespace's channels."""
 

@@ -25,7 +25,7 @@ export function NotifiedPanel({ incident }: { incident: IncidentOut }) {
         <SkeletonLines count={2} />
       ) : (
         <>
-          {items.every((delivery) => delivery.error !== null) && (
+          {items.every((delivery) => delivery.error !== null && !delivery.partial) && (
             <p className="panel-note wrap">
               <strong>Nobody was notified.</strong>{" "}
               {explainNoNotification(incident, items.length > 0)}
@@ -58,7 +58,11 @@ function DeliveryRow({ delivery }: { delivery: DeliveryOut }) {
           {delivery.channel}
         </Link>{" "}
         <span className="dim">· {notificationTypeLabel(delivery.telling)}</span>
-        {delivery.error && <div className="tone-bad wrap">Not delivered: {delivery.error}</div>}
+        {delivery.error && (
+          <div className="tone-bad wrap">
+            {delivery.partial ? "Partly delivered" : "Not delivered"}: {delivery.error}
+          </div>
+        )}
       </div>
       <span className="end">
         <ClockTime at={delivery.at} />

@@ -195,4 +195,5 @@ def delivery_json(delivery: Delivery) -> dict[str, Any]:
         "incident": delivery.incident_number,
         "duration_ms": delivery.duration,
         "error": delivery.error,
+        "partial": delivery.partial,
     }

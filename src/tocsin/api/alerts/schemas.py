@@ -264,6 +264,7 @@ class DeliveryOut(TypedDict):
     incident: Annotated[int | None, Field(description="Its number.")]
     duration_ms: int
     error: str | None
+    partial: Annotated[bool, Field(description="Whether `error` concerns only some recipients.")]
 
 
 _Unselected = Annotated[

@@ -19,7 +19,7 @@ from tocsin.domain.instant import SECOND, Millis
 from tocsin.domain.periods.tracking import count_unattended_entries
 from tocsin.domain.ui_links import page_url
 from tocsin.engine.clock import Clock
-from tocsin.engine.notifier_port import NotificationError, Notifier
+from tocsin.engine.notifier_port import NotificationError, Notifier, PartialDeliveryError
 from tocsin.store.port import (
     ExecutionQuery,
     ExecutionStore,
@@ -153,6 +153,11 @@ class Outbox:
                     "alert.told", **fields, notification_type=str(notification.notification_type)
                 )
                 await self._store.record_attempt(message, delivery, reference=result)
+                return
+            if isinstance(result, PartialDeliveryError):
+                log.warning("channel.address_refused", **fields, error=str(result))
+                delivery = replace(delivery, error=str(result), partial=True)
+                await self._store.record_attempt(message, delivery, reference=result.reference)
                 return
             tries = min((part.entry.tries for part in message.parts), default=0)
             tries = tries if message.summary is None else message.summary.tries

@@ -73,6 +73,8 @@ class Delivery(
     error: str | None = None
     digest_of: tuple[int, ...] = ()
     """The numbers of the incidents in a digest."""
+    partial: bool = False
+    """Whether ``error`` concerns only some recipients, so that the message counts as sent."""
 
 
 class DeliveryStore(Protocol):

@@ -91,5 +91,5 @@ class OutboxStore(Protocol):
 
         After a ``delivery.error`` the message is retried; ``retry_after`` delays the whole channel,
         and ``permanent`` notifies fallback channels at once. If the message's lease was lost, only
-        the delivery history is written.
+        the delivery history is written. A ``delivery.partial`` counts as sent despite its error.
         """

@@ -218,7 +218,8 @@ def delivery_history_query(namespace: str, channel: str) -> Select[Any]:
 def has_delivered(conn: Connection, namespace: str, channel: str, since: Millis) -> bool:
     """Whether a channel has delivered a message at or after an instant."""
     query = delivery_history_query(namespace, channel).where(
-        deliveries.c.id >= min_id_at_time(since), ~json_has_field(deliveries.c.data, "error")
+        deliveries.c.id >= min_id_at_time(since),
+        ~json_has_field(deliveries.c.data, "error") | json_has_field(deliveries.c.data, "partial"),
     )
     return conn.scalar(query.limit(1)) is not None
 

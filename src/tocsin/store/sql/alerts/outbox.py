@@ -153,7 +153,7 @@ class SqlOutbox(StoreBase, OutboxStore):
     ) -> None:
         conn = tx.conn
         channel = _lock_leased_channel(conn, message)
-        now, error = delivery.at, delivery.error
+        now, error = delivery.at, None if delivery.partial else delivery.error
         # A channel that cannot edit its earlier messages sends nothing for an update (`CHANGED`).
         # Such an attempt does not prove that the channel works, so it is normally left out of the
         # channel's history of deliveries.
@@ -364,7 +364,7 @@ def _update_channel_after_attempt(
     channel: ChannelState, message: Message, delivery: Delivery
 ) -> ChannelState:
     """Return a channel's sending state, updated with the result of an attempt to send a message."""
-    if delivery.error is not None:
+    if delivery.error is not None and not delivery.partial:
         retry_at = delivery.at + PERMANENT_ERROR_RETRY
         return channel if message.parts else replace(channel, digest_end_at=retry_at)
     if message.digest == channel.unconfirmed_digest:
