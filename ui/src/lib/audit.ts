@@ -41,6 +41,8 @@ const VERBS: Record<string, string> = {
   remove: "Removed",
   reset: "Created a link for",
   set_password: "Set the password of",
+  fail_sign_in: "Gave a wrong password for",
+  lock_out: "Locked out",
   drain: "Drained",
 };
 
