@@ -41,6 +41,7 @@ NOT_AGED = {
     "expired rows are deleted, whatever the retention": (
         "nodes sessions sign_in_attempts api_keys parent_results hook_refusals"
     ),
+    "a row for each credential ever made, read only by its hash": "credential_holders",
     "a fixed set of names": "counters facts",
 }
 """The names of the other tables, by reason."""

@@ -12,7 +12,7 @@ from tests.support.stores import make_store
 from tocsin.store.sql.common import scans
 
 NOT_MEASURED = {
-    NEEDS_ACCOUNT: "it does the work of a sign-in and of a link",
+    **dict.fromkeys(NEEDS_ACCOUNT, "it does the work of a sign-in and of a link"),
     f"{API}/jobs/{{ref}}/backfills:resume": "it has work only after a restore",
     f"{API}/cluster/members": "the members are stored in etcd",
     f"{API}/session/oidc": "it needs a provider, and stores a session as /session does",

@@ -17,8 +17,8 @@ API = "/api/v1"
 FREE_FORM = {"body", "headers", "owns"}
 """Objects of the examples whose keys the user chooses. They are stored or sent as they are."""
 
-NEEDS_ACCOUNT = f"{API}/session/password/change"
-"""This never succeeds with a key; see `access/test_passwords.py`."""
+NEEDS_ACCOUNT = {f"{API}/session/password/change", f"{API}/session/memberships"}
+"""These never succeed with a key; see `access/test_passwords.py` and `test_memberships.py`."""
 
 SLACK = {"kind": "slack", "settings": {"token": "xoxb-1-2-abc", "channel": "C0123456789"}}
 
@@ -65,7 +65,7 @@ class Operations:
     async def prepare(self, method, path):
         """Create what the path names; return the URL and the body."""
         name = self.choose_name(path)
-        if path.startswith(f"{API}/session/password") and path != NEEDS_ACCOUNT:
+        if path.startswith(f"{API}/session/password") and path not in NEEDS_ACCOUNT:
             return path, await self._prepare_password(path, name)
         if path == f"{API}/sessions:end":
             return path, {"user": await self.create(f"{API}/people/{{ref}}", path, name)}

@@ -1,6 +1,7 @@
 """``tocsin people``, from an invitation to a removal."""
 
 import io
+import re
 
 import httpx
 
@@ -25,6 +26,9 @@ def test_a_person_is_invited_changed_reset_and_removed(shell, server, monkeypatc
         assert use_link(browser, invited) == {"a": "viewer", "b": "viewer"}
         shell.run("people", "update", EMAIL, "--role=admin")
         assert "admin@a, admin@b" in shell.run("people", "list")
+        offer = shell.run("people", "add", EMAIL, "--role=viewer", "--namespace=c")
+        browser.post("/session/memberships", json={"token": re.search(r"#join=(\S+)", offer)[1]})
+        assert "is now admin@a, viewer@c" in shell.run("people", "update", EMAIL, "--role=none@b")
         use_link(browser, shell.run("people", "reset", EMAIL))
         use_link(
             browser, shell.run("people", "recover", EMAIL, "--database", server.database_url())
@@ -35,8 +39,9 @@ def test_a_person_is_invited_changed_reset_and_removed(shell, server, monkeypatc
         terminal.isatty = lambda: True
         monkeypatch.setattr("sys.stdin", terminal)
         output = shell.run("people", "remove", EMAIL)
-        assert "Also revoke the keys that they made (left-behind)?" in output
-        assert "revoked their key left-behind" in output
+        question, _, result = output.partition("Revoke them?")
+        assert "key left-behind [a]\n    nothing fails" in question
+        assert "revoked:\n  key left-behind [a]" in result
         assert browser.get("/session").status_code == 401
 
 

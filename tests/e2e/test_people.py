@@ -90,6 +90,31 @@ def test_an_invited_colleague_acknowledges_an_alert_on_a_phone_until_removed(vis
     assert (phone.evaluate(CUT_OFF), colleague.violations()) == ([], [])
 
 
+def test_a_second_teams_lead_adds_and_removes_somebody(visit, node):
+    colleague = visit(key=None, **PHONE)
+    phone = colleague.page
+    phone.goto(node.post("/people", {"email": ON_CALL, "role": "admin"})["link"])
+    set_password(phone, ON_CALL)
+    colleague.context.clear_cookies()
+    key = node.post("/keys", {"name": "lead", "role": "admin", "namespace": "data"})["key"]
+    lead = visit(key=key).open("/ns/data/people")
+    click(lead, "Invite")
+    lead.get_by_label("Email").fill(ON_CALL)
+    click(lead, "Create link")
+    phone.goto(lead.get_by_role("region", name="Link to send").inner_text())
+    sign_in(phone)
+    click(phone, f"Join as {ON_CALL}")
+    expect(phone).to_have_url(re.compile("/ns/data$"))
+
+    lead.reload()
+    expect(lead.get_by_role("row", name=ON_CALL)).to_contain_text("operator in data")
+    click(lead, "Remove")
+    expect(lead.get_by_role("dialog")).to_contain_text("Their account stays")
+    click(lead.get_by_role("dialog"), "Remove")
+    expect(lead.get_by_text("Nobody has an account yet")).to_be_visible()
+    assert node.get(f"/people/{ON_CALL}")["roles"] == {"default": "admin"}
+
+
 @pytest.mark.exhaustive
 def test_a_password_and_a_role_are_changed_and_a_leavers_key_is_revoked(visit, node):
     own = visit(key=None).page
@@ -110,7 +135,7 @@ def test_a_password_and_a_role_are_changed_and_a_leavers_key_is_revoked(visit, n
     look = visit(**PHONE)
     admin = look.open("/people")
     click(admin, "Change role")
-    admin.get_by_label("Role", exact=True).select_option("viewer")
+    admin.get_by_label("Role in default").select_option("viewer")
     click(admin, "Save")
     expect(admin.get_by_text("viewer in default")).to_be_visible()
     assert (admin.evaluate(CUT_OFF), look.violations()) == ([], [])
@@ -118,7 +143,8 @@ def test_a_password_and_a_role_are_changed_and_a_leavers_key_is_revoked(visit, n
     expect(admin.get_by_role("region", name="Link to send")).to_contain_text("#link=")
     click(admin, "Done")
     click(admin, "Remove")
-    admin.get_by_label("Also revoke 1 key that they made: left-behind").check()
+    expect(admin.get_by_role("dialog")).to_contain_text("key left-behind")
+    admin.get_by_label("Also revoke 1 credential that they were shown").check()
     click(admin.get_by_role("dialog"), "Remove")
     expect(admin.get_by_text("Nobody has an account yet")).to_be_visible()
     assert node.get("/keys")["items"][-1]["status"] == "revoked"

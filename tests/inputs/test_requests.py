@@ -101,7 +101,7 @@ def test_the_work_on_a_body_grows_with_its_size(server):
     for schema, requests in list_requests(server):
         for request in requests:
             response = server.send(request)
-            if not response.is_success and request.path != NEEDS_ACCOUNT:
+            if not response.is_success and request.path not in NEEDS_ACCOUNT:
                 faults.append(f"{request.path}: the sample is refused: {response.text}")
         for request, place in choose_places(server, schema, requests):
             key = (place.name, place.value is None)

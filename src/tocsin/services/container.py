@@ -4,6 +4,7 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 
 from tocsin.cluster.bus import Bus
+from tocsin.domain.access.credentials import CredentialKind
 from tocsin.domain.access.keys import Rate
 from tocsin.domain.instant import DAY, Millis
 from tocsin.domain.jobs.model import Json
@@ -11,7 +12,9 @@ from tocsin.services.access.audit import AuditService
 from tocsin.services.access.authentication import SignInService
 from tocsin.services.access.cluster_members import MemberService
 from tocsin.services.access.directory import Directory, SsoUserLookup
+from tocsin.services.access.held_credentials import HeldCredentialService
 from tocsin.services.access.keys import KeyService
+from tocsin.services.access.memberships import MembershipService
 from tocsin.services.access.passwords import PasswordService
 from tocsin.services.access.people import PeopleService
 from tocsin.services.access.user_sessions import UserSessionService
@@ -90,6 +93,8 @@ class Services(ResourceServices):
     members: MemberService
     keys: KeyService
     people: PeopleService
+    held_credentials: HeldCredentialService
+    memberships: MembershipService
     passwords: PasswordService
     user_sessions: UserSessionService
     audit: AuditService
@@ -203,14 +208,16 @@ def make_services(
     retry_scheduler = RetryScheduler(store=store, executions=executions, now=now)
     keys = KeyService(store=store, now=now, new_id=new_id, forget=sign_in.clear_cache, rate=rate)
     directory = Directory(store, sso_user)
+    hooks = HookService(store=store, bus=bus, executions=executions, now=now, new_id=new_id)
+    enrolment = EnrolmentService(store=store, now=now, new_id=new_id, runners=runners)
     return Services(
         **vars(stored),
         executions=executions,
-        hooks=HookService(store=store, bus=bus, executions=executions, now=now, new_id=new_id),
+        hooks=hooks,
         deferred=deferred,
         runners=runners,
         runner_schedules=schedules,
-        enrolment=EnrolmentService(store=store, now=now, new_id=new_id, runners=runners),
+        enrolment=enrolment,
         runner_polls=polls,
         command_runs=runs,
         retries=RetryService(
@@ -240,6 +247,21 @@ def make_services(
         people=PeopleService(
             directory=directory, sign_in=sign_in, keys=keys, now=now, new_id=new_id
         ),
+        held_credentials=HeldCredentialService(
+            store=store,
+            directory=directory,
+            revokers={
+                CredentialKind.KEY: lambda by, ref: keys.with_scope(by).revoke(ref),
+                CredentialKind.RUNNER: lambda by, ref: runners.with_scope(by).rotate(ref),
+                CredentialKind.TRIGGER_URL: lambda by, ref: hooks.with_scope(by).delete(ref),
+                CredentialKind.ENROLMENT_TOKEN: lambda by, ref: enrolment.with_scope(by).revoke(
+                    ref
+                ),
+            },
+            now=now,
+            new_id=new_id,
+        ),
+        memberships=MembershipService(directory=directory, now=now, new_id=new_id),
         passwords=PasswordService(directory=directory, sessions=sign_in, now=now, new_id=new_id),
         user_sessions=UserSessionService(
             directory=directory, now=now, new_id=new_id, forget=sign_in.clear_cache

@@ -72,13 +72,14 @@ async def test_a_limited_key_cannot_escape_its_limits_through_an_account(site):
         assert (await key.patch(PERSON, json={"role": "admin"})).status_code == 403, limit
 
 
-async def test_an_admin_who_lacks_one_right_of_a_person_cannot_touch_them(site):
+async def test_an_admin_cannot_touch_a_person_who_is_not_in_their_team(site):
     shop = await site.join("shop@example.com", "admin", "shop")
-    for namespaces, status in ((["*"], 404), (["billing"], 404), (["shop", "billing"], 403)):
+    for namespace in ("*", "billing"):
+        await site.invite(EMAIL, "viewer", namespace)
+        assert await try_everything(site, shop) == [404] * 3
+        assert len(await site.people(shop)) == 1
         await site.admin.delete(PERSON)
-        await site.invite(EMAIL, "viewer", *namespaces)
-        assert await try_everything(site, shop) == [status] * 3
-        assert len(await site.people(shop)) == (1 if status == 404 else 2)
+    await site.invite(EMAIL, "viewer", "shop", "billing")
     seen = (await shop.get(PERSON)).json()
     assert (seen["roles"], seen["manageable"]) == ({"shop": "viewer"}, False)
     both = await site.join("both@example.com", "admin", "shop", "billing")

@@ -95,6 +95,8 @@ NEEDS = {
     **{(method, "/api/v1/people"): "admin" for method in ("GET", "POST")},
     **{(method, "/api/v1/people/{ref}"): "admin" for method in ("GET", "PATCH", "DELETE")},
     ("POST", "/api/v1/people/{ref}/reset"): "admin",
+    ("POST", "/api/v1/people/{ref}/memberships"): "admin",
+    ("POST", "/api/v1/session/memberships"): None,
     ("POST", "/api/v1/session/password/change"): None,
     ("POST", "/api/v1/keys"): "admin",
     ("GET", "/api/v1/keys"): "admin",

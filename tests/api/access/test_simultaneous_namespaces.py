@@ -34,7 +34,7 @@ PINGS = [("post", "/ping/{check}/fail"), ("post", "/ping/{key}/{slug}?create=1")
 """A middleware handles these, so they are not among the routes."""
 
 NEVER_ACCEPTED = {
-    NEEDS_ACCOUNT: "the teams use keys",
+    **dict.fromkeys(NEEDS_ACCOUNT, "the example has neither the password nor a valid link"),
     f"{API}/session/oidc": "there is no identity provider",
     f"{API}/session/oidc/callback": "there is no identity provider",
     "/compat/scheduled-db/join": "the store is not replicated",

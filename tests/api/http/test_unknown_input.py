@@ -67,7 +67,7 @@ async def test_every_operation_rejects_unknown_input_or_warns(operations):
             warned = response.is_success and f'"{".".join(map(str, at[:2])) or UNKNOWN}' in warning
             if not (warned or is_rejected(response)):
                 faults.append(f"{label}: {at}: {response.status_code} {response.text[:200]}")
-        if not warned and path != NEEDS_ACCOUNT:
+        if not warned and path not in NEEDS_ACCOUNT:
             # Without the field, the request succeeds.
             response = await client.request(method, url, json=body, params=query)
             if not response.is_success or "tocsin-warning" in response.headers:

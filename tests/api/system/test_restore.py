@@ -16,8 +16,10 @@ RELEASE = "/api/v1/restore/release"
 STORED_AS = {
     "access_people.password_hash": CredentialKind.PERSON,
     "access_people.link_hash": CredentialKind.LINK,
+    "access_people.membership_links": CredentialKind.LINK,
     "api_keys.hash": CredentialKind.KEY,
     "api_keys.old_hash": CredentialKind.KEY,
+    "credential_holders.hash": None,
     "job_hooks.token_hash": CredentialKind.TRIGGER_URL,
     "runners.key_hash": CredentialKind.RUNNER,
     "sessions.hash": CredentialKind.SESSION,
@@ -35,7 +37,7 @@ def test_every_stored_hash_and_internal_document_has_been_given_a_kind():
         f"{table.name}.{column.name}"
         for table in metadata.tables.values()
         for column in table.columns
-        if re.search("hash|token|password", column.name)
+        if re.search("hash|token|password|_links", column.name)
     }
     assert columns | (set(DocumentKind) - set(CONFIGURATION_KINDS)) == STORED_AS.keys()
     assert set(STORED_AS.values()) - {None} == set(CredentialKind)

@@ -4,9 +4,11 @@ import asyncio
 import uuid
 from dataclasses import replace
 
+import msgspec
+
 from tests.support.build import HOUR, NOW
 from tocsin.domain.access.keys import Session
-from tocsin.domain.access.people import OWN_ISSUER, Link, Person
+from tocsin.domain.access.people import OWN_ISSUER, Link, MembershipLink, Person
 from tocsin.domain.access.permissions import Role
 from tocsin.domain.access.sso_users import Identity
 
@@ -21,8 +23,10 @@ def identity(issuer=OWN_ISSUER):
 
 def account():
     link = Link(hash="link", expires_at=NOW + HOUR, issuer_id="admin")
+    roles = {"a": Role.EDITOR, "b": Role.VIEWER}
+    offer = MembershipLink(hash="offer", expires_at=NOW, issuer_id=None, roles={"c": Role.ADMIN})
     return Person(
-        identity=identity(), role=Role.EDITOR, namespaces=("a", "b"), link=link, created_at=NOW
+        identity=identity(), roles=roles, link=link, membership_links=(offer,), created_at=NOW
     )
 
 
@@ -67,10 +71,25 @@ async def test_of_simultaneous_passwords_one_is_stored_and_ends_the_sessions(sto
     assert await store.find_session("before") is await store.find_account_by_link("link") is None
 
 
+async def test_a_new_password_ends_the_links_that_the_account_has_issued(store):
+    await store.add_account(lead := account(), audit=())
+    [other] = lead.membership_links
+    invited = replace(
+        lead,
+        identity=msgspec.structs.replace(identity(), name="new@example.com"),
+        link=replace(lead.link, issuer_id=lead.id),
+        membership_links=(replace(other, issuer_id=lead.id), other),
+    )
+    await store.add_account(invited, audit=())
+    await store.replace_account(replace(lead, password_hash=other.hash), audit=())
+    after = await store.get_person(invited.id)
+    assert (after.link, after.membership_links) == (None, (other,))
+
+
 async def test_a_deletion_needs_the_current_version_and_is_final(store):
     await store.add_account(person := account(), audit=())
     await open_session(store, person, "open")
-    await store.replace_account(replace(person, role=Role.ADMIN), audit=())
+    await store.replace_account(replace(person, roles={"a": Role.ADMIN}), audit=())
     assert not await store.delete_person(person, ["open"], audit=())
     assert await store.find_session("open")
     assert await store.delete_person(await store.get_person(person.id), ["open"], audit=())

@@ -7,7 +7,7 @@ import { OneTimeSecretDialog } from "../access/OneTimeSecretDialog";
 import { UserSessions } from "../access/UserSessions";
 import { api, unwrap } from "../api/client";
 import { messageOf } from "../api/problem";
-import type { PersonOut, PersonWithLinkOut } from "../api/schema";
+import type { PersonOut } from "../api/schema";
 import { features, useSession } from "../api/session";
 import { ErrorNote } from "../components/ErrorNote";
 import { Guarded } from "../components/Guarded";
@@ -17,8 +17,9 @@ import { RelTime } from "../components/Time";
 import { ALL_TAGS } from "../lib/permissions";
 import { useTitle } from "../lib/useTitle";
 import { useUrlState } from "../lib/useUrlState";
-import { AccountForm } from "../people/AccountForm";
+import { InviteForm, type NewLink } from "../people/InviteForm";
 import { RemovePerson } from "../people/RemovePerson";
+import { RolesForm } from "../people/RolesForm";
 
 const PASSWORDS_OFF = features.has("passwords") ? null : "Passwords are off on this server";
 const LOOPBACK = /^https?:\/\/(127\.|localhost[:/]|\[::1\])/;
@@ -36,13 +37,13 @@ export default function People() {
   const [params, change] = useUrlState();
   const [editing, setEditing] = useState<PersonOut>();
   const [removing, setRemoving] = useState<PersonOut>();
-  const [linked, setLinked] = useState<PersonWithLinkOut>();
+  const [linked, setLinked] = useState<NewLink>();
 
-  function onChanged(saved?: PersonOut | PersonWithLinkOut) {
+  function onChanged(link?: NewLink) {
     change({ new: null });
     setEditing(undefined);
     setRemoving(undefined);
-    if (saved && "link" in saved) setLinked(saved);
+    setLinked(link);
     for (const key of ["people", "user-sessions", "keys", "session"]) {
       void client.invalidateQueries({ queryKey: [key] });
     }
@@ -55,32 +56,40 @@ export default function People() {
       notifications.show({ color: "red", title: "Action failed", message: messageOf(error) }),
   });
 
-  const actionsFor = (person: PersonOut) => (
-    <Guarded reason={person.manageable ? null : "They have rights that you lack"}>
-      {(disabled) => (
-        <>
-          {person.sign_in === "password" && (
-            <>
-              <Button {...ROW_BUTTON} disabled={disabled} onClick={() => setEditing(person)}>
-                Change role
-              </Button>
-              <Button {...ROW_BUTTON} disabled={disabled} onClick={() => reset.mutate(person.id)}>
-                {person.status === "active" ? "Reset password" : "New link"}
-              </Button>
-            </>
+  function actionsFor(person: PersonOut) {
+    const isAccount = person.sign_in === "password";
+    const lacking = person.manageable ? null : "They have rights that you lack";
+    return (
+      <>
+        {isAccount && (
+          <>
+            <Button {...ROW_BUTTON} onClick={() => setEditing(person)}>
+              Change role
+            </Button>
+            <Guarded reason={lacking}>
+              {(disabled) => (
+                <Button {...ROW_BUTTON} disabled={disabled} onClick={() => reset.mutate(person.id)}>
+                  {person.status === "active" ? "Reset password" : "New link"}
+                </Button>
+              )}
+            </Guarded>
+          </>
+        )}
+        <Guarded reason={isAccount ? null : lacking}>
+          {(disabled) => (
+            <Button
+              {...ROW_BUTTON}
+              c={disabled ? undefined : "var(--bad)"}
+              disabled={disabled}
+              onClick={() => setRemoving(person)}
+            >
+              Remove
+            </Button>
           )}
-          <Button
-            {...ROW_BUTTON}
-            c={disabled ? undefined : "var(--bad)"}
-            disabled={disabled}
-            onClick={() => setRemoving(person)}
-          >
-            Remove
-          </Button>
-        </>
-      )}
-    </Guarded>
-  );
+        </Guarded>
+      </>
+    );
+  }
 
   return (
     <>
@@ -143,11 +152,11 @@ export default function People() {
         onClose={() => change({ new: null })}
         title="Invite a person"
       >
-        <AccountForm onSaved={onChanged} />
+        <InviteForm onSaved={onChanged} />
       </Modal>
       {editing && (
         <Modal opened onClose={() => setEditing(undefined)} title={editing.name}>
-          <AccountForm account={editing} onSaved={onChanged} />
+          <RolesForm account={editing} onSaved={onChanged} />
         </Modal>
       )}
       {removing && (
@@ -161,8 +170,11 @@ export default function People() {
         secret={linked?.link}
         onClose={() => setLinked(undefined)}
       >
-        Send this link privately: whoever opens it sets the password. It works once, expires{" "}
-        <RelTime at={linked?.link_expires_at ?? null} />, and will not be shown again.
+        {linked?.link.includes("#join=")
+          ? "They have an account already, and join when they open this link while signed in."
+          : "Send this link privately: whoever opens it sets the password."}{" "}
+        It works once, expires <RelTime at={linked?.link_expires_at ?? null} />, and will not be
+        shown again.
         {LOOPBACK.test(linked?.link ?? "") &&
           " It opens only on this machine; for other devices, start the server with --host and --public-url."}
       </OneTimeSecretDialog>

@@ -7,6 +7,7 @@ import { Logo } from "../components/Logo";
 import { hasDraft } from "../forms/drafts";
 import { BASE, SIGN_IN_PATH } from "../lib/base";
 import { useTitle } from "../lib/useTitle";
+import { JoinTeam } from "../signIn/JoinTeam";
 import { KeySignIn } from "../signIn/KeySignIn";
 import { PasswordSignIn, SetPassword } from "../signIn/passwordForms";
 import { SingleSignOn } from "../signIn/SingleSignOn";
@@ -15,14 +16,14 @@ export default function SignIn() {
   const client = useQueryClient();
   const navigate = useNavigate();
   // The token stays in the address until it is used, so that a mail app can pass it to a browser.
-  const token = /^#link=(.+)$/.exec(useLocation().hash)?.[1];
+  const [, kind, token] = /^#(link|join)=(.+)$/.exec(useLocation().hash) ?? [];
   const [key] = useState(() => /^#key=(.+)$/.exec(window.location.hash)?.[1]);
   const [withKey, setWithKey] = useState(
     () => !features.has("passwords") || !!key || localStorage.getItem(SIGN_IN_METHOD_KEY) === "key",
   );
   // The session is fetched once on page load, so a second update means that it has ended.
   const [ended] = useState(() => (client.getQueryState(["session"])?.dataUpdateCount ?? 0) > 1);
-  useTitle(token ? "Set your password" : "Sign in");
+  useTitle(kind === "link" ? "Set your password" : "Sign in");
 
   async function onSignedIn() {
     if (token) return window.location.replace(`${BASE}/`);
@@ -54,7 +55,9 @@ export default function SignIn() {
       )}
       <div className="panel" style={{ padding: 20 }}>
         {!token && features.has("sso") && <SingleSignOn />}
-        {token ? (
+        {token && kind === "join" ? (
+          <JoinTeam token={token} />
+        ) : token ? (
           <SetPassword token={token} onSignedIn={onSignedIn} />
         ) : withKey ? (
           <KeySignIn given={key && decodeURIComponent(key)} onSignedIn={onSignedIn} />

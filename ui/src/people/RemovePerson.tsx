@@ -1,15 +1,12 @@
-import { Button, Checkbox, Stack, Text } from "@mantine/core";
-import { notifications } from "@mantine/notifications";
+import { Button, Stack, Text } from "@mantine/core";
 import { useMutation, useQuery } from "@tanstack/react-query";
 import { useState } from "react";
 import { api, unwrap } from "../api/client";
-import type { KeyOut, PersonOut } from "../api/schema";
+import type { PersonOut } from "../api/schema";
 import { ErrorNote } from "../components/ErrorNote";
-import { count } from "../lib/text";
+import { HeldCredentials, notifyOfRemoval } from "./HeldCredentials";
 
-const namesOf = (keys: readonly KeyOut[]) => keys.map((key) => key.name).join(", ");
-
-/** Confirms a removal, and offers to revoke the keys that the person made. */
+/** Confirms a removal, and offers to revoke the credentials that the person holds. */
 export function RemovePerson({ person, onRemoved }: { person: PersonOut; onRemoved: () => void }) {
   const path = { ref: person.id };
   const [revoke, setRevoke] = useState(false);
@@ -20,34 +17,27 @@ export function RemovePerson({ person, onRemoved }: { person: PersonOut; onRemov
   });
   const remove = useMutation({
     mutationFn: () =>
-      unwrap(
-        api.DELETE("/api/v1/people/{ref}", { params: { path, query: { revoke_keys: revoke } } }),
-      ),
-    onSuccess: ({ keys }) => {
-      notifications.show({
-        title: `${person.name} removed`,
-        message: keys.length > 0 && `These keys stay valid: ${namesOf(keys)}.`,
-        autoClose: keys.length > 0 ? false : undefined,
-      });
+      unwrap(api.DELETE("/api/v1/people/{ref}", { params: { path, query: { revoke } } })),
+    onSuccess: ({ credentials }) => {
+      notifyOfRemoval(person.name, credentials);
       onRemoved();
     },
   });
-  const keys = details.data?.keys ?? [];
   const error = remove.error ?? details.error;
   return (
     <Stack gap={12}>
       <Text size="sm">
-        They are signed out on every device.{" "}
         {person.sign_in === "sso"
-          ? "Disable them at your identity provider first, or they can sign in again."
-          : "Their password and any links that they made stop working."}
+          ? "They are signed out. Disable them at your identity provider first, or they can sign in again."
+          : person.manageable
+            ? "They are signed out. Their password and any links that they made stop working."
+            : `They lose access to ${Object.keys(person.roles).join(", ")}. Their account stays, because they are also in another team.`}
       </Text>
-      {keys.length > 0 && (
-        <Checkbox
-          label={`Also revoke ${count(keys.length, "key")} that they made: ${namesOf(keys)}`}
-          description="They may have copies. Programs that use a revoked key stop working."
-          checked={revoke}
-          onChange={(event) => setRevoke(event.currentTarget.checked)}
+      {details.data && (
+        <HeldCredentials
+          credentials={details.data.credentials}
+          revoke={revoke}
+          onChange={setRevoke}
         />
       )}
       {error && <ErrorNote error={error} />}

@@ -1,29 +1,39 @@
-"""Admin routes under ``/api/v1/people`` that invite, list, change and remove people."""
+"""Routes that invite, list, change and remove people."""
 
+from collections.abc import Iterable
 from typing import Annotated, Literal, TypeAlias
 
 from fastapi import FastAPI, Path, Query, Request, Response
 from pydantic import Field
 from typing_extensions import TypedDict
 
+from tocsin.api.access.held_credentials import HeldCredentialsOut, review_json
 from tocsin.api.access.schemas import KeyOut, RoleOut, key_json
-from tocsin.api.auth.authenticator import scoped_to_caller
-from tocsin.api.auth.route_requirements import requires
+from tocsin.api.auth.authenticator import get_caller, scoped_to_caller
+from tocsin.api.auth.route_requirements import requires, requires_key
 from tocsin.api.context import ApiContext
 from tocsin.api.http.body import read_json
 from tocsin.api.http.openapi import request_docs, response_docs
 from tocsin.api.http.responses import items_json, json_response
 from tocsin.api.http.schemas import Instant, page_schema
 from tocsin.api.http.warnings import quote_names, warn
-from tocsin.domain.access.permissions import Action
+from tocsin.domain.access.permissions import ALL_NAMESPACES, DEFAULT_NAMESPACE, Action, rank
 from tocsin.domain.instant import Millis, format_instant, format_optional
 from tocsin.services.access.people import PersonView, link_url
-from tocsin.services.access.people_schemas import InvitationIn, RoleIn
+from tocsin.services.access.people_schemas import (
+    InvitationIn,
+    MembershipIn,
+    MembershipLinkIn,
+    RoleIn,
+)
 
 PREFIX = "/api/v1/people"
 
 PersonRef: TypeAlias = Annotated[
     str, Path(description="Id, email address or name of a person.", min_length=1, max_length=255)
+]
+Revoke: TypeAlias = Annotated[
+    bool, Query(description="Also revoke the credentials that they hold beyond their roles.")
 ]
 
 
@@ -41,6 +51,7 @@ class PersonOut(TypedDict):
     roles: Annotated[
         dict[str, RoleOut], Field(description="In the caller's namespaces; `*`: all others.")
     ]
+    role: Annotated[RoleOut | None, Field(description="The lowest of `roles`.")]
     manageable: Annotated[bool, Field(description="Whether the caller has all of their rights.")]
     invited_by: str | None
     created_at: Instant
@@ -58,14 +69,36 @@ class PersonWithKeysOut(PersonOut):
     """A person with the active keys that they created, directly or with such a key."""
 
     keys: list[KeyOut]
+    credentials: Annotated[HeldCredentialsOut, Field(description="If the caller removed them.")]
+
+
+class ChangedPersonOut(PersonOut):
+    """An account after a change of its memberships."""
+
+    credentials: Annotated[HeldCredentialsOut | None, Field(description="After a demotion.")]
+
+
+class MembershipOut(TypedDict):
+    """The roles that a link gives, by namespace."""
+
+    roles: dict[str, RoleOut]
+
+
+class MembershipLinkOut(MembershipOut):
+    """A link that starts a membership, which is shown only once."""
+
+    link: str
+    link_expires_at: Instant
 
 
 class RemovalOut(TypedDict):
     """The result of removing a person."""
 
+    deleted: Annotated[bool, Field(description="False if they are still in another namespace.")]
     ended: Annotated[int, Field(description="The number of sessions.")]
     revoked_keys: list[KeyOut]
     keys: Annotated[list[KeyOut], Field(description="Their keys that stay valid.")]
+    credentials: HeldCredentialsOut
 
 
 PersonPage = page_schema("PersonPage", PersonOut, "All people in the caller's namespaces.")
@@ -74,10 +107,21 @@ PersonPage = page_schema("PersonPage", PersonOut, "All people in the caller's na
 def add_routes(app: FastAPI, context: ApiContext) -> None:
     """Add the routes that manage people."""
     scoped, max_body = scoped_to_caller(context.services.people), context.body_limits.body
+    held = scoped_to_caller(context.services.held_credentials)
+    memberships = scoped_to_caller(context.services.memberships)
+
+    def base_of(request: Request) -> str:
+        return context.public_url or str(request.base_url).rstrip("/")
 
     def with_link(request: Request, view: PersonView, token: str) -> PersonWithLinkOut:
-        base = context.public_url or str(request.base_url).rstrip("/")
-        return {**_person_json(view, context.now()), "link": link_url(base, token)}
+        return {**_person_json(view, context.now()), "link": link_url(base_of(request), token)}
+
+    async def warn_of_empty(request: Request, namespaces: Iterable[str]) -> None:
+        """Warn of a mistyped namespace. Only an admin of all namespaces can name a new one."""
+        if get_caller(request).grant.all_namespaces:
+            known = {ALL_NAMESPACES, DEFAULT_NAMESPACE, *await context.namespaces()}
+            if empty := sorted(set(namespaces) - known):
+                warn(request, f"nothing is in {quote_names(empty)} yet; check the spelling")
 
     @app.post(
         PREFIX,
@@ -91,6 +135,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     @requires(Action.ADMIN, all_tags=True)
     async def invite_person(request: Request) -> Response:
         view, token = await scoped(request).invite(await read_json(request, max_body))
+        await warn_of_empty(request, view.roles)
         headers = {"Location": f"{PREFIX}/{view.person.id}"}
         return json_response(with_link(request, view, token), 201, headers)
 
@@ -111,25 +156,67 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     )
     @requires(Action.ADMIN, all_tags=True)
     async def get_person(ref: PersonRef, request: Request) -> Response:
-        (view, keys), now = await scoped(request).get(ref), context.now()
+        (view, keys, departure), now = await scoped(request).get(ref), context.now()
         return json_response(
-            {**_person_json(view, now), "keys": [key_json(key, now) for key in keys]}
+            {
+                **_person_json(view, now),
+                "keys": [key_json(key, now) for key in keys],
+                "credentials": review_json(await held(request).review(departure)),
+            }
         )
 
     @app.patch(
         f"{PREFIX}/{{ref}}",
         summary="Change an account's role",
-        description="Applies to the account's next request, on every node. Keys are unchanged.",
-        responses=response_docs(200, PersonOut, "The account", 404, 409, 507),
+        description="Applies to the account's next request, on every node.",
+        responses=response_docs(200, ChangedPersonOut, "The account", 404, 409, 507),
         openapi_extra=request_docs(RoleIn, {"role": "editor"}),
     )
     @requires(Action.ADMIN, all_tags=True)
-    async def set_person_role(ref: PersonRef, request: Request) -> Response:
-        view, keys = await scoped(request).set_role(ref, await read_json(request, max_body))
-        if keys:
-            names = quote_names([key.name for key in keys])
-            warn(request, f"keys that they made exceed the new role until you revoke them: {names}")
-        return json_response(_person_json(view, context.now()))
+    async def set_person_role(
+        ref: PersonRef,
+        request: Request,
+        revoke: Revoke = False,
+        dry_run: Annotated[bool, Query(description="Only show what it would do.")] = False,
+    ) -> Response:
+        data, credentials = await read_json(request, max_body), None
+        view, demotion = await scoped(request).set_role(ref, data, dry_run=dry_run)
+        if demotion and dry_run:
+            credentials = review_json(await held(request).review(demotion))
+        elif demotion:
+            credentials = review_json(await held(request).settle(demotion, revoke=revoke))
+            if names := quote_names([found["name"] for found in credentials["held"]]):
+                warn(request, f"their credentials exceed the new role until revoked: {names}")
+        if not dry_run:
+            await warn_of_empty(request, view.roles)
+        return json_response({**_person_json(view, context.now()), "credentials": credentials})
+
+    @app.post(
+        f"{PREFIX}/{{ref}}/memberships",
+        summary="Offer an existing account a membership",
+        description="Returns a link that works once and within 7 days, and replaces earlier ones "
+        "for these namespaces. Nothing changes until the account's owner opens it while signed in.",
+        responses=response_docs(200, MembershipLinkOut, "The link", 404, 409, 507),
+        openapi_extra=request_docs(MembershipIn, {"role": "viewer"}),
+    )
+    @requires(Action.ADMIN, all_tags=True)
+    async def offer_membership(ref: PersonRef, request: Request) -> Response:
+        link, token = await memberships(request).offer(ref, await read_json(request, max_body))
+        await warn_of_empty(request, link.roles)
+        url, expiry = link_url(base_of(request), token, "join"), format_instant(link.expires_at)
+        return json_response({"roles": link.roles, "link": url, "link_expires_at": expiry})
+
+    @app.post(
+        "/api/v1/session/memberships",
+        summary="Accept a membership",
+        description="Needs a session of the account for which the link was made.",
+        responses=response_docs(200, MembershipOut, "The new roles", 404, 409, 507),
+        openapi_extra=request_docs(MembershipLinkIn, {"token": "0123456789abcdefghijklmnopqrstuv"}),
+    )
+    @requires_key()
+    async def accept_membership(request: Request) -> Response:
+        roles = await memberships(request).accept(await read_json(request, max_body))
+        return json_response({"roles": roles})
 
     @app.post(
         f"{PREFIX}/{{ref}}/reset",
@@ -144,8 +231,9 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     @app.delete(
         f"{PREFIX}/{{ref}}",
         summary="Remove a person",
-        description="Ends their sessions. Disable a user of single sign-on at the provider first, "
-        "or they can sign in again.",
+        description="Ends their memberships in the caller's namespaces. Without others, it deletes "
+        "the person and ends their sessions. Disable a user of single sign-on at the provider "
+        "first, or they can sign in again.",
         responses=response_docs(200, RemovalOut, "What has ended, and what has not", 404, 409, 507),
     )
     @requires(Action.ADMIN, all_tags=True)
@@ -153,14 +241,20 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         ref: PersonRef,
         request: Request,
         revoke_keys: Annotated[
-            bool, Query(description="Also revoke their keys, except the last admin key.")
+            bool,
+            Query(description="Revoke only the keys that they made, except the last admin key."),
         ] = False,
+        revoke: Revoke = False,
     ) -> Response:
         removal, now = await scoped(request).remove(ref, revoke_keys=revoke_keys), context.now()
+        review = await held(request).settle(removal.departure, revoke=revoke)
+        revoked = {credential.id for credential, _ in review.revoked}
         rendered: RemovalOut = {
+            "deleted": not removal.departure.roles,
             "ended": removal.sessions,
             "revoked_keys": [key_json(key, now) for key in removal.revoked],
-            "keys": [key_json(key, now) for key in removal.kept],
+            "keys": [key_json(key, now) for key in removal.kept if key.id not in revoked],
+            "credentials": review_json(review),
         }
         return json_response(rendered)
 
@@ -174,6 +268,7 @@ def _person_json(view: PersonView, now: Millis) -> PersonOut:
         "sign_in": "password" if person.is_account else "sso",
         "status": person.status(now),
         "roles": {namespace: role.value for namespace, role in view.roles.items()},
+        "role": min(view.roles.values(), key=rank).value if view.roles else None,
         "manageable": view.manageable,
         "invited_by": person.invited_by,
         "created_at": format_instant(person.created_at),

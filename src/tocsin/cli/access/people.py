@@ -1,11 +1,14 @@
 """The ``tocsin people`` commands, which invite, list, change and remove people."""
 
 import sys
+from contextlib import suppress
+from functools import partial
 from typing import Annotated, Any, TypeAlias
 
 import typer
 
 from tocsin.cli.access.direct import write_directly
+from tocsin.cli.access.held_credentials import Revoke, ask_to_revoke, print_credentials
 from tocsin.cli.common.groups import create_command_group
 from tocsin.cli.common.parameters import (
     DEFAULT_SERVER,
@@ -25,6 +28,7 @@ from tocsin.cli.display.output import (
 from tocsin.cli.jobs.definition import without_none
 from tocsin.cli.remote.api import call_api, connect, resource_path
 from tocsin.cli.remote.completion import complete_namespaces
+from tocsin.cli.remote.errors import ApiError, requiring_version
 from tocsin.domain.access.permissions import Role
 
 app = create_command_group("Invite, list and remove the people who sign in.")
@@ -63,6 +67,21 @@ def invite(
     _print_link(call_api(server, "POST", "/people", body=body), as_json=as_json)
 
 
+@app.command()
+def add(
+    email: Email,
+    role: RoleOption,
+    namespace: Namespaces = None,
+    server: Server = DEFAULT_SERVER,
+    as_json: AsJson = False,
+) -> None:
+    """Print a link with which an account of another team joins yours."""
+    body = without_none({"role": role, "namespaces": namespace or None})
+    with requiring_version(server, "0.6.0", "memberships"):
+        offer = call_api(server, "POST", resource_path("people", email, "memberships"), body=body)
+    _print_link({"name": email, **offer}, as_json=as_json)
+
+
 @app.command("list")
 def list_people(server: Server = DEFAULT_SERVER, as_json: AsJson = False) -> None:
     """List accounts, and the people from single sign-on."""
@@ -90,18 +109,32 @@ def list_people(server: Server = DEFAULT_SERVER, as_json: AsJson = False) -> Non
 @app.command()
 def update(
     email: Email,
+    *,
     role: RoleOption,
     namespace: Namespaces = None,
+    revoke: Revoke = None,
     server: Server = DEFAULT_SERVER,
     as_json: AsJson = False,
 ) -> None:
-    """Change an account's role, at once. --namespace replaces its namespaces."""
-    body = without_none({"role": role, "namespaces": namespace or None})
-    person = call_api(server, "PATCH", resource_path("people", email), body=body)
+    """Change an account's role in the namespaces in which you are an admin.
+
+    --role viewer@data changes only that membership, and --role none@data ends it.
+    --namespace replaces the list of namespaces.
+    """
+    name, at, where = role.partition("@")
+    change = {"roles": {where: None if name == "none" else name}} if at else {"role": role}
+    body = without_none({**change, "namespaces": namespace or None})
+    send = partial(call_api, server, "PATCH", resource_path("people", email), body=body)
+    if revoke is None and sys.stdin.isatty():
+        # An older server refuses the preview. Any other error recurs in the change itself.
+        with suppress(ApiError):
+            revoke = ask_to_revoke(send(params={"dry_run": True}).get("credentials"))
+    person = send(params={"revoke": True} if revoke else {})
     if as_json:
         print_json(person)
     else:
         print_note(f"{person['name']} is now {_format_roles(person)}")
+        print_credentials(person.get("credentials"))
 
 
 @app.command()
@@ -125,33 +158,38 @@ def recover(email: Email, database: ServerDatabase = None) -> None:
 @app.command()
 def remove(
     person: Annotated[str, typer.Argument(metavar="PERSON", help="Email address, name or id.")],
+    revoke: Revoke = None,
     revoke_keys: Annotated[
         bool | None,
         typer.Option(
             "--revoke-keys/--keep-keys",
-            help="What happens to the keys that they made. Default: ask in a terminal, else keep.",
+            help="The same, but only for the keys that they made.",
         ),
     ] = None,
     server: Server = DEFAULT_SERVER,
     as_json: AsJson = False,
 ) -> None:
-    """Remove a person, and end their sessions."""
+    """Remove a person from the namespaces in which you are an admin."""
     with connect(server) as client:
         found = client.call("GET", resource_path("people", person))
-        if revoke_keys is None and found["keys"] and sys.stdin.isatty():
-            names = ", ".join(key["name"] for key in found["keys"])
-            revoke_keys = typer.confirm(f"Also revoke the keys that they made ({names})?", err=True)
-        path = resource_path("people", found["id"])
-        result = client.call("DELETE", path, params={"revoke_keys": bool(revoke_keys)})
+        if revoke is None and revoke_keys is None:
+            revoke = ask_to_revoke(found.get("credentials"))
+        params = {"revoke_keys": bool(revoke_keys)} | ({"revoke": True} if revoke else {})
+        result = client.call("DELETE", resource_path("people", found["id"]), params=params)
     if as_json:
         print_json(result)
         return
     count = result["ended"]
-    print_note(f"removed {found['name']}, and ended {count} session{'s' * (count != 1)}")
+    if result.get("deleted", True):
+        print_note(f"removed {found['name']}, and ended {count} session{'s' * (count != 1)}")
+    else:
+        print_note(f"removed {found['name']} from {', '.join(found['roles'])}")
+        print_note("their account stays, because they are also in another team")
     for key in result["revoked_keys"]:
         print_note(f"revoked their key {key['name']}")
     for key in result["keys"]:
         print_note(f"their key {key['name']} stays valid: tocsin keys revoke {key['prefix']}")
+    print_credentials(result.get("credentials"))
     if found["sign_in"] == "sso":
         print_note("they can sign in again unless you disable them at the provider")
 

@@ -37,6 +37,13 @@ class AuditSubject(Value, frozen=True, kw_only=True):
     name: str = ""
 
 
+class Disclosure(Value, frozen=True, kw_only=True):
+    """The record of who was shown the value of a credential; see ``holders.py``."""
+
+    hash: str
+    shown_to: tuple[str, ...]
+
+
 class AuditEntry(Value, frozen=True, kw_only=True):
     """An immutable audit log entry."""
 
@@ -54,6 +61,8 @@ class AuditEntry(Value, frozen=True, kw_only=True):
     before: Json = None
     """The previous value, if any, with secrets masked."""
     after: Json = None
+    disclosure: Disclosure | None = None
+    """Stored in the same transaction, but apart from the log, whose entries expire."""
 
     @property
     def note(self) -> str | None:

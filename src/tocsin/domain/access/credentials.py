@@ -17,7 +17,7 @@ class CredentialKind(StrEnum):
     TRIGGER_URL = "trigger_url"
     SESSION = "session"
     LINK = "link"
-    """An invitation, or a link that resets a password."""
+    """An invitation, or a link that resets a password or starts a membership."""
 
 
 ENDED_BY_RESTORE = frozenset({CredentialKind.SESSION, CredentialKind.LINK})
@@ -31,3 +31,7 @@ class Credential(NamedTuple):
     namespace: str
     """Where it applies. A person can have several, separated by commas."""
     name: str
+    id: str = ""
+    """What its service knows it by."""
+    hashes: tuple[str, ...] = ()
+    """Those of its values that work. A key has two during a rotation's overlap."""

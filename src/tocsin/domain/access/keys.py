@@ -106,6 +106,11 @@ class ApiKey:
         """Whether the key has full access, never expires and is not revoked."""
         return self.grant == UNLIMITED and self.expires_at is None and self.revoked_at is None
 
+    def valid_hashes(self, now: Millis) -> tuple[str, ...]:
+        """Return the hashes of the secrets that work now."""
+        hashes = self.hash, self.old_hash
+        return tuple(hashed for hashed in hashes if hashed and self.accepts(hashed, now))
+
     def accepts(self, hashed: str, now: Millis) -> bool:
         """Whether a secret's hash is valid for this key now."""
         if self.status(now) is not KeyStatus.ACTIVE:

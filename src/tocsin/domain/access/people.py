@@ -4,12 +4,12 @@ The two kinds are never joined, even if their addresses are equal.
 """
 
 import uuid
-from collections.abc import Iterable, Mapping, Sequence
-from dataclasses import dataclass, field
+from collections.abc import Collection, Iterable, Mapping, Sequence
+from dataclasses import dataclass, field, replace
 from typing import Literal, Self
 
 from tocsin.domain.access.keys import ApiKey, secret_hash
-from tocsin.domain.access.permissions import Action, Grant, Role
+from tocsin.domain.access.permissions import Action, Grant, Role, without_covered
 from tocsin.domain.access.sso_users import Identity, User
 from tocsin.domain.instant import Millis
 
@@ -19,7 +19,7 @@ OWN_ISSUER = ""
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class Link:
-    """An invitation or a reset: whoever has its token can set the password, once."""
+    """A link to an account, which works once."""
 
     hash: str
     expires_at: Millis
@@ -28,17 +28,30 @@ class Link:
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
+class MembershipLink(Link):
+    """An offer of roles, which only the account's owner can accept, while signed in.
+
+    Addresses are not verified, so an admin cannot know who owns an account of another team. The
+    link proves that it is the person to whom they sent it.
+    """
+
+    roles: Mapping[str, Role]
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
 class Person:
-    """Somebody who can sign in. Only an account has a role, namespaces, a password or a link."""
+    """Somebody who can sign in. Only an account has roles, a password or links."""
 
     identity: Identity
     created_at: Millis
     invited_by: str | None = None
     signed_in_at: Millis | None = None
-    role: Role | None = None
-    namespaces: tuple[str, ...] = ()
+    roles: Mapping[str, Role] = field(default_factory=dict)
+    """The memberships: the role in each namespace."""
     password_hash: str | None = field(default=None, repr=False)
     link: Link | None = None
+    """An invitation or a reset: whoever has its token can set the password."""
+    membership_links: tuple[MembershipLink, ...] = ()
     version: int = 1
 
     @classmethod
@@ -64,13 +77,33 @@ class Person:
     @property
     def user(self) -> User:
         """The caller of an account's requests."""
-        roles = dict.fromkeys(self.namespaces, self.role) if self.role else {}
-        return User(subject=self.id, name=self.name, roles=roles, person_id=self.id)
+        return User(subject=self.id, name=self.name, roles=self.roles, person_id=self.id)
 
     @property
     def session_stamp(self) -> str:
         """What an account's sessions store, so that they end when the password changes."""
         return secret_hash(self.password_hash or "")
+
+    @property
+    def has_mixed_roles(self) -> bool:
+        """Whether the roles differ between namespaces."""
+        return len(set(self.roles.values())) > 1
+
+    def without_offers_in(self, namespaces: Collection[str]) -> Self:
+        """Return the account without the membership links for any of these namespaces."""
+        kept = (link for link in self.membership_links if link.roles.keys().isdisjoint(namespaces))
+        return replace(self, membership_links=tuple(kept))
+
+    def with_roles(self, changes: Mapping[str, Role | None]) -> Self:
+        """Return the account with some memberships changed, or ended by ``None``."""
+        roles = {name: role for name, role in {**self.roles, **changes}.items() if role}
+        return replace(
+            # An earlier offer must not undo a removal or a demotion.
+            self.without_offers_in(changes),
+            roles=without_covered(roles),
+            # An issuer's rights are checked when the link is used. Without one, they cannot be.
+            link=self.link if self.link and self.link.issuer_id else None,
+        )
 
     def status(self, now: Millis) -> Literal["active", "invited", "expired"]:
         """Return whether the person can sign in, or else the state of their invitation."""
@@ -109,6 +142,11 @@ def may_manage(rights: Grant | User, roles: Mapping[str, Role]) -> bool:
         and grant_in(rights, namespace).covers(Grant(role=role, namespace=namespace))
         for namespace, role in roles.items()
     )
+
+
+def list_changed(before: Mapping[str, Role], after: Mapping[str, Role]) -> set[str]:
+    """Return the namespaces in which a membership begins, ends or gets another role."""
+    return {namespace for namespace, _ in before.items() ^ after.items()}
 
 
 def keys_made_by(identities: Iterable[Identity], keys: Sequence[ApiKey]) -> list[ApiKey]:

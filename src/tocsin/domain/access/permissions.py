@@ -4,7 +4,7 @@
 """
 
 import re
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 from enum import StrEnum
 
@@ -114,6 +114,21 @@ class Grant:
 
 UNLIMITED = Grant(role=Role.ADMIN, namespace=ALL_NAMESPACES)
 """Full access, which the first API key has, as does every request if authentication is off."""
+
+
+def rank(role: Role) -> int:
+    """Return a number by which roles sort, the lowest first."""
+    return list(Role).index(role)
+
+
+def without_covered(roles: Mapping[str, Role]) -> dict[str, Role]:
+    """Return roles sorted by namespace, without those that the role in all namespaces covers."""
+    floor = rank(roles[ALL_NAMESPACES]) if ALL_NAMESPACES in roles else -1
+    return {
+        namespace: role
+        for namespace, role in sorted(roles.items())
+        if namespace == ALL_NAMESPACES or rank(role) > floor
+    }
 
 
 def is_namespace(text: str) -> bool:

@@ -9,7 +9,13 @@ from fnmatch import fnmatchcase
 from string import ascii_lowercase, ascii_uppercase
 from typing import Any, TypeAlias
 
-from tocsin.domain.access.permissions import ALL_NAMESPACES, Role, is_namespace
+from tocsin.domain.access.permissions import (
+    ALL_NAMESPACES,
+    Role,
+    is_namespace,
+    rank,
+    without_covered,
+)
 
 Claims: TypeAlias = Mapping[str, Any]
 
@@ -21,7 +27,6 @@ _SINGLE_VALUED = ("iss", "sub", "email")
 _GOOGLE = "https://accounts.google.com"
 _ASCII_LOWER = str.maketrans(ascii_uppercase, ascii_lowercase)
 """``str.lower`` would also turn the Kelvin sign in somebody else's address into a k."""
-_rank = list(Role).index
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -161,10 +166,5 @@ def admits_every_user(rule: RoleRule) -> bool:
 def roles_for(rules: Iterable[RoleRule], conditions: Collection[str]) -> dict[str, Role]:
     """Return a user's highest role per namespace, omitting any that their global role covers."""
     matching = (rule for rule in rules if rule.condition in conditions)
-    roles = {rule.namespace: rule.role for rule in sorted(matching, key=lambda r: _rank(r.role))}
-    floor = _rank(roles[ALL_NAMESPACES]) if ALL_NAMESPACES in roles else -1
-    return {
-        namespace: role
-        for namespace, role in sorted(roles.items())
-        if namespace == ALL_NAMESPACES or _rank(role) > floor
-    }
+    ascending = sorted(matching, key=lambda rule: rank(rule.role))
+    return without_covered({rule.namespace: rule.role for rule in ascending})

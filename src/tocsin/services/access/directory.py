@@ -5,7 +5,14 @@ from dataclasses import dataclass, field
 from typing import Protocol, TypeAlias
 
 from tocsin.domain.access.keys import KeyStatus, Session
-from tocsin.domain.access.people import OWN_ISSUER, Person, may_manage, person_id
+from tocsin.domain.access.people import (
+    OWN_ISSUER,
+    Link,
+    MembershipLink,
+    Person,
+    may_manage,
+    person_id,
+)
 from tocsin.domain.access.permissions import Grant, Role
 from tocsin.domain.access.sso_users import Identity, User
 from tocsin.domain.instant import Millis
@@ -63,21 +70,31 @@ class Directory:
         return DirectoryEntry(person=person, roles=user.roles if user else {})
 
     async def find_valid_links(self, people: Sequence[Person], now: Millis) -> set[str]:
-        """Return the ids of those whose link works.
+        """Return the ids of those whose password link works."""
+        links = {person.id: (person.link, person.roles) for person in people if person.link}
+        return await self._find_valid(links, now)
+
+    async def is_valid(self, link: MembershipLink, now: Millis) -> bool:
+        """Whether a membership link works."""
+        return bool(await self._find_valid({link.hash: (link, link.roles)}, now))
+
+    async def _find_valid(
+        self, links: Mapping[str, tuple[Link, Mapping[str, Role]]], now: Millis
+    ) -> set[str]:
+        """Given links with the roles to which they lead, return the keys of those that work.
 
         The issuer has seen the link, so it works only while they could issue it again.
         """
         pending = [
-            (person, person.link.issuer_id)
-            for person in people
-            if person.link and person.link.expires_at > now
+            (key, link.issuer_id, roles)
+            for key, (link, roles) in links.items()
+            if link.expires_at > now
         ]
-        rights = await self._load_rights({issuer for _, issuer in pending if issuer}, now)
+        rights = await self._load_rights({issuer for _, issuer, _ in pending if issuer}, now)
         return {
-            person.id
-            for person, issuer in pending
-            if issuer is None
-            or (issuer in rights and may_manage(rights[issuer], person.user.roles))
+            key
+            for key, issuer, roles in pending
+            if issuer is None or (issuer in rights and may_manage(rights[issuer], roles))
         }
 
     async def _load_rights(self, ids: set[str], now: Millis) -> dict[str, Grant | User]:

@@ -109,7 +109,8 @@ class KeyService(AuditedService[_Store]):
             )
         if count.invalid > MAX_ENDED:
             await self._store.delete_invalid_keys(now, keep=MAX_ENDED)
-        await self._store.add_key(key, audit=[self._audit_entry("key.create", key)])
+        entry = self._scope.disclosing(key.hash, self._audit_entry("key.create", key))
+        await self._store.add_key(key, audit=[entry])
         return KeyWithSecret(key=key, secret=secret)
 
     async def list(self) -> Sequence[ApiKey]:
@@ -151,7 +152,7 @@ class KeyService(AuditedService[_Store]):
                 old_hash=old.hash if overlap else None,
                 old_until=now + overlap if overlap else None,
             )
-            entry = self._audit_entry("key.rotate", key, before=old)
+            entry = self._scope.disclosing(key.hash, self._audit_entry("key.rotate", key, old))
             if await self._store.replace_key(key, if_hash=old.hash, audit=[entry]):
                 self._forget()
                 return KeyWithSecret(key=key, secret=secret)

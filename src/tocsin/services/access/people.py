@@ -4,38 +4,37 @@ import re
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
+from typing import Literal
 
-import msgspec
-
-from tocsin.domain.access.audit import AuditEntry, AuditSubject
-from tocsin.domain.access.keys import ApiKey, KeyStatus, secret_hash
+from tocsin.domain.access.holders import Departure
+from tocsin.domain.access.keys import ApiKey, KeyStatus
 from tocsin.domain.access.people import (
     OWN_ISSUER,
-    Link,
     Person,
     administers,
-    grant_in,
     keys_made_by,
     may_manage,
     normalize_email,
 )
 from tocsin.domain.access.permissions import ALL_NAMESPACES, Grant, Role
-from tocsin.domain.access.sso_users import Identity, User
+from tocsin.domain.access.sso_users import Identity
 from tocsin.domain.errors import CapacityExceeded, Conflict, Forbidden, InvalidInput, NotFound
 from tocsin.domain.instant import DAY, Millis
+from tocsin.services.access.account_changes import (
+    INVITATION_LIFETIME,
+    AccountChanges,
+    contention_error,
+)
 from tocsin.services.access.authentication import SignInService
-from tocsin.services.access.directory import Directory, DirectoryEntry, DirectoryStore
+from tocsin.services.access.directory import Directory, DirectoryEntry
 from tocsin.services.access.keys import KeyService
 from tocsin.services.access.people_schemas import InvitationIn, RoleIn
-from tocsin.services.access.random_secrets import new_token
-from tocsin.services.common.scope import AuditedService, CallerScope
 from tocsin.services.common.upgrade_guard import require_format
 from tocsin.services.common.validation import validate_input
 
 MAX_ACCOUNTS = 2_000
 """The list of people is not paginated."""
 
-INVITATION_LIFETIME: Millis = 7 * DAY
 RESET_LIFETIME: Millis = DAY
 
 # Only ASCII, because the address names its owner in the audit log, where no other may look alike.
@@ -57,12 +56,13 @@ class PersonView:
 class Removal:
     """The result of removing a person."""
 
+    departure: Departure
     sessions: int
     revoked: Sequence[ApiKey]
     kept: Sequence[ApiKey]
 
 
-class PeopleService(AuditedService[DirectoryStore]):
+class PeopleService(AccountChanges):
     """Manages people. Those outside the caller's namespaces raise ``NotFound``."""
 
     def __init__(
@@ -74,8 +74,7 @@ class PeopleService(AuditedService[DirectoryStore]):
         now: Callable[[], Millis],
         new_id: Callable[[], str],
     ) -> None:
-        super().__init__(store=directory.store, now=now, new_id=new_id)
-        self._directory = directory
+        super().__init__(directory=directory, now=now, new_id=new_id)
         self._sign_in = sign_in
         self._keys = keys
 
@@ -83,11 +82,12 @@ class PeopleService(AuditedService[DirectoryStore]):
         """List the people in the caller's namespaces, by name."""
         return await self._views(await self._list_visible())
 
-    async def get(self, ref: str) -> tuple[PersonView, Sequence[ApiKey]]:
-        """Return a person, and the active keys that they made."""
+    async def get(self, ref: str) -> tuple[PersonView, Sequence[ApiKey], Departure]:
+        """Return a person, the active keys that they made, and what their removal would be."""
         entry = _only(await self._find(ref), ref)
         [view] = await self._views([entry])
-        return view, await self._list_keys(entry)
+        rest = entry.person.with_roles(dict.fromkeys(view.roles))
+        return view, await self._list_keys(entry), _departure(entry, rest.roles)
 
     async def invite(self, data: object) -> tuple[PersonView, str]:
         """Create an account without a password; return it and the token of its link."""
@@ -106,55 +106,79 @@ class PeopleService(AuditedService[DirectoryStore]):
                 email=email,
                 conditions=frozenset(),
             ),
-            role=Role(fields["role"]),
-            namespaces=_normalize(fields.get("namespaces", [self._scope.namespace])),
+            roles=self._read_roles(fields),
             link=link,
             created_at=self._now(),
             invited_by=self._scope.actor.name,
         )
-        self._require_may_grant(account)
+        self._require_may_grant(account.roles)
         await require_format(self._store, "person", fields)
         await self._require_room_for(email)
-        audit = self._audit("person.invite", account, {}, account.user.roles)
+        audit = self._audit("person.invite", account, {}, account.roles)
         if not await self._store.add_account(account, audit=audit):
-            message = f"{email} already has an account; change its role, or reset it for a new link"
-            raise Conflict(message, code="person_exists")
-        [view] = await self._views([self._directory.entry_of(account)])
-        return view, token
+            raise Conflict(
+                f"{email} already has an account; add it to your namespace with `tocsin people "
+                "add`, or reset it for a new link",
+                code="person_exists",
+            )
+        return await self._view(account), token
 
-    async def set_role(self, ref: str, data: object) -> tuple[PersonView, Sequence[ApiKey]]:
-        """Change an account's role or namespaces; return it, and its keys that now exceed it."""
+    async def set_role(
+        self, ref: str, data: object, *, dry_run: bool = False
+    ) -> tuple[PersonView, Departure | None]:
+        """Change an account's memberships; return it, and the demotion if it loses a right."""
         fields = validate_input(RoleIn, data)
         old = await self._find_account(ref, "their roles follow the rules in TOCSIN_OIDC_ROLES")
-        account = replace(
-            old,
-            role=Role(fields["role"]),
-            namespaces=_normalize(fields.get("namespaces", old.namespaces)),
-            # An issuer's rights are checked when the link is used. Without one, they cannot be.
-            link=old.link if old.link and old.link.issuer_id else None,
-        )
-        exceeding = [
-            key
-            for key in await self._list_keys(self._directory.entry_of(account))
-            if not account.user.grant_for(key.grant.namespace).covers(key.grant)
-        ]
-        return await self._replace("person.update", old, account), exceeding
+        own = self._own(old.roles)
+        changes = _read_changes(fields, own)
+        self._require_manageable(old, own)
+        self._require_may_grant({name: role or Role.VIEWER for name, role in changes.items()})
+        account = old.with_roles(changes)
+        if not account.roles:
+            raise InvalidInput.of("roles", "would end every membership; remove the person instead")
+        # An admin of all the person's teams could also reset the account, and so needs no proof.
+        if account.roles.keys() - old.roles.keys() and not may_manage(self._rights, old.roles):
+            raise Forbidden(
+                f"{old.name} is also in another team, so a further membership needs a link from "
+                "`tocsin people add`"
+            )
+        await self._require_another_admin(old, account.roles)
+        if not dry_run:
+            audit = self._audit("person.update", old, own, self._own(account.roles))
+            await self._save(account, audit)
+        departure = _departure(self._directory.entry_of(old), account.roles)
+        former = (Grant(role=role, namespace=name) for name, role in own.items())
+        return await self._view(account), None if all(map(departure.keeps, former)) else departure
 
     async def reset(self, ref: str) -> tuple[PersonView, str]:
         """Replace an account's link; return the account and the token."""
         old = await self._find_account(ref, "they get no password")
+        self._require_manageable(old, old.roles)
         self._sign_in.require_passwords()
+        self._require_may_grant(old.roles)
         link, token = self._new_link(RESET_LIFETIME if old.password_hash else INVITATION_LIFETIME)
-        return await self._replace("person.reset", old, replace(old, link=link)), token
+        account = replace(old, link=link)
+        await self._save(account, self._audit("person.reset", old, old.roles, old.roles))
+        return await self._view(account), token
 
     async def remove(self, ref: str, *, revoke_keys: bool) -> Removal:
-        """Delete a person and end their sessions. Keys that the caller cannot revoke are kept."""
+        """End a person's memberships in the caller's namespaces, and delete them if none is left.
+
+        Keys that the caller cannot revoke are kept.
+        """
         entry = _only(await self._find(ref), ref)
-        self._require_manageable(entry)
-        audit = self._audit("person.remove", entry.person, entry.roles, {})
-        hashes = [session.hash for session in entry.sessions]
-        if not await self._store.delete_person(entry.person, hashes, audit=audit):
-            raise _contention_error(entry.person)
+        person = entry.person
+        ended = self._own(entry.roles) if person.is_account else entry.roles
+        self._require_manageable(person, ended)
+        offered = (name for link in person.membership_links for name in self._own(link.roles))
+        rest = person.with_roles(dict.fromkeys([*ended, *offered]))
+        await self._require_another_admin(person, rest.roles)
+        audit = self._audit("person.remove", person, ended, {})
+        hashes = [] if rest.roles else [session.hash for session in entry.sessions]
+        if rest.roles:
+            await self._save(rest, audit)
+        elif not await self._store.delete_person(person, hashes, audit=audit):
+            raise contention_error(person)
         self._sign_in.clear_cache()
         revoked, kept = [], {key.id: key for key in await self._list_keys(entry)}
         for key in [*kept.values()] if revoke_keys else ():
@@ -162,14 +186,12 @@ class PeopleService(AuditedService[DirectoryStore]):
             with suppress(Forbidden, Conflict):
                 await keys.revoke(key.id)
                 revoked.append(await keys.get(kept.pop(key.id).id))
-        return Removal(sessions=len(hashes), revoked=revoked, kept=[*kept.values()])
-
-    @property
-    def _rights(self) -> Grant | User:
-        return self._scope.user or self._scope.grant
-
-    def _scope_in(self, namespace: str) -> CallerScope:
-        return msgspec.structs.replace(self._scope, grant=grant_in(self._rights, namespace))
+        return Removal(
+            departure=_departure(entry, rest.roles),
+            sessions=len(hashes),
+            revoked=revoked,
+            kept=[*kept.values()],
+        )
 
     async def _views(self, entries: Sequence[DirectoryEntry]) -> Sequence[PersonView]:
         people = [entry.person for entry in entries]
@@ -177,11 +199,7 @@ class PeopleService(AuditedService[DirectoryStore]):
         return [
             PersonView(
                 person=person if person.id in linked else replace(person, link=None),
-                roles={
-                    name: role
-                    for name, role in entry.roles.items()
-                    if administers(self._rights, name)
-                },
+                roles=self._own(entry.roles),
                 manageable=may_manage(self._rights, entry.roles),
             )
             for person, entry in zip(people, entries, strict=True)
@@ -207,7 +225,6 @@ class PeopleService(AuditedService[DirectoryStore]):
     async def _find_account(self, ref: str, otherwise: str) -> Person:
         for entry in await self._find(ref):
             if entry.person.is_account:
-                self._require_manageable(entry)
                 return entry.person
         raise Conflict(f"{ref!r} uses single sign-on, so {otherwise}", code="single_sign_on")
 
@@ -219,23 +236,10 @@ class PeopleService(AuditedService[DirectoryStore]):
             and administers(self._rights, key.grant.namespace)
         ]
 
-    def _require_manageable(self, entry: DirectoryEntry) -> None:
-        if not may_manage(self._rights, entry.roles):
+    def _require_manageable(self, person: Person, roles: Mapping[str, Role]) -> None:
+        if not may_manage(self._rights, roles):
             raise Forbidden(
-                f"{entry.person.name} has rights that you lack; ask an admin who has them all"
-            )
-
-    def _require_may_grant(self, account: Person) -> None:
-        if not may_manage(self._rights, account.user.roles):
-            raise Forbidden(
-                "you cannot grant more than you have: this needs an admin of each namespace, "
-                "with all actions of the role and no limit to tags"
-            )
-        key = self._scope.key
-        if key is not None and (key.expires_at is not None or key.rate_limit not in {None, "off"}):
-            raise Forbidden(
-                "an account would escape your key's expiry or rate limit; sign in as an admin, or "
-                "use a key without either"
+                f"{person.name} has rights that you lack; ask an admin who has them all"
             )
 
     async def _require_room_for(self, email: str) -> None:
@@ -249,45 +253,49 @@ class PeopleService(AuditedService[DirectoryStore]):
             message = f"there are {MAX_ACCOUNTS:,} accounts, which is the limit; remove some"
             raise CapacityExceeded(message, limit="accounts")
 
-    def _new_link(self, lifetime: Millis) -> tuple[Link, str]:
-        token, key, user = new_token(), self._scope.key, self._scope.user
-        issuer_id = key.id if key else user.person_id if user else None
-        link = Link(hash=secret_hash(token), expires_at=self._now() + lifetime, issuer_id=issuer_id)
-        return link, token
+    async def _require_another_admin(self, old: Person, roles: Mapping[str, Role]) -> None:
+        """Keep the last admin of a namespace from giving up their own role."""
+        if self._scope.user is None or self._scope.user.person_id != old.id:
+            return
+        now = self._now()
+        remaining = [roles] + [
+            entry.roles
+            for entry in await self._directory.list(now)
+            if entry.person.id != old.id and entry.person.status(now) == "active"
+        ]
+        covered = {name for held in remaining for name, role in held.items() if role is Role.ADMIN}
+        for name, role in old.roles.items():
+            if role is Role.ADMIN and covered.isdisjoint({name, ALL_NAMESPACES}):
+                where = "all namespaces" if name == ALL_NAMESPACES else name
+                message = f"you are the last admin of {where}; make somebody else an admin first"
+                raise Conflict(message, code="last_admin")
 
-    async def _replace(self, action: str, old: Person, account: Person) -> PersonView:
-        self._require_may_grant(account)
-        audit = self._audit(action, account, old.user.roles, account.user.roles)
-        if not await self._store.replace_account(account, audit=audit):
-            raise _contention_error(account)
+    async def _view(self, account: Person) -> PersonView:
         [view] = await self._views([self._directory.entry_of(account)])
         return view
 
-    def _audit(
-        self, action: str, person: Person, before: Mapping[str, Role], after: Mapping[str, Role]
-    ) -> Sequence[AuditEntry]:
-        """Build an entry for each namespace in which the person had or gets a role."""
-        return [
-            self._scope_in(name).audit_entry(
-                action,
-                AuditSubject(type="person", id=person.id, name=person.name),
-                at=self._now(),
-                entry_id=self._new_id(),
-                before={"role": before[name].value} if name in before else None,
-                after={"role": after[name].value} if name in after else None,
-                namespace=name,
-            )
-            for name in sorted({*before, *after} or {ALL_NAMESPACES})
-        ]
+    def _own(self, roles: Mapping[str, Role]) -> dict[str, Role]:
+        """Return the memberships in the caller's namespaces."""
+        return {name: role for name, role in roles.items() if administers(self._rights, name)}
 
 
-def link_url(base: str, token: str) -> str:
+def link_url(base: str, token: str, kind: Literal["link", "join"] = "link") -> str:
     """Return a link's URL. Browsers do not send the fragment, so no proxy logs the token."""
-    return f"{base}/sign-in#link={token}"
+    return f"{base}/sign-in#{kind}={token}"
 
 
-def _normalize(namespaces: Sequence[str]) -> tuple[str, ...]:
-    return (ALL_NAMESPACES,) if ALL_NAMESPACES in namespaces else tuple(sorted(set(namespaces)))
+def _departure(entry: DirectoryEntry, remaining: Mapping[str, Role]) -> Departure:
+    return Departure(person=entry.person, identities=entry.identities, roles=remaining)
+
+
+def _read_changes(fields: RoleIn, own: Mapping[str, Role]) -> Mapping[str, Role | None]:
+    if "roles" in fields:
+        if len(fields) > 1:
+            raise InvalidInput.of("roles", "cannot be combined with role or namespaces", "conflict")
+        return {name: Role(role) if role else None for name, role in fields["roles"].items()}
+    if "role" not in fields:
+        raise InvalidInput.of("role", "is required, unless you give roles", "required")
+    return dict.fromkeys(own) | dict.fromkeys(fields.get("namespaces", own), Role(fields["role"]))
 
 
 def _only(found: Sequence[DirectoryEntry], ref: str) -> DirectoryEntry:
@@ -300,7 +308,3 @@ def _only(found: Sequence[DirectoryEntry], ref: str) -> DirectoryEntry:
             f"several people are known as {ref!r}; name one by id: {choices}", code="ambiguous"
         )
     return found[0]
-
-
-def _contention_error(person: Person) -> Conflict:
-    return Conflict(f"{person.name} is being edited concurrently; try again", code="contended")

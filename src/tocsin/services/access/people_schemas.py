@@ -14,28 +14,53 @@ MAX_PASSWORD: Final = 256
 _Email: TypeAlias = Annotated[str, Field(min_length=1, max_length=254)]
 _Password: TypeAlias = Annotated[str, Field(min_length=1, max_length=MAX_PASSWORD)]
 _NewPassword: TypeAlias = Annotated[str, Field(min_length=MIN_PASSWORD, max_length=MAX_PASSWORD)]
+_Namespace: TypeAlias = Annotated[str, Field(pattern=NAMESPACE_PATTERN)]
+_Namespaces: TypeAlias = Annotated[list[_Namespace], Field(min_length=1, max_length=50)]
 
 
 @with_config(STRICT)
-class RoleIn(TypedDict):
-    """An account's role, and where it applies."""
+class RoleIn(TypedDict, total=False):
+    """A change of memberships: either `role` or `roles`. Those of other admins' teams stay."""
 
     role: RoleName
-    namespaces: NotRequired[
-        Annotated[
-            list[Annotated[str, Field(pattern=NAMESPACE_PATTERN)]],
-            Field(
-                min_length=1,
-                max_length=50,
-                description="`*`: all. By default, an account keeps its namespaces, and a new one "
-                "gets that of the request.",
-            ),
-        ]
+    namespaces: Annotated[
+        _Namespaces,
+        Field(
+            description="Where `role` applies from now on; `*`: all. By default, the account's "
+            "namespaces in which the caller is an admin."
+        ),
+    ]
+    roles: Annotated[
+        dict[_Namespace, RoleName | None],
+        Field(
+            min_length=1,
+            max_length=50,
+            description="Changes only these namespaces. Null ends a membership.",
+        ),
     ]
 
 
 @with_config(STRICT)
-class InvitationIn(RoleIn):
+class MembershipIn(TypedDict):
+    """A role, and where it applies."""
+
+    role: RoleName
+    namespaces: NotRequired[
+        Annotated[_Namespaces, Field(description="`*`: all. By default, that of the request.")]
+    ]
+
+
+@with_config(STRICT)
+class MembershipLinkIn(TypedDict):
+    """A link that starts a membership."""
+
+    token: Annotated[
+        str, Field(min_length=1, max_length=MAX_SECRET, description="What follows `#join=`.")
+    ]
+
+
+@with_config(STRICT)
+class InvitationIn(MembershipIn):
     """Somebody to invite."""
 
     email: _Email

@@ -5,7 +5,8 @@ from typing import Generic, Self, TypeVar
 
 from msgspec.structs import replace
 
-from tocsin.domain.access.audit import SYSTEM, Actor, AuditEntry, AuditSubject
+from tocsin.domain.access.audit import SYSTEM, Actor, AuditEntry, AuditSubject, Disclosure
+from tocsin.domain.access.holders import as_holder
 from tocsin.domain.access.keys import ApiKey
 from tocsin.domain.access.permissions import DEFAULT_NAMESPACE, UNLIMITED, Action, Grant, Role
 from tocsin.domain.access.sso_users import User
@@ -32,6 +33,8 @@ class CallerScope(Value, frozen=True, kw_only=True):
     key: ApiKey | None = None
     """The caller's key; ``None`` for a user, and without authentication."""
     user: User | None = None
+    token_hash: str | None = None
+    """That of the enrolment token with which a host calls."""
     note: str | None = None
     """Why the caller acts; it is added to the audit entries of their actions."""
 
@@ -76,6 +79,15 @@ class CallerScope(Value, frozen=True, kw_only=True):
             return self
         grant = Grant(role=Role.ADMIN, namespace=self.grant.namespace, tags=self.grant.tags)
         return replace(self, grant=grant)
+
+    def disclosing(self, hashed: str, entry: AuditEntry) -> AuditEntry:
+        """Have an entry record that the caller is shown the secret with this hash."""
+        shown_to: tuple[str, ...] = (self.token_hash,) if self.token_hash else ()
+        if self.user is not None:
+            shown_to = (as_holder(self.user.subject),)
+        elif self.key is not None:
+            shown_to = self.key.valid_hashes(entry.at)
+        return replace(entry, disclosure=Disclosure(hash=hashed, shown_to=shown_to))
 
     def audit_entry(
         self,

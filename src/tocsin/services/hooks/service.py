@@ -89,6 +89,7 @@ class HookService(AuditedService[_Store]):
         indirect = await IndirectChanges.of(self).review_trigger_source(entry.action, job)
         token = new_token()
         hook = Hook(job_id=job.id, token_hash=hash_text(token), created_at=now)
+        entry = self._scope.disclosing(hook.token_hash, entry)
         await self._store.put_hook(hook, audit=[entry, *indirect])
         return hook, token
 

@@ -74,6 +74,6 @@ def release_json(preview: ReleasePreview) -> ReleaseOut:
         ],
         "credentials": [
             {"kind": kind, "namespace": namespace, "name": name}
-            for kind, namespace, name in preview.credentials
+            for kind, namespace, name, *_ in preview.credentials
         ],
     }

@@ -118,6 +118,7 @@ class EnrolmentService(AuditedService[_Store]):
         )
         after = {**granted, "expires_at": format_instant(now + lifetime)}
         entry = self._new_audit_entry(f"{_KIND}.create", _subject(document.name), None, after)
+        entry = self._scope.disclosing(secret_hash(secret), entry)
         await self._store.put_document(document, if_version=None, audit=[entry])
         return _read_token(document), secret
 
@@ -162,7 +163,9 @@ class EnrolmentService(AuditedService[_Store]):
             )
             raise InvalidInput.of("name", message, "name_taken")
         actor = Actor(type=_KIND.value, id=token.id, name="enrolment token")
-        scope = CallerScope(namespace=token.namespace, actor=actor, address=address)
+        scope = CallerScope(
+            namespace=token.namespace, actor=actor, address=address, token_hash=token.hash
+        )
         fields = {"labels": list(token.labels), "allow_schedules": token.allow_schedules}
         return (await self._runners.with_scope(scope).add({"name": name, **fields}, key=key)).runner
 

@@ -123,6 +123,7 @@ class RunnerService(AuditedService[_Store]):
             raise CapacityExceeded(message, limit="runners")
         await self._require_exclusive_names(runner)
         entry = self._audit_entry("runner.create", runner.name, after=runner)
+        entry = self._scope.disclosing(runner.key_hash, entry)
         if not await self._store.add_runner(runner, audit=[entry]):
             message = f"the runner {runner.name!r} already exists; rotate its key to get a new one"
             raise InvalidInput.of("name", message, "name_taken")
@@ -171,6 +172,7 @@ class RunnerService(AuditedService[_Store]):
         """Replace a runner's key immediately. Runs in progress can be reported with the new key."""
         before = await self.get(name)
         key, entry = new_runner_key(), self._audit_entry("runner.rotate", name)
+        entry = self._scope.disclosing(secret_hash(key), entry)
         after = await self._store.change_runner(
             before.namespace, name, key_hash=secret_hash(key), audit=[entry]
         )

@@ -1,6 +1,6 @@
 """The store contract for people."""
 
-from collections.abc import Collection, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from typing import Protocol
 
 from tocsin.domain.access.audit import AuditEntry
@@ -41,4 +41,10 @@ class PeopleStore(Protocol):
         """Delete a person and the sessions with these hashes.
 
         Returns ``False``, and changes nothing, for an account that no longer has this version.
+        """
+
+    async def load_holders(self, hashes: Collection[str]) -> Mapping[str, Collection[str]]:
+        """Return who was shown each value with these hashes, and in turn those values' holders.
+
+        The records are the ``disclosure`` of audit entries. A hash without a record is left out.
         """

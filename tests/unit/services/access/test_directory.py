@@ -36,8 +36,7 @@ async def test_a_link_works_while_its_own_key_is_an_active_admin(store, fields, 
             Person(
                 identity=identity(key.name, OWN_ISSUER),
                 created_at=NOW,
-                role=Role.VIEWER,
-                namespaces=("billing", "shop"),
+                roles=dict.fromkeys(("billing", "shop"), Role.VIEWER),
                 link=link,
             )
         )

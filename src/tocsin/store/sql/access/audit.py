@@ -20,11 +20,13 @@ from tocsin.store.sql.access.tables import (
     PAUSING_BY_ID,
     PAUSING_POOL,
     audit,
+    credential_holders,
 )
 from tocsin.store.sql.common.ids import min_id_at_time, sorted_chunks
 from tocsin.store.sql.common.rows import sanitize_text
 from tocsin.store.sql.common.scans import build_page, find_scan_end
 from tocsin.store.sql.common.transaction import Transaction
+from tocsin.store.sql.common.upsert import insert_if_new
 
 
 def write_audit(tx: Transaction, entries: Sequence[AuditEntry], namespaces: Iterable[str]) -> None:
@@ -47,6 +49,11 @@ def write_audits(
         audit_row(entry) for entries, _ in requests for entry in set_excess_aside(tx, entries)
     ]:
         tx.statements.insert_audit(tx.conn, rows)
+    for shown in (
+        entry.disclosure for entries, _ in requests for entry in entries if entry.disclosure
+    ):
+        for holder in shown.shown_to:
+            insert_if_new(tx.conn, credential_holders, {"hash": shown.hash, "shown_to": holder})
 
 
 def delete_oldest_entries(conn: Connection, before: Millis, limit: int) -> int:

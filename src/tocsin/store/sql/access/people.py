@@ -1,18 +1,20 @@
 """SQL storage for people."""
 
-from collections.abc import Collection, Sequence
+from collections.abc import Collection, Mapping, Sequence
+from dataclasses import replace
 from typing import Any
 
+import msgspec
 from sqlalchemy import ColumnElement, Connection, Row, delete, select, update
 from typing_extensions import override
 
 from tocsin.domain.access.audit import AuditEntry
-from tocsin.domain.access.people import Link, Person
-from tocsin.domain.access.permissions import Role
+from tocsin.domain.access.people import Link, MembershipLink, Person, list_changed
+from tocsin.domain.access.permissions import Role, rank
 from tocsin.domain.access.sso_users import Identity
 from tocsin.store.port.people import PeopleStore
 from tocsin.store.sql.access.audit import write_audit
-from tocsin.store.sql.access.tables import people, sessions
+from tocsin.store.sql.access.tables import credential_holders, people, sessions
 from tocsin.store.sql.common.base import StoreBase, read_transaction, write_transaction
 from tocsin.store.sql.common.ids import is_id, sorted_chunks
 from tocsin.store.sql.common.rows import dump_json, load_json, sanitize_text
@@ -48,7 +50,7 @@ class SqlPeople(StoreBase, PeopleStore):
     def add_account(self, tx: Transaction, account: Person, *, audit: Sequence[AuditEntry]) -> bool:
         if not insert_if_new(tx.conn, people, _to_row(account)):
             return False
-        _write_audit(tx, audit, account)
+        _write_audit(tx, audit, account.roles)
         return True
 
     @override
@@ -56,13 +58,20 @@ class SqlPeople(StoreBase, PeopleStore):
     def replace_account(
         self, tx: Transaction, account: Person, *, audit: Sequence[AuditEntry]
     ) -> bool:
-        row = _to_row(account) | {"version": account.version + 1}
-        del row["signed_in_at"]
-        if not put_if_version(tx.conn, people, row, account.version):
+        old = _find(tx.conn, people.c.id == account.id)
+        if old is None or not _replace(tx.conn, account):
             return False
+        has_new_password = account.password_hash != old.password_hash
+        if has_new_password:
+            end_links_of(tx.conn, account.id)
         outdated = sessions.c.key_hash != account.session_stamp
         tx.conn.execute(delete(sessions).where(sessions.c.key_id == account.id, outdated))
-        _write_audit(tx, audit, account)
+        affected = list_changed(old.roles, account.roles)
+        for link in account.membership_links:
+            affected.update(() if link in old.membership_links else link.roles)
+        if has_new_password or account.link not in {None, old.link}:
+            affected.update(account.roles)
+        _write_audit(tx, audit, affected)
         return True
 
     @override
@@ -87,13 +96,46 @@ class SqlPeople(StoreBase, PeopleStore):
             return False
         for chunk in sorted_chunks(hashes):
             tx.conn.execute(delete(sessions).where(sessions.c.hash.in_(chunk)))
-        _write_audit(tx, audit, person)
+        _write_audit(tx, audit, person.roles)
         return True
 
+    @override
+    @read_transaction
+    def load_holders(
+        self, conn: Connection, hashes: Collection[str]
+    ) -> Mapping[str, Collection[str]]:
+        found: dict[str, set[str]] = {}
+        while hashes:
+            further = set()
+            for chunk in sorted_chunks(hashes):
+                query = select(credential_holders).where(credential_holders.c.hash.in_(chunk))
+                for hashed, holder in conn.execute(query):
+                    found.setdefault(hashed, set()).add(holder)
+                    further.add(holder)
+            hashes = [holder for holder in further if holder not in found]
+        return found
 
-def _write_audit(tx: Transaction, audit: Sequence[AuditEntry], person: Person) -> None:
-    """Write the entries; raises ``WrongNamespace`` if a namespace of the account has none."""
-    write_audit(tx, audit, set(person.namespaces) - {entry.namespace for entry in audit})
+
+def end_links_of(conn: Connection, issuer_id: str) -> None:
+    """Delete the links that a key or person has issued, because its old secret may be known."""
+    may_have_one = (people.c.link_issuer_id == issuer_id) | people.c.membership_links.is_not(None)
+    locked = select(people).where(may_have_one).order_by(people.c.id).with_for_update()
+    for old in map(_from_row, conn.execute(locked).all()):
+        offers = tuple(link for link in old.membership_links if link.issuer_id != issuer_id)
+        link = None if old.link and old.link.issuer_id == issuer_id else old.link
+        if (account := replace(old, link=link, membership_links=offers)) != old:
+            _replace(conn, account)
+
+
+def _replace(conn: Connection, account: Person) -> bool:
+    row = _to_row(account) | {"version": account.version + 1}
+    del row["signed_in_at"]
+    return put_if_version(conn, people, row, account.version)
+
+
+def _write_audit(tx: Transaction, audit: Sequence[AuditEntry], affected: Collection[str]) -> None:
+    """Write the entries; raises ``WrongNamespace`` if an affected namespace has none."""
+    write_audit(tx, audit, set(affected) - {entry.namespace for entry in audit})
 
 
 def _find(conn: Connection, condition: ColumnElement[bool]) -> Person | None:
@@ -102,13 +144,15 @@ def _find(conn: Connection, condition: ColumnElement[bool]) -> Person | None:
 
 
 def _to_row(person: Person) -> dict[str, Any]:
-    link = person.link
+    link, offers = person.link, person.membership_links
     return {
         "id": person.id,
         "identity": person.identity.encode(),
         "account_email": person.name if person.is_account else None,
-        "role": person.role and person.role.value,
-        "namespaces": dump_json(list(person.namespaces)),
+        "role": min(person.roles.values(), key=rank).value if person.roles else None,
+        "namespaces": dump_json(list(person.roles)),
+        "mixed_roles": dump_json(dict(person.roles)) if person.has_mixed_roles else None,
+        "membership_links": msgspec.json.encode(offers).decode() if offers else None,
         "password_hash": person.password_hash,
         "link_hash": link and link.hash,
         "link_expires_at": link and link.expires_at,
@@ -124,10 +168,13 @@ def _from_row(row: Row[Any]) -> Person:
     link = row.link_hash and Link(
         hash=row.link_hash, expires_at=row.link_expires_at, issuer_id=row.link_issuer_id
     )
+    mixed = load_json(row.mixed_roles or "{}")
     return Person(
         identity=Identity.decode(row.identity),
-        role=row.role and Role(row.role),
-        namespaces=tuple(load_json(row.namespaces)),
+        roles={name: Role(mixed.get(name, row.role)) for name in load_json(row.namespaces)},
+        membership_links=msgspec.json.decode(
+            row.membership_links or "[]", type=tuple[MembershipLink, ...]
+        ),
         password_hash=row.password_hash,
         link=link,
         invited_by=row.invited_by,

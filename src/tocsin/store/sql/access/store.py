@@ -32,8 +32,9 @@ from tocsin.store.sql.access.audit import (
     write_audit,
 )
 from tocsin.store.sql.access.misplaced_jobs import find_misplaced_jobs
+from tocsin.store.sql.access.people import end_links_of
 from tocsin.store.sql.access.rows import key_from_row, key_row
-from tocsin.store.sql.access.tables import ROTATED, api_keys, people, sessions
+from tocsin.store.sql.access.tables import ROTATED, api_keys, sessions
 from tocsin.store.sql.common.base import StoreBase, read_method, read_transaction, write_transaction
 from tocsin.store.sql.common.ids import is_id
 from tocsin.store.sql.common.transaction import Transaction
@@ -143,9 +144,7 @@ class SqlAccess(StoreBase, AccessStore):
         if not tx.conn.execute(unchanged.values(row)).rowcount:
             return False
         if key.hash != if_hash:
-            issued = update(people).filter_by(link_issuer_id=key.id)
-            no_link = dict.fromkeys(("link_hash", "link_expires_at", "link_issuer_id"))
-            tx.conn.execute(issued.values(**no_link, version=people.c.version + 1))
+            end_links_of(tx.conn, key.id)
         write_audit(tx, audit, [key.grant.namespace])
         return True
 

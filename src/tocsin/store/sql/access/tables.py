@@ -57,10 +57,23 @@ people = Table(
     Column("created_at", BigInteger, nullable=False),
     Column("signed_in_at", BigInteger),
     Column("version", BigInteger, nullable=False),
+    # Null while `role` applies in all `namespaces`, so that a node of format 6 can change those.
+    # Otherwise `role` is the lowest one.
+    Column("mixed_roles", Text),
+    Column("membership_links", Text),
     sqlite_with_rowid=False,
 )
 Index("access_people_email", people.c.account_email, unique=True)
 Index("access_people_link", people.c.link_hash)
+
+# A row outlives its credential, with which others may have been made.
+credential_holders = Table(
+    "credential_holders",
+    metadata,
+    Column("hash", Name, primary_key=True),
+    Column("shown_to", Name, primary_key=True),
+    sqlite_with_rowid=False,
+)
 
 sign_in_attempts = Table(
     "sign_in_attempts",

@@ -23,9 +23,7 @@ async def add_account(store, name, **fields):
         email=email,
         conditions=frozenset(),
     )
-    person = Person(
-        identity=identity, role=Role.EDITOR, namespaces=("default",), created_at=NOW, **fields
-    )
+    person = Person(identity=identity, roles={"default": Role.EDITOR}, created_at=NOW, **fields)
     await store.add_account(person, audit=())
     return person
 
@@ -43,10 +41,10 @@ async def test_a_sign_in_and_an_edit_do_not_undo_each_other(store):
     ann, bob = await add_account(store, "ann"), await add_account(store, "bob")
 
     await store.record_sign_in(replace(ann, signed_in_at=NOW))
-    await store.replace_account(replace(ann, role=Role.VIEWER), audit=())
+    await store.replace_account(replace(ann, roles={"default": Role.VIEWER}), audit=())
     assert (await store.get_person(ann.id)).signed_in_at == NOW
     await store.record_sign_in(replace(ann, signed_in_at=NOW + 1))
-    assert (await store.get_person(ann.id)).role is Role.VIEWER
+    assert (await store.get_person(ann.id)).roles == {"default": Role.VIEWER}
     assert await store.get_person(bob.id) == bob
 
 

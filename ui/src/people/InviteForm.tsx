@@ -4,36 +4,32 @@ import { useState } from "react";
 import { ROLE_HELP } from "../access/roles";
 import { api, unwrap } from "../api/client";
 import { ApiError } from "../api/problem";
-import type { PersonOut, PersonWithLinkOut } from "../api/schema";
+import type { PersonWithLinkOut } from "../api/schema";
 import { useSession } from "../api/session";
 import { ErrorNote } from "../components/ErrorNote";
 import { errorsAt } from "../lib/fields";
 import type { Role } from "../lib/permissions";
 
-/** Invites somebody, or changes the role of `account`. */
-export function AccountForm({
-  account,
-  onSaved,
-}: {
-  account?: PersonOut;
-  onSaved: (saved: PersonOut | PersonWithLinkOut) => void;
-}) {
+export type NewLink = Pick<PersonWithLinkOut, "name" | "link" | "link_expires_at">;
+
+/** Invites somebody. If they have an account already, the link adds a membership to it. */
+export function InviteForm({ onSaved }: { onSaved: (link: NewLink) => void }) {
   const session = useSession();
   const [email, setEmail] = useState("");
-  const [role, setRole] = useState<Role>(Object.values(account?.roles ?? {})[0] ?? "operator");
-  const [namespaces, setNamespaces] = useState(
-    account ? Object.keys(account.roles) : [session.namespace],
-  );
+  const [role, setRole] = useState<Role>("operator");
+  const [namespaces, setNamespaces] = useState([session.namespace]);
   const save = useMutation({
-    mutationFn: (): Promise<PersonOut> =>
-      account
-        ? unwrap(
-            api.PATCH("/api/v1/people/{ref}", {
-              params: { path: { ref: account.id } },
-              body: { role, namespaces },
-            }),
-          )
-        : unwrap(api.POST("/api/v1/people", { body: { email, role, namespaces } })),
+    mutationFn: async (): Promise<NewLink> => {
+      const body = { role, namespaces };
+      try {
+        return await unwrap(api.POST("/api/v1/people", { body: { email, ...body } }));
+      } catch (error) {
+        if (!(error instanceof ApiError && error.code === "person_exists")) throw error;
+        const params = { path: { ref: email } };
+        const offer = await unwrap(api.POST("/api/v1/people/{ref}/memberships", { params, body }));
+        return { name: email, ...offer };
+      }
+    },
     onSuccess: onSaved,
   });
   const errors = save.error instanceof ApiError ? save.error.fields : [];
@@ -46,19 +42,17 @@ export function AccountForm({
       }}
     >
       <Stack gap={12}>
-        {!account && (
-          <TextInput
-            label="Email"
-            description="Tocsin sends no email. You get a link to pass on."
-            type="email"
-            autoComplete="off"
-            required
-            data-autofocus
-            value={email}
-            error={emailError}
-            onChange={(event) => setEmail(event.currentTarget.value)}
-          />
-        )}
+        <TextInput
+          label="Email"
+          description="Tocsin sends no email. You get a link to pass on."
+          type="email"
+          autoComplete="off"
+          required
+          data-autofocus
+          value={email}
+          error={emailError}
+          onChange={(event) => setEmail(event.currentTarget.value)}
+        />
         <NativeSelect
           label="Role"
           description={ROLE_HELP[role]}
@@ -77,7 +71,7 @@ export function AccountForm({
         />
         {save.error && !emailError && !namespaceError && <ErrorNote error={save.error} />}
         <Button type="submit" size="sm" loading={save.isPending}>
-          {account ? "Save" : "Create link"}
+          Create link
         </Button>
       </Stack>
     </form>

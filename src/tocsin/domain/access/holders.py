@@ -1,0 +1,86 @@
+"""Who may have a copy of a credential, and whether their roles still justify that.
+
+Each new value is recorded with the caller who was shown it. That is a user, or the hash of the key
+or enrolment token that made the request, whose holders then hold the new value too. So if somebody
+creates a key, and with it a token that enrols a runner, they hold all three. A value without a
+record, such as the first key, has an unknown holder, and so has everything that was made with it.
+"""
+
+from collections.abc import Collection, Iterable, Mapping
+from dataclasses import dataclass
+from typing import assert_never
+
+from tocsin.domain.access.credentials import Credential, CredentialKind
+from tocsin.domain.access.keys import ApiKey
+from tocsin.domain.access.people import Person
+from tocsin.domain.access.permissions import ALL_NAMESPACES, Action, Grant, Role
+from tocsin.domain.access.sso_users import Identity
+from tocsin.domain.instant import format_instant
+
+_USER = "user:"
+
+KINDS_TO_CONSIDER = ("ping URLs", "the signing key", "secrets", "accounts that they invited")
+"""What somebody may also know or control, although nothing records that."""
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class Departure:
+    """A removal or a demotion."""
+
+    person: Person
+    identities: Collection[Identity]
+    roles: Mapping[str, Role]
+    """The roles that remain."""
+
+    def keeps(self, grant: Grant) -> bool:
+        """Whether the person still has these rights by themselves."""
+        role = self.roles.get(grant.namespace, self.roles.get(ALL_NAMESPACES))
+        return role is not None and Grant(role=role, namespace=grant.namespace).covers(grant)
+
+
+def as_holder(subject: str) -> str:
+    """Return how a record names a user."""
+    return _USER + subject
+
+
+def is_known(holder: str) -> bool:
+    """Whether a holder is a user, and not the hash of a value without a record."""
+    return holder.startswith(_USER)
+
+
+def trace_holders(hashes: Iterable[str], shown_to: Mapping[str, Collection[str]]) -> set[str]:
+    """Follow the records of some values back to users, and to values that have no record."""
+    unvisited, seen = set(hashes), set[str]()
+    while unvisited:
+        seen.add(holder := unvisited.pop())
+        unvisited.update(set(shown_to.get(holder, ())) - seen)
+    return {holder for holder in seen if holder not in shown_to}
+
+
+def find_rights(credential: Credential, key: ApiKey | None) -> Grant:
+    """Return the rights without which nobody should hold a credential."""
+    if key is not None:
+        return key.grant
+    action = Action.TRIGGER if credential.kind is CredentialKind.TRIGGER_URL else Action.ADMIN
+    return Grant(role=Role.ADMIN, namespace=credential.namespace, actions=frozenset({action}))
+
+
+def describe_revocation(credential: Credential, key: ApiKey | None) -> str:
+    """Say what stops working if a credential is revoked."""
+    match credential.kind:
+        case CredentialKind.KEY:
+            if key is None or key.last_used_at is None:
+                return "nothing fails, because no program has used it"
+            return (
+                f"programs that use it fail; last used on {format_instant(key.last_used_at)[:10]}"
+            )
+        case CredentialKind.RUNNER:
+            return "it runs no command until you rotate its key, and install the new one"
+        case CredentialKind.ENROLMENT_TOKEN:
+            return "no further host can enrol with it"
+        case CredentialKind.TRIGGER_URL:
+            return "its senders are refused until you give them a new URL"
+        case CredentialKind.LINK | CredentialKind.PERSON | CredentialKind.SESSION:
+            return "that person needs a new link"
+        case _:
+            assert_never(credential.kind)

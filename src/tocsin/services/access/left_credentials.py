@@ -1,0 +1,37 @@
+"""Notices for the admins of namespaces in which a leaver still holds credentials."""
+
+from collections.abc import Sequence
+from typing import NamedTuple
+
+import msgspec
+
+from tocsin.domain.instant import HOUR, Millis
+from tocsin.store.port import MaintenanceStore
+
+WARNING_LASTS: Millis = 23 * HOUR
+"""It ends before a closed incident would be opened again."""
+
+_KEY = "left_credentials"
+
+
+class Notice(NamedTuple):
+    """What somebody holds in a namespace that their remover could not see."""
+
+    namespace: str
+    person: str
+    credentials: list[str]
+    at: Millis
+
+
+async def add_notices(store: MaintenanceStore, notices: Sequence[Notice], now: Millis) -> None:
+    """Store notices in place of those that have expired."""
+    while notices:
+        stored = await store.get_metadata(_KEY)
+        value = msgspec.json.encode([*_read_current(stored, now), *notices]).decode()
+        if await store.set_metadata(_KEY, value, if_value=stored):
+            return
+
+
+def _read_current(stored: str | None, now: Millis) -> list[Notice]:
+    notices = msgspec.json.decode(stored or "[]", type=list[Notice])
+    return [notice for notice in notices if now - notice.at <= WARNING_LASTS]

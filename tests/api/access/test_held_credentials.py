@@ -1,0 +1,112 @@
+"""After a removal or a demotion, no credential that the person was shown works unless listed."""
+
+import pytest
+
+from tests.api.access.accounts import EMAIL, PASSWORD, PEOPLE, SESSION, make_key, token_of
+from tests.api.harness import JOBS, KEYS
+from tocsin.domain.access.credentials import CredentialKind
+from tocsin.domain.instant import MINUTE
+
+API, PERSON = "/api/v1", f"{PEOPLE}/{EMAIL}"
+
+
+async def post(client, path, **body):
+    return (await client.post(path, json=body)).raise_for_status().json()
+
+
+def names(credentials):
+    return {(found["kind"], found["name"]) for found in credentials}
+
+
+async def collect(site, leaver):
+    """Have somebody obtain every kind; return a function that tries which still work."""
+    client, enrolled = site.server.client, f"tcs_runner_{'x' * 43}"
+    await site.api.create(name="pay")
+    await post(site.admin, f"{API}/runners", name="rotated")
+    ci = await site.server.make(name="ci", role="editor")
+    laptop = client(await make_key(leaver, "laptop"))
+    gone = await post(laptop, f"{API}/enrolment-tokens")
+    await post(client(gone["token"]), f"{API}/runner/enrol", name="enrolled", key=enrolled)
+    await laptop.delete(f"{API}/enrolment-tokens/{gone['id']}")
+    token = await post(leaver, f"{API}/enrolment-tokens")
+    hook = (await post(laptop, f"{JOBS}/pay/hook"))["url"]
+    link = {"token": token_of((await site.invite("a@example.com", by=laptop)).json())}
+    keys = {
+        "laptop": laptop,
+        "ci": client((await post(leaver, f"{KEYS}/{ci['id']}/rotate"))["key"]),
+    }
+    runners = {
+        "enrolled": enrolled,
+        "added": (await post(leaver, f"{API}/runners", name="added"))["key"],
+        "rotated": (await post(leaver, f"{API}/runners/rotated/rotate"))["key"],
+    }
+
+    async def find_working():
+        responses = {
+            ("trigger_url", "pay"): await client().post(hook),
+            ("link", "a@example.com"): await client().post(f"{PASSWORD}/link", json=link),
+            ("enrolment_token", token["id"]): await client(token["token"]).post(
+                f"{API}/runner/enrol", json={}
+            ),
+        }
+        for name, key in keys.items():
+            responses["key", name] = await key.get(SESSION)
+        for name, key in runners.items():
+            responses["runner", name] = await client(key).post(f"{API}/runner/poll", json={"x": 1})
+        return {name for name, got in responses.items() if got.status_code not in {401, 404}}
+
+    return find_working
+
+
+@pytest.mark.parametrize("revoke", [False, True])
+@pytest.mark.parametrize("method", ["DELETE", "PATCH"])
+async def test_whatever_still_works_is_listed(site, method, revoke):
+    lead = await site.join("lead@example.com", "admin")
+    colleagues = site.server.client(await make_key(lead, "of-the-lead"))
+    find_working = await collect(site, await site.join(EMAIL, "admin"))
+    shown = await find_working()
+    assert {kind for kind, _ in shown} == set(CredentialKind) - {"person", "session"}
+    assert len(shown) == 8
+    assert names((await lead.get(PERSON)).json()["credentials"]["held"]) == shown
+
+    body = {"role": "viewer"} if method == "PATCH" else None
+    response = await lead.request(method, PERSON, params={"revoke": revoke}, json=body)
+    listed = response.json()["credentials"]
+    assert await find_working() == names(listed["held"]) == (set() if revoke else shown)
+    assert names(listed["revoked"]) == (shown if revoke else set())
+    assert listed["unknown"] == []
+    assert (await colleagues.get(SESSION)).is_success
+
+
+async def test_a_demotion_lists_only_what_exceeds_the_new_role_and_can_be_previewed(site):
+    find_working = await collect(site, await site.join(EMAIL, "admin"))
+    shown, preview = await find_working(), f"{PERSON}?dry_run=true&revoke=true"
+    listed = (await site.admin.patch(preview, json={"role": "editor"})).json()["credentials"]
+    assert shown - names(listed["held"]) == {("key", "ci"), ("trigger_url", "pay")}
+    assert ((await site.api.get(PERSON))["role"], await find_working()) == ("admin", shown)
+    assert (await site.admin.patch(PERSON, json={"role": "admin"})).json()["credentials"] is None
+
+
+async def test_credentials_without_a_record_are_unknown_and_stay(site, store):
+    find_working = await collect(site, await site.join(EMAIL, "admin"))
+    await store._db.write(lambda conn: conn.exec_driver_sql("DELETE FROM credential_holders"))
+    listed = (await site.admin.delete(f"{PERSON}?revoke=true")).json()["credentials"]
+    assert names(listed["revoked"]) == {("key", "laptop"), ("link", "a@example.com")}
+    assert names(listed["unknown"]) == await find_working() | {("key", "first-admin")}
+
+
+async def test_a_key_that_another_admin_rotated_is_held_until_the_overlap_ends(site):
+    key = await post(await site.join(EMAIL, "admin"), KEYS, name="ci", role="editor")
+    lead = await site.join("lead@example.com", "admin")
+    await post(lead, f"{KEYS}/{key['id']}/rotate", overlap="1m")
+    for expected in ({("key", "ci")}, set()):
+        assert names((await lead.get(PERSON)).json()["credentials"]["held"]) == expected
+        site.api.clock.now += MINUTE
+
+
+async def test_the_credentials_of_a_former_team_are_counted_but_not_named(site):
+    await make_key(await site.join(EMAIL, "admin", "old"), "laptop")
+    await site.admin.patch(PERSON, json={"role": "viewer", "namespaces": ["new"]})
+    lead = await site.join("lead@example.com", "admin", "new")
+    response = await lead.delete(f"{PERSON}?revoke=true")
+    assert (response.json()["credentials"]["elsewhere"], "laptop" in response.text) == (1, False)
