@@ -25,6 +25,7 @@ from tocsin.node.settings import Settings
 from tocsin.node.sqs_inputs import FailingQueues, check_consumers
 from tocsin.node.sso import check_role_rules
 from tocsin.node.tls import ServerTls
+from tocsin.services.access.problems import KeyExpiryCheck
 from tocsin.services.backfills.problems import check_backfills
 from tocsin.services.calendars.problems import CalendarCheck
 from tocsin.services.hooks.problems import check_hooks
@@ -85,6 +86,7 @@ def add_checks(
         partial(find_runner_problems, store),
         partial(find_source_problems, store),
         CalendarCheck(store),
+        KeyExpiryCheck(store),
         partial(_check_limits, store, settings, LimitCache(store, now)),
         partial(check_stored_certificates, store, out.vault),
         partial(check_backfills, store),

@@ -4,6 +4,7 @@ from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Protocol
 
+from tocsin.domain.access.keys import ApiKey
 from tocsin.domain.components.lost_nodes import LostNode
 from tocsin.domain.components.misfires import Drop
 from tocsin.domain.components.tracking import OpenProblem, ProblemChanges
@@ -57,6 +58,9 @@ class ComponentStore(Protocol):
         Jobs that have alerted by themselves are left out: those in an incident that opened after
         ``since``, and those with undone work from that misfire on.
         """
+
+    async def list_expiring_keys(self, *, until: Millis, used_since: Millis) -> Sequence[ApiKey]:
+        """List by id the unrevoked keys that expire by ``until`` and were used since an instant."""
 
     async def list_lost_nodes(self) -> Sequence[LostNode]:
         """List the nodes that ``revoke_expired_leases`` has recorded, oldest loss first."""

@@ -5,10 +5,13 @@ from collections.abc import Sequence
 from sqlalchemy import Connection, delete, select
 from typing_extensions import override
 
+from tocsin.domain.access.keys import ApiKey
 from tocsin.domain.components.lost_nodes import LostNode
 from tocsin.domain.components.tracking import ProblemChanges
 from tocsin.domain.instant import Millis
 from tocsin.store.port.components import ComponentStore, StoredProblems
+from tocsin.store.sql.access.rows import key_from_row
+from tocsin.store.sql.access.tables import api_keys
 from tocsin.store.sql.alerts.misfires import count_misfires, list_drops
 from tocsin.store.sql.alerts.rows import PROBLEM
 from tocsin.store.sql.alerts.signals import add_signals, lock_incidents
@@ -36,6 +39,18 @@ class SqlComponents(StoreBase, ComponentStore):
     count_misfires = read_method(count_misfires)
     find_monitors_by_name = read_method(find_monitors_by_name)
     list_lost_nodes = read_method(lost_nodes.list_lost_nodes)
+
+    @override
+    @read_transaction
+    def list_expiring_keys(
+        self, conn: Connection, *, until: Millis, used_since: Millis
+    ) -> Sequence[ApiKey]:
+        query = select(api_keys).where(
+            api_keys.c.revoked_at.is_(None),
+            api_keys.c.expires_at <= until,
+            api_keys.c.last_used_at >= used_since,
+        )
+        return [key_from_row(row._asdict()) for row in conn.execute(query.order_by(api_keys.c.id))]
 
     @override
     @engine_transaction
