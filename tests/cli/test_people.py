@@ -4,6 +4,9 @@ import io
 import re
 
 import httpx
+import pytest
+
+from tests.support.process import wait_until
 
 EMAIL = "ops@example.com"
 
@@ -43,6 +46,21 @@ def test_a_person_is_invited_changed_reset_and_removed(shell, server, monkeypatc
         assert "key left-behind [a]\n    nothing fails" in question
         assert "revoked:\n  key left-behind [a]" in result
         assert browser.get("/session").status_code == 401
+
+
+@pytest.mark.slow
+def test_a_former_team_is_warned_of_a_leavers_key(shell, server):
+    api = f"http://127.0.0.1:{server.port}/api/v1"
+    with httpx.Client(base_url=api, trust_env=False) as browser:
+        use_link(browser, shell.run("people", "invite", EMAIL, "--role=admin", "--namespace=old"))
+        browser.post("/keys", json={"name": "laptop", "role": "admin"})
+    shell.run("people", "update", EMAIL, "--role=viewer", "--namespace=new", "--keep")
+    lead = server.post("/keys", {"name": "lead", "role": "admin", "namespace": "new"})["key"]
+    output = shell.run("people", "remove", EMAIL, "--key", lead, "--namespace=new")
+    assert "1 more in other namespaces" in output
+    [incident] = wait_until(lambda: server.get("/incidents", namespace="old")["items"], "it opens")
+    assert "key laptop" in str(incident)
+    assert server.get("/incidents", namespace="new")["items"] == []
 
 
 def test_an_unknown_person_is_an_error_but_only_a_warning_for_sessions_end(shell, server):

@@ -25,6 +25,7 @@ from tocsin.node.settings import Settings
 from tocsin.node.sqs_inputs import FailingQueues, check_consumers
 from tocsin.node.sso import check_role_rules
 from tocsin.node.tls import ServerTls
+from tocsin.services.access.left_credentials import check_left_credentials
 from tocsin.services.access.problems import KeyExpiryCheck
 from tocsin.services.backfills.problems import check_backfills
 from tocsin.services.calendars.problems import CalendarCheck
@@ -93,6 +94,7 @@ def add_checks(
         partial(check_hooks, store),
         partial(check_undone_work, store),
         partial(check_restore, store),
+        partial(check_left_credentials, store),
         partial(_check_batches, store),
         MisfireCheck(store),
         partial(check_twin_hosts, store),

@@ -29,8 +29,15 @@ class Team(Operations):
 
     def __init__(self, server, document, namespace, key):
         super().__init__(replace(server.api, client=server.client(key)), document)
-        self.namespace, self.key, self.responses = namespace, key, []
+        self.server, self.namespace, self.key, self.responses = server, namespace, key, []
         self.api.client.event_hooks["response"].append(self._remember)
+
+    def use_session(self, browser):
+        headers = self.api.client.headers
+        del headers["Authorization"]
+        headers["Cookie"] = f"tocsin_session={browser.cookies['tocsin_session']}"
+        headers["Tocsin-CSRF"] = browser.headers["Tocsin-CSRF"]
+        headers["Tocsin-Namespace"] = self.namespace
 
     async def _remember(self, response):
         await response.aread()
@@ -73,7 +80,7 @@ class Team(Operations):
     async def build(self, method, path, media_type, *, linked):
         """Create what a route needs, and return a request. Its jobs may refer to other things."""
         client = self.api.client
-        if path in self.document["paths"] and "/limits" not in path and "/members" not in path:
+        if path in self.document["paths"] and not re.search("/limits|/cluster/members", path):
             url, body = await self.prepare(method, path)
             headers = {}
         else:
@@ -81,6 +88,8 @@ class Team(Operations):
         body = with_links(body) if linked else body
         content = json.dumps(body["jobs"][0] if media_type == NDJSON else body)
         headers |= {"Content-Type": media_type, "Idempotency-Key": f"key-{self.count}"}
+        if path.startswith(f"{API}/session") and method != "get":  # It could end a shared session.
+            headers |= {"Authorization": f"Bearer {self.key}", "Cookie": ""}
         url += QUERIES.get((method, path), "")
         return client.build_request(method, url, content=content, headers=headers)
 

@@ -8,6 +8,7 @@ from unittest.mock import patch
 import pytest
 from msgspec.structs import replace
 
+from tests.api.access.accounts import EMAIL, Site
 from tests.api.access.callers import guarded
 from tests.api.access.teams import ID, Team, with_links
 from tests.api.operations import API, NEEDS_ACCOUNT
@@ -34,7 +35,7 @@ PINGS = [("post", "/ping/{check}/fail"), ("post", "/ping/{key}/{slug}?create=1")
 """A middleware handles these, so they are not among the routes."""
 
 NEVER_ACCEPTED = {
-    **dict.fromkeys(NEEDS_ACCOUNT, "the example has neither the password nor a valid link"),
+    **dict.fromkeys(NEEDS_ACCOUNT, "the teams send these with their keys"),
     f"{API}/session/oidc": "there is no identity provider",
     f"{API}/session/oidc/callback": "there is no identity provider",
     "/compat/scheduled-db/join": "the store is not replicated",
@@ -51,6 +52,11 @@ BY_NAMESPACE = [
     f"post {API}/channels/{{name}}/test: deliveries",
 ]
 """Bookkeeping without an audit entry. The caller's namespace is a part of the row's address."""
+
+OF_BOTH_TEAMS = (
+    rf"row of access_people: .*{EMAIL}|response to \S+ \S+{API}/(session |namespaces|people)"
+)
+"""The account of a person who is in both teams, and the responses that span their namespaces."""
 
 SHARED_TABLES = {"tallies", "reliability_journal"}
 """Their rows count the runs of all namespaces."""
@@ -119,9 +125,19 @@ async def list_calls(api):
     ]
 
 
+async def share_one_session(teams):
+    """Have one person, who is an admin of both teams, send their requests from two tabs."""
+    browser = await Site(teams[0].server).join(EMAIL, "admin", *NAMESPACES)
+    for team in teams:
+        team.use_session(browser)
+
+
 @pytest.mark.slow
-async def test_no_row_response_event_or_call_crosses_between_namespaces(teams):
+@pytest.mark.parametrize("sender", ["keys", "person"])
+async def test_no_row_response_event_or_call_crosses_between_namespaces(teams, sender):
     api = teams[0].api
+    if sender == "person":
+        await share_one_session(teams)
     streams = asyncio.gather(*(team.api.client.get(EVENTS) for team in teams))
 
     unexpected = await send_every_route(teams)
@@ -143,6 +159,8 @@ async def test_no_row_response_event_or_call_crosses_between_namespaces(teams):
         for team in teams
         for response in team.responses
     )
+    if sender == "person":
+        texts = [text for text in texts if not re.match(OF_BOTH_TEAMS, text)]
     assert [text[:300] for text in texts if len(find_teams(text)) > 1] == []
     assert unexpected == []
 

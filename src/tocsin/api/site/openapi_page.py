@@ -54,6 +54,8 @@ def add_routes(app: FastAPI) -> None:
     building = asyncio.Lock()
 
     async def load_document() -> dict[str, Any]:
+        if app.openapi_schema is not None:
+            return app.openapi_schema
         async with building:  # The first request takes most of a second.
             return await asyncio.to_thread(openapi_document, app)
 

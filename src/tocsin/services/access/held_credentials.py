@@ -13,6 +13,7 @@ from tocsin.domain.access.credentials import Credential, CredentialKind
 from tocsin.domain.access.holders import Departure
 from tocsin.domain.access.keys import ApiKey
 from tocsin.domain.access.people import Link, administers, keys_made_by
+from tocsin.domain.access.permissions import ALL_NAMESPACES
 from tocsin.domain.errors import Conflict, Forbidden, NotFound
 from tocsin.domain.instant import Millis
 from tocsin.services.access.account_changes import AccountChanges
@@ -95,7 +96,9 @@ class HeldCredentialService(AccountChanges):
         review, now = await self.review(departure), self._now()
         hidden = defaultdict(list)
         for (kind, namespace, name, *_), _ in review.elsewhere:
-            hidden[namespace].append(f"{kind.replace('_', ' ')} {name}")
+            hidden[None if namespace == ALL_NAMESPACES else namespace].append(
+                f"{kind.replace('_', ' ')} {name}"
+            )
         leaver = departure.person.name
         notices = [Notice(namespace, leaver, names, now) for namespace, names in hidden.items()]
         await add_notices(self._inventory, notices, now)
