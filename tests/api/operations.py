@@ -17,8 +17,12 @@ API = "/api/v1"
 FREE_FORM = {"body", "headers", "owns"}
 """Objects of the examples whose keys the user chooses. They are stored or sent as they are."""
 
-NEEDS_ACCOUNT = {f"{API}/session/password/change", f"{API}/session/memberships"}
-"""These never succeed with a key; see `access/test_passwords.py` and `test_memberships.py`."""
+NEEDS_ACCOUNT = {
+    f"{API}/session/password/change",
+    f"{API}/session/memberships",
+    *(f"{API}/session/second-factor/{step}" for step in ("start", "confirm", "remove")),
+}
+"""These never succeed with a key; the tests in `access` call them with an account."""
 
 SLACK = {"kind": "slack", "settings": {"token": "xoxb-1-2-abc", "channel": "C0123456789"}}
 

@@ -6,8 +6,10 @@ import { mayOpen, type SessionOut, SessionProvider, signOut, useSessionQuery } f
 import { Shell } from "./components/Shell";
 import { Toasts } from "./components/Toasts";
 import { DEFAULT_NAMESPACE, hrefOf, namespaceIn, resolveNamespace } from "./lib/namespace";
+import { useSecondFactorPage } from "./signIn/useSecondFactorPage";
 import { WorkDialog } from "./work/WorkDialog";
 
+const SecondFactorPage = lazy(() => import("./signIn/SecondFactorPage"));
 const SignIn = lazy(() => import("./pages/SignIn"));
 
 /** Shows the sign-in form, or else the page within its namespace. */
@@ -15,7 +17,15 @@ export function Root() {
   const { data: session, isPending } = useSessionQuery();
   const { pathname } = useLocation();
   const namespace = namespaceIn();
+  const enrolling = useSecondFactorPage(session);
   if (isPending) return <Loading />;
+  if (enrolling) {
+    return (
+      <Suspense fallback={null}>
+        <SecondFactorPage session={enrolling} />
+      </Suspense>
+    );
+  }
   if (!session || pathname === "/sign-in") {
     return (
       <Suspense fallback={null}>

@@ -13,11 +13,13 @@ from tocsin.domain.doctor_findings import CheckResult, Finding
 from tocsin.domain.errors import InvalidInput, StoreError
 from tocsin.node import databases
 from tocsin.node.settings import Settings
+from tocsin.services.access.code_verifier import decrypt_secret
 from tocsin.services.alerts.channels import is_undecryptable
 from tocsin.services.secrets.cache import encryption_context
 from tocsin.services.secrets.master_key_encryption import Cipher, new_key, parse_master_keys
 from tocsin.store.port import DocumentStore, SecretStore
 from tocsin.store.port.documents import DocumentKind
+from tocsin.store.port.people import PeopleStore
 
 log = structlog.stdlib.get_logger("tocsin.secrets")
 
@@ -27,7 +29,7 @@ _HEAD = (
 )
 
 
-class EncryptedDataStore(DocumentStore, SecretStore, Protocol):
+class EncryptedDataStore(DocumentStore, PeopleStore, SecretStore, Protocol):
     """The parts of the store that hold values which the master key encrypts."""
 
 
@@ -36,7 +38,7 @@ class MasterKeyCheck:
     """How the configured master keys fit the encrypted data of a database."""
 
     encrypted: int
-    """The number of secrets, signing keys and channels with encrypted values."""
+    """The number of secrets, signing keys, second factors and channels with encrypted values."""
     decrypted: int
     """How many of them a configured key decrypts."""
     problem: str | None
@@ -80,6 +82,7 @@ async def _check_cipher(
 ) -> MasterKeyCheck:
     secrets = await store.list_secrets()
     channels = await store.list_documents(None, DocumentKind.CHANNEL)
+    factors = [person.second_factor for person in await store.list_people() if person.second_factor]
     # Look for the key last. At the first start, another process may be creating it, and then the
     # signing key.
     cipher = load_cipher()
@@ -90,11 +93,13 @@ async def _check_cipher(
         if secret.source is None
     ]
     readable += (not is_undecryptable(channel, cipher) for channel in channels if channel.sealed)
+    readable += (decrypt_secret(factor, cipher) is not None for factor in factors)
     problem = None
     if readable and not any(readable):
         state = "is missing" if cipher is None else "decrypts none of them"
+        kinds = f"secrets, {'second factors, ' if factors else ''}signing keys or channels"
         problem = (
-            "the database has encrypted secrets, signing keys or channels, and the master key "
+            f"the database has encrypted {kinds}, and the master key "
             f"{_locate_key(settings)} {state}"
         )
     return MasterKeyCheck(encrypted=len(readable), decrypted=sum(readable), problem=problem)

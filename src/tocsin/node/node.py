@@ -144,6 +144,7 @@ class Node:
             new_id=Uuid7(clock.now),
             lifetime=settings.session_lifetime,
             accepts_passwords=settings.accepts_passwords,
+            requires_second_factor=settings.require_second_factor,
         )
         self._sso = make_sso(settings, self._sign_in, clock)
         self._rate = parse_rate(settings.rate_limit)

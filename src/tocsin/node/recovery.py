@@ -62,8 +62,9 @@ def find_link_base(settings: Settings) -> str:
 
 
 async def reset_directly(people: PeopleService, base: str, email: str) -> str:
-    """Reset an account with the server's own rights, and return the link."""
+    """Reset an account and its second factor with the server's own rights, and return the link."""
     _, token = await people.reset(email)
+    await people.reset_second_factor(email)
     return link_url(base, token)
 
 

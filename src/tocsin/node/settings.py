@@ -152,6 +152,11 @@ class Settings(BaseSettings, SsoSettings, ExternalSecretSettings, RunnerSettings
         description="Whether people can sign in with a password. With `auto`, they can unless "
         "single sign-on is set up with `oidc_issuer`.",
     )
+    require_second_factor: bool = Field(
+        False,
+        description="Whether an account with a password must add an authenticator app before it "
+        "can do anything else. It needs a master key. Keys and single sign-on are exempt.",
+    )
     session_lifetime: Duration = Field(
         7 * 86_400_000,
         ge=60_000,

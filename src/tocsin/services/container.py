@@ -11,12 +11,14 @@ from tocsin.domain.jobs.model import Json
 from tocsin.services.access.audit import AuditService
 from tocsin.services.access.authentication import SignInService
 from tocsin.services.access.cluster_members import MemberService
+from tocsin.services.access.code_verifier import CodeVerifier
 from tocsin.services.access.directory import Directory, SsoUserLookup
 from tocsin.services.access.held_credentials import HeldCredentialService
 from tocsin.services.access.keys import KeyService
 from tocsin.services.access.memberships import MembershipService
 from tocsin.services.access.passwords import PasswordService
 from tocsin.services.access.people import PeopleService
+from tocsin.services.access.second_factors import SecondFactorService
 from tocsin.services.access.user_sessions import UserSessionService
 from tocsin.services.alerts.active_silences import ActiveSilenceService
 from tocsin.services.alerts.channels import ChannelKind, SendTest
@@ -96,6 +98,7 @@ class Services(ResourceServices):
     held_credentials: HeldCredentialService
     memberships: MembershipService
     passwords: PasswordService
+    second_factors: SecondFactorService
     user_sessions: UserSessionService
     audit: AuditService
     reports: ReportService
@@ -210,6 +213,10 @@ def make_services(
     directory = Directory(store, sso_user)
     hooks = HookService(store=store, bus=bus, executions=executions, now=now, new_id=new_id)
     enrolment = EnrolmentService(store=store, now=now, new_id=new_id, runners=runners)
+    codes = CodeVerifier(store=store, cipher=cipher, now=now)
+    passwords = PasswordService(
+        directory=directory, sessions=sign_in, codes=codes, now=now, new_id=new_id
+    )
     return Services(
         **vars(stored),
         executions=executions,
@@ -262,7 +269,10 @@ def make_services(
             new_id=new_id,
         ),
         memberships=MembershipService(directory=directory, now=now, new_id=new_id),
-        passwords=PasswordService(directory=directory, sessions=sign_in, now=now, new_id=new_id),
+        passwords=passwords,
+        second_factors=SecondFactorService(
+            directory=directory, passwords=passwords, cipher=cipher, now=now, new_id=new_id
+        ),
         user_sessions=UserSessionService(
             directory=directory, now=now, new_id=new_id, forget=sign_in.clear_cache
         ),

@@ -234,6 +234,10 @@ def test_every_operation_succeeds_with_its_example() -> None:
             continue  # They need an identity provider: tests/security/test_sso.py
         if "/session/password" in operation.path:
             continue  # They need an account: tests/api/access/test_passwords.py
+        if "/session/memberships" in operation.path:
+            continue  # It needs an account: tests/api/access/test_memberships.py
+        if "/session/second-factor/" in operation.path:
+            continue  # They need an account: tests/api/access/test_second_factor.py
         if "/cluster/members" in operation.path:
             continue  # They need a replicated cluster: tests/replicated/test_members.py
         if "/backfills" in operation.path:

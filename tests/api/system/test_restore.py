@@ -15,6 +15,7 @@ RELEASE = "/api/v1/restore/release"
 
 STORED_AS = {
     "access_people.password_hash": CredentialKind.PERSON,
+    "access_people.second_factor": CredentialKind.PERSON,
     "access_people.link_hash": CredentialKind.LINK,
     "access_people.membership_links": CredentialKind.LINK,
     "api_keys.hash": CredentialKind.KEY,
@@ -37,7 +38,7 @@ def test_every_stored_hash_and_internal_document_has_been_given_a_kind():
         f"{table.name}.{column.name}"
         for table in metadata.tables.values()
         for column in table.columns
-        if re.search("hash|token|password|_links", column.name)
+        if re.search("hash|token|password|_links|second_factor", column.name)
     }
     assert columns | (set(DocumentKind) - set(CONFIGURATION_KINDS)) == STORED_AS.keys()
     assert set(STORED_AS.values()) - {None} == set(CredentialKind)

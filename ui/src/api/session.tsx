@@ -21,7 +21,12 @@ export interface SessionOut {
   tags?: string[] | null;
   csrf_token?: string | null;
   key?: { id: string; name: string; prefix: string } | null;
-  user?: { name: string; roles: Record<string, Role>; sign_in?: "password" | "sso" };
+  user?: {
+    name: string;
+    roles: Record<string, Role>;
+    sign_in?: "password" | "sso";
+    must_enrol?: boolean;
+  };
 }
 
 export interface Session {

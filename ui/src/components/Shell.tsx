@@ -18,6 +18,7 @@ import {
   IconMoon,
   IconPlugConnectedX,
   IconSearch,
+  IconShieldLock,
   IconSun,
   IconWorld,
 } from "@tabler/icons-react";
@@ -28,12 +29,13 @@ import { openIncidentsQuery } from "../alerts/queries";
 import { useLiveState } from "../api/liveContext";
 import { isLongSearch } from "../api/pages";
 import { features, serverVersion, useSession } from "../api/session";
-import { BASE } from "../lib/base";
+import { BASE, SIGN_IN_PATH } from "../lib/base";
 import { ALL_NAMESPACES, type NavItem, navFor } from "../lib/nav";
 import { allZones, setZone, useZone } from "../lib/prefs";
 import { clockTime, LOCAL_ZONE } from "../lib/time";
 import { accountOffer } from "../people/offer";
 import { HeldBanner } from "../restore/HeldBanner";
+import { SECOND_FACTOR_HASH } from "../signIn/useSecondFactorPage";
 import { Logo } from "./Logo";
 import { ManualLink } from "./ManualLink";
 import { MissingNamespace } from "./MissingNamespace";
@@ -191,6 +193,16 @@ function SidebarContent({
           <button type="button" className="side-button" onClick={openPassword}>
             <IconLock size={16} stroke={1.75} aria-hidden="true" />
             Change password
+          </button>
+        )}
+        {session.account && (
+          <button
+            type="button"
+            className="side-button"
+            onClick={() => location.assign(SIGN_IN_PATH + SECOND_FACTOR_HASH)}
+          >
+            <IconShieldLock size={16} stroke={1.75} aria-hidden="true" />
+            Second factor
           </button>
         )}
         {session.auth === "on" && (

@@ -43,6 +43,12 @@ const VERBS: Record<string, string> = {
   set_password: "Set the password of",
   fail_sign_in: "Gave a wrong password for",
   lock_out: "Locked out",
+  add_second_factor: "Added a second factor for",
+  remove_second_factor: "Removed the second factor of",
+  reset_second_factor: "Reset the second factor of",
+  use_recovery_code: "Used a recovery code of",
+  fail_code: "Gave a wrong code for",
+  offer: "Offered a membership to",
   drain: "Drained",
 };
 

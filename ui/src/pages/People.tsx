@@ -17,6 +17,7 @@ import { RelTime } from "../components/Time";
 import { ALL_TAGS } from "../lib/permissions";
 import { useTitle } from "../lib/useTitle";
 import { useUrlState } from "../lib/useUrlState";
+import { confirmSecondFactorReset } from "../people/confirmSecondFactorReset";
 import { InviteForm, type NewLink } from "../people/InviteForm";
 import { RemovePerson } from "../people/RemovePerson";
 import { RolesForm } from "../people/RolesForm";
@@ -74,6 +75,19 @@ export default function People() {
               )}
             </Guarded>
           </>
+        )}
+        {person.second_factor && (
+          <Guarded reason={lacking}>
+            {(disabled) => (
+              <Button
+                {...ROW_BUTTON}
+                disabled={disabled}
+                onClick={() => confirmSecondFactorReset(person, onChanged)}
+              >
+                Reset second factor
+              </Button>
+            )}
+          </Guarded>
         )}
         <Guarded reason={isAccount ? null : lacking}>
           {(disabled) => (
@@ -201,7 +215,11 @@ function PersonCells({ person }: { person: PersonOut }) {
         {person.sign_in === "sso" ? (
           "Single sign-on"
         ) : person.status === "active" ? (
-          "Password"
+          person.second_factor ? (
+            "Password and app"
+          ) : (
+            "Password"
+          )
         ) : person.status === "invited" ? (
           <span>
             Invitation expires <RelTime at={person.link_expires_at} />

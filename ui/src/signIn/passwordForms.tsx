@@ -1,6 +1,6 @@
 import { Button, PasswordInput, Stack, TextInput } from "@mantine/core";
 import { useMutation, useQuery } from "@tanstack/react-query";
-import type { ReactNode } from "react";
+import { type ReactNode, useState } from "react";
 import { api, unwrap } from "../api/client";
 import { ApiError, messageOf } from "../api/problem";
 import { features } from "../api/session";
@@ -16,23 +16,29 @@ const MIN_LENGTH = 12;
 const STYLES = { input: { fontSize: 16 } };
 
 /** The inputs by name. Each form has, and reads, only some of them. */
-type Values = Record<"email" | "password" | "current_password", string>;
+type Values = Record<"email" | "password" | "current_password" | "code", string>;
 
 /** The inputs are read on submit, because password managers may fill them without an event. */
-function PasswordForm({
+export function PasswordForm({
+  needsCode = false,
   label,
   submit,
   children,
 }: {
   label: string;
+  /** Otherwise the input for a code appears when the server asks for one. */
+  needsCode?: boolean;
   submit: (values: Values) => Promise<unknown>;
   children: (errorAt: (field: string) => ReactNode) => ReactNode;
 }) {
   const { mutate, error, isPending } = useMutation({ mutationFn: submit, gcTime: 0 });
   const errors =
     error instanceof ApiError
-      ? error.fields.filter(({ field }) => /email|password/.test(field))
+      ? error.fields.filter(({ field }) => /email|password|code/.test(field))
       : [];
+  const [asked, setAsked] = useState(false);
+  const asks = errors.some(({ field, code }) => field === "code" && code === "required");
+  if (asks && !asked) setAsked(true);
   return (
     <form
       method="post"
@@ -43,6 +49,9 @@ function PasswordForm({
     >
       <Stack gap={12}>
         {children((field) => errorsAt(errors, field))}
+        {(needsCode || asked) && (
+          <TextInput {...CODE} autoFocus={asked} error={!asks && errorsAt(errors, "code")} />
+        )}
         {error && errors.length === 0 && <ErrorNote error={capitalize(messageOf(error))} />}
         <Button type="submit" size="sm" loading={isPending}>
           {label}
@@ -60,6 +69,21 @@ const EMAIL = {
   type: "email",
   autoComplete: "username",
 };
+export const CURRENT_PASSWORD = {
+  ...REQUIRED,
+  label: "Current password",
+  name: "current_password",
+  autoComplete: "current-password",
+};
+export const CODE = {
+  ...REQUIRED,
+  label: "Code",
+  description: "From your authenticator app, or a recovery code.",
+  name: "code",
+  autoComplete: "one-time-code",
+  autoCapitalize: "none",
+  spellCheck: false,
+};
 const NEW_PASSWORD = {
   ...REQUIRED,
   label: "New password",
@@ -73,8 +97,8 @@ export function PasswordSignIn({ onSignedIn }: { onSignedIn: () => unknown }) {
   return (
     <PasswordForm
       label="Sign in"
-      submit={({ email, password }) =>
-        unwrap(api.POST(PATH, { body: { email, password } })).then(onSignedIn)
+      submit={({ email, password, code }) =>
+        unwrap(api.POST(PATH, { body: { email, password, code } })).then(onSignedIn)
       }
     >
       {(errorAt) => (
@@ -116,8 +140,8 @@ export function SetPassword({ token, onSignedIn }: { token: string; onSignedIn: 
   return (
     <PasswordForm
       label="Set password and sign in"
-      submit={({ password }) =>
-        unwrap(api.POST(`${PATH}/set`, { body: { token, password } })).then(onSignedIn)
+      submit={({ password, code }) =>
+        unwrap(api.POST(`${PATH}/set`, { body: { token, password, code } })).then(onSignedIn)
       }
     >
       {(errorAt) => (
@@ -141,14 +165,7 @@ export function ChangePassword({ email, onChanged }: { email: string; onChanged:
       {(errorAt) => (
         <>
           <TextInput {...EMAIL} value={email} readOnly />
-          <PasswordInput
-            {...REQUIRED}
-            label="Current password"
-            name="current_password"
-            autoComplete="current-password"
-            data-autofocus
-            error={errorAt("current_password")}
-          />
+          <PasswordInput {...CURRENT_PASSWORD} data-autofocus error={errorAt("current_password")} />
           <PasswordInput {...NEW_PASSWORD} error={errorAt("password")} />
         </>
       )}

@@ -54,13 +54,14 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         PATH,
         status_code=204,
         summary="Sign a browser in with a password",
-        description="An unknown address gets the same response as a wrong password.",
+        description="An unknown address gets the same response as a wrong password. With the "
+        "right password, a missing or wrong `code` of a second factor gets 422.",
         responses=response_docs(204, None, "Signed in", 401, 403, 409, 429, 507),
         openapi_extra=request_docs(PasswordSignInIn, {"email": "ops@example.com", **_PASSWORD}),
     )
     @public_route()
     async def sign_in_with_password(request: Request) -> Response:
-        client = _client_of(request)
+        client = client_of(request)
         token = await passwords.sign_in(await _read_body(request), client)
         if token is None:
             log.warning("auth.refused", address=client.address, path=PATH)
@@ -89,7 +90,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     @public_route()
     async def set_password(request: Request) -> Response:
         data = await _read_body(request)
-        return signed_in(request, await passwords.use_link(data, _client_of(request)))
+        return signed_in(request, await passwords.use_link(data, client_of(request)))
 
     @app.post(
         f"{PATH}/change",
@@ -104,7 +105,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     @requires_key()
     async def change_password(request: Request) -> Response:
         user, data = get_caller(request).user, await _read_body(request)
-        return signed_in(request, await passwords.change(user, data, _client_of(request)))
+        return signed_in(request, await passwords.change(user, data, client_of(request)))
 
 
 async def _read_body(request: Request) -> object:
@@ -112,6 +113,7 @@ async def _read_body(request: Request) -> object:
     return await read_json(request, MAX_BODY)
 
 
-def _client_of(request: Request) -> ClientAddress:
+def client_of(request: Request) -> ClientAddress:
+    """Return where a request came from."""
     address = get_client_address(request)
     return ClientAddress(address=address, network=normalize_address(address))

@@ -44,6 +44,7 @@ class PersonOut(TypedDict):
     name: Annotated[str, Field(description="As in the audit log.")]
     email: Annotated[str | None, Field(description="A provider may not have verified it.")]
     sign_in: Literal["password", "sso"]
+    second_factor: Annotated[bool, Field(description="Always false for single sign-on.")]
     status: Annotated[
         Literal["active", "invited", "expired"],
         Field(description="`expired`: the invitation no longer works."),
@@ -266,6 +267,7 @@ def _person_json(view: PersonView, now: Millis) -> PersonOut:
         "name": person.name,
         "email": person.identity.email or None,
         "sign_in": "password" if person.is_account else "sso",
+        "second_factor": person.second_factor is not None,
         "status": person.status(now),
         "roles": {namespace: role.value for namespace, role in view.roles.items()},
         "role": min(view.roles.values(), key=rank).value if view.roles else None,

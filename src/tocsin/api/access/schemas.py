@@ -62,6 +62,9 @@ class SessionUserOut(TypedDict):
     name: str
     roles: Annotated[dict[str, RoleOut], Field(description="By namespace; `*`: all others.")]
     sign_in: Literal["password", "sso"]
+    must_enrol: NotRequired[
+        Annotated[bool, Field(description="Present while a required second factor is missing.")]
+    ]
 
 
 class SessionOut(TypedDict):
@@ -169,6 +172,9 @@ def session_json(caller: Caller, auth: str, namespaces: Sequence[str]) -> Sessio
             "roles": {namespace: role.value for namespace, role in user.roles.items()},
             "sign_in": "password" if user.is_account else "sso",
         }
+        if user.must_enrol:
+            rendered["user"]["must_enrol"] = True
+            rendered["namespaces"], rendered["actions"] = [], []
     return rendered
 
 

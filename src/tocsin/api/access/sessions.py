@@ -56,7 +56,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         summary="Get the current identity and permissions",
         responses=response_docs(200, SessionOut, "The session, or the key"),
     )
-    @requires_key()
+    @requires_key(before_enrolment=True)
     async def get_session(request: Request) -> Response:
         return await session_response(get_caller(request))
 
@@ -67,7 +67,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         responses=response_docs(204, None, "The session has ended", 507),
         openapi_extra=request_docs(headers=[CSRF]),
     )
-    @requires_key()
+    @requires_key(before_enrolment=True)
     async def sign_out(request: Request) -> Response:
         await authenticator.close_session(request, get_caller(request))
         response = Response(status_code=204)

@@ -191,6 +191,9 @@ class KeyAuthenticator:
         owner, session, csrf = await self._authenticate(
             request, headers, during_outage=permission.during_outage
         )
+        if isinstance(owner, User) and owner.must_enrol and not permission.before_enrolment:
+            message = "this server requires a second factor; add an authenticator app first"
+            raise RequestRejected(403, "second_factor_required", message)
         caller = _build_caller(
             request, headers, owner, session, csrf, all_namespaces=permission.all_namespaces
         )
@@ -214,6 +217,8 @@ class KeyAuthenticator:
             async with asyncio.timeout(OPTIONAL_AUTH_TIMEOUT):
                 owner, session, csrf = await self._authenticate(request, headers)
         except (RequestRejected, StoreError, TimeoutError):
+            return None
+        if isinstance(owner, User) and owner.must_enrol:
             return None
         return _build_caller(request, headers, owner, session, csrf)
 

@@ -27,6 +27,8 @@ class RoutePermission:
     """Whether the route acts on one namespace, which the request may name."""
     during_outage: bool = False
     """Whether a key that called the route recently is accepted while the database is down."""
+    before_enrolment: bool = False
+    """Whether an account that still lacks a required second factor may call the route."""
 
     def __call__(self, endpoint: F) -> F:
         """Declare that an endpoint requires this permission."""
@@ -47,9 +49,9 @@ def requires(
     )
 
 
-def requires_key() -> RoutePermission:
+def requires_key(*, before_enrolment: bool = False) -> RoutePermission:
     """Require any valid key or session."""
-    return RoutePermission()
+    return RoutePermission(before_enrolment=before_enrolment)
 
 
 def public_route() -> RoutePermission:

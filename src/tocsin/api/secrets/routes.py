@@ -102,15 +102,17 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     @app.post(
         f"{PREFIX}:rekey",
         summary="Re-encrypt all secrets with the first master key",
-        description="Covers secrets and channels' secret values in all namespaces. Older master "
-        "keys can then be removed.",
+        description="Covers secrets, channels' secret values and second factors in all "
+        "namespaces. Older master keys can then be removed.",
         responses=response_docs(200, RekeyOut, "The number re-encrypted", 409),
     )
     @requires(Action.ADMIN, all_namespaces=True)
     async def rekey_secrets(request: Request) -> Response:
         secrets, _ = service_and_namespace(request)
         done, unreadable = await context.services.channels.reencrypt_all()
-        return json_response({"rekeyed": await secrets.reencrypt_all(done, unreadable)})
+        factors, lost = await context.services.second_factors.reencrypt_all()
+        total = await secrets.reencrypt_all(done + factors, [*unreadable, *lost])
+        return json_response({"rekeyed": total})
 
     @app.get(
         SIGNING,

@@ -99,7 +99,7 @@ def list_people(server: Server = DEFAULT_SERVER, as_json: AsJson = False) -> Non
         table.add(
             name if email in {None, name} else f"{name} ({email})",
             _format_roles(person),
-            person["sign_in"],
+            person["sign_in"] + ("+app" if person.get("second_factor") else ""),
             format_state(person["status"]),
             format_relative_time(person["signed_in_at"], now_ms()) or "never",
         )
@@ -145,13 +145,24 @@ def reset(email: Email, server: Server = DEFAULT_SERVER, as_json: AsJson = False
     )
 
 
+@app.command("reset-second-factor")
+def reset_second_factor(email: Email, server: Server = DEFAULT_SERVER) -> None:
+    """Remove an account's authenticator app and recovery codes."""
+    with requiring_version(server, "0.6.0", "second factors"):
+        call_api(server, "POST", resource_path("people", email, "reset-second-factor"))
+    print_note(f"{email} now has no second factor; their password stays valid")
+
+
 @app.command()
 def recover(email: Email, database: ServerDatabase = None) -> None:
-    """Create a reset link directly in the database. The audit log records it."""
+    """Create a reset link directly in the database.
+
+    It also removes the account's second factor. The audit log records both.
+    """
     from tocsin.node.recovery import make_reset_link
 
     link = write_directly(database, "the reset", lambda settings: make_reset_link(settings, email))
-    print_note(f"this link sets the password of {email}, once:")
+    print_note(f"any second factor is removed; this link sets the password of {email}, once:")
     print(link)
 
 

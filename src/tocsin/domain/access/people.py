@@ -10,6 +10,7 @@ from typing import Literal, Self
 
 from tocsin.domain.access.keys import ApiKey, secret_hash
 from tocsin.domain.access.permissions import Action, Grant, Role, without_covered
+from tocsin.domain.access.second_factor import SecondFactor
 from tocsin.domain.access.sso_users import Identity, User
 from tocsin.domain.instant import Millis
 
@@ -52,6 +53,7 @@ class Person:
     link: Link | None = None
     """An invitation or a reset: whoever has its token can set the password."""
     membership_links: tuple[MembershipLink, ...] = ()
+    second_factor: SecondFactor | None = None
     version: int = 1
 
     @classmethod
@@ -81,8 +83,9 @@ class Person:
 
     @property
     def session_stamp(self) -> str:
-        """What an account's sessions store, so that they end when the password changes."""
-        return secret_hash(self.password_hash or "")
+        """What an account's sessions store, so that they end with its password or second factor."""
+        factor_id = self.second_factor.id if self.second_factor else ""
+        return secret_hash((self.password_hash or "") + factor_id)
 
     @property
     def has_mixed_roles(self) -> bool:

@@ -42,6 +42,8 @@ class User:
     """The user's role in each namespace; never empty."""
     person_id: str | None = None
     """``None`` for the sender of a JWT."""
+    must_enrol: bool = False
+    """Whether the account can do nothing until it has a second factor."""
 
     @property
     def is_account(self) -> bool:

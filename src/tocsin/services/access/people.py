@@ -161,6 +161,20 @@ class PeopleService(AccountChanges):
         await self._save(account, self._audit("person.reset", old, old.roles, old.roles))
         return await self._view(account), token
 
+    async def reset_second_factor(self, ref: str) -> None:
+        """Remove somebody else's second factor, if they have one, which ends their sessions."""
+        old = await self._find_account(ref, "their second factor is the provider's")
+        self._require_manageable(old, old.roles)
+        self._require_may_grant(old.roles)
+        if self._scope.user and self._scope.user.person_id == old.id:
+            raise Forbidden(
+                "changing your own second factor needs your password and a code; without them, "
+                "ask another admin or run `tocsin people recover`"
+            )
+        if old.second_factor is not None:
+            audit = self._audit("person.reset_second_factor", old, old.roles, old.roles)
+            await self._save(replace(old, second_factor=None), audit)
+
     async def remove(self, ref: str, *, revoke_keys: bool) -> Removal:
         """End a person's memberships in the caller's namespaces, and delete them if none is left.
 

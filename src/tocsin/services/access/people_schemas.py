@@ -14,6 +14,14 @@ MAX_PASSWORD: Final = 256
 _Email: TypeAlias = Annotated[str, Field(min_length=1, max_length=254)]
 _Password: TypeAlias = Annotated[str, Field(min_length=1, max_length=MAX_PASSWORD)]
 _NewPassword: TypeAlias = Annotated[str, Field(min_length=MIN_PASSWORD, max_length=MAX_PASSWORD)]
+_Code: TypeAlias = Annotated[
+    str,
+    Field(
+        min_length=1,
+        max_length=64,
+        description="Required with a second factor: the app's code or a recovery code.",
+    ),
+]
 _Namespace: TypeAlias = Annotated[str, Field(pattern=NAMESPACE_PATTERN)]
 _Namespaces: TypeAlias = Annotated[list[_Namespace], Field(min_length=1, max_length=50)]
 
@@ -72,6 +80,7 @@ class PasswordSignInIn(TypedDict):
 
     email: _Email
     password: _Password
+    code: NotRequired[_Code]
 
 
 @with_config(STRICT)
@@ -88,6 +97,7 @@ class SetPasswordIn(PasswordLinkIn):
     """An invitation or a reset, and the password to set."""
 
     password: _NewPassword
+    code: NotRequired[_Code]
 
 
 @with_config(STRICT)
@@ -96,3 +106,19 @@ class ChangePasswordIn(TypedDict):
 
     current_password: _Password
     password: _NewPassword
+
+
+@with_config(STRICT)
+class ReauthenticationIn(TypedDict):
+    """Proof that the caller owns the account of their session."""
+
+    current_password: _Password
+    code: NotRequired[_Code]
+
+
+@with_config(STRICT)
+class ConfirmAppIn(TypedDict):
+    """The token of a new authenticator app, and the code that the app shows."""
+
+    token: Annotated[str, Field(min_length=1, max_length=256)]
+    code: Annotated[str, Field(min_length=1, max_length=64)]

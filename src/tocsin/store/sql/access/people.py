@@ -11,6 +11,7 @@ from typing_extensions import override
 from tocsin.domain.access.audit import AuditEntry
 from tocsin.domain.access.people import Link, MembershipLink, Person, list_changed
 from tocsin.domain.access.permissions import Role, rank
+from tocsin.domain.access.second_factor import SecondFactor
 from tocsin.domain.access.sso_users import Identity
 from tocsin.store.port.people import PeopleStore
 from tocsin.store.sql.access.audit import write_audit
@@ -69,7 +70,7 @@ class SqlPeople(StoreBase, PeopleStore):
         affected = list_changed(old.roles, account.roles)
         for link in account.membership_links:
             affected.update(() if link in old.membership_links else link.roles)
-        if has_new_password or account.link not in {None, old.link}:
+        if account.session_stamp != old.session_stamp or account.link not in {None, old.link}:
             affected.update(account.roles)
         _write_audit(tx, audit, affected)
         return True
@@ -144,7 +145,7 @@ def _find(conn: Connection, condition: ColumnElement[bool]) -> Person | None:
 
 
 def _to_row(person: Person) -> dict[str, Any]:
-    link, offers = person.link, person.membership_links
+    link, offers, factor = person.link, person.membership_links, person.second_factor
     return {
         "id": person.id,
         "identity": person.identity.encode(),
@@ -154,6 +155,7 @@ def _to_row(person: Person) -> dict[str, Any]:
         "mixed_roles": dump_json(dict(person.roles)) if person.has_mixed_roles else None,
         "membership_links": msgspec.json.encode(offers).decode() if offers else None,
         "password_hash": person.password_hash,
+        "second_factor": msgspec.json.encode(factor).decode() if factor else None,
         "link_hash": link and link.hash,
         "link_expires_at": link and link.expires_at,
         "link_issuer_id": link and link.issuer_id,
@@ -176,6 +178,8 @@ def _from_row(row: Row[Any]) -> Person:
             row.membership_links or "[]", type=tuple[MembershipLink, ...]
         ),
         password_hash=row.password_hash,
+        second_factor=row.second_factor
+        and msgspec.json.decode(row.second_factor, type=SecondFactor),
         link=link,
         invited_by=row.invited_by,
         created_at=row.created_at,

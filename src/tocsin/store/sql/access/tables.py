@@ -61,6 +61,7 @@ people = Table(
     # Otherwise `role` is the lowest one.
     Column("mixed_roles", Text),
     Column("membership_links", Text),
+    Column("second_factor", Text),
     sqlite_with_rowid=False,
 )
 Index("access_people_email", people.c.account_email, unique=True)
