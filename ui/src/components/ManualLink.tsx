@@ -7,7 +7,7 @@ const PAGES: Record<string, string> = {
   "": "concepts.md",
   start: "usage/ui.md#first-steps",
   namespaces: "guides/teams.md",
-  people: "guides/people.md",
+  people: "guides/teams.md",
   timeline: "usage/ui.md",
   jobs: "usage/http-jobs.md",
   executions: "usage/lifecycle.md",

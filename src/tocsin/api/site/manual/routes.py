@@ -20,6 +20,7 @@ PREFIX = "/manual"
 _STYLES = Path(__file__).with_name("manual.css")
 _SCRIPT_SOURCE = "src/manual/main.ts"
 _MOVED = {
+    "docs/guides/people.md": "teams.md",
     "docs/usage/backfill.md": "repair.md#backfill-past-dates",
     "docs/usage/undone-work.md": "repair.md#find-undone-work",
 }
