@@ -4,7 +4,6 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 
 from tocsin.cluster.bus import Bus
-from tocsin.domain.access.credentials import CredentialKind
 from tocsin.domain.access.keys import Rate
 from tocsin.domain.instant import DAY, Millis
 from tocsin.domain.jobs.model import Json
@@ -257,14 +256,10 @@ def make_services(
         held_credentials=HeldCredentialService(
             store=store,
             directory=directory,
-            revokers={
-                CredentialKind.KEY: lambda by, ref: keys.with_scope(by).revoke(ref),
-                CredentialKind.RUNNER: lambda by, ref: runners.with_scope(by).rotate(ref),
-                CredentialKind.TRIGGER_URL: lambda by, ref: hooks.with_scope(by).delete(ref),
-                CredentialKind.ENROLMENT_TOKEN: lambda by, ref: enrolment.with_scope(by).revoke(
-                    ref
-                ),
-            },
+            keys=keys,
+            runners=runners,
+            enrolment=enrolment,
+            hooks=hooks,
             now=now,
             new_id=new_id,
         ),

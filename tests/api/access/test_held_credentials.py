@@ -5,7 +5,8 @@ import pytest
 from tests.api.access.accounts import EMAIL, PASSWORD, PEOPLE, SESSION, make_key, token_of
 from tests.api.harness import JOBS, KEYS
 from tocsin.domain.access.credentials import CredentialKind
-from tocsin.domain.instant import MINUTE
+from tocsin.domain.instant import DAY, MINUTE
+from tocsin.services.access.left_credentials import check_left_credentials
 
 API, PERSON = "/api/v1", f"{PEOPLE}/{EMAIL}"
 
@@ -110,3 +111,45 @@ async def test_the_credentials_of_a_former_team_are_counted_but_not_named(site):
     lead = await site.join("lead@example.com", "admin", "new")
     response = await lead.delete(f"{PERSON}?revoke=true")
     assert (response.json()["credentials"]["elsewhere"], "laptop" in response.text) == (1, False)
+
+
+async def test_after_a_rotation_only_the_value_that_the_leaver_knows_ends(site):
+    old = await post(await site.join(EMAIL, "admin"), KEYS, name="ci", role="admin")
+    new = await post(site.admin, f"{KEYS}/{old['id']}/rotate")
+    link = await site.invite("a@example.com", by=site.server.client(old["key"]))
+    listed = (await site.admin.delete(f"{PERSON}?revoke=true")).json()["credentials"]
+    assert "previous value" in listed["revoked"][0]["effect"]
+    for key, status in ((old, 401), (new, 200)):
+        assert (await site.server.client(key["key"]).get(SESSION)).status_code == status
+    assert (await site.use(link)).status_code == 404
+
+
+@pytest.mark.parametrize("method", ["DELETE", "PATCH"])
+async def test_their_invitations_are_listed_as_ended_and_do_not_return(site, method):
+    link = await site.invite("a@example.com", by=await site.join(EMAIL, "admin"))
+    body = {"role": "viewer"} if method == "PATCH" else None
+    listed = (await site.admin.request(method, PERSON, json=body)).json()["credentials"]
+    await site.admin.patch(PERSON, json={"role": "admin"})
+    assert (await site.use(link)).status_code == 404
+    assert names(listed["revoked"]) == {("link", "a@example.com")}
+
+
+async def test_nobody_holds_the_key_of_a_revoked_runner(site):
+    await post(await site.join(EMAIL, "admin"), f"{API}/runners", name="db-1")
+    lead = await site.join("lead@example.com", "admin")
+    await lead.delete(f"{PERSON}?revoke=true")
+    listed = (await lead.get(f"{PEOPLE}/lead@example.com")).json()["credentials"]
+    assert listed["held"] == listed["unknown"] == []
+
+
+async def test_a_former_teams_warning_lasts_as_long_as_the_credentials_work(site, store):
+    leaver = await site.join(EMAIL, "admin", "old")
+    keys = [await post(leaver, KEYS, name=name, role="admin") for name in ("laptop", "deploy")]
+    await site.admin.patch(PERSON, json={"role": "viewer", "namespaces": ["new"]})
+    await (await site.join("lead@example.com", "admin", "new")).delete(PERSON)
+    site.api.clock.now += 30 * DAY
+    for key, named in zip(keys, ("key deploy, key laptop", "key deploy"), strict=True):
+        [problem] = await check_left_credentials(store, (), site.api.clock.now)
+        assert (problem.namespace, problem.cause.partition(": ")[2]) == ("old", named)
+        await post(site.admin, f"{KEYS}/{key['id']}/rotate", overlap="0s")
+    assert await check_left_credentials(store, (), site.api.clock.now) == []

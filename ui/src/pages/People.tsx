@@ -1,4 +1,4 @@
-import { Button, Modal } from "@mantine/core";
+import { Button, Group, Modal } from "@mantine/core";
 import { notifications } from "@mantine/notifications";
 import { IconPlus } from "@tabler/icons-react";
 import { useMutation, useQuery, useQueryClient } from "@tanstack/react-query";
@@ -152,7 +152,11 @@ export default function People() {
                 {people.data.items.map((person) => (
                   <tr key={person.id}>
                     <PersonCells person={person} />
-                    <td className="right nowrap">{actionsFor(person)}</td>
+                    <td className="right">
+                      <Group gap={4} justify="flex-end">
+                        {actionsFor(person)}
+                      </Group>
+                    </td>
                   </tr>
                 ))}
               </tbody>

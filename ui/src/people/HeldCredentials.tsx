@@ -31,7 +31,9 @@ export function HeldCredentials({
           {held.map((credential) => (
             <div key={nameOf(credential)} className="wrap">
               <b>{nameOf(credential)}</b>
-              <div className="dim">If revoked: {credential.effect}.</div>
+              <div className="dim">
+                {credential.kind === "link" ? "Note" : "If revoked"}: {credential.effect}.
+              </div>
             </div>
           ))}
         </>

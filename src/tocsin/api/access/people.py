@@ -19,6 +19,7 @@ from tocsin.api.http.schemas import Instant, page_schema
 from tocsin.api.http.warnings import quote_names, warn
 from tocsin.domain.access.permissions import ALL_NAMESPACES, DEFAULT_NAMESPACE, Action, rank
 from tocsin.domain.instant import Millis, format_instant, format_optional
+from tocsin.services.access.held_credentials import Review
 from tocsin.services.access.people import PersonView, link_url
 from tocsin.services.access.people_schemas import (
     InvitationIn,
@@ -180,16 +181,18 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         revoke: Revoke = False,
         dry_run: Annotated[bool, Query(description="Only show what it would do.")] = False,
     ) -> Response:
-        data, credentials = await read_json(request, max_body), None
-        view, demotion = await scoped(request).set_role(ref, data, dry_run=dry_run)
-        if demotion and dry_run:
-            credentials = review_json(await held(request).review(demotion))
-        elif demotion:
-            credentials = review_json(await held(request).settle(demotion, revoke=revoke))
-            if names := quote_names([found["name"] for found in credentials["held"]]):
-                warn(request, f"their credentials exceed the new role until revoked: {names}")
+        data = await read_json(request, max_body)
+        view, demotion = await scoped(request).set_role(ref, data, dry_run=True)
+        review = demotion and await held(request).review(demotion)
         if not dry_run:
+            view, demotion = await scoped(request).set_role(ref, data)
+            review = demotion and await held(request).settle(
+                demotion, review or Review(), revoke=revoke
+            )
+            if review and (names := quote_names([found.name for found, _ in review.held])):
+                warn(request, f"their credentials exceed the new role until revoked: {names}")
             await warn_of_empty(request, view.roles)
+        credentials = review and review_json(review)
         return json_response({**_person_json(view, context.now()), "credentials": credentials})
 
     @app.post(
@@ -247,8 +250,10 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         ] = False,
         revoke: Revoke = False,
     ) -> Response:
+        _, _, departure = await scoped(request).get(ref)
+        before = await held(request).review(departure)
         removal, now = await scoped(request).remove(ref, revoke_keys=revoke_keys), context.now()
-        review = await held(request).settle(removal.departure, revoke=revoke)
+        review = await held(request).settle(removal.departure, before, revoke=revoke)
         revoked = {credential.id for credential, _ in review.revoked}
         rendered: RemovalOut = {
             "deleted": not removal.departure.roles,

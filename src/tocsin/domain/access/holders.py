@@ -19,6 +19,9 @@ from tocsin.domain.instant import format_instant
 
 _USER = "user:"
 
+NOBODY = _USER
+"""The holder of a value that was discarded unseen."""
+
 KINDS_TO_CONSIDER = ("ping URLs", "the signing key", "secrets", "accounts that they invited")
 """What somebody may also know or control, although nothing records that."""
 
@@ -69,6 +72,8 @@ def describe_revocation(credential: Credential, key: ApiKey | None) -> str:
     """Say what stops working if a credential is revoked."""
     match credential.kind:
         case CredentialKind.KEY:
+            if key is not None and key.hash not in credential.hashes:
+                return "only its previous value ends, so programs that lack the new one fail"
             if key is None or key.last_used_at is None:
                 return "nothing fails, because no program has used it"
             return (
@@ -81,6 +86,6 @@ def describe_revocation(credential: Credential, key: ApiKey | None) -> str:
         case CredentialKind.TRIGGER_URL:
             return "its senders are refused until you give them a new URL"
         case CredentialKind.LINK | CredentialKind.PERSON | CredentialKind.SESSION:
-            return "that person needs a new link"
+            return "a link ends with the role or key that made it; send a new one"
         case _:
             assert_never(credential.kind)

@@ -1,10 +1,10 @@
 """Listing and revoking the credentials that somebody holds beyond their remaining roles."""
 
-from collections import defaultdict
-from collections.abc import Awaitable, Callable, Mapping
+from collections.abc import Callable, Mapping
 from contextlib import suppress
 from dataclasses import dataclass, field
-from typing import NamedTuple, Protocol, TypeAlias
+from itertools import chain
+from typing import NamedTuple, assert_never
 
 import msgspec
 
@@ -13,20 +13,15 @@ from tocsin.domain.access.credentials import Credential, CredentialKind
 from tocsin.domain.access.holders import Departure
 from tocsin.domain.access.keys import ApiKey
 from tocsin.domain.access.people import Link, administers, keys_made_by
-from tocsin.domain.access.permissions import ALL_NAMESPACES
 from tocsin.domain.errors import Conflict, Forbidden, NotFound
 from tocsin.domain.instant import Millis
 from tocsin.services.access.account_changes import AccountChanges
 from tocsin.services.access.directory import Directory
-from tocsin.services.access.left_credentials import Notice, add_notices
-from tocsin.services.common.scope import CallerScope
-from tocsin.store.port import MaintenanceStore, RestoreStore
-
-Revoke: TypeAlias = Callable[[CallerScope, str], Awaitable[object]]
-"""Ends the credential with an id, within the rights of a caller."""
-
-
-class _Store(MaintenanceStore, RestoreStore, Protocol): ...
+from tocsin.services.access.keys import KeyService
+from tocsin.services.access.left_credentials import Notice, NoticeStore, add_notices
+from tocsin.services.hooks.service import HookService
+from tocsin.services.runners.enrolment import EnrolmentService
+from tocsin.services.runners.registry import RunnerService
 
 
 class Holding(NamedTuple):
@@ -54,15 +49,18 @@ class HeldCredentialService(AccountChanges):
     def __init__(
         self,
         *,
-        store: _Store,
+        store: NoticeStore,
         directory: Directory,
-        revokers: Mapping[CredentialKind, Revoke],
+        keys: KeyService,
+        runners: RunnerService,
+        enrolment: EnrolmentService,
+        hooks: HookService,
         now: Callable[[], Millis],
         new_id: Callable[[], str],
     ) -> None:
         super().__init__(directory=directory, now=now, new_id=new_id)
         self._inventory = store
-        self._revokers = revokers
+        self._keys, self._runners, self._enrolment, self._hooks = keys, runners, enrolment, hooks
 
     async def review(self, departure: Departure) -> Review:
         """List the credentials that work now, and change nothing."""
@@ -82,42 +80,54 @@ class HeldCredentialService(AccountChanges):
             key = keys.get(credential.id)
             if departure.keeps(holders.find_rights(credential, key)):
                 continue
-            holding = Holding(credential, holders.describe_revocation(credential, key))
-            traced = holders.trace_holders(credential.hashes, records)
+            traced = {value: holders.trace_holders([value], records) for value in credential.hashes}
+            seen = tuple(value for value, found in traced.items() if found & own)
+            narrowed = credential._replace(hashes=seen or credential.hashes)
+            holding = Holding(narrowed, holders.describe_revocation(narrowed, key))
             is_visible = administers(self._rights, credential.namespace)
-            if not own.isdisjoint(traced):
+            if seen:
                 (review.held if is_visible else review.elsewhere).append(holding)
-            elif is_visible and not all(map(holders.is_known, traced)):
+            elif is_visible and not all(map(holders.is_known, chain(*traced.values()))):
                 review.unknown.append(holding)
         return review
 
-    async def settle(self, departure: Departure, *, revoke: bool) -> Review:
-        """After a departure, notify the other admins, and revoke what the caller may if asked."""
-        review, now = await self.review(departure), self._now()
-        hidden = defaultdict(list)
-        for (kind, namespace, name, *_), _ in review.elsewhere:
-            hidden[None if namespace == ALL_NAMESPACES else namespace].append(
-                f"{kind.replace('_', ' ')} {name}"
-            )
-        leaver = departure.person.name
-        notices = [Notice(namespace, leaver, names, now) for namespace, names in hidden.items()]
-        await add_notices(self._inventory, notices, now)
-        if not revoke:
-            return review
-        for credential, _ in review.held:
-            # A link has no revoker, because it ends with the key or role that issued it.
-            if end := self._revokers.get(credential.kind):
-                scope = self._scope_in(credential.namespace)
-                scope = msgspec.structs.replace(scope, namespace=credential.namespace)
+    async def settle(self, departure: Departure, before: Review, *, revoke: bool) -> Review:
+        """After a departure, notify the other admins, and revoke what the caller may if asked.
+
+        ``before`` is its preview, which has the links that the departure itself has ended.
+        """
+        review = after = await self.review(departure)
+        hidden = (value for credential, _ in review.elsewhere for value in credential.hashes)
+        await add_notices(
+            self._inventory, {Notice(value, departure.person.name) for value in hidden}
+        )
+        if revoke:
+            for credential, _ in review.held:
                 with suppress(Forbidden, Conflict, NotFound):
-                    await end(scope, credential.id)
-        # Whatever could not be revoked, or was made in the meantime, is still listed as held.
-        after = await self.review(departure)
-        valid = {credential for credential, _ in after.held}
-        after.revoked = [holding for holding in review.held if holding.credential not in valid]
-        # A runner's key is replaced by one that nobody is shown, which is not a further unknown.
-        after.unknown = review.unknown
+                    await self._revoke(credential)
+            # Whatever could not be revoked, or was made in the meantime, is still listed as held.
+            after = await self.review(departure)
+        valid = dict(after.held)
+        earlier = map(Holding._make, dict(before.held + review.held).items())
+        after.revoked = [holding for holding in earlier if holding.credential not in valid]
         return after
+
+    async def _revoke(self, credential: Credential) -> None:
+        kind, namespace, _, ref, hashes = credential
+        scope = msgspec.structs.replace(self._scope_in(namespace), namespace=namespace)
+        match kind:
+            case CredentialKind.KEY:
+                await self._keys.with_scope(scope).end_secrets(ref, hashes)
+            case CredentialKind.RUNNER:
+                await self._runners.with_scope(scope).rotate(ref, is_shown=False)
+            case CredentialKind.ENROLMENT_TOKEN:
+                await self._enrolment.with_scope(scope).revoke(ref)
+            case CredentialKind.TRIGGER_URL:
+                await self._hooks.with_scope(scope).delete(ref)
+            case CredentialKind.LINK | CredentialKind.PERSON | CredentialKind.SESSION:
+                pass  # These end with the role or key on which they rest.
+            case _:
+                assert_never(kind)
 
     async def _list_links(self, keys: Mapping[str, ApiKey]) -> list[Credential]:
         """List the links that work, once for each namespace, with their issuer as the value."""

@@ -1,6 +1,6 @@
 """API key management. Callers cannot manage a key that has more permissions than they do."""
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Collection, Sequence
 from dataclasses import dataclass, replace
 from typing import Protocol
 
@@ -180,6 +180,18 @@ class KeyService(AuditedService[_Store]):
                 self._forget()
                 return
         raise _contention_error(ref)
+
+    async def end_secrets(self, ref: str, hashes: Collection[str]) -> None:
+        """Revoke a key, or only end its overlap if its current secret has none of these hashes."""
+        old = await self._get_manageable_key(ref)
+        if old.hash in hashes:
+            await self.revoke(ref)
+            return
+        key = replace(old, old_hash=None, old_until=None)
+        entry = self._audit_entry("key.update", key, before=old)
+        # If it has been rotated or revoked meanwhile, the old secret has ended too.
+        await self._store.replace_key(key, if_hash=old.hash, audit=[entry])
+        self._forget()
 
     async def create_first_admin(self, configured: str | None) -> KeyWithSecret | None:
         """Create the first admin key, with the ``configured`` secret or a random one.

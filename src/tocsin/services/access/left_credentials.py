@@ -1,61 +1,66 @@
 """Notices for the admins of namespaces in which a leaver still holds credentials."""
 
+from collections import defaultdict
 from collections.abc import Sequence
-from typing import NamedTuple
+from typing import NamedTuple, Protocol
 
 import msgspec
 
+from tocsin.domain.access.permissions import ALL_NAMESPACES
 from tocsin.domain.components.problem import CREDENTIALS_LEFT, Problem
-from tocsin.domain.instant import HOUR, Millis
-from tocsin.store.port import MaintenanceStore
-
-WARNING_LASTS: Millis = 23 * HOUR
-"""It ends before a closed incident would be opened again."""
+from tocsin.domain.instant import Millis
+from tocsin.store.port import MaintenanceStore, RestoreStore
 
 _KEY = "left_credentials"
 
 
+class NoticeStore(MaintenanceStore, RestoreStore, Protocol):
+    """The store methods that keep notices, and list the valid credentials."""
+
+
 class Notice(NamedTuple):
-    """What somebody holds in a namespace that their remover could not see."""
+    """A value that somebody holds in a namespace that their remover could not see."""
 
-    namespace: str | None
-    """``None`` for credentials of all namespaces."""
+    hash: str
     person: str
-    credentials: list[str]
-    at: Millis
 
 
-async def add_notices(store: MaintenanceStore, notices: Sequence[Notice], now: Millis) -> None:
-    """Store notices in place of those that have expired."""
+async def add_notices(store: NoticeStore, notices: set[Notice]) -> None:
+    """Store further notices."""
     while notices:
         stored = await store.get_metadata(_KEY)
-        value = msgspec.json.encode([*_read_current(stored, now), *notices]).decode()
-        if await store.set_metadata(_KEY, value, if_value=stored):
+        if await store.set_metadata(_KEY, _encode(_decode(stored) | notices), if_value=stored):
             return
 
 
 async def check_left_credentials(
-    store: MaintenanceStore, known: Sequence[Problem], now: Millis
+    store: NoticeStore, _known: Sequence[Problem], now: Millis
 ) -> list[Problem]:
-    """Return the warnings. Each ends without a recovery, because the credentials may stay valid."""
-    problems = {
-        problem.id: msgspec.structs.replace(problem, dismissed=True)
-        for problem in known
-        if problem.kind == CREDENTIALS_LEFT.name
-    }
-    for namespace, person, credentials, at in _read_current(await store.get_metadata(_KEY), now):
-        problem = CREDENTIALS_LEFT.problem(
+    """Warn of the values that still work, and forget the others."""
+    if not (notices := _decode(stored := await store.get_metadata(_KEY))):
+        return []
+    valid = {value: found for found in await store.list_credentials(now) for value in found.hashes}
+    if (current := {notice for notice in notices if notice.hash in valid}) != notices:
+        await store.set_metadata(_KEY, _encode(current), if_value=stored)
+    held = defaultdict(set)
+    for value, person in current:
+        kind, namespace, name, *_ = valid[value]
+        held[namespace, person].add(f"{kind.replace('_', ' ')} {name}")
+    return [
+        CREDENTIALS_LEFT.problem(
             person,
-            namespace=namespace,
-            cause="Another team removed or demoted this person, who has no role for these "
-            f"credentials ({len(credentials):,}), but was shown them: {', '.join(credentials)}",
-            remedy="Have an admin revoke or rotate them, and then close this incident.",
-            since=at,
+            namespace=None if namespace == ALL_NAMESPACES else namespace,
+            cause="Another team removed or demoted this person, who was shown credentials beyond "
+            f"their role here: {', '.join(sorted(names))}",
+            remedy="Have an admin revoke or rotate them.",
         )
-        problems[problem.id] = problem
-    return [*problems.values()]
+        for (namespace, person), names in sorted(held.items())
+    ]
 
 
-def _read_current(stored: str | None, now: Millis) -> list[Notice]:
-    notices = msgspec.json.decode(stored or "[]", type=list[Notice])
-    return [notice for notice in notices if now - notice.at <= WARNING_LASTS]
+def _decode(stored: str | None) -> set[Notice]:
+    return msgspec.json.decode(stored or "[]", type=set[Notice])
+
+
+def _encode(notices: set[Notice]) -> str:
+    return msgspec.json.encode(sorted(notices)).decode()

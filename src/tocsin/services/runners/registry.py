@@ -8,7 +8,8 @@ from msgspec.structs import replace
 from pydantic import Field, with_config
 from typing_extensions import TypedDict
 
-from tocsin.domain.access.audit import AuditEntry, AuditSubject
+from tocsin.domain.access.audit import AuditEntry, AuditSubject, Disclosure
+from tocsin.domain.access.holders import NOBODY
 from tocsin.domain.access.keys import secret_hash
 from tocsin.domain.access.permissions import Action
 from tocsin.domain.errors import (
@@ -168,11 +169,17 @@ class RunnerService(AuditedService[_Store]):
                 return after
         raise Conflict(f"{name!r} is being edited concurrently; try again")
 
-    async def rotate(self, name: str) -> RunnerWithKey:
-        """Replace a runner's key immediately. Runs in progress can be reported with the new key."""
+    async def rotate(self, name: str, *, is_shown: bool = True) -> RunnerWithKey:
+        """Replace a runner's key immediately. Runs in progress can be reported with the new key.
+
+        A caller who only revokes the old key, and discards the new one, clears ``is_shown``.
+        """
         before = await self.get(name)
         key, entry = new_runner_key(), self._audit_entry("runner.rotate", name)
-        entry = self._scope.disclosing(secret_hash(key), entry)
+        if is_shown:
+            entry = self._scope.disclosing(secret_hash(key), entry)
+        else:
+            entry = replace(entry, disclosure=Disclosure(hash=secret_hash(key), shown_to=(NOBODY,)))
         after = await self._store.change_runner(
             before.namespace, name, key_hash=secret_hash(key), audit=[entry]
         )

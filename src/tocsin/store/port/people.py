@@ -29,7 +29,7 @@ class PeopleStore(Protocol):
         """Replace an account that still has this version, and raise the version; return success.
 
         A new password ends the sessions of the old one, and the links that the account has issued.
-        ``signed_in_at`` is unchanged.
+        A lower role ends those that it could no longer issue. ``signed_in_at`` is unchanged.
         """
 
     async def record_sign_in(self, person: Person) -> None:

@@ -9,10 +9,10 @@ from sqlalchemy import ColumnElement, Connection, Row, delete, select, update
 from typing_extensions import override
 
 from tocsin.domain.access.audit import AuditEntry
-from tocsin.domain.access.people import Link, MembershipLink, Person, list_changed
+from tocsin.domain.access.people import Link, MembershipLink, Person, list_changed, may_manage
 from tocsin.domain.access.permissions import Role, rank
 from tocsin.domain.access.second_factor import SecondFactor
-from tocsin.domain.access.sso_users import Identity
+from tocsin.domain.access.sso_users import Identity, User
 from tocsin.store.port.people import PeopleStore
 from tocsin.store.sql.access.audit import write_audit
 from tocsin.store.sql.access.tables import credential_holders, people, sessions
@@ -65,6 +65,8 @@ class SqlPeople(StoreBase, PeopleStore):
         has_new_password = account.password_hash != old.password_hash
         if has_new_password:
             end_links_of(tx.conn, account.id)
+        elif account.roles != old.roles:
+            end_links_of(tx.conn, account.id, unless_within=account.user)
         outdated = sessions.c.key_hash != account.session_stamp
         tx.conn.execute(delete(sessions).where(sessions.c.key_id == account.id, outdated))
         affected = list_changed(old.roles, account.roles)
@@ -117,13 +119,18 @@ class SqlPeople(StoreBase, PeopleStore):
         return found
 
 
-def end_links_of(conn: Connection, issuer_id: str) -> None:
-    """Delete the links that a key or person has issued, because its old secret may be known."""
+def end_links_of(conn: Connection, issuer_id: str, *, unless_within: User | None = None) -> None:
+    """Delete the links that a key or person has issued, or only those beyond some rights."""
+
+    def stays(link: Link, roles: Mapping[str, Role]) -> bool:
+        is_within = unless_within is not None and may_manage(unless_within, roles)
+        return link.issuer_id != issuer_id or is_within
+
     may_have_one = (people.c.link_issuer_id == issuer_id) | people.c.membership_links.is_not(None)
     locked = select(people).where(may_have_one).order_by(people.c.id).with_for_update()
     for old in map(_from_row, conn.execute(locked).all()):
-        offers = tuple(link for link in old.membership_links if link.issuer_id != issuer_id)
-        link = None if old.link and old.link.issuer_id == issuer_id else old.link
+        offers = tuple(link for link in old.membership_links if stays(link, link.roles))
+        link = old.link if old.link and stays(old.link, old.roles) else None
         if (account := replace(old, link=link, membership_links=offers)) != old:
             _replace(conn, account)
 

@@ -140,10 +140,11 @@ class SqlAccess(StoreBase, AccessStore):
             return False
         row = key_row(key)
         del row["last_used_at"]
+        old_hash = tx.conn.scalar(select(api_keys.c.old_hash).filter_by(id=key.id))
         unchanged = update(api_keys).filter_by(id=key.id, hash=if_hash, revoked_at=None)
         if not tx.conn.execute(unchanged.values(row)).rowcount:
             return False
-        if key.hash != if_hash:
+        if (key.hash, key.old_hash) != (if_hash, old_hash):
             end_links_of(tx.conn, key.id)
         write_audit(tx, audit, [key.grant.namespace])
         return True
