@@ -115,7 +115,10 @@ def main() -> None:
 
 def run(args: Sequence[str]) -> int:
     """Run a command and return its exit code."""
-    return run_command(_build_root_command(), args)
+    try:
+        return run_command(_build_root_command(), args)
+    finally:
+        clear_identity_options()
 
 
 @cache
