@@ -64,6 +64,7 @@ def test_a_former_team_is_warned_of_a_leavers_key(shell, server):
 
 
 def test_an_unknown_person_is_an_error_but_only_a_warning_for_sessions_end(shell, server):
+    assert "people invite" in shell.run("people", "add", "nobody", "--role=viewer", status=4)
     assert "there is no person" in shell.run("people", "remove", "nobody", status=4)
     shell.run("people", "recover", "nobody", "--database", server.database_url(), status=4)
     assert "warning: POST /sessions:end: nobody is known" in shell.run("sessions", "end", "nobody")

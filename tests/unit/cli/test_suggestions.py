@@ -68,7 +68,7 @@ def test_commands_of_other_tools_are_accepted(api: FakeApi, args: list[str], cal
         (["checks"], "'tocsin monitors'"),
         (["jobs", "kill", "x"], "'tocsin jobs stop JOB'"),
         (["executions", "stop", "x"], "'tocsin executions cancel ID' or 'tocsin jobs stop JOB'"),
-        (["people", "add", "x"], "'tocsin people invite EMAIL'"),
+        (["people", "create", "x"], "'tocsin people invite EMAIL'"),
         (["keys", "delete", "x"], "'tocsin keys revoke NAME'"),
         (["montiors"], "'monitors'"),
     ],

@@ -22,6 +22,7 @@ from tests.support.build import (
     node,
     succeed,
 )
+from tests.support.damage import zero_first_page
 from tests.support.drive import claim, jobs, record
 from tocsin.domain.claims.misfire_and_overlap import plan_fires
 from tocsin.domain.errors import (
@@ -98,9 +99,7 @@ async def test_corruption_is_reported_when_it_is_read(path: Path) -> None:
     await store.open()
     await create(store, *(job(f"job-{n}", description="x" * 500) for n in range(200)))
     await store.close()
-    whole = path.read_bytes()
-    middle = len(whole) // 2 // 4096 * 4096
-    path.write_bytes(whole[:middle] + b"\xff" * 8 * 4096 + whole[middle + 8 * 4096 :])
+    zero_first_page(path, "jobs")
     store = SqliteStore(path)
     with pytest.raises(StoreCorrupt, match=str(path)):
         await store.open()
