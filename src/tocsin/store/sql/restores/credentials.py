@@ -65,8 +65,10 @@ def _list_kind(conn: Connection, kind: CredentialKind, now: Millis) -> Iterable[
                 if (data := load_json(token.data))["expires_at"] > now
             ]
         case CredentialKind.TRIGGER_URL:
-            query = select(jobs.c.namespace, jobs.c.name, jobs.c.id, job_hooks.c.token_hash).where(
-                jobs.c.id == job_hooks.c.job_id, jobs.c.status != JobStatus.DELETED.value
+            # With a join, SQLite may read every job to find the few that have a URL.
+            hashed = select(job_hooks.c.token_hash).filter_by(job_id=jobs.c.id).scalar_subquery()
+            query = select(jobs.c.namespace, jobs.c.name, jobs.c.id, hashed).where(
+                jobs.c.id.in_(select(job_hooks.c.job_id)), jobs.c.status != JobStatus.DELETED.value
             )
         case CredentialKind.SESSION | CredentialKind.LINK:
             return ()
