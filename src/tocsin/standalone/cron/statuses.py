@@ -33,9 +33,9 @@ _TEST = re.compile(
     r"(?:\[\[?|test|expr|command -v|which|pidof|pgrep|mountpoint|systemctl (?:-\S+ )*is-\w+)(?: |$)"
 )
 _OTHER_FALSE_STATUSES = {
-    r"mountpoint ": (32,),
-    r"systemctl (?:-\S+ )*is-active ": (3, 4),
-    r"systemctl (?:-\S+ )*is-(?:enabled|failed) ": (4,),
+    re.compile(r"^mountpoint "): (32,),
+    re.compile(r"^systemctl (?:-\S+ )*is-active "): (3, 4),
+    re.compile(r"^systemctl (?:-\S+ )*is-(?:enabled|failed) "): (4,),
 }
 _DASH = frozenset({"dash", "ash"})
 _HIDERS = ("&>", "&", "setsid", "systemd-run", "|", "$(", ";", "||", "if", "-E 0")
@@ -343,9 +343,7 @@ class _Script:
 def _find_false_statuses(test: str, shell: str) -> tuple[int, ...]:
     if test.startswith("command -v") and basename(shell) in _DASH:
         return (127,)
-    return next(
-        (codes for name, codes in _OTHER_FALSE_STATUSES.items() if re.match(name, test)), ()
-    )
+    return next((codes for guard, codes in _OTHER_FALSE_STATUSES.items() if guard.match(test)), ())
 
 
 def _end_with(paths: Iterable[_Path], *statuses: str) -> set[_Path]:
