@@ -6,17 +6,10 @@ import re
 import httpx
 import pytest
 
+from tests.cli.accounts import use_link
 from tests.support.process import wait_until
 
 EMAIL = "ops@example.com"
-
-
-def use_link(browser, output):
-    body = {"token": output.strip().partition("#link=")[2], "password": "a long and unusual phrase"}
-    assert browser.post("/session/password/set", json=body).status_code == 204
-    session = browser.get("/session").json()
-    browser.headers["Tocsin-CSRF"] = session["csrf_token"]
-    return session["user"]["roles"]
 
 
 def test_a_person_is_invited_changed_reset_and_removed(shell, server, monkeypatch):

@@ -4,7 +4,7 @@ import time
 
 import httpx
 
-from tests.cli.test_people import use_link
+from tests.cli.accounts import use_link
 from tests.support.authenticator import code_at
 
 EMAIL, PATH = "phone@example.com", "/session/second-factor"

@@ -6,12 +6,10 @@ import pytest
 from aiosmtpd.controller import Controller
 from playwright.sync_api import expect
 
+from tests.e2e.accounts import LEAD, ON_CALL, PHONE, PHRASE, click, input_for, set_password, sign_in
 from tests.e2e.layout import CUT_OFF
 from tests.support.mail import MailBox
 from tests.support.process import KEY, free_port, wait_until
-
-PHONE = {"viewport": {"width": 390, "height": 844}, "has_touch": True}
-LEAD, ON_CALL, PHRASE = "lead@example.com", "oncall@example.com", "a long and unusual phrase"
 
 
 @pytest.fixture
@@ -23,28 +21,6 @@ def mails(node):
     node.post("/channels", {"name": "mail", "kind": "email", "settings": settings})
     yield box.mails
     server.stop()
-
-
-def click(within, name):
-    within.get_by_role("button", name=name, exact=True).click()
-
-
-def input_for(page, purpose):
-    """Find an input as a password manager does."""
-    return page.locator(f"form input[name][autocomplete={purpose}]")
-
-
-def set_password(page, email):
-    expect(input_for(page, "username")).to_have_value(email)
-    input_for(page, "new-password").fill(PHRASE)
-    click(page, "Set password and sign in")
-    expect(page).to_have_url(re.compile("/ns/default$"))
-
-
-def sign_in(page):
-    for purpose, value in (("username", ON_CALL), ("current-password", PHRASE)):
-        input_for(page, purpose).evaluate("(input, value) => input.value = value", value)
-    click(page, "Sign in")
 
 
 def test_an_invited_colleague_acknowledges_an_alert_on_a_phone_until_removed(visit, node, mails):

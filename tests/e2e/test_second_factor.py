@@ -5,8 +5,8 @@ import time
 
 from playwright.sync_api import expect
 
+from tests.e2e.accounts import ON_CALL, PHONE, PHRASE, click, input_for, sign_in
 from tests.e2e.layout import CUT_OFF
-from tests.e2e.test_people import ON_CALL, PHONE, PHRASE, click, input_for, sign_in
 from tests.support.authenticator import code_at
 from tests.support.process import KEY
 

@@ -1,46 +1,14 @@
 """People and their attempts to sign in."""
 
 import asyncio
-import uuid
 from dataclasses import replace
 
 import msgspec
 
+from tests.conformance.access.accounts import EMAIL, account, identity, open_session
 from tests.support.build import HOUR, NOW
-from tocsin.domain.access.keys import Session
-from tocsin.domain.access.people import OWN_ISSUER, Link, MembershipLink, Person
+from tocsin.domain.access.people import Person
 from tocsin.domain.access.permissions import Role
-from tocsin.domain.access.sso_users import Identity
-
-EMAIL = "ops@example.com"
-
-
-def identity(issuer=OWN_ISSUER):
-    return Identity(
-        issuer=issuer, subject=str(uuid.uuid4()), name=EMAIL, email=EMAIL, conditions=frozenset()
-    )
-
-
-def account():
-    link = Link(hash="link", expires_at=NOW + HOUR, issuer_id="admin")
-    roles = {"a": Role.EDITOR, "b": Role.VIEWER}
-    offer = MembershipLink(hash="offer", expires_at=NOW, issuer_id=None, roles={"c": Role.ADMIN})
-    return Person(
-        identity=identity(), roles=roles, link=link, membership_links=(offer,), created_at=NOW
-    )
-
-
-async def open_session(store, person, hashed):
-    await store.add_session(
-        Session(
-            hash=hashed,
-            key_id=person.id,
-            key_hash=person.session_stamp,
-            created_at=NOW,
-            expires_at=NOW + HOUR,
-            address="",
-        )
-    )
 
 
 async def test_an_address_has_one_account_beside_any_users_of_single_sign_on(store):

@@ -3,7 +3,7 @@
 import asyncio
 from dataclasses import replace
 
-from tests.conformance.access.test_people import account, open_session
+from tests.conformance.access.accounts import account, open_session
 from tocsin.domain.access.second_factor import SecondFactor
 
 FACTOR = SecondFactor(id="a", encrypted_secret="v1.x", last_step=1, recovery_hashes=("b", "c"))
