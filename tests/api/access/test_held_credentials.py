@@ -153,3 +153,20 @@ async def test_a_former_teams_warning_lasts_as_long_as_the_credentials_work(site
         assert (problem.namespace, problem.cause.partition(": ")[2]) == ("old", named)
         await post(site.admin, f"{KEYS}/{key['id']}/rotate", overlap="0s")
     assert await check_left_credentials(store, (), site.api.clock.now) == []
+
+
+async def test_a_runner_that_is_named_like_a_key_is_still_listed(site):
+    leaver = await site.join(EMAIL, "admin")
+    key = await post(leaver, KEYS, name="dashboard", role="viewer")
+    await post(leaver, f"{API}/runners", name=key["id"])
+    listed = (await site.admin.patch(PERSON, json={"role": "viewer"})).json()["credentials"]
+    assert names(listed["held"]) == {("runner", key["id"])}
+
+
+async def test_a_membership_link_is_listed_while_it_works(site):
+    await site.invite("a@example.com", "viewer", "other")
+    leaver = await site.join(EMAIL, "admin")
+    await post(leaver, f"{PEOPLE}/a@example.com/memberships", role="viewer")
+    for expected in ({("link", "a@example.com")}, set()):
+        assert names((await site.api.get(PERSON))["credentials"]["held"]) == expected
+        site.api.clock.now += 7 * DAY

@@ -77,7 +77,7 @@ class HeldCredentialService(AccountChanges):
         for made in keys_made_by(departure.identities, [*keys.values()]):
             own.update(made.valid_hashes(now))
         for credential in stored:
-            key = keys.get(credential.id)
+            key = keys.get(credential.id) if credential.kind is CredentialKind.KEY else None
             if departure.keeps(holders.find_rights(credential, key)):
                 continue
             traced = {value: holders.trace_holders([value], records) for value in credential.hashes}
