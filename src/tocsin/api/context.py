@@ -5,6 +5,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING, TypeAlias
 
+from fastapi import Request
 from limits import RateLimitItem
 
 from tocsin.api.auth.authenticator import Authenticator
@@ -105,6 +106,10 @@ class ApiContext:
     """Whether the store is replicated, so that requests may fail early for lack of a leader."""
     demo: bool = False
     """Whether the demo echo endpoint is enabled."""
+
+    def base_url(self, request: Request) -> str:
+        """Return the start of the URLs that a response hands out."""
+        return self.public_url or str(request.base_url).rstrip("/")
 
     async def is_ready(self) -> bool:
         """Return whether all readiness checks pass."""

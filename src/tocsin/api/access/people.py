@@ -112,11 +112,11 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     held = scoped_to_caller(context.services.held_credentials)
     memberships = scoped_to_caller(context.services.memberships)
 
-    def base_of(request: Request) -> str:
-        return context.public_url or str(request.base_url).rstrip("/")
-
     def with_link(request: Request, view: PersonView, token: str) -> PersonWithLinkOut:
-        return {**_person_json(view, context.now()), "link": link_url(base_of(request), token)}
+        return {
+            **_person_json(view, context.now()),
+            "link": link_url(context.base_url(request), token),
+        }
 
     async def warn_of_empty(request: Request, namespaces: Iterable[str]) -> None:
         """Warn of a mistyped namespace. Only an admin of all namespaces can name a new one."""
@@ -207,7 +207,8 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     async def offer_membership(ref: PersonRef, request: Request) -> Response:
         link, token = await memberships(request).offer(ref, await read_json(request, max_body))
         await warn_of_empty(request, link.roles)
-        url, expiry = link_url(base_of(request), token, "join"), format_instant(link.expires_at)
+        url = link_url(context.base_url(request), token, "join")
+        expiry = format_instant(link.expires_at)
         return json_response({"roles": link.roles, "link": url, "link_expires_at": expiry})
 
     @app.post(

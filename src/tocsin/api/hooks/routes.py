@@ -97,7 +97,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     @requires(Action.DEFINE)
     async def create_hook(ref: JobRef, request: Request) -> Response:
         hook, token = await scoped(request).create(ref)
-        base = context.public_url or str(request.base_url).rstrip("/")
+        base = context.base_url(request)
         url = f"{base}{HOOK_PATH}{token}"
         return json_response({"created_at": format_instant(hook.created_at), "url": url}, 201)
 

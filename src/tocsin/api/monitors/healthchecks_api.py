@@ -71,7 +71,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
 
     async def render_context(request: Request) -> CheckRenderContext:
         reports = get_caller(request).grant.allows(Action.PING)
-        base = context.public_url or str(request.base_url).rstrip("/")
+        base = context.base_url(request)
         namespace = get_caller_scope(request).namespace
         return CheckRenderContext(
             now=context.now(),

@@ -93,7 +93,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         """Return the base of ping URLs, or ``None`` if the caller may not see these secret URLs."""
         if not get_caller(request).grant.allows(Action.PING):
             return None
-        return context.public_url or str(request.base_url).rstrip("/")
+        return context.base_url(request)
 
     def monitor_response(record: MonitorWithState, request: Request, status: int = 200) -> Response:
         headers = {"Location": f"{PREFIX}/{record.monitor.id}"} if status == 201 else None

@@ -31,7 +31,7 @@ class Credential(NamedTuple):
     namespace: str
     """Where it applies. A person can have several, separated by commas."""
     name: str
-    id: str = ""
+    id: str
     """What its service knows it by."""
-    hashes: tuple[str, ...] = ()
+    hashes: tuple[str, ...]
     """Those of its values that work. A key has two during a rotation's overlap."""

@@ -5,9 +5,11 @@ down, so wrong keys are counted in memory, and a flood of them causes no write. 
 guessed, so wrong ones are counted in the database, where the count holds across nodes and restarts.
 """
 
+import math
 from dataclasses import dataclass
 
-from tocsin.domain.instant import SECOND, Millis
+from tocsin.domain.errors import RateLimitExceeded
+from tocsin.domain.instant import MINUTE, SECOND, Millis
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -52,6 +54,14 @@ class FailureLimit:
                 forgive_at = failures.forgive_at + intervals * self.interval
                 return Failures(count=count, forgive_at=forgive_at)
         return Failures(count=0, forgive_at=now + self.interval)
+
+
+def lockout_error(guessed: str, wait: Millis, remedy: str) -> RateLimitExceeded:
+    """Return the error for an account that has had too many wrong passwords or codes."""
+    return RateLimitExceeded(
+        f"too many wrong {guessed}; try again in {math.ceil(wait / MINUTE)} min, or {remedy}",
+        wait=math.ceil(wait / SECOND),
+    )
 
 
 WRONG_KEYS = FailureLimit(allowed=10, interval=6 * SECOND, forgiven=1)

@@ -6,7 +6,7 @@ creates a key, and with it a token that enrols a runner, they hold all three. A 
 record, such as the first key, has an unknown holder, and so has everything that was made with it.
 """
 
-from collections.abc import Collection, Iterable, Mapping
+from collections.abc import Collection, Mapping
 from dataclasses import dataclass
 from typing import assert_never
 
@@ -51,9 +51,9 @@ def is_known(holder: str) -> bool:
     return holder.startswith(_USER)
 
 
-def trace_holders(hashes: Iterable[str], shown_to: Mapping[str, Collection[str]]) -> set[str]:
-    """Follow the records of some values back to users, and to values that have no record."""
-    unvisited, seen = set(hashes), set[str]()
+def trace_holders(hashed: str, shown_to: Mapping[str, Collection[str]]) -> set[str]:
+    """Follow the records of a value back to users, and to values that have no record."""
+    unvisited, seen = {hashed}, set[str]()
     while unvisited:
         seen.add(holder := unvisited.pop())
         unvisited.update(set(shown_to.get(holder, ())) - seen)

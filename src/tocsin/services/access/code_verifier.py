@@ -1,15 +1,15 @@
 """Checking a code of an account's second factor, and using it up."""
 
-import math
 from collections.abc import Callable, Sequence
 from dataclasses import replace
 from typing import TypeAlias
 
 from tocsin.domain.access.audit import ANONYMOUS, Actor, AuditEntry
+from tocsin.domain.access.failure_limits import lockout_error
 from tocsin.domain.access.people import Person
 from tocsin.domain.access.second_factor import SecondFactor
-from tocsin.domain.errors import InvalidInput, RateLimitExceeded
-from tocsin.domain.instant import HOUR, MINUTE, SECOND, Millis
+from tocsin.domain.errors import InvalidInput
+from tocsin.domain.instant import HOUR, Millis
 from tocsin.services.access.account_changes import contention_error
 from tocsin.services.access.directory import DirectoryStore
 from tocsin.services.access.one_time_codes import find_step, is_app_code
@@ -66,11 +66,7 @@ class CodeVerifier:
         now = self._now()
         until = await self._store.take_attempt({counter: MAX_WRONG_CODES}, now=now, window=WINDOW)
         if until is not None:
-            raise RateLimitExceeded(
-                f"too many wrong codes; try again in {math.ceil((until - now) / MINUTE)} min, "
-                "or ask an admin to reset your second factor",
-                wait=math.ceil((until - now) / SECOND),
-            )
+            raise lockout_error("codes", until - now, "ask an admin to reset your second factor")
 
     def _require_secret(self, factor: SecondFactor) -> str:
         if (secret := decrypt_secret(factor, self._cipher)) is None:

@@ -72,13 +72,13 @@ class Directory:
     async def find_valid_links(self, people: Sequence[Person], now: Millis) -> set[str]:
         """Return the ids of those whose password link works."""
         links = {person.id: (person.link, person.roles) for person in people if person.link}
-        return await self._find_valid(links, now)
+        return await self.find_valid(links, now)
 
     async def is_valid(self, link: MembershipLink, now: Millis) -> bool:
         """Whether a membership link works."""
-        return bool(await self._find_valid({link.hash: (link, link.roles)}, now))
+        return bool(await self.find_valid({link.hash: (link, link.roles)}, now))
 
-    async def _find_valid(
+    async def find_valid(
         self, links: Mapping[str, tuple[Link, Mapping[str, Role]]], now: Millis
     ) -> set[str]:
         """Given links with the roles to which they lead, return the keys of those that work.

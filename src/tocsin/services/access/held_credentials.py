@@ -80,7 +80,7 @@ class HeldCredentialService(AccountChanges):
             key = keys.get(credential.id) if credential.kind is CredentialKind.KEY else None
             if departure.keeps(holders.find_rights(credential, key)):
                 continue
-            traced = {value: holders.trace_holders([value], records) for value in credential.hashes}
+            traced = {value: holders.trace_holders(value, records) for value in credential.hashes}
             seen = tuple(value for value, found in traced.items() if found & own)
             narrowed = credential._replace(hashes=seen or credential.hashes)
             holding = Holding(narrowed, holders.describe_revocation(narrowed, key))
@@ -132,7 +132,11 @@ class HeldCredentialService(AccountChanges):
     async def _list_links(self, keys: Mapping[str, ApiKey]) -> list[Credential]:
         """List the links that work, once for each namespace, with their issuer as the value."""
         now, people = self._now(), await self._store.list_people()
-        linked, found = await self._directory.find_valid_links(people, now), list[Credential]()
+        links = [(person.name, person.link, person.roles) for person in people if person.link]
+        for person in people:
+            links += ((person.name, offer, offer.roles) for offer in person.membership_links)
+        by_hash = {link.hash: (link, roles) for _, link, roles in links}
+        valid = await self._directory.find_valid(by_hash, now)
 
         def find_issuer(link: Link) -> tuple[str, ...]:
             if link.issuer_id is None:
@@ -140,13 +144,9 @@ class HeldCredentialService(AccountChanges):
             key = keys.get(link.issuer_id)
             return key.valid_hashes(now) if key else (holders.as_holder(link.issuer_id),)
 
-        for person in people:
-            links = [(person.link, person.roles)] if person.link and person.id in linked else []
-            for offer in person.membership_links:
-                links += [(offer, offer.roles)] * await self._directory.is_valid(offer, now)
-            found += (
-                Credential(CredentialKind.LINK, name, person.name, link.hash, find_issuer(link))
-                for link, roles in links
-                for name in roles
-            )
-        return found
+        return [
+            Credential(CredentialKind.LINK, namespace, name, link.hash, find_issuer(link))
+            for name, link, roles in links
+            if link.hash in valid
+            for namespace in roles
+        ]

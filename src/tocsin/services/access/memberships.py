@@ -37,10 +37,8 @@ class MembershipService(AccountChanges):
 
     async def accept(self, data: object) -> Mapping[str, Role]:
         """Give the caller's own account the roles of a link, and return those."""
-        hashed, user = (
-            secret_hash(validate_input(MembershipLinkIn, data)["token"]),
-            self._scope.user,
-        )
+        hashed = secret_hash(validate_input(MembershipLinkIn, data)["token"])
+        user = self._scope.user
         old = await self._store.get_person(user.subject) if user and user.is_account else None
         if old is None:
             message = "sign in with the password of the account for which this link was made"

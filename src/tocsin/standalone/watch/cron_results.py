@@ -138,7 +138,7 @@ def find_hiding(command: str, shell: str) -> Doubt | None:
 
 def find_guard_advice(command: str, shell: str) -> str | None:
     """Return what to do instead of accepting status 1, if that may come from a filter."""
-    if find_meaning(command, shell).guard != "search" or not _FILTER.search(command):
+    if not _FILTER.search(command) or find_meaning(command, shell).guard != "search":
         return None
     return (
         "if grep only filters the output, do not accept this, which would hide failures. "
