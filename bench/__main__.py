@@ -68,6 +68,8 @@ WORKLOADS: dict[str, tuple[Callable[[Bench], list[Figure]], str]] = {
     "pg-age": (partial(growth.age, postgres=True), "the same on PostgreSQL"),
     "active-jobs": (growth.active_jobs, "CPU per fire of 1,000,000 recurring jobs against 1,000"),
     "pg-active-jobs": (partial(growth.active_jobs, postgres=True), "the same on PostgreSQL"),
+    "idle": (idle.run, "50 jobs and 50 monitors, none due: CPU and writes, also beside --baseline"),
+    "pg-idle": (partial(idle.run, postgres=True), "the same on PostgreSQL: CPU and transactions"),
     "footprint": (idle.footprint, "memory of an idle node with 1,000 jobs"),
     "pg-footprint": (partial(idle.footprint, postgres=True), "the same on PostgreSQL"),
     "pings": (watch.pings, "pings of 10,000 monitors"),
@@ -137,7 +139,7 @@ def main() -> None:
         help="jobs for active-jobs, beside 1,000 to compare with; can be repeated",
     )
     parser.add_argument(
-        "--baseline", metavar="VERSION", help="for versions: a commit, or the path of a tocsin"
+        "--baseline", metavar="VERSION", help="to compare with: a commit, or a tocsin's path"
     )
     parser.add_argument("--program", metavar="VERSION", help="measure this commit or tocsin")
     parser.add_argument(

@@ -9,9 +9,11 @@ import dataclasses
 import os
 import time
 from collections.abc import Callable, Iterator, Sequence
+from urllib.parse import urlsplit
 
 from bench.context import Bench
 from bench.nodes import Cluster
+from bench.report import Figures
 
 ONE_CORE = ("taskset", "--cpu-list", str(max(os.sched_getaffinity(0))))
 """The prefix of both nodes' commands."""
@@ -26,6 +28,35 @@ def with_own_server(bench: Bench) -> Iterator[Bench]:
     finally:
         if "server" in vars(other):
             other.server.remove()
+
+
+@contextlib.contextmanager
+def start_versions(bench: Bench, *, postgres: bool) -> Iterator[list[Cluster]]:
+    """A node of this version, and one of ``--baseline`` if that is given."""
+    with contextlib.ExitStack() as stack:
+        versions = [(bench, bench.program)]
+        if bench.baseline is not None:
+            versions.append((stack.enter_context(with_own_server(bench)), bench.baseline))
+        yield [
+            stack.enter_context(run.cluster(postgres=postgres, prefix=ONE_CORE, program=program))
+            for run, program in versions
+        ]
+
+
+def add_figure(figures: Figures, measure: str, unit: str, values: Sequence[float]) -> None:
+    """Add the values of ``start_versions``'s nodes."""
+    if len(values) == 1:
+        figures.add(measure, unit, values[0])
+    else:
+        figures.add(measure, unit, values[0], baseline_name="other", baseline=values[1])
+
+
+def add_monitors(cluster: Cluster, count: int) -> list[str]:
+    """Create daily monitors through the API, which every version has; return their ping paths."""
+    definition = {"schedule": {"every": "1d"}}
+    put = cluster.first.client.put
+    created = (put(f"/api/v1/monitors/daily-{number}", json=definition) for number in range(count))
+    return [urlsplit(response.raise_for_status().json()["ping_url"]).path for response in created]
 
 
 def cpu_during(pair: Sequence[Cluster], work: Callable[[], object]) -> list[float]:

@@ -1,17 +1,17 @@
 """CPU time beside another version of Tocsin, databases included."""
 
-import contextlib
 import shlex
 import subprocess
 import sys
 import time
 from collections.abc import Sequence
+from functools import partial
 from pathlib import Path
 
 import orjson
 from tests.support.process import now_ms, wait_until
 
-from bench import burst, create, lateness, pairs
+from bench import burst, create, lateness, pairs, watch
 from bench.context import AnyReceiver, Bench
 from bench.jobs import MIX
 from bench.nodes import Cluster, sleep_until
@@ -19,6 +19,8 @@ from bench.report import Figure, Figures
 
 STEADY_JOBS = 500
 """Jobs of each version that fire every second."""
+
+MONITORS = 200
 
 
 def program(version: str, home: Path) -> Path:
@@ -41,27 +43,20 @@ def program(version: str, home: Path) -> Path:
 
 
 def run(bench: Bench, *, postgres: bool = False) -> list[Figure]:
-    """Compare bursts, batch creation, idle CPU and a steady load with ``--baseline``."""
+    """Compare bursts, pings, batch creation, idle CPU and a steady load with ``--baseline``."""
     if bench.baseline is None:
         raise SystemExit("name the other version: --baseline COMMIT, or the path of its tocsin")
     figures = Figures("beside another version" + ", PostgreSQL" * postgres)
     seconds = 5 if bench.quick else 15
     for number in range(bench.runs):
         bench.say(f"versions {number + 1}/{bench.runs}")
-        with contextlib.ExitStack() as stack:
-            receiver = stack.enter_context(bench.receiver())
-            other = stack.enter_context(pairs.with_own_server(bench))
-            pair = [
-                stack.enter_context(
-                    run.cluster(postgres=postgres, prefix=pairs.ONE_CORE, program=of)
-                )
-                for run, of in ((bench, None), (other, bench.baseline))
-            ]
-
-            def add(measure: str, unit: str, values: Sequence[float]) -> None:
-                figures.add(measure, unit, values[0], baseline_name="other", baseline=values[1])
-
+        with bench.receiver() as receiver, pairs.start_versions(bench, postgres=postgres) as pair:
+            add = partial(pairs.add_figure, figures)
             add("CPU per fire in a burst", "µs", _burst(pair, receiver, bench.burst_size))
+            paths = [pairs.add_monitors(cluster, MONITORS) for cluster in pair]
+            _pings(pair, paths, 1, concurrency=MONITORS)  # The first ones fill caches.
+            add("CPU per ping, one at a time", "µs", _pings(pair, paths, 10, concurrency=1))
+            add("CPU per ping, many at once", "µs", _pings(pair, paths, 60, concurrency=MONITORS))
             for kind in ("at", "cron"):
                 add(f"CPU per {kind} job in batches", "µs", _batches(pair, kind, bench.burst_size))
             time.sleep(3)  # Checkpoints and garbage collection follow the batches.
@@ -89,6 +84,17 @@ def _burst(pair: Sequence[Cluster], receiver: AnyReceiver, jobs: int) -> list[fl
                 wait_until(lambda: not left(), "all fires are recorded")
 
     return [1e6 * one / jobs for one in pairs.cpu_during(pair, wait)]
+
+
+def _pings(
+    pair: Sequence[Cluster], paths: Sequence[list[str]], rounds: int, *, concurrency: int
+) -> list[float]:
+    def send() -> None:
+        for _ in range(rounds):
+            for cluster, own in zip(pair, paths, strict=True):
+                watch.send(cluster, [watch.get(path) for path in own], concurrency=concurrency)
+
+    return [1e6 * one / (rounds * MONITORS) for one in pairs.cpu_during(pair, send)]
 
 
 def _batches(pair: Sequence[Cluster], kind: str, burst_size: int) -> list[float]:

@@ -48,11 +48,11 @@ def pings(bench: Bench, *, postgres: bool = False) -> list[Figure]:
         for number in range(bench.runs + 1):
             # The first round reaches every monitor.
             pinged = chance.choices(watched, k=count) if number else watched
-            asked = [_get(f"/ping/{one.monitor.ping_id}") for one in pinged]
-            nothing = [_get("/healthz")] * (count // 3)
-            bare = _send(cluster, nothing).rate
+            asked = [get(f"/ping/{one.monitor.ping_id}") for one in pinged]
+            nothing = [get("/healthz")] * (count // 3)
+            bare = send(cluster, nothing).rate
             cpu, database_cpu = cluster.cpu_seconds(), cluster.database_cpu_seconds()
-            came = _send(cluster, asked)
+            came = send(cluster, asked)
             cpu = cluster.cpu_seconds() - cpu
             database_cpu = cluster.database_cpu_seconds() - database_cpu
             if number == 0:
@@ -64,7 +64,7 @@ def pings(bench: Bench, *, postgres: bool = False) -> list[Figure]:
             figures.add("CPU per ping, node", "µs", cpu / count * 1e6)
             if postgres:
                 figures.add("CPU per ping, PostgreSQL", "µs", database_cpu / count * 1e6)
-            rate = _send(cluster, asked[: count // 6], keep=False).rate
+            rate = send(cluster, asked[: count // 6], keep=False).rate
             figures.add("with a connection each", "/s", rate)
     return figures.all()
 
@@ -121,15 +121,22 @@ def _where(postgres: bool) -> str:
     return " on PostgreSQL" if postgres else ""
 
 
-def _get(path: str) -> bytes:
+def get(path: str) -> bytes:
     """A request as curl sends it."""
     headers = "Host: 127.0.0.1\r\nUser-Agent: curl/8.5.0\r\nAccept: */*"
     return f"GET {path} HTTP/1.1\r\n{headers}\r\n\r\n".encode()
 
 
-def _send(cluster: Cluster, requests: Sequence[bytes], *, keep: bool = True) -> load.Load:
-    send = load.send if keep else load.send_apart
-    result = load.run(lambda: send(cluster.port, requests, concurrency=CONCURRENCY))
+def send(
+    cluster: Cluster,
+    requests: Sequence[bytes],
+    *,
+    keep: bool = True,
+    concurrency: int = CONCURRENCY,
+) -> load.Load:
+    """Send requests that must all succeed, over connections that are kept or one for each."""
+    sender = load.send if keep else load.send_apart
+    result = load.run(lambda: sender(cluster.port, requests, concurrency=concurrency))
     result.check(200)
     return result
 

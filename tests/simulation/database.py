@@ -12,9 +12,10 @@ from operator import attrgetter
 
 from tocsin.domain.errors import StoreFull, StoreUnavailable
 from tocsin.domain.instant import MAX_INSTANT, SECOND
-from tocsin.engine.maintenance.clock_rewind import WATERMARK_KEY
 from tocsin.store.port import ClaimRequest
+from tocsin.store.port.maintenance import WATERMARK_KEY
 from tocsin.store.port.monitors import LAST_AVAILABLE_AT
+from tocsin.store.port.shared_reads import may_share_reads
 from tocsin.store.sql.all_tables import metadata
 from tocsin.store.sql.store import SqlStore
 from tocsin.store.sqlite.engine import MEMORY, ConnectionPool
@@ -196,9 +197,11 @@ def _poll(name):
         if (result := database.recall(key, ...)) is ...:
             statements, driver = [], database.driver
             driver.set_trace_callback(statements.append)
+            sharing = may_share_reads.set(False)  # Other reads would end the trace meanwhile.
             try:
                 result = await getattr(SqlStore, name)(self, *args, **options)
             finally:
+                may_share_reads.reset(sharing)
                 driver.set_trace_callback(None)
             words = re.findall(r"\w+", " ".join(statements))
             database.remember(key, result, _TABLES.intersection(words))

@@ -29,6 +29,8 @@ What must stay true:
   A worker can therefore report at once, and the attempt survives the node's death.
 - Exact jobs have their own claim loop and a sixteenth of the slots, so they do not wait behind
   large batches.
+- An idle node (``idleness``) only renews its lease and polls for maintenance work. Code that makes
+  a run due must therefore publish an event, or the run can start a second late.
 - Steps grow with the sustained load (``pace``), up to 25 ms, because a wakeup or a commit costs as
   much as many runs.
 - Overload stays with the namespaces that cause it. ``Backlog`` finds them in samples of the overdue

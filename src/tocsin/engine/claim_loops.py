@@ -14,6 +14,7 @@ from zlib import crc32
 from tocsin.domain.errors import LeaseRevoked
 from tocsin.domain.instant import Millis
 from tocsin.engine.claiming import Claimer, ClaimOutcome
+from tocsin.engine.idleness import VALID_FOR
 from tocsin.engine.loop import LoopBackoff
 from tocsin.engine.pace import MIN_STORE_STEP
 from tocsin.engine.turns import Turns
@@ -51,12 +52,15 @@ class ClaimLoop:
         self._wake = asyncio.Event()
         self._backoff = LoopBackoff(self.name, claimer.meter)
         self.last_step = float("-inf")
-        """When a claim last succeeded, on the monotonic clock."""
+        """When a claim last succeeded or was found needless, on the monotonic clock."""
         self._next_claim_at = float("inf")
         """When the next claim begins; infinite during one, so that no ``notify_due`` is lost."""
         self._timer: asyncio.TimerHandle | None = None
         self._pool_at = NEVER
+        self._is_resting = False
         self._stopping = False
+        self.on_work: Callable[[], None] = lambda: None
+        """Called for each ``notify_due``."""
         self.on_revoked: Callable[[str], None] = lambda _incarnation: None
 
     @property
@@ -74,7 +78,20 @@ class ClaimLoop:
         # next claim, `ClockRewind` detects the jump from this value.
         self._claimer.latest = max(self._claimer.latest, now)
         soon = now + max(self._lookahead_ms, self._poll)
+        self.on_work()
+        if self._is_resting:
+            self._schedule_poll(now + self._poll)
         if due_at <= min(self._next_claim_at, soon) + LEAD_TIME:
+            self._wake.set()
+
+    def note_idleness(self, is_idle: bool) -> None:
+        """Skip the next poll if the node has just been found idle, or else resume polling."""
+        if is_idle and self._timer is not None:
+            self._timer.cancel()
+            delay = max(self._poll, VALID_FOR) / 1_000
+            self._timer = asyncio.get_running_loop().call_later(delay, self._wake.set)
+            self._is_resting, self.last_step = True, self._clock.monotonic()
+        elif self._is_resting:
             self._wake.set()
 
     @property
@@ -158,7 +175,7 @@ class ClaimLoop:
             if self._timer is not None:
                 self._timer.cancel()
                 self._timer = None
-            self._next_claim_at = float("inf")
+            self._next_claim_at, self._is_resting = float("inf"), False
             if (rest := gathered_at - self._clock.monotonic()) > 0:
                 await asyncio.sleep(min(rest, step / 1_000))
 
@@ -167,6 +184,7 @@ class ClaimLoop:
         if self._timer is not None:
             self._timer.cancel()
             self._timer = None
+        self._is_resting = False
         now = self._clock.now()
         delay = min(poll_at - now, self._poll) / 1_000
         if delay <= 0:
@@ -249,7 +267,7 @@ class PrefetchLoop(ClaimLoop):
     """Claims executions shortly before they are due.
 
     While ``DueClaimLoop`` is idle and there is spare capacity, each request also covers that loop's
-    work, so that an idle node needs only one query per poll.
+    work, so that a quiet node needs only one query per poll.
     """
 
     name = "fire"

@@ -33,6 +33,7 @@ class ClaimReconciler:
         self._poll = poll / 1_000
         self._wake = asyncio.Event()
         self._backoff = LoopBackoff("adopt", claimer.meter)
+        self.is_idle: Callable[[], bool] = lambda: False
         self.on_revoked: Callable[[str], None] = lambda _incarnation: None
 
     def wake(self) -> None:
@@ -69,7 +70,9 @@ class ClaimReconciler:
             pause = self._poll
             try:
                 if self._lease.held:
-                    await self.step()
+                    held = self._dispatcher.buffered_count + self._dispatcher.capacity.unconfirmed
+                    if held or not self.is_idle():
+                        await self.step()
                     pause = self._interval
             except LeaseRevoked as error:
                 self.on_revoked(error.incarnation)

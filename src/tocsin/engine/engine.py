@@ -29,6 +29,7 @@ from tocsin.engine.clock import Clock
 from tocsin.engine.deferred_start import DeferAttempts, DeferredAttemptStarter
 from tocsin.engine.dispatch import Dispatcher
 from tocsin.engine.fair_claims import FairClaimLoop
+from tocsin.engine.idleness import Idleness
 from tocsin.engine.lease import Lease
 from tocsin.engine.loop import LoopBackoff, MaintenanceTask, run_periodically
 from tocsin.engine.maintenance.alert_timers import AlertTimers, PauseCallback, ignore_pause_request
@@ -64,6 +65,7 @@ from tocsin.engine.recorder_health import RecorderHealth
 from tocsin.engine.shutdown import STORE_TIMEOUT, Shutdown
 from tocsin.engine.work_gate import WorkGate
 from tocsin.store.port import Node, Store  # noqa: TID251
+from tocsin.store.port.maintenance import PendingWork
 
 log = structlog.stdlib.get_logger("tocsin.engine")
 
@@ -109,6 +111,7 @@ class Engine:
         """Functions, by name, whose results the node adds to the status that it publishes."""
         self._tasks: dict[str, asyncio.Task[None]] = {}
         self.lease = Lease(clock=clock, ttl=options.lease_ttl)
+        self.idleness = Idleness(clock, options)
         self.recorder = Recorder(store=store, lease=self.lease, clock=clock, bus=bus, meter=meter)
         self.recorder_health = RecorderHealth(self.recorder, clock)
         self._backoffs: dict[str, LoopBackoff] = {}
@@ -236,7 +239,9 @@ class Engine:
         self.monitor_retention = MonitorRetention(
             store=store, keep=options.monitor_retention, trusts=trusts
         )
-        self.poller.on_result = claimer.note_store_users
+        self.poller.on_result, self.poller.align = self._on_poll, self.idleness.align
+        self.fire.on_work = self.fire_exact.on_work = self.idleness.end
+        self.reconciler.is_idle = self.clock_sync.is_idle = self.idleness.is_idle
         self.recorder.forget = self.dispatcher.drop_claims
         self.recorder.prefers_small_batches = self.fire_exact.expects_claims
         self.recorder.store_step = lambda: self.dispatcher.pace.store_step
@@ -341,7 +346,7 @@ class Engine:
                 MaintenanceTask(
                     name="clock",
                     interval=beat,
-                    step=self.clock_sync.step,
+                    step=self.clock_sync.step_unless_idle,
                     during_shutdown=True,
                     on_followers=True,
                     while_held=True,
@@ -398,7 +403,9 @@ class Engine:
             await task.step(self._clock.now())
 
         backoff = self._backoffs[task.name] = LoopBackoff(task.name, self._meter)
-        return lambda: run_periodically(task.interval, step, backoff, on_revoked=self._on_revoked)
+        return lambda: run_periodically(
+            task.interval, step, backoff, on_revoked=self._on_revoked, align=self.idleness.align
+        )
 
     @property
     def is_leader(self) -> bool:
@@ -544,6 +551,12 @@ class Engine:
         self.lease.mark_lost()
         self.dispatcher.abort_all()
         self.recorder.clear()
+
+    def _on_poll(self, pending: PendingWork, began_at: float) -> None:
+        self.claimer.note_store_users(pending)
+        self.idleness.note_poll(pending, began_at)
+        for loop in (self.fire, self.fire_exact):
+            loop.note_idleness(self.idleness.is_idle())
 
     def _wake_claim_loops(self, due_at: Millis) -> None:
         self.fire.notify_due(due_at)

@@ -84,6 +84,7 @@ async def run_periodically(
     backoff: LoopBackoff,
     *,
     on_revoked: Callable[[str], None],
+    align: Callable[[float], float] = float,
 ) -> None:
     """Call ``step`` forever, sleeping ``interval`` seconds between runs; back off on errors."""
     while True:
@@ -98,7 +99,7 @@ async def run_periodically(
             continue
         else:
             backoff.record_success()
-        await asyncio.sleep(_resolve_interval(interval))
+        await asyncio.sleep(align(_resolve_interval(interval)))
 
 
 def _resolve_interval(interval: float | Callable[[], float]) -> float:

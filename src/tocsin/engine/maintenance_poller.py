@@ -29,7 +29,9 @@ class WorkPoller:
         self._backoff = LoopBackoff("lookout", meter)
         self._waiting: dict[asyncio.Future[None], WorkPredicate] = {}
         self._wake = asyncio.Event()
-        self.on_result: Callable[[PendingWork], None] = lambda _pending: None
+        self.on_result: Callable[[PendingWork, float], None] = lambda _pending, _began_at: None
+        """Takes each result, and the monotonic time at which its poll began."""
+        self.align: Callable[[float], float] = float
         self._pending: PendingWork | None = None
         self._polled_at = float("-inf")
 
@@ -64,7 +66,7 @@ class WorkPoller:
             self._pending, due = None, list(self._waiting)
         else:
             self._backoff.record_success()
-            self.on_result(pending)
+            self.on_result(pending, self._polled_at)
             if pending.outbox_at is not None and pending.outbox_at <= now:
                 self.wake()
         for waiter in due:
@@ -76,7 +78,8 @@ class WorkPoller:
         while True:
             self._wake.clear()
             await self.step(self._clock.now())
-            timer = asyncio.get_running_loop().call_later(self._interval, self._wake.set)
+            delay = self.align(self._interval)
+            timer = asyncio.get_running_loop().call_later(delay, self._wake.set)
             try:
                 await self._wake.wait()
             finally:

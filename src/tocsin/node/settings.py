@@ -294,7 +294,8 @@ class Settings(BaseSettings, SsoSettings, ExternalSecretSettings, RunnerSettings
         ge=10,
         le=30_000,
         description="The longest time between two searches of the database for runs to claim. It "
-        "may be at most half of `claim_horizon`, unless `claim_horizon` is zero.",
+        "may be at most half of `claim_horizon`, unless `claim_horizon` is zero. A single node "
+        "with nothing due soon searches once a second, since all new work comes through it.",
     )
     max_held: int = Field(
         20_000,

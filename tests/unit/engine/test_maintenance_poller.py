@@ -60,8 +60,8 @@ def test_an_idle_node_polls_once_a_second_for_all_its_duties() -> None:
         await asyncio.sleep(15.3)
         asked.clear()
         await asyncio.sleep(10)
-        assert [asked.pop(one) for one in ("claim", "renew", "pending_work")] == [20, 10, 10]
-        assert asked.total() < 10, asked
+        assert [asked.pop(one, 0) for one in ("claim", "renew", "pending_work")] == [0, 10, 10]
+        assert asked.total() < 5, asked
         await desk.rule(late=SECOND)
         await asyncio.sleep(1)
         assert engine.alert_timers.policies["default"].rules

@@ -73,6 +73,7 @@ class Server(uvicorn.Server):
         self._by_address: Counter[str] = Counter()
         self._tasks: set[asyncio.Task[None]] = set()
         self._ended = asyncio.Event()
+        self._needs_tick = asyncio.Event()
 
     async def serve(self, sockets: list[socket.socket] | None = None) -> None:
         """Serve until ``begin_shutdown`` is called, without uvicorn's signal handlers."""
@@ -106,16 +107,20 @@ class Server(uvicorn.Server):
         await super().shutdown(sockets)
 
     async def main_loop(self) -> None:
-        """Refresh the cached ``Date`` header until shutdown, waking less often than uvicorn."""
+        """Refresh the cached ``Date`` header until shutdown, but only while there are clients."""
         while not await self.on_tick(0):
             with contextlib.suppress(TimeoutError):
                 async with asyncio.timeout(TICK):
                     await self._ended.wait()
+            if not (self._open or self.should_exit):
+                self._needs_tick.clear()
+                await self._needs_tick.wait()
 
     def begin_shutdown(self) -> None:
         """Begin a graceful shutdown."""
         self.should_exit = True
         self._ended.set()
+        self._needs_tick.set()
 
     async def _accept(self, listener: socket.socket) -> None:
         loop = asyncio.get_running_loop()
@@ -172,6 +177,7 @@ class Server(uvicorn.Server):
         protocol.on_lost = self._release_connection
         protocol.fast_path = self._fast_path
         protocol.access_log = False
+        self._needs_tick.set()  # The header is refreshed before the task below can read a request.
         self._open[protocol] = network
         self._by_address[network] += 1
         self._track_task(

@@ -17,6 +17,7 @@ from tocsin.engine.buffer import BufferedClaim
 from tocsin.engine.claiming import Claimer
 from tocsin.engine.clock import JumpDetector
 from tocsin.store.port import Cursor, JobStore, MaintenanceStore, NodeReader
+from tocsin.store.port.maintenance import WATERMARK_KEY
 
 log = structlog.stdlib.get_logger("tocsin.engine")
 
@@ -38,7 +39,6 @@ REPORT_PERIOD = 3_600.0
 DISTRUST_PERIOD = 3_600.0
 """Seconds for which retention pauses after a forward jump of a day or more."""
 
-WATERMARK_KEY = "clock"
 LOCK_KEY = "clock_rewind"
 
 
@@ -122,6 +122,8 @@ class ClockRewind:
 
     async def _release_far_future_claims(self, now: Millis) -> None:
         """Release claims whose due time is far in the future now that the clock went back."""
+        # A claim that was requested before the jump would plan by the old time after the repair.
+        await self._claimer.wait_for_pending()
         dispatcher = self._claimer.dispatcher
         stranded = dispatcher.drop_unstarted_claims(
             after=now + self._claimer.horizon + MIN_BACKWARD_JUMP

@@ -23,6 +23,9 @@ SKEW_THRESHOLD: Millis = 1_000
 STEP_THRESHOLD: Millis = 100
 """The smallest correction that is logged as a jump."""
 
+IDLE_INTERVAL = 30.0
+"""Seconds between the samples of an idle node, whose lease renewals reveal a jump."""
+
 
 async def create_store_clock(store: NodeStore) -> Clock:
     """Return a clock that follows the database's time, or the system clock for a local store."""
@@ -45,11 +48,34 @@ class ClockSync:
         """Called when the clock was corrected by a millisecond or more."""
         self._skewed = False
         self._too_slow = False
+        self._sampled_at = float("-inf")
+        self.is_idle: Callable[[], bool] = lambda: False
 
     @property
     def is_needed(self) -> bool:
         """Whether the node's clock follows the database's, and so has to be synchronized."""
         return self._shared is not None
+
+    async def step_unless_idle(self, now: Millis) -> None:
+        """Sample the store's time, unless the node is idle and has a recent sample."""
+        if not self._is_resting():
+            await self.step(now)
+
+    async def note_renewal(self, requested: Millis, store_time: Millis) -> None:
+        """Sample at once if the store's time at an idle node's renewal shows a jump."""
+        if self._shared is not None and self._is_resting():
+            now = self._shared.now()
+            if not requested - STEP_THRESHOLD < store_time < now + STEP_THRESHOLD:
+                await self.step(now)
+
+    def _is_resting(self) -> bool:
+        shared = self._shared
+        return (
+            shared is not None
+            and shared.ready
+            and shared.monotonic() - self._sampled_at < IDLE_INTERVAL
+            and self.is_idle()
+        )
 
     async def step(self, now: Millis) -> Millis:
         """Sample the store's time; return the corrected ``now``."""
@@ -69,6 +95,7 @@ class ClockSync:
             )
             if shared.ready or shared.monotonic() >= give_up_at:
                 break
+        self._sampled_at = shared.monotonic()
         if was_ready and abs(moved) >= STEP_THRESHOLD:
             log.warning(
                 "clock.stepped",

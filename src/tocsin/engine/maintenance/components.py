@@ -22,6 +22,7 @@ from tocsin.domain.value import Json
 from tocsin.engine.clock import Clock
 from tocsin.engine.loop import MaintenanceTask
 from tocsin.store.port import AlertStore, ComponentStore, Node, NodeReader
+from tocsin.store.port.shared_reads import gather_reads
 
 log = structlog.stdlib.get_logger("tocsin.alerts")
 
@@ -95,23 +96,13 @@ class ComponentWatcher:
         seen: list[tuple[Problem, str | None]] = [
             (problem, node.name) for node in running for problem in published_problems(node)
         ]
-        known, complete = [tracked.problem for tracked in stored.problems], True
-        for check in self.stored_checks:
-            try:
-                seen += [(problem, None) for problem in await check(known, now)]
-            except StoreUnavailable:
-                raise
-            except StoreError as error:
-                # The message says what is damaged, so a traceback would add nothing.
-                log.error("component.check_failed", error=str(error))  # noqa: TRY400
-                complete = False
-            except Exception:
-                log.exception("component.check_failed")
-                complete = False
+        known = [tracked.problem for tracked in stored.problems]
+        results = await gather_reads(_run_check(check, known, now) for check in self.stored_checks)
+        seen += [(problem, None) for result in results for problem in result or ()]
         needs_home = any(problem.namespace is None for problem, _ in seen)
         found = Observation(
             seen=seen,
-            complete=complete,
+            complete=None not in results,
             stored=stored.problems,
             incident_ends=stored.incident_ends,
             node_starts={node.name: node.started_at for node in running},
@@ -133,6 +124,22 @@ class ComponentWatcher:
                     cause=problem.cause,
                     remedy=problem.remedy,
                 )
+
+
+async def _run_check(
+    check: StoredCheck, known: Sequence[Problem], now: Millis
+) -> list[Problem] | None:
+    """Return the problems that a check finds, or ``None`` if it fails while the store works."""
+    try:
+        return list(await check(known, now))
+    except StoreUnavailable:
+        raise
+    except StoreError as error:
+        # The message says what is damaged, so a traceback would add nothing.
+        log.error("component.check_failed", error=str(error))  # noqa: TRY400
+    except Exception:
+        log.exception("component.check_failed")
+    return None
 
 
 def published_problems(node: Node) -> list[Problem]:

@@ -77,9 +77,16 @@ class OrphanRescuer:
             # to renew theirs.
             self._lease.postpone_revocations()
         seen = self._pending_work()
-        if seen and not seen.orphans and (seen.lease_end_at or 0) > now + 1_000 * self._interval:
-            # The last poll found no run without an owner, and no lease that ends before the next
-            # step, so skip the queries.
+        if (
+            seen
+            and not seen.orphans
+            and (
+                not seen.has_several_nodes
+                or (seen.lease_end_at or 0) > now + 1_000 * self._interval
+            )
+        ):
+            # The last poll found no run without an owner, and no other lease that ends before the
+            # next step, so skip the queries.
             self._next_lapse = None
             return 0
         if self._lease.is_stable:

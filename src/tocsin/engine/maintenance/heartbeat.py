@@ -79,6 +79,7 @@ class Heartbeat:
         self._lease.mark_renewed(requested_at)
         if not was_held:
             self._dispatcher.dispatch()
+        await self._clock_sync.note_renewal(now, until - self._ttl)
         await self._check_long_calls(incarnation, requested_at)
 
     async def _check_long_calls(self, incarnation: str, requested_at: float) -> None:

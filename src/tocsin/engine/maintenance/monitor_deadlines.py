@@ -37,6 +37,8 @@ class MonitorDeadlines:
         self.list_failing_queues: Callable[[Millis], Awaitable[Collection[str]]] | None = None
         self._heartbeat_at: Millis | None = None
         """When this node last recorded that it can receive reports."""
+        self._only_records = False
+        """Whether the poll that causes the next step has found no deadline to check."""
         self._cursor: str | None = None
         """The last monitor that was adjusted after a clock correction."""
 
@@ -46,12 +48,13 @@ class MonitorDeadlines:
             self._heartbeat_at is not None
             and -MIN_CLOCK_STEP < now - self._heartbeat_at < HEARTBEAT_INTERVAL
         )
-        return not recent or (
-            pending_work.monitors_at is not None and pending_work.monitors_at <= now
-        )
+        is_due = pending_work.monitors_at is not None and pending_work.monitors_at <= now
+        self._only_records = not (is_due or recent)
+        return is_due or not recent
 
     async def step(self, now: Millis) -> int:
         """Check the deadlines that have passed; returns how many monitors were changed."""
+        only_records, self._only_records = self._only_records, False
         if not self._clock.ready:
             return 0
         if self._heartbeat_at is None:
@@ -65,7 +68,7 @@ class MonitorDeadlines:
         if last is None or now - last >= HEARTBEAT_INTERVAL:
             # Record an outage first, because it excuses missing reports.
             await self._record_availability(now)
-        due = await self._store.next_monitor_check()
+        due = None if only_records else await self._store.next_monitor_check()
         count = 0
         failing = await self.list_failing_queues(now) if self.list_failing_queues else ()
         check = partial(check_unless_queued, failing)

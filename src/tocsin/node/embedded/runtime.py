@@ -133,6 +133,7 @@ async def running_node(
             return
         stack.push_async_callback(executors[0].close)
         client = await stack.enter_async_context(endpoints.client())
+        node.engine.idleness.is_possible = False  # The children of process pools add work.
         firing = _run_in_background(node, public, executors[0].drain)
         if program.jobs:
             node.engine.published[RUNS] = executors[0].running_executions

@@ -12,6 +12,9 @@ from tocsin.domain.jobs.model import Job, JobStatus
 from tocsin.domain.stats.counters import ExecutionCounters
 from tocsin.domain.value import Value
 
+WATERMARK_KEY = "clock"
+"""The metadata key of the latest time that any node has used."""
+
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class Stats:
@@ -34,6 +37,8 @@ class Stats:
 class PendingWork:
     """When each maintenance task is next due, and numbers that reveal configuration changes."""
 
+    runs_at: Millis | None = 0
+    """When the first timer is due; 0 while any execution is unfinished."""
     monitors_at: Millis | None = None
     alerts_at: Millis | None = None
     outbox_at: Millis | None = None
@@ -49,7 +54,7 @@ class PendingWork:
     backfill_at: Millis | None = None
     """When a running backfill is next to be checked."""
     lease_end_at: Millis | None = None
-    """When the first lease ends."""
+    """When the first lease ends; a lone node's may end later."""
     format: int = FORMAT
     """The result of ``stored_format``."""
     has_several_nodes: bool = False

@@ -10,7 +10,7 @@ from contextlib import closing, contextmanager
 from pathlib import Path
 from typing import TypeAlias
 
-from sqlalchemy import Connection, select
+from sqlalchemy import Connection
 
 from tocsin.domain.errors import (
     Conflict,
@@ -23,11 +23,12 @@ from tocsin.domain.instant import Millis
 from tocsin.store import migrations
 from tocsin.store.port.monitors import LAST_AVAILABLE_AT
 from tocsin.store.sql.common.errors import translated_errors
-from tocsin.store.sql.nodes.tables import nodes
+from tocsin.store.sql.nodes.heartbeats import list_nodes
 from tocsin.store.sql.restores.record import BACKUP_MARK, BackupMark
 from tocsin.store.sqlite.checkpoints import CheckpointLock
 from tocsin.store.sqlite.engine import connect
 from tocsin.store.sqlite.errors import translate_error
+from tocsin.store.sqlite.idle_file import attach_idle_file
 from tocsin.store.sqlite.statements import raw_connection
 
 Progress: TypeAlias = Callable[[str, float | None], None]
@@ -106,6 +107,7 @@ def compact(path: str, progress: Progress, *, is_unused: bool = False) -> tuple[
         before, size = _total_bytes(driver), _used_bytes(driver)
         if size > MAX_ONLINE_BYTES:
             if not is_unused:
+                attach_idle_file(conn, path)
                 _require_nodes_stopped(conn, size, before)
             # The default directory is often small, or in memory.
             quoted = str(folder).replace("'", "''")
@@ -161,8 +163,8 @@ def _require_space(folder: Path, size: int, database: str) -> None:
 
 
 def _require_nodes_stopped(conn: Connection, size: int, total: int) -> None:
-    running = select(nodes.c.name).where(nodes.c.lease_until > time.time_ns() // 1_000_000)
-    if names := sorted(conn.scalars(running)):
+    now = time.time_ns() // 1_000_000
+    if names := [node.name for node in list_nodes(conn) if node.lease_until > now]:
         raise Conflict(
             f"compacting would free at least {format_mib(total - size)}, but no job could run "
             f"while {format_mib(size)} are rewritten; stop {', '.join(names)} first, or leave the "

@@ -16,8 +16,10 @@ from sqlalchemy.pool import NullPool
 
 from tocsin.domain.errors import StoreError, StoreLocked, StoreUnavailable
 from tocsin.store.sql.common.errors import translated_errors
+from tocsin.store.sql.common.idle_times import find_idle_times
 from tocsin.store.sqlite.checkpoints import CheckpointLock, autocheckpoint_pages
 from tocsin.store.sqlite.errors import translate_error
+from tocsin.store.sqlite.idle_file import attach_idle_file
 from tocsin.store.sqlite.statements import raw_connection
 
 MEMORY = ":memory:"
@@ -205,7 +207,7 @@ class ConnectionPool:
         with self._translate_errors():
             conn = self._writer
             if conn is None:
-                conn = self._writer = connect(self.path, "rw", timeout=LOCK_POLL_INTERVAL)
+                conn = self._writer = self._connect(timeout=LOCK_POLL_INTERVAL)
             driver = raw_connection(conn)
             try:
                 _begin_write_transaction(driver)
@@ -229,7 +231,7 @@ class ConnectionPool:
             with self._lock:
                 conn = self._idle.pop() if self._idle else None
             if conn is None:
-                conn = connect(self.path, "rw", reader=True)
+                conn = self._connect(reader=True)
             is_broken = False
             try:
                 with transaction(conn, "BEGIN"):
@@ -244,6 +246,12 @@ class ConnectionPool:
                     with self._lock:
                         self._idle.append(conn)
 
+    def _connect(self, *, reader: bool = False, timeout: int | None = None) -> Connection:
+        conn = connect(self.path, "rw", reader=reader, timeout=timeout)
+        if self.path != MEMORY:
+            attach_idle_file(conn, self.path)
+        return conn
+
     def _translate_errors(self) -> AbstractContextManager[None]:
         if self._closed:
             raise StoreUnavailable(f"the database {self.path} is not open")
@@ -256,5 +264,7 @@ def _is_database_error(error: Exception) -> bool:
 
 
 def _close_connection(conn: Connection) -> None:
+    if not conn.invalidated and (times := find_idle_times(conn)):
+        times.allow(False)
     with suppress(sqlite3.Error):
         conn.close()

@@ -11,6 +11,7 @@ from pathlib import Path
 from tocsin.domain.errors import Conflict, NotFound, SchemaMismatch, StoreCorrupt
 from tocsin.store import migrations
 from tocsin.store.sql.common.errors import translated_errors
+from tocsin.store.sqlite import idle_file
 from tocsin.store.sqlite.backup_and_compaction import Progress, copy_verified, publish
 from tocsin.store.sqlite.engine import connect
 from tocsin.store.sqlite.errors import translate_error
@@ -72,6 +73,7 @@ def put_in_place(draft: Path, database: Path) -> Path | None:
     for end in ("-wal", "-journal", ""):
         if (old := Path(f"{database}{end}")).exists():
             old.rename(f"{kept}{end}")
-    Path(f"{database}-shm").unlink(missing_ok=True)
+    for end in ("-shm", idle_file.SUFFIX):
+        Path(f"{database}{end}").unlink(missing_ok=True)
     publish(draft, database)
     return kept if had_database else None

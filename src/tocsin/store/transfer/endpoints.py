@@ -24,6 +24,7 @@ from tocsin.store.sqlite import checks as sqlite_checks
 from tocsin.store.sqlite import engine
 from tocsin.store.sqlite import errors as sqlite_errors
 from tocsin.store.sqlite import statements as sqlite
+from tocsin.store.sqlite.idle_file import attach_idle_file
 from tocsin.store.sqlite.schema import create_private_file
 
 Batch: TypeAlias = Sequence[tuple[Any, ...]]
@@ -50,6 +51,7 @@ class SqliteEndpoint:
             "sqlite://", creator=lambda: open_reader(Path(self.name)), poolclass=NullPool
         )
         with _translate_errors(self), reader.connect() as conn, engine.transaction(conn, "BEGIN"):
+            attach_idle_file(conn, self.name)
             yield conn
 
     @contextmanager

@@ -9,14 +9,14 @@ from collections.abc import Callable
 from contextlib import closing
 from dataclasses import dataclass
 
-from sqlalchemy import Boolean, Connection, Table, inspect, select, text
+from sqlalchemy import Boolean, Connection, Table, inspect, text
 
 from tocsin.domain.errors import Conflict, InvalidInput, SchemaMismatch, StoreError
 from tocsin.domain.instant import format_instant
 from tocsin.store import migrations
 from tocsin.store.sql.all_tables import metadata
 from tocsin.store.sql.nodes.formats import load_format, store_format
-from tocsin.store.sql.nodes.tables import nodes
+from tocsin.store.sql.nodes.heartbeats import list_nodes
 from tocsin.store.transfer.endpoints import Batch, TransferEndpoint
 
 
@@ -98,8 +98,8 @@ def _copy_table(
 
 
 def _require_nodes_stopped(source: TransferEndpoint, conn: Connection) -> None:
-    running = conn.execute(select(nodes).where(nodes.c.lease_until > source.now(conn))).all()
-    if running:
+    now = source.now(conn)
+    if running := [node for node in list_nodes(conn) if node.lease_until > now]:
         names = ", ".join(sorted({node.name for node in running}))
         until = format_instant(max(node.lease_until for node in running))
         raise Conflict(

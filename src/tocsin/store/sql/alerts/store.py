@@ -3,6 +3,7 @@
 from collections import defaultdict
 from collections.abc import Callable, Mapping, Sequence
 from functools import partial
+from typing import TypeAlias
 
 from sqlalchemy import (
     Connection,
@@ -99,6 +100,12 @@ MAX_FAILED_SUBJECTS = 3
 SWEEP_BATCH = 100
 """Subjects per transaction of the sweep, which reads the history of each."""
 
+_SweepStep: TypeAlias = tuple[
+    Callable[[Connection, Millis], Sequence[str]],
+    Callable[[Transaction, Sequence[str], Millis], None],
+]
+"""A search for ids, and what to do with them."""
+
 
 class SqlAlerts(StoreBase, AlertStore):
     """Stores incidents and the delivery history of channels in SQL, and runs the sweep."""
@@ -127,30 +134,41 @@ class SqlAlerts(StoreBase, AlertStore):
         if int(requested or FOREVER) <= now:
             await self._db.write(lambda conn: swap_metadata(conn, FULL_SWEEP_AT, str(FOREVER)))
             full = True
-        run = partial(self._sweep, now)
-        await run(sweep.find_legacy_incidents, sweep.upgrade_legacy_incidents)
+        steps: list[_SweepStep] = [(sweep.find_legacy_incidents, sweep.upgrade_legacy_incidents)]
         if full:
-            await run(sweep.find_down_monitors, sweep.report_down_monitors)
-            await run(sweep.find_failing_jobs, sweep.report_failing_jobs)
-            await run(sweep.find_overdue_jobs, sweep.recheck_deadlines)
-            await run(sweep.find_overdue_heartbeats, sweep.report_overdue_heartbeats)
+            steps += [
+                (sweep.find_down_monitors, sweep.report_down_monitors),
+                (sweep.find_failing_jobs, sweep.report_failing_jobs),
+                (sweep.find_overdue_jobs, sweep.recheck_deadlines),
+                (sweep.find_overdue_heartbeats, sweep.report_overdue_heartbeats),
+            ]
         find_stalled = partial(sweep.find_stalled_jobs, cache=self._cache.policies)
-        await run(find_stalled, sweep.check_stalled_jobs)
-        await run(sweep.find_due_deadlines, sweep.check_deadlines)
-        await run(held_up_jobs.find_held_up_runs, held_up_jobs.report_held_up_runs)
-        await run(entries.find_ended_entries, entries.delete_ended_entries)
+        steps += [
+            (find_stalled, sweep.check_stalled_jobs),
+            (sweep.find_due_deadlines, sweep.check_deadlines),
+            (held_up_jobs.find_held_up_runs, held_up_jobs.report_held_up_runs),
+            (entries.find_ended_entries, entries.delete_ended_entries),
+        ]
+        while steps:
+            steps = await self._sweep(now, steps)
 
-    async def _sweep(
-        self,
-        now: Millis,
-        find: Callable[[Connection, Millis], Sequence[str]],
-        handle: Callable[[Transaction, Sequence[str], Millis], None],
-    ) -> None:
+    async def _sweep(self, now: Millis, steps: list[_SweepStep]) -> list[_SweepStep]:
+        """Take the first step that finds anything, and return those after it."""
+
+        def find_first(conn: Connection) -> tuple[int, Sequence[str]]:
+            for index, (find, _) in enumerate(steps):
+                if ids := find(conn, now):
+                    return index, ids
+            return len(steps) - 1, ()
+
+        taken, found = await self._db.read(find_first)
+
         def handle_batch(ids: Sequence[str], tx: Transaction) -> None:
-            handle(tx, ids, now)
+            steps[taken][1](tx, ids, now)
 
-        for ids in sorted_chunks(await self._db.read(lambda conn: find(conn, now)), SWEEP_BATCH):
+        for ids in sorted_chunks(found, SWEEP_BATCH):
             await self._write(partial(handle_batch, ids))
+        return steps[taken + 1 :]
 
     @override
     @read_transaction

@@ -4,13 +4,17 @@ Each subclass implements one protocol of ``store.port``. The decorators turn a m
 connection or a ``Transaction`` into an async method that runs in its own transaction.
 """
 
+import asyncio
 from abc import ABC, abstractmethod
-from collections.abc import Callable, Coroutine
+from collections.abc import Callable, Coroutine, Sequence
 from functools import wraps
 from typing import Any, Concatenate, Literal, ParamSpec, Protocol, TypeAlias, TypeVar
 
 from sqlalchemy import Connection
 
+from tocsin.domain.errors import StoreUnavailable
+from tocsin.group_commit import GroupCommit
+from tocsin.store.port.shared_reads import may_share_reads
 from tocsin.store.sql.common.job_cache import JobCache
 from tocsin.store.sql.common.statements import Statements
 from tocsin.store.sql.common.transaction import Transaction
@@ -31,6 +35,8 @@ A short claim ``ahead`` of time is urgent with a single writer, and otherwise an
 
 OVERTAKING: frozenset[WriteKind] = frozenset({"ahead", "urgent", "lease"})
 """The writes that a single writer takes first."""
+
+MAX_SHARED_READS = 100
 
 
 class Database(Protocol):
@@ -59,6 +65,20 @@ class StoreBase(ABC):
         self._db = database
         self._statements = statements
         self._cache = cache
+        self._shared_reads = GroupCommit(self._read_together, max_size=MAX_SHARED_READS)
+
+    async def _read(self, work: Callable[[Connection], T]) -> T:
+        """Run a read, which shares its transaction with the others of a ``gather_reads``."""
+        return await (self._shared_reads.submit if may_share_reads.get() else self._db.read)(work)
+
+    async def _read_together(self, reads: Sequence[Callable[[Connection], Any]]) -> Sequence[Any]:
+        try:
+            return await self._db.read(lambda conn: [read(conn) for read in reads])
+        except StoreUnavailable:
+            raise
+        except Exception:  # noqa: BLE001
+            # Repeat them apart, so that an error reaches only the caller that caused it.
+            return await asyncio.gather(*map(self._db.read, reads), return_exceptions=True)
 
     async def _read_latest(self, work: Callable[[Connection], T]) -> T:
         """Run a read that sees every committed write, also on a follower."""
@@ -80,7 +100,7 @@ def read_transaction(
 
     @wraps(work)
     async def method(self: S, /, *args: P.args, **kwargs: P.kwargs) -> T:
-        return await self._db.read(lambda conn: work(self, conn, *args, **kwargs))
+        return await self._read(lambda conn: work(self, conn, *args, **kwargs))
 
     return method
 
@@ -116,7 +136,7 @@ def read_method(
 
     @wraps(query)
     async def method(self: StoreBase, /, *args: P.args, **kwargs: P.kwargs) -> T:
-        return await self._db.read(lambda conn: query(conn, *args, **kwargs))
+        return await self._read(lambda conn: query(conn, *args, **kwargs))
 
     return method
 

@@ -2,8 +2,14 @@
 
 from sqlalchemy import ColumnElement, Connection, bindparam, delete, select, update
 
+from tocsin.store.port.maintenance import WATERMARK_KEY
+from tocsin.store.port.monitors import LAST_AVAILABLE_AT
+from tocsin.store.sql.common.idle_times import Advance, find_idle_times, latest_time
 from tocsin.store.sql.common.tables import facts
 from tocsin.store.sql.common.upsert import insert_if_new
+
+IDLE_TIME_KEYS = frozenset({LAST_AVAILABLE_AT, WATERMARK_KEY})
+"""The keys whose newest value may be in ``idle_times``. Set them last in a transaction."""
 
 # Prebuilt: building these statements takes longer than running them.
 _GET = select(facts.c.value).where(facts.c.name == bindparam("of"))
@@ -21,6 +27,12 @@ IN_RANGE = facts.c.name >= bindparam("first"), facts.c.name < bindparam("end")
 
 def get_metadata(conn: Connection, name: str, *, lock: bool = False) -> str | None:
     """Return the value of a metadata key, or ``None`` if unset. ``lock`` holds it until commit."""
+    found = get_table_value(conn, name, lock=lock)
+    return latest_time(conn, name, found) if found and name in IDLE_TIME_KEYS else found
+
+
+def get_table_value(conn: Connection, name: str, *, lock: bool = False) -> str | None:
+    """Like ``get_metadata``, but without ``idle_times``."""
     found: str | None = conn.scalar(_HOLD if lock else _GET, {"of": name})
     return found
 
@@ -43,6 +55,18 @@ def set_metadata(conn: Connection, name: str, value: str, *, if_value: str | Non
     """Set a metadata key if it holds ``if_value`` (``None`` if unset); return whether it did."""
     if if_value is None:
         return insert_if_new(conn, facts, {"name": name, "value": value})
+    if name in IDLE_TIME_KEYS and (times := find_idle_times(conn)):
+        stored = get_table_value(conn, name)
+        if stored is None or latest_time(conn, name, stored) != if_value:
+            return False
+        if times.keep(name, Advance(stored, value)):
+            return True
+        if_value = stored
+    return set_table_value(conn, name, value, if_value=if_value)
+
+
+def set_table_value(conn: Connection, name: str, value: str, *, if_value: str) -> bool:
+    """Like ``set_metadata``, but without ``idle_times``."""
     return conn.execute(_SET, {"of": name, "was": if_value, "to": value}).rowcount == 1
 
 
@@ -76,7 +100,7 @@ def write_and_undo(conn: Connection) -> None:
 
 def _lock_or_create_key(conn: Connection, name: str, default: str) -> str | None:
     """Lock a metadata key and return its value; if unset, store ``default`` and return ``None``."""
-    value: str | None = conn.scalar(_HOLD, {"of": name})
+    value = get_metadata(conn, name, lock=True)
     if value is None and not set_metadata(conn, name, default, if_value=None):
-        value = conn.scalar(_HOLD, {"of": name})
+        value = get_metadata(conn, name, lock=True)
     return value

@@ -22,8 +22,8 @@ from tocsin.store.sql.common.scans import select_minimum
 from tocsin.store.sql.common.tables import facts
 from tocsin.store.sql.deferred.tables import OPEN_ATTEMPT, deferred_attempts
 from tocsin.store.sql.dependencies.tables import STALE, job_parents, parent_waits
-from tocsin.store.sql.executions.tables import CLAIMED, executions
-from tocsin.store.sql.jobs.tables import TIMED_PAUSE, jobs
+from tocsin.store.sql.executions.tables import CLAIMED, LIVE, executions
+from tocsin.store.sql.jobs.tables import TIMED_PAUSE, jobs, timers
 from tocsin.store.sql.monitors.tables import CHECK_SCHEDULED, monitors, watches
 from tocsin.store.sql.nodes.formats import STORED_FORMAT
 from tocsin.store.sql.nodes.tables import nodes
@@ -58,6 +58,9 @@ _ALL = NEXT_ALARM.add_columns(
     STORED_FORMAT.scalar_subquery().label("format"),
     HAS_OPERATIONS.label("operations"),
     select(func.count()).select_from(nodes).scalar_subquery().label("nodes"),
+    select_minimum(executions.c.job_id, LIVE).scalar_subquery().label("unfinished"),
+    select_minimum(timers.c.due_at, "exact = false").scalar_subquery().label("timer"),
+    select_minimum(timers.c.due_at, "exact = true").scalar_subquery().label("exact_timer"),
     *(
         select(pick(table.c.namespace)).where(text("namespace >= ''")).scalar_subquery()
         for table in (jobs, monitors)
@@ -81,7 +84,9 @@ def load_pending_work(conn: Connection, now: Millis, *, key: str) -> PendingWork
         boards,
         value,
     ) = found[:10]
+    timer = min({found.timer, found.exact_timer} - {None}, default=None)
     return PendingWork(
+        runs_at=0 if found.unfinished else timer,
         monitors_at=monitors_at,
         alerts_at=alerts_at if signal is None else now,
         outbox_at=outbox_at,

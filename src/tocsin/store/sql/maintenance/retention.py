@@ -13,7 +13,7 @@ from sqlalchemy import Connection, bindparam, case, delete, func, or_, select, t
 from tocsin.domain.duration import parse_duration
 from tocsin.domain.executions.model import State, fire_time_from_id
 from tocsin.domain.executions.retention import LATE_END
-from tocsin.domain.instant import DAY, Millis
+from tocsin.domain.instant import DAY, HOUR, Millis
 from tocsin.store.port.write_cost import divide_by_cost
 from tocsin.store.sql.backfills.tables import backfills
 from tocsin.store.sql.common.bulk_query import BulkQuery
@@ -199,7 +199,8 @@ def delete_history(conn: Connection, *, before: Millis, limit: int) -> int:
     ]
     upsert_rows(conn, history_marks, marks)
     reached = old[-1].id if len(old) == limit else end
-    if reached > position:
+    # Past no execution, the position moves only now and then, so that an idle node writes nothing.
+    if reached > position and (old or position < min_id_at_time(max(0, before - HOUR))):
         set_metadata(conn, POSITION_KEY, reached, if_value=position)
     conn.execute(delete(tallies).where(tallies.c.minute < before))
     conn.execute(delete(backfills).where(backfills.c.closed_at < before))

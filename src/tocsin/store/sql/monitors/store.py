@@ -46,7 +46,7 @@ from tocsin.store.sql.common.base import (
     write_transaction,
 )
 from tocsin.store.sql.common.ids import CHUNK, is_id
-from tocsin.store.sql.common.metadata_keys import swap_metadata
+from tocsin.store.sql.common.metadata_keys import lock_metadata, set_metadata
 from tocsin.store.sql.common.rows import sanitize_text
 from tocsin.store.sql.common.transaction import Transaction
 from tocsin.store.sql.dependencies.work import note_monitor_change, note_report
@@ -336,12 +336,12 @@ class SqlMonitors(StoreBase, MonitorStore):
     @override
     @engine_transaction
     def record_availability(self, tx: Transaction, now: Millis, *, gap: Millis) -> Outage | None:
-        last = swap_metadata(tx.conn, LAST_AVAILABLE_AT, str(now))
-        if last is None or not last.isdecimal() or now - int(last) <= gap:
-            return None
-        found = Outage(start=int(last), end=now)
-        tx.conn.execute(outages.insert(), {"started_at": found.start, "ended_at": found.end})
-        tx.conn.execute(delete(outages).where(outages.c.ended_at < now - 400 * DAY))
+        last, found = lock_metadata(tx.conn, LAST_AVAILABLE_AT, str(now)), None
+        if last.isdecimal() and now - int(last) > gap:
+            found = Outage(start=int(last), end=now)
+            tx.conn.execute(outages.insert(), {"started_at": found.start, "ended_at": found.end})
+            tx.conn.execute(delete(outages).where(outages.c.ended_at < now - 400 * DAY))
+        set_metadata(tx.conn, LAST_AVAILABLE_AT, str(now), if_value=last)
         return found
 
     @override

@@ -3,7 +3,7 @@
 from collections.abc import Sequence
 from dataclasses import replace
 
-from sqlalchemy import Connection, bindparam, delete, insert, select, update
+from sqlalchemy import Connection, bindparam, delete, insert, select
 from typing_extensions import override
 
 from tocsin.domain.executions.model import Execution
@@ -14,8 +14,8 @@ from tocsin.store.sql.common.base import (
     StoreBase,
     engine_transaction,
     read_method,
-    read_transaction,
 )
+from tocsin.store.sql.common.idle_times import find_idle_times
 from tocsin.store.sql.common.rows import (
     EXECUTION_WIDTH,
     Row,
@@ -29,12 +29,11 @@ from tocsin.store.sql.common.transaction import Transaction
 from tocsin.store.sql.executions.held_executions import load_claimed_rows, load_jobs_for_rows
 from tocsin.store.sql.maintenance.pending_work import list_claim_owners
 from tocsin.store.sql.nodes import formats
+from tocsin.store.sql.nodes.heartbeats import list_nodes, renew_lease, store_idle_times
 from tocsin.store.sql.nodes.lost_nodes import record_lost_nodes
 from tocsin.store.sql.nodes.tables import nodes
 from tocsin.store.sql.results.finished_runs import record_outcomes
 
-_RENEW = update(nodes).where(nodes.c.incarnation == bindparam("key"))
-_ALL = select(nodes).order_by(nodes.c.name, nodes.c.started_at)
 # Nodes locked by a renewal or another transaction are skipped until next time.
 _EXPIRED = (
     select(nodes)
@@ -55,6 +54,7 @@ class SqlNodes(StoreBase, NodeStore):
             if now is not None:
                 ttl = node.lease_until - node.heartbeat_at
                 row = replace(node, heartbeat_at=now, lease_until=now + ttl)
+            store_idle_times(conn)
             conn.execute(delete(nodes).where(nodes.c.incarnation == node.incarnation))
             conn.execute(insert(nodes).values(node_row(row)))
 
@@ -73,21 +73,20 @@ class SqlNodes(StoreBase, NodeStore):
     ) -> Millis | None:
         def work(conn: Connection) -> Millis | None:
             at = self._statements.time(conn) or now
-            values = {"heartbeat_at": at, "lease_until": at + ttl, "load": encode_node_load(load)}
-            renewed = conn.execute(_RENEW, {"key": incarnation, **values})
-            return at + ttl if renewed.rowcount else None
+            renewed = renew_lease(conn, incarnation, now=at, ttl=ttl, load=encode_node_load(load))
+            return at + ttl if renewed else None
 
         return await self._db.write(work, "lease")
 
     @override
     @engine_transaction
     def leave(self, tx: Transaction, incarnation: str) -> None:
+        store_idle_times(tx.conn)
         tx.conn.execute(delete(nodes).where(nodes.c.incarnation == incarnation))
+        if times := find_idle_times(tx.conn):
+            times.discard()
 
-    @override
-    @read_transaction
-    def nodes(self, conn: Connection) -> Sequence[Node]:
-        return [node_from_row(row._asdict()) for row in conn.execute(_ALL)]
+    nodes = read_method(list_nodes)
 
     @override
     @engine_transaction

@@ -9,7 +9,7 @@ from tocsin.domain.instant import Millis
 from tocsin.domain.restores.model import Restore
 from tocsin.store.port.monitors import LAST_AVAILABLE_AT
 from tocsin.store.sql.common.codecs import StructCodec
-from tocsin.store.sql.common.metadata_keys import get_metadata, swap_metadata
+from tocsin.store.sql.common.metadata_keys import get_metadata, get_table_value, swap_metadata
 
 BACKUP_MARK = "backup"
 
@@ -50,4 +50,4 @@ def load_mark(conn: Connection, *, lock: bool = False) -> BackupMark | None:
     if (stored := get_metadata(conn, BACKUP_MARK, lock=lock)) is None:
         return None
     mark = msgspec.json.decode(stored, type=BackupMark)
-    return mark if mark.available_at == get_metadata(conn, LAST_AVAILABLE_AT) else None
+    return mark if mark.available_at == get_table_value(conn, LAST_AVAILABLE_AT) else None
