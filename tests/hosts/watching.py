@@ -9,7 +9,7 @@ from tests.hosts.installation import install_ansible
 from tests.manual.pages import ROOT, blocks, commands
 
 GUIDE = (ROOT / "docs/monitoring/host.md").read_text()
-CREATE_KEY, DOWNLOAD, INSTALL, UNDO = (
+CREATE_KEY, DOWNLOAD, INSTALL, _RETIRE, UNDO = (
     line for block in blocks(GUIDE) if block[0] == "console" for line in commands(*block)
 )
 

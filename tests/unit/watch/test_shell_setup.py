@@ -38,7 +38,7 @@ def test_the_manual_shows_the_tasks_that_the_installation_prints(scripts, monkey
     monkeypatch.setattr(shell_setup, "find_crontabs", lambda: [HostCrontab("root")])
     monkeypatch.setattr(HostCrontab, "read", lambda _: "@daily work\n")
     tasks = install(scripts, "")[1].partition("no job.\n")[2].replace("SCRIPTS", SCRIPTS)
-    assert f"```yaml\n{tasks}```" in (ROOT / "docs/monitoring/cron-shell.md").read_text()
+    assert f"```yaml\n{tasks}```" in (ROOT / "docs/monitoring/host-reference.md").read_text()
 
 
 def test_a_crontab_with_two_shells_gets_two_lines_and_no_task_that_would_merge_them(scripts):

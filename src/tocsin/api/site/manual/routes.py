@@ -21,6 +21,9 @@ _STYLES = Path(__file__).with_name("manual.css")
 _SCRIPT_SOURCE = "src/manual/main.ts"
 _MOVED = {
     "docs/guides/people.md": "teams.md",
+    "docs/monitoring/cron-shell.md": "host.md#add-the-shell-line",
+    "docs/monitoring/fleets.md": "host.md#watch-many-hosts",
+    "docs/monitoring/host-names.md": "host-reference.md#names",
     "docs/usage/backfill.md": "repair.md#backfill-past-dates",
     "docs/usage/undone-work.md": "repair.md#find-undone-work",
 }
