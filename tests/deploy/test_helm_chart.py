@@ -276,7 +276,7 @@ def test_invalid_values_are_rejected_by_name(values: Values, said: str) -> None:
 
 
 def test_the_command_of_the_manual_installs_the_chart() -> None:
-    manual = (ROOT / "docs/operations/helm.md").read_text(encoding="utf-8")
+    manual = (ROOT / "docs/operations/deployment.md").read_text("utf-8").partition("\n## Helm\n")[2]
     [command] = re.findall(r"^helm install (.*?)^```", manual, re.MULTILINE | re.DOTALL)
     arguments = shlex.split(command.replace("\\\n", " "))
     ended = subprocess.run(

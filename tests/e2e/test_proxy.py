@@ -4,7 +4,6 @@ import re
 import ssl
 import subprocess
 from contextlib import closing, contextmanager
-from pathlib import Path
 
 import httpx
 import pytest
@@ -12,13 +11,13 @@ import trustme
 from playwright.sync_api import expect
 
 from tests.e2e.work_dialogs import run_now
-from tests.manual.pages import blocks
+from tests.manual.pages import blocks, section
 from tests.support.process import KEY, die_together, free_port, wait_until
 from tests.support.runner_host import Host
 
 pytestmark = pytest.mark.needs("nginx")
 
-EXAMPLES = dict(blocks((Path(__file__).parents[2] / "docs/operations/proxy.md").read_text()))
+EXAMPLES = dict(blocks(section("docs/operations/tls.md", "Run behind a reverse proxy")))
 CONFIG = """
 daemon off; master_process off; pid nginx.pid;
 events {}

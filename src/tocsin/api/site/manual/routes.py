@@ -20,10 +20,13 @@ PREFIX = "/manual"
 _STYLES = Path(__file__).with_name("manual.css")
 _SCRIPT_SOURCE = "src/manual/main.ts"
 _MOVED = {
+    "docs/clusters/discovery.md": "replicated-deployment.md#discover-the-nodes",
     "docs/guides/people.md": "teams.md",
     "docs/monitoring/cron-shell.md": "host.md#add-the-shell-line",
     "docs/monitoring/fleets.md": "host.md#watch-many-hosts",
     "docs/monitoring/host-names.md": "host-reference.md#names",
+    "docs/operations/helm.md": "deployment.md#helm",
+    "docs/operations/proxy.md": "tls.md#run-behind-a-reverse-proxy",
     "docs/usage/backfill.md": "repair.md#backfill-past-dates",
     "docs/usage/undone-work.md": "repair.md#find-undone-work",
 }
