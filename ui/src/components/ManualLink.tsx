@@ -16,7 +16,7 @@ const PAGES: Record<string, string> = {
   channels: "monitoring/channels.md",
   rules: "monitoring/rules.md#rules",
   silences: "monitoring/silences.md",
-  boards: "monitoring/slack-board.md",
+  boards: "monitoring/slack.md#boards",
   runners: "commands/runner.md",
   reliability: "monitoring/reliability.md",
   digests: "monitoring/reliability.md",

@@ -22,9 +22,11 @@ _SCRIPT_SOURCE = "src/manual/main.ts"
 _MOVED = {
     "docs/clusters/discovery.md": "replicated-deployment.md#discover-the-nodes",
     "docs/guides/people.md": "teams.md",
+    "docs/monitoring/attention.md": "alerts.md#what-needs-attention",
     "docs/monitoring/cron-shell.md": "host.md#add-the-shell-line",
     "docs/monitoring/fleets.md": "host.md#watch-many-hosts",
     "docs/monitoring/host-names.md": "host-reference.md#names",
+    "docs/monitoring/slack-board.md": "slack.md#boards",
     "docs/operations/helm.md": "deployment.md#helm",
     "docs/operations/proxy.md": "tls.md#run-behind-a-reverse-proxy",
     "docs/usage/backfill.md": "repair.md#backfill-past-dates",
