@@ -21,6 +21,7 @@ _STYLES = Path(__file__).with_name("manual.css")
 _SCRIPT_SOURCE = "src/manual/main.ts"
 _MOVED = {
     "docs/clusters/discovery.md": "replicated-deployment.md#discover-the-nodes",
+    "docs/commands/runner-file.md": "runner-reference.md#the-runners-file",
     "docs/guides/people.md": "teams.md",
     "docs/monitoring/attention.md": "alerts.md#what-needs-attention",
     "docs/monitoring/cron-shell.md": "host.md#add-the-shell-line",
