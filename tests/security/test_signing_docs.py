@@ -15,6 +15,7 @@ import pytest
 from standardwebhooks import Webhook
 from tools import ui
 
+from tests.manual.pages import section
 from tests.chaos.conftest import NodeFactory
 from tests.security.nodes import ENV, cli, ended, job
 from tests.suite.needs import require
@@ -23,7 +24,7 @@ from tocsin.delivery.signing import Signer
 from tocsin.services.secrets.service import new_signing_key
 
 ROOT = Path(__file__).parents[2]
-PAGE = (ROOT / "docs/calls/signing.md").read_text()
+PAGE = section("docs/calls/signing.md", "Other languages and libraries")
 BODY = b'{"a": 1}'
 
 Receive = Callable[[dict[str, str], bytes], int]

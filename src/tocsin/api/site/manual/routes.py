@@ -32,6 +32,7 @@ _MOVED = {
     "docs/operations/helm.md": "deployment.md#helm",
     "docs/operations/proxy.md": "tls.md#run-behind-a-reverse-proxy",
     "docs/usage/backfill.md": "repair.md#backfill-past-dates",
+    "docs/usage/python-receiver.md": "../calls/signing.md#receive-calls-in-python",
     "docs/usage/undone-work.md": "repair.md#find-undone-work",
 }
 """Where the pages of earlier releases are now. A relative address also works behind a proxy."""
