@@ -15,7 +15,7 @@ HEAD = """\
 
 # Configuration
 
-This page lists the settings of the server, `tocsin serve`. A running server is called a *node*.
+This page lists the settings of a [node](../concepts.md#nodes), which `tocsin serve` starts.
 
 You can give each setting as an environment variable or as an option. For example, the variable
 `TOCSIN_MAX_JOBS` is the option `--max-jobs`, and messages call this setting `max_jobs`. If you give
@@ -35,15 +35,12 @@ These settings say where the node listens, where it keeps its data, and who may 
 [Go to production](../guides/production.md) shows the few that most installations need.
 """,
     "Replication": """\
-You need these settings only for a [replicated cluster](../clusters/replication.md), which survives
-the loss of a machine without PostgreSQL. Each of its nodes keeps a *copy* of the database in
-SQLite. One node, the *leader*, runs the jobs and writes every change to a log in etcd, from which
-the others update their copies. Most clusters set only `TOCSIN_CLUSTER` and `TOCSIN_CLUSTER_TLS`.
+You need these settings only for a [replicated cluster](../clusters/replication.md).
+Most clusters set only `TOCSIN_CLUSTER` and `TOCSIN_CLUSTER_TLS`.
 """,
     "Running jobs": """\
-Shortly before a run is due, one node *claims* it in the database, so that no other node starts it.
-The node then *calls* the job's target, for example by sending an HTTP request. A node keeps its
-claims only while it renews its *lease*, a record in the database that shows that it is alive.
+These settings control how a node [claims runs under its lease](../clusters/cluster.md), and how
+many calls it makes at once.
 
 The defaults suit most installations. Change them if runs start late because many calls are in
 progress at once, or if a slow database makes nodes lose their leases.
@@ -78,7 +75,7 @@ Tocsin deletes old history by itself. Shorten these times to
 [keep the database small](database.md#keep-it-small).
 """,
     "Logs": """\
-The node logs to standard error. [Traces and logs](observability.md#logs) shows the format.
+The node logs to standard error. [Logs](observability.md#logs) shows the format.
 """,
     "Single sign-on": """\
 These settings let people sign in through your identity provider. [Single sign-on](sso.md) has
@@ -86,10 +83,9 @@ examples for the common providers.
 """,
     "External secrets": """\
 These settings let jobs use [secrets from HashiCorp Vault or files](../calls/external-secrets.md).
-A [namespace](../guides/teams.md) holds one team's jobs and secrets.
 """,
     "Commands on the server": """\
-Commands are run by a *runner*, a service that you normally install on other hosts. These settings
+You normally install [runners](../commands/runner.md) on other hosts. These settings
 [start a runner on the server itself](../commands/jobs.md#run-commands-on-the-server).
 """,
 }

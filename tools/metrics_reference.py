@@ -22,17 +22,16 @@ HEAD = """\
 
 # Metrics
 
-Use these metrics to watch Tocsin with Prometheus and Grafana. The folder `deploy/` in the checkout
-has alert rules and a dashboard for them.
+This page lists the metrics for Prometheus and Grafana.
+[Monitor the nodes](observability.md#monitor-the-nodes) says which of them matter most.
 
-Each server, called a *node*, serves them at `/metrics` in the Prometheus format, together with the
+Each [node](../concepts.md#nodes) serves them at `/metrics` in the Prometheus format, with the
 standard process metrics. Prometheus must send an [API key](keys.md) for all namespaces as a bearer
 token, unless you start the server with `--public-metrics`. With `--metrics-port 9464`, the server
 also serves the metrics on that port, **without a key or TLS**.
 
 Names that end in `_total` are counters. A metric that says "whether" is 1 for yes and 0 for no.
-An *execution* is the record of one run of a job, and a *call* is one attempt of that run. A node
-*claims* an execution shortly before it is due, so that no other node starts it.
+A *call* is one attempt of an execution. The [glossary](../usage/glossary.md) has the other terms.
 """
 
 _SUFFIXES = {"counter": "_total", "info": "_info"}
@@ -54,9 +53,8 @@ def reference() -> str:
             [family for family in families if family.name in STORE_METRICS],
         ),
         "A replicated cluster": (
-            "In a [replicated cluster](../clusters/replication.md), each node has a *copy* of the\n"
-            "database. The *leader* writes every change to a *log* in etcd, which the other nodes\n"
-            "apply to their copies. The label `copy` is the name of a node.\n\n",
+            "These exist only in a [replicated cluster](../clusters/replication.md).\n"
+            "The label `copy` is the name of a node.\n\n",
             ReplicationMetrics(lambda: overview, node="").collect(),
         ),
         "Each monitor": (
