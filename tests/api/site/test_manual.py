@@ -54,6 +54,12 @@ async def test_the_sidebar_lists_every_page(api):
     assert [page for page in pages if f'href="./{page}"' not in sidebar] == []
 
 
+async def test_the_sidebar_begins_with_the_ten_common_tasks(api):
+    first = (await api.client.get(START)).text.split("<details")[1]
+    assert "<summary>Common tasks</summary>" in first
+    assert first.count("<li>") == 10
+
+
 @pytest.mark.parametrize("encoding", ["gzip", "identity"])
 async def test_search_data_leads_to_headings(api, encoding):
     response = await api.client.get(f"{START}search.json", headers={"Accept-Encoding": encoding})
