@@ -6,8 +6,12 @@ from urllib.parse import urldefrag, urljoin
 
 import pytest
 
+from tocsin.api.site.manual.routes import _MOVED
+
 UI = Path(__file__).parents[3] / "ui/src"
 START = "http://tocsin.test/manual/"
+RELEASED_ADDRESSES = (UI.parents[1] / "tests/released/manual_addresses.txt").read_text().split()
+"""The pages that any release has served, and the sections to which its web UI linked."""
 
 
 def links(html):
@@ -42,10 +46,27 @@ async def test_nothing_else_is_served(api, name):
     assert (await api.client.get(START + name)).status_code == 404
 
 
-@pytest.mark.parametrize("name", ["backfill.md", "undone-work.md"])
-async def test_a_page_of_an_earlier_release_leads_to_its_section(api, name):
-    response = await api.client.get(f"{START}docs/usage/{name}", follow_redirects=True)
-    assert f'id="{response.url.fragment}"' in response.text
+async def test_every_address_of_a_released_manual_leads_to_a_page_and_a_heading(api):
+    for address in sorted({*RELEASED_ADDRESSES, *_MOVED}):
+        response = await api.client.get(START + address, follow_redirects=True)
+        assert response.status_code == 200, address
+        anchor = response.url.fragment
+        assert not anchor or f'id="{anchor}"' in response.text, address
+
+
+@pytest.mark.parametrize(
+    ("address", "successor"),
+    [
+        ("monitoring/alerts.md#rules", "rules.md"),
+        ("monitoring/alerts.md#silences", "silences.md"),
+        ("operations/security.md#audit-log", "audit.md"),
+        ("operations/security.md#keys", "keys.md"),
+    ],
+)
+async def test_a_page_opens_with_a_link_to_a_section_that_has_left_it(api, address, successor):
+    """The web UI of 0.3.0 and 0.4.0 linked to these. A server cannot redirect by the anchor."""
+    page = (await api.client.get(f"{START}docs/{address}")).text
+    assert successor in links(page.partition("<h2")[0])
 
 
 async def test_the_sidebar_lists_every_page(api):

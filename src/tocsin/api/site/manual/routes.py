@@ -24,6 +24,7 @@ _MOVED = {
     "docs/clusters/discovery.md": "replicated-deployment.md#discover-the-nodes",
     "docs/commands/runner-file.md": "runner-reference.md#the-runners-file",
     "docs/guides/people.md": "teams.md",
+    "docs/internals/reliability.md": "testing.md#a-replicated-cluster",
     "docs/monitoring/attention.md": "alerts.md#what-needs-attention",
     "docs/monitoring/cron-shell.md": "host.md#add-the-shell-line",
     "docs/monitoring/fleets.md": "host.md#watch-many-hosts",
