@@ -62,8 +62,8 @@ async def test_ten_idle_minutes_write_a_few_pages_and_a_copy_stays_recent(host):
     before = log.stat().st_size
     for _ in range(20):
         await host.run(30)
-        assert host.lag() <= 2 * MINUTE + SECOND
-    assert log.stat().st_size - before < 12 * 4_096
+        assert host.lag() <= 5 * MINUTE + SECOND
+    assert log.stat().st_size - before < 6 * 4_096
     assert host.file.stat().st_mode == host.path.stat().st_mode
 
 

@@ -12,7 +12,7 @@ from tocsin.store.sql.common.rows import node_from_row
 from tocsin.store.sql.nodes.formats import load_format
 from tocsin.store.sql.nodes.tables import nodes
 
-MAX_TABLE_LAG: Millis = 2 * MINUTE
+MAX_TABLE_LAG: Millis = 5 * MINUTE
 """How far the times in the tables, and so in a copy of the database, may be behind."""
 
 _ALL = select(nodes).order_by(nodes.c.name, nodes.c.started_at)
