@@ -15,8 +15,8 @@ import pytest
 from standardwebhooks import Webhook
 from tools import ui
 
-from tests.manual.pages import section
 from tests.chaos.conftest import NodeFactory
+from tests.manual.pages import section
 from tests.security.nodes import ENV, cli, ended, job
 from tests.suite.needs import require
 from tests.support.process import die_together

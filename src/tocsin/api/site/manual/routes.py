@@ -20,7 +20,9 @@ PREFIX = "/manual"
 _STYLES = Path(__file__).with_name("manual.css")
 _SCRIPT_SOURCE = "src/manual/main.ts"
 _MOVED = {
-    "docs/calls/connections.md": "../operations/troubleshooting.md#your-server-sees-connections-without-a-request",
+    "docs/calls/connections.md": (
+        "../operations/troubleshooting.md#your-server-sees-connections-without-a-request"
+    ),
     "docs/clusters/discovery.md": "replicated-deployment.md#discover-the-nodes",
     "docs/commands/runner-file.md": "runner-reference.md#the-runners-file",
     "docs/guides/people.md": "teams.md",
