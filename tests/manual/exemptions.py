@@ -55,6 +55,8 @@ BLOCKS = {
     ("text", r"SHELL=/usr/local/lib/"): "run by tests/hosts/test_cron_results.py",
     ("yaml", r"- ansible\.builtin\."): "run by tests/hosts/test_cron_results.py",
     ("yaml", r"- run: "): "GitHub Actions step; only Tocsin's options are checked",
+    ("yaml", r"# \.github/workflows/nightly"): "run by test_recipes.py",
+    ("powershell", r"\$ErrorActionPreference"): "run by test_recipes.py",
 }
 
 
