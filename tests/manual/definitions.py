@@ -50,7 +50,7 @@ def _send(sandbox, value):
         case {"kind": _, "settings": _}:
             _send(sandbox, value | {"name": "example"})
         case {"channel": channel, "window": _}:
-            sandbox.request("POST", "/channels", sandbox.slack_channel(channel))
+            sandbox.request("PUT", f"/channels/{channel}", sandbox.slack_channel(channel))
             sandbox.request("PUT", "/boards/example", value)
         case {"instance": _, "entries": _}:
             sandbox.request("PUT", "/sources/shop", value)

@@ -80,7 +80,7 @@ def test_keywords_belong_to_existing_sections(sections):
 
 def test_a_section_knows_the_texts_of_links_from_its_own_and_other_pages(sections):
     links = {section.url: section.links for section in sections}
-    assert {"image", "the image"} <= set(links["docs/operations/deployment.md#image"])
+    assert {"image", "container image"} <= set(links["docs/operations/deployment.md#image"])
     assert "Helm chart" in links["docs/operations/deployment.md#helm"]
 
 
