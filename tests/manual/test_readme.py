@@ -43,6 +43,7 @@ class Terminals(Sandbox):
         return command
 
     def type(self, command):
+        command = command.partition("   # ")[0].strip()
         if command.startswith("make run"):
             arguments = "".join(word.removeprefix("ARGS=") for word in shlex.split(command)[2:])
             self._foreground.close()  # Ctrl-C
@@ -51,6 +52,8 @@ class Terminals(Sandbox):
             wait_until(self._is_ready, "the server is ready")
         elif command.startswith("sudo "):
             return  # It changes the machine, so tests/hosts/test_replace_cron.py runs it.
+        elif command == "make test":
+            return  # This test is part of it.
         elif command in EVENTUALLY:
             wait_until(lambda: re.search(EVENTUALLY[command], self.shell(command)), command, poll=1)
         elif command != "source .venv/bin/activate":  # `tocsin` is on the path already.
@@ -78,7 +81,10 @@ class Terminals(Sandbox):
 
 
 def test_the_readme_works_from_top_to_bottom(tmp_path):
-    typed = [command for block in blocks(README) for command in commands(*block)]
+    typed, cleanup = (
+        [command for block in blocks(part) for command in commands(*block)]
+        for part in README.split("\n## Clean up\n")
+    )
     assert EVENTUALLY.keys() <= set(typed)
     with ExitStack() as stack:
         terminals = Terminals(tmp_path, stack)
@@ -90,11 +96,20 @@ def test_the_readme_works_from_top_to_bottom(tmp_path):
             terminals.shell(f"tocsin jobs trigger {job} --wait")
         assert {seen.target for seen in terminals.receiver.seen} == {"/cleanup", "/invoices"}
         assert terminals.get("/monitors/backup")["health"] == "up"
+
+        # It ends with nothing red, and with nothing that would turn red without the reader's work.
+        for command in cleanup:
+            terminals.type(command)
         (incident,) = terminals.get("/incidents")["items"]
         assert [subject["name"] for subject in incident["subjects"]] == ["broken"]
+        assert incident["closed_at"]
+        assert not terminals.get("/monitors")["items"]
+        jobs = terminals.get("/jobs")["items"]
+        assert [job["name"] for job in jobs if "demo" not in job["tags"]] == ["hello"]
 
         # The reader's own channel gets the alerts, without an option that says so.
         terminals.shell("tocsin channels create ops --url http://localhost:3000/alerts")
+        terminals.shell("tocsin exec --monitor backup --every 1d -- echo done")
         terminals.shell("tocsin monitors trigger backup --status failed")
         wait_until(
             lambda: any(
