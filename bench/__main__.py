@@ -56,7 +56,7 @@ WORKLOADS: dict[str, tuple[Callable[[Bench], list[Figure]], str]] = {
     "dependencies": (dependencies.run, "from a parent's result to its child; 10,000 that wait"),
     "pg-dependencies": (partial(dependencies.run, postgres=True), "the same on PostgreSQL"),
     "fairness": (fairness.run, "lone jobs beside a burst of 100,000 to 200 hosts"),
-    "overload": (overload.run, "another namespace beside 1.5 times the sustainable --rate"),
+    "overload": (overload.run, "another namespace beside 1.5 times --rate; chains at 3 times"),
     "pg-overload": (overload.on_postgres, "the same on PostgreSQL"),
     "heavy": (heavy.run, "a quiet namespace beside another's most expensive requests, in 1 GiB"),
     "pg-heavy": (partial(heavy.run, postgres=True), "the same on PostgreSQL"),
@@ -143,7 +143,9 @@ def main() -> None:
     )
     parser.add_argument("--program", metavar="VERSION", help="measure this commit or tocsin")
     parser.add_argument(
-        "--kind", choices=features.KINDS, help="jobs for features (all) and profile-steady (plain)"
+        "--kind",
+        choices=features.KINDS,
+        help="jobs for features (all) and profile-steady (plain); for overload, only its chains",
     )
     parser.add_argument(
         "--phase",

@@ -8,11 +8,13 @@ reported apart. A call that is missing at the end is late by the time for which 
 import time
 from collections import defaultdict
 from collections.abc import Sequence
+from dataclasses import replace
 from functools import partial
 from typing import Any
 
 from tests.support.process import now_ms, rfc3339
 
+from bench import chain_overload
 from bench.context import AnyReceiver, Bench
 from bench.jobs import Steady, target
 from bench.nodes import Cluster, sleep_until
@@ -41,6 +43,15 @@ KINDS: dict[str, dict[str, Any]] = {
 
 
 def run(bench: Bench, *, postgres: bool = False) -> list[Figure]:
+    """Measure an overload of plain jobs and one of chains, which ``--kind`` can select alone."""
+    if bench.kind == chain_overload.KIND:
+        return chain_overload.run(bench, postgres=postgres)
+    figures = _run_beside_quiet_namespace(bench, postgres=postgres)
+    # `--rate` is the capacity for plain jobs here, so that for chains has to be measured.
+    return figures + chain_overload.run(replace(bench, rate=None), postgres=postgres)
+
+
+def _run_beside_quiet_namespace(bench: Bench, *, postgres: bool) -> list[Figure]:
     """Measure the quiet namespace's start delays, and the busy one's rate."""
     rate, seconds = round(FACTOR * (bench.rate or SUSTAINABLE)), 15 if bench.quick else 60
     figures = Figures(f"beside {rate:,} calls a second" + ", PostgreSQL" * postgres)
