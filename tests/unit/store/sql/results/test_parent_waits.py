@@ -4,6 +4,7 @@ import pytest
 
 from tests.support.build import HOUR, MINUTE, NOW, every, succeed, timer
 from tests.support.drive import change, claim_all, claim_one
+from tests.support.statement_counts import count_statements
 from tests.unit.store.sql.scenarios import check_waits, finish, hourly, parents, runs_of, start
 from tocsin.domain.executions.model import Reason, State
 from tocsin.domain.jobs.model import Overlap
@@ -67,6 +68,20 @@ async def test_a_skipped_run_names_each_ancestor_that_held_it_up_once(store):
     await check_waits(store, NOW + MINUTE)
 
     assert runs_of(store, child)[0].parent_wait.causes == (d.id, c.id, b.id, a.id)
+
+
+async def test_children_that_give_up_together_share_the_lookup_of_their_parents(store):
+    names, frequent = [f"job-{number}" for number in range(20)], {"schedule": every(MINUTE)}
+    children = [hourly(f"after-{name}", name, **frequent) for name in names]
+    await start(store, *(hourly(name, **frequent) for name in names), *children)
+    await claim_all(store)
+
+    with count_statements() as statements:
+        await check_waits(store, NOW + MINUTE)
+
+    assert {runs_of(store, child)[0].state for child in children} == {State.SKIPPED}
+    for table in ("job_parents", "job_hooks"):
+        assert max(times for sql, times in statements.items() if table in sql) < len(children) / 2
 
 
 async def test_a_backlog_of_waits_ends_in_every_namespace(store, monkeypatch):
