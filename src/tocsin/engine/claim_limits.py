@@ -72,6 +72,10 @@ class ClaimCapacity:
         self.payloads = HeldPayloads(claims)
         self.fetches: list[ClaimFetch] = []
         self._unconfirmed = 0
+        self.children_behind = False
+        """Whether more jobs with parents were due than the last claim could plan."""
+        self.results_behind: Callable[[], bool] = lambda: False
+        """Returns whether more results wait to be stored than one transaction takes."""
 
     @property
     def remaining(self) -> int:
@@ -79,7 +83,12 @@ class ClaimCapacity:
 
         While other namespaces are favoured over those that are behind, an eighth of the buffer is
         kept for the favoured claims, and is not counted.
+
+        While children are behind, there is no room until the backlog of results is stored. A child
+        could otherwise give up waiting for a parent that has long succeeded.
         """
+        if self.children_behind and self.results_behind():
+            return 0
         return max(0, self._room - self._max_held // 8) if self._lanes.yielding else self._room
 
     @property

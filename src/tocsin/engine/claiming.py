@@ -115,6 +115,7 @@ class Claimer:
             capabilities=self.dispatcher.capabilities,
             yielding=self.dispatcher.yielding,
             is_shared=self.is_shared,
+            children_behind=self.dispatcher.capacity.children_behind,
             scope=scope,
             held_bytes=self.dispatcher.capacity.payloads.by_namespace(self.clock.monotonic()),
         )
@@ -198,6 +199,7 @@ class Claimer:
             return ClaimOutcome(claimed, 0, 0)
         if request.scope is None:
             self.pools_waiting = claimed.pools_waiting
+            self.dispatcher.capacity.children_behind = claimed.children_behind
         need_slots = [claim for claim in claimed.claims if claim.execution.exact]
         if need_slots:
             self.exact_claimed_at = request.now

@@ -245,6 +245,7 @@ class Engine:
         self.recorder.forget = self.dispatcher.drop_claims
         self.recorder.prefers_small_batches = self.fire_exact.expects_claims
         self.recorder.store_step = lambda: self.dispatcher.pace.store_step
+        self.dispatcher.capacity.results_behind = self.recorder.is_behind
         self.recorder.on_backlog = self.dispatcher.backlog.note_results
         self.recorder.yielding = lambda: self.dispatcher.yielding
         claimer.on_unconfirmed = self.dispatcher.on_stray = self.reconciler.wake

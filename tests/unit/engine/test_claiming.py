@@ -14,6 +14,7 @@ from tests.support.no_metrics import NoMetrics
 from tests.support.stores import InMemory
 from tocsin.cluster.bus import ExecutionsChanged, JobsChanged
 from tocsin.domain.claims.misfire_and_overlap import apply_overlap_policy
+from tocsin.domain.dependencies.model import Parent
 from tocsin.domain.errors import LeaseRevoked, StoreUnavailable
 from tocsin.domain.executions.model import Execution, Reason, State
 from tocsin.domain.instant import Millis
@@ -23,6 +24,7 @@ from tocsin.engine.claim_recovery import ClaimReconciler
 from tocsin.engine.claiming import BUFFER_BATCH, Claimer, ClaimOutcome
 from tocsin.store.port import ClaimRequest, ClaimResult, Planner
 from tocsin.store.port.maintenance import PendingWork
+from tocsin.store.sql.claims.candidates import MAX_CHILDREN
 
 ALLOW = {"overlap": Overlap.ALLOW}
 SKIP = {"overlap": Overlap.SKIP}
@@ -357,6 +359,26 @@ def test_a_burst_that_can_be_claimed_ahead_keeps_the_full_batch_size() -> None:
         assert bench.dispatcher.buffered_count == BATCH
         bench.clock.pass_by(7_050)
         assert bench.exact.expects_claims()
+
+    play(story)
+
+
+def test_a_backlog_of_children_waits_for_results_and_overtakes_no_write() -> None:
+    async def story() -> None:
+        bench = FireBench(max_held=20_000, max_in_flight=1_000)
+        (parent,) = jobs_at(NOW + 9_000, 1)
+        await bench.join(parent, *jobs_at(NOW, MAX_CHILDREN + 1, after=(Parent(name=parent.name),)))
+        capacity, asked = bench.dispatcher.capacity, bench.store.requests
+        capacity.results_behind = lambda: True
+        await bench.step()
+        await bench.step()
+        assert len(asked) == 1
+        assert all(capacity.favoured_limits(SMALL_BATCH)), "other namespaces do not wait"
+
+        capacity.results_behind = lambda: False
+        for _ in range(2):
+            await bench.exact.step(NOW)
+        assert [request.overtakes for request in asked] == [True, False, True]
 
     play(story)
 

@@ -83,6 +83,8 @@ class ClaimRequest:
     """Namespaces that are behind. Of the work that the claim reads, theirs goes last."""
     is_shared: bool = False
     """Whether several namespaces use the store, so that the claim must be short."""
+    children_behind: bool = False
+    """The ``ClaimResult.children_behind`` of the node's last claim of exact work."""
     scope: ClaimScope | None = None
     held_bytes: Mapping[str, int] = field(default_factory=dict)
     """The ``payloads`` that the node's claims still hold, by namespace."""
@@ -91,11 +93,12 @@ class ClaimRequest:
     def is_urgent(self) -> bool:
         """Whether the request runs before all queued writes.
 
-        Exact work does, as it is already due, unless that would put a backlog before the others.
+        Exact work does, as it is already due, unless that would put a backlog before the others,
+        or before the claims and results of the parents for which it has to wait.
         """
         if self.scope is not None and self.scope.urgent:
             return True
-        return not (self.ahead_limit or self.yielding)
+        return not (self.ahead_limit or self.yielding or self.children_behind)
 
     @property
     def overtakes(self) -> bool:
@@ -130,6 +133,8 @@ class ClaimResult:
     """When a pool can next start a waiting execution, if time alone allows that."""
     pools_waiting: bool = False
     """Whether executions may be waiting for a pool; known only if ``exact_limit`` was positive."""
+    children_behind: bool = False
+    """Whether more jobs with parents were due than one claim may plan."""
     overdue: Sequence[tuple[Millis, Job]] = ()
     """The due time and job of the overdue work that was read, claimed or not, oldest first.
 

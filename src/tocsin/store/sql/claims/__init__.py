@@ -19,6 +19,8 @@ What must stay true:
   nothing.
 - Executions that wait for a pool or for parents are left out of the index of due work, so that
   their backlog does not slow other jobs.
+- In a backlog, few children get ahead of their parents (``overdue_parents``), because their runs
+  would only give up.
 - An execution occupies a place in its pool for as long as it is claimed, so no code has to release
   one.
 - A job that cannot be read or planned is postponed, and does not fail the claim of the others.

@@ -18,9 +18,9 @@ from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.model import Job, Overlap
 from tocsin.store.port import Claim, ClaimRequest, Planner
 from tocsin.store.sql.claims.candidates import (
-    MAX_SHARED_CHILDREN,
     Candidate,
     is_queued,
+    max_children,
 )
 from tocsin.store.sql.claims.loading import NONE_LIVE, LoadedWork
 from tocsin.store.sql.common.transaction import Transaction
@@ -64,6 +64,8 @@ class Assignment:
     inherited_places: dict[str, QueuePlace] = field(default_factory=dict)
     children: int = 0
     """How many timers of jobs with parents this claim has planned."""
+    children_behind: bool = False
+    """Whether it has left such timers to a later claim."""
 
 
 def assign_work(
@@ -93,6 +95,7 @@ class _Assigner:
             more=work.more,
             left_from=[*work.unread_from],
             broken_executions=[*work.unreadable],
+            children_behind=work.children_behind,
         )
         self._live = dict(work.live)
         self._first_queued: dict[str, Execution | None] = {}
@@ -182,7 +185,8 @@ class _Assigner:
             return True
         request = self._request
         if exact and job.spec.after:
-            if request.is_shared and self.result.children >= MAX_SHARED_CHILDREN:
+            if self.result.children >= max_children(request):
+                self.result.children_behind = True
                 return False
             self.result.children += 1
         until = request.now if exact else request.ahead_until
@@ -201,7 +205,10 @@ class _Assigner:
                 timer,
                 self._live.get(job_id, NONE_LIVE),
                 ClaimWindow(
-                    now=request.now, until=until, owner=request.incarnation, capacity=allowed
+                    now=request.now,
+                    until=self._work.plan_until.get(job_id, until) if exact else until,
+                    owner=request.incarnation,
+                    capacity=allowed,
                 ),
             )
             if (plan.job_id, plan.fire_at, plan.job_version) != (job_id, fire_at, job.version):

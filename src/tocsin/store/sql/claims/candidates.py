@@ -28,6 +28,13 @@ MAX_SCOPE_ROWS = 200_000
 The limit lets the claim end well within the node's lease.
 """
 
+MAX_CHILDREN = 200
+"""The most timers of jobs with parents that one claim plans.
+
+Their runs begin by waiting, so the node's free slots do not limit them. A transaction decides about
+no more waits than this, so further runs would only pile up.
+"""
+
 MAX_SHARED_CHILDREN = 40
 """The most timers of jobs with parents that one claim plans while other namespaces wait for it.
 
@@ -146,10 +153,10 @@ def _prioritize_newest(
         return candidates
     first: list[Candidate] = []
     others: list[Candidate] = []
-    children = newest_work_quota(MAX_SHARED_CHILDREN)
+    children = newest_work_quota(max_children(request))
     for candidate in reversed(candidates):
         has_room = quota.get(candidate[2], 0) > 0
-        if has_room and _is_limited_child(candidate, request, jobs):
+        if has_room and _is_child_timer(candidate, jobs):
             has_room, children = children > 0, children - 1
         if has_room:
             quota[candidate[2]] -= 1
@@ -159,10 +166,15 @@ def _prioritize_newest(
     return first + others[::-1]
 
 
-def _is_limited_child(candidate: Candidate, request: ClaimRequest, jobs: Mapping[str, Job]) -> bool:
-    """Return whether a candidate is a timer that counts towards ``MAX_SHARED_CHILDREN``."""
+def max_children(request: ClaimRequest) -> int:
+    """Return how many timers of jobs with parents a claim may plan."""
+    return MAX_SHARED_CHILDREN if request.is_shared else MAX_CHILDREN
+
+
+def _is_child_timer(candidate: Candidate, jobs: Mapping[str, Job]) -> bool:
+    """Return whether a candidate is a timer that counts towards ``max_children``."""
     _, key, exact, _ = candidate
-    return request.is_shared and exact and key in jobs and bool(jobs[key].spec.after)
+    return exact and key in jobs and bool(jobs[key].spec.after)
 
 
 def is_queued(row: object) -> bool:

@@ -86,6 +86,7 @@ def claim_due_work(tx: Transaction, request: ClaimRequest, plan: Planner) -> Cla
         exact_at=exact_at,
         pool_at=admitted.wake_at,
         pools_waiting=admitted.has_waiters,
+        children_behind=assigned.children_behind,
         overdue=find_overdue(work.candidates, work.jobs, now, more=assigned.more),
         resume_at=None if request.scope is None else min(assigned.left_from, default=None),
         payloads=budget.list_held(claims),

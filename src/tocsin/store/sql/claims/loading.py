@@ -18,6 +18,7 @@ from tocsin.store.sql.claims.candidates import (
     order_candidates,
     read_due_work,
 )
+from tocsin.store.sql.claims.overdue_parents import pace_children
 from tocsin.store.sql.common.rows import EXECUTION_WIDTH, try_decode_execution
 from tocsin.store.sql.common.statements import DueTimer
 from tocsin.store.sql.common.transaction import Transaction
@@ -52,6 +53,10 @@ class LoadedWork(NamedTuple):
     live: Mapping[str, LiveCounts]
     max_runs: Mapping[str, int]
     """For each job with a large definition, the most runs that may be claimed from its timer."""
+    plan_until: Mapping[str, Millis]
+    """For each job that follows an overdue parent's schedule, the last due time to plan."""
+    children_behind: bool
+    """Whether timers were left out because their jobs' parents are overdue."""
     unreadable: list[str]
     """The ids of the executions whose rows cannot be decoded."""
     more: bool
@@ -69,6 +74,7 @@ def load_due_work(tx: Transaction, request: ClaimRequest, budget: PayloadBudget)
     if left:
         work = _leave_work(tx.conn, request, work, left)
         retry_at = request.now + (1 if work.more else ROOM_RETRY_DELAY)
+    work, plan_until, children_behind = pace_children(tx.conn, work, jobs, request.now)
     candidates: list[Candidate] = [
         (timer[2], timer[0], exact, timer) for exact, timer in work.timers
     ]
@@ -87,6 +93,8 @@ def load_due_work(tx: Transaction, request: ClaimRequest, budget: PayloadBudget)
         windowed=windowed,
         live=_count_live_runs(tx, work.timers, jobs, windowed, request.now) if work.timers else {},
         max_runs=budget.limit_runs(),
+        plan_until=plan_until,
+        children_behind=children_behind,
         unreadable=unreadable,
         more=work.more,
         unread_from=work.unread_from,
