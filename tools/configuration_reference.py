@@ -47,16 +47,18 @@ progress at once, or if a slow database makes nodes lose their leases.
 [Sizing](../clusters/cluster.md#sizing) explains how to choose the values.
 """,
     "Calls": """\
-A *call* is a request that Tocsin sends to a job's target. By default, calls can reach only public
-addresses. The `EGRESS` settings [change that](../calls/egress.md).
+These settings apply to the requests that Tocsin sends to jobs' targets. The `EGRESS` settings say
+[which addresses it may reach](../calls/egress.md).
 """,
     "Secrets": """\
-The [master key](../calls/secrets.md#master-key) encrypts your secrets and the passwords of your
-channels. It is not stored in the database, so back it up separately.
+These settings supply the [master key](../calls/secrets.md#master-key), which encrypts your secrets.
 """,
     "Job defaults": """\
 A job gets these values unless it sets the field that is named in parentheses.
 [Retries, overlap and missed runs](../usage/lifecycle.md) explains the fields.
+
+The default timeout does not apply to [commands](../commands/jobs.md#fields), which have none, or to
+[some calls to AWS](../calls/credentials.md#aws), which get a longer one.
 """,
     "Limits": """\
 These limits protect the server from too much data and too many requests.

@@ -31,10 +31,13 @@ token, unless you start the server with `--public-metrics`. With `--metrics-port
 also serves the metrics on that port, **without a key or TLS**.
 
 Names that end in `_total` are counters. A metric that says "whether" is 1 for yes and 0 for no.
-A *call* is one attempt of an execution. The [glossary](../usage/glossary.md) has the other terms.
+The [glossary](../usage/glossary.md) explains terms such as call, claim and lease.
 """
 
 _SUFFIXES = {"counter": "_total", "info": "_info"}
+
+_SAME_ON_ALL_NODES = set(STORE_METRICS) - {"tocsin_store_up"}
+"""One node can lose the database while the others reach it, which ``max`` would hide."""
 
 
 def reference() -> str:
@@ -45,12 +48,16 @@ def reference() -> str:
     )
     sections = {
         "Each node": (
-            "Each node reports only its own work. Add the counters up with `sum`.\n\n",
-            [family for family in families if family.name not in STORE_METRICS],
+            "Each node reports only its own work. Add the counters up with `sum`.\n\n"
+            "Watch `tocsin_store_up` for each node, because `max` would hide one that fails.\n\n"
+            "Three similar names are unrelated: `tocsin_held` measures the node's load,\n"
+            "`tocsin_lease_held` concerns its lease, and `tocsin_restore_held` the\n"
+            "[hold after a restore](restores.md).\n\n",
+            [family for family in families if family.name not in _SAME_ON_ALL_NODES],
         ),
         "The database": (
             "All nodes report the same values, so aggregate them with `max` rather than `sum`.\n\n",
-            [family for family in families if family.name in STORE_METRICS],
+            [family for family in families if family.name in _SAME_ON_ALL_NODES],
         ),
         "A replicated cluster": (
             "These exist only in a [replicated cluster](../clusters/replication.md).\n"

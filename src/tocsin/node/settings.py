@@ -170,7 +170,8 @@ class Settings(BaseSettings, SsoSettings, ExternalSecretSettings, RunnerSettings
         max_length=200,
         pattern=r"^[\x21-\x7e]*$",
         description="The first admin key of a new database. If it is unset, the node generates "
-        "one and prints it. Use visible ASCII characters, of which at least 32 should be random.",
+        "one and prints it, unless you have set `log_format` to `json`. Use visible ASCII "
+        "characters, of which at least 32 should be random.",
     )
     watcher_key: str | None = Field(
         None,
