@@ -86,7 +86,7 @@ async def test_a_refused_repeat_of_a_done_period_needs_a_check(site):
     assert len({call.period_key for call in site.received}) == 2, "the repeat was deliberate"
 
 
-@pytest.mark.parametrize(("status", "shown"), [(504, "check"), (500, "not_done")])
+@pytest.mark.parametrize(("status", "shown"), [(504, "check"), (524, "check"), (500, "not_done")])
 @story
 async def test_a_run_by_hand_counts_until_it_has_clearly_failed(site, status, shown):
     await site.add_job("bill", NIGHTLY, **DATED, **ONCE)

@@ -26,6 +26,7 @@ from tocsin.domain.executions.model import (
     close_execution,
 )
 from tocsin.domain.executions.output import NewOutput
+from tocsin.domain.executions.unknown_outcomes import GATEWAY_ERRORS
 from tocsin.domain.instant import MINUTE, SECOND, Millis
 from tocsin.domain.jobs.model import Job
 from tocsin.domain.numbers.rules import NumberRules
@@ -40,7 +41,7 @@ REVIEW_INTERVAL: Millis = MINUTE
 RESPONSE_GRACE: Millis = 15 * SECOND
 """The extra time after a call's timeout in which the node may still store the response."""
 
-_NO_RESPONSE = frozenset({None, 502, 504})
+_NO_RESPONSE = frozenset({None, *GATEWAY_ERRORS})
 """The statuses that leave a call's outcome unknown: no response, or a gateway error."""
 
 

@@ -12,7 +12,7 @@ NO_RESPONSE = frozenset(
         ErrorKind.RUNNER_LOST,
     }
 )
-GATEWAY_ERRORS = (502, 504)
+GATEWAY_ERRORS = (502, 504, 524)
 """The HTTP statuses of a proxy that got no valid response; the application may still be at work."""
 
 PROXY_TIMEOUTS = frozenset({504, 524})
@@ -26,11 +26,7 @@ def may_have_worked(attempt: Attempt) -> bool:
 
     That is so if it has no result, or if only Tocsin's check of the response has failed it.
     """
-    return (
-        has_no_result(attempt)
-        or attempt.error_kind in {ErrorKind.KEYWORD, ErrorKind.EXPECT}
-        or (attempt.error_kind is ErrorKind.HTTP_STATUS and attempt.http_status in PROXY_TIMEOUTS)
-    )
+    return has_no_result(attempt) or attempt.error_kind in {ErrorKind.KEYWORD, ErrorKind.EXPECT}
 
 
 def has_no_result(attempt: Attempt) -> bool:

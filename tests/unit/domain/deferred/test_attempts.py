@@ -178,7 +178,8 @@ def test_a_worker_that_returns_and_falls_silent_again_alerts_again():
 
 
 @pytest.mark.parametrize(
-    ("status", "state"), [(500, "pending"), (502, "claimed"), (503, "pending"), (504, "claimed")]
+    ("status", "state"),
+    [(500, "pending"), (502, "claimed"), (503, "pending"), (504, "claimed"), (524, "claimed")],
 )
 def test_a_gateway_error_does_not_end_work_that_has_reported(status, state):
     call = failed_attempt(http_status=status)

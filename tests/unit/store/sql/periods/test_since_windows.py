@@ -35,7 +35,7 @@ async def test_only_adjoining_windows_move_the_start_and_never_back(store, windo
     assert await next_start(store, 3) == expected
 
 
-@pytest.mark.parametrize(("status", "expected"), [(503, 0), (504, 1)])
+@pytest.mark.parametrize(("status", "expected"), [(503, 0), (504, 1), (524, 1)])
 async def test_a_failed_window_is_repeated_unless_it_may_be_done(store, status, expected):
     await start(store, hourly("a", target=WINDOWED, delivery=DeliveryMode.AT_MOST_ONCE))
     await finish(store, a=succeed)
