@@ -5,6 +5,7 @@ times in a row each has. Two that reach ``TIMES`` are *twins*. Replicas that tak
 container for each run, never do, because each of their times has only one result.
 """
 
+from functools import lru_cache
 from ipaddress import ip_address
 
 from msgspec import field
@@ -116,6 +117,7 @@ def _find_twins(hosts: ReportingHosts) -> tuple[str, ...]:
     return ()
 
 
+@lru_cache(maxsize=1_024)
 def _address_family(host: str) -> int | None:
     """Return 4 or 6 for an IP address, and ``None`` for a name."""
     try:
