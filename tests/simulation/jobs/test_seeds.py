@@ -17,8 +17,8 @@ def simulate(seed, store="sqlite"):
     return world
 
 
-# Seed 2 shows an open fault: two runs that began under `overlap: allow` go on retrying side by side
-# after an edit to `queue`. Only `make test-all` runs it, and fails, until that is fixed.
+# Seed 2 can show an open fault, depending on the timing of polls: two runs that began under
+# `overlap: allow` go on retrying side by side after an edit to `queue`.
 SEEDS = seeds(12, not_in_ci=[2])
 
 

@@ -252,7 +252,7 @@ class User(Namespace):
         down = set()
         for incident in await self.incidents():
             for subject in incident["subjects"]:
-                name = subject["name"].removeprefix("backfill/")
+                name = subject["name"].removeprefix("backfill/").removeprefix("undone/")
                 self.history.alerts.append((name, from_rfc3339(subject["last_at"]) + 0.001))
                 if subject["recovered_at"]:  # It was shown as down until then.
                     self.history.alerts.append((name, from_rfc3339(subject["recovered_at"])))
