@@ -108,7 +108,8 @@ class Settings(BaseSettings, SsoSettings, ExternalSecretSettings, RunnerSettings
         None,
         min_length=1,
         description="A directory in which a node on SQLite makes a verified backup every day, and "
-        "keeps the last seven. You get an alert if a backup fails.",
+        "keeps the last seven. You get an alert if a backup fails. In a replicated cluster, each "
+        "node backs up its own copy.",
     )
     redis: Annotated[str | None, AfterValidator(checks.validate_redis_url)] = Field(
         None,
@@ -213,7 +214,11 @@ class Settings(BaseSettings, SsoSettings, ExternalSecretSettings, RunnerSettings
     metrics_host: str | None = Field(
         None, description="The address on which `metrics_port` listens. The default is `host`."
     )
-    demo: bool = Field(False, description="Whether to add demonstration jobs to an empty database.")
+    demo: bool = Field(
+        False,
+        description="Whether to add demonstration jobs to an empty database. The node then also "
+        "serves a test endpoint, and lets jobs call its own address.",
+    )
 
     # --- Replication
     cluster: Annotated[str, parsed_by(PeerDiscovery.parse), COMMAS] = Field(
@@ -592,7 +597,8 @@ class Settings(BaseSettings, SsoSettings, ExternalSecretSettings, RunnerSettings
     alert_timezone: Annotated[str, AfterValidator(checks.validate_timezone)] = Field(
         "UTC",
         description="The time zone in which an alert shows times if its job or monitor has no "
-        "schedule or a schedule in UTC, or if it is about several in different zones.",
+        "schedule or a schedule in UTC, or if it is about several in different zones. The daily "
+        "summary is sent at 08:00 in this zone.",
     )
     sqs_inputs: Annotated[str, AfterValidator(check_inputs), COMMAS] = Field(
         "",
