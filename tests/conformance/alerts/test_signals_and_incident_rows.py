@@ -180,6 +180,7 @@ async def test_one_poll_returns_all_due_work(desk: AlertDesk) -> None:
     seen = await store.pending_work(NOW, key="some")
     assert seen.documents != empty.documents
     assert seen == PendingWork(
+        runs_at=0,
         monitors_at=await store.next_monitor_check(),
         alerts_at=NOW + 2 * MINUTE,
         outbox_at=NOW,

@@ -37,7 +37,7 @@ class Stats:
 class PendingWork:
     """When each maintenance task is next due, and numbers that reveal configuration changes."""
 
-    runs_at: Millis | None = 0
+    runs_at: Millis | None = None
     """When the first timer is due; 0 while any execution is unfinished."""
     monitors_at: Millis | None = None
     alerts_at: Millis | None = None

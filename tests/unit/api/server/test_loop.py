@@ -1,10 +1,13 @@
 """The API server ticks rarely, but stops at once."""
 
 import asyncio
+import socket
 from typing import Any
 
+import httpx
 import pytest
 import uvicorn
+from starlette.responses import Response
 
 from tests.support.process import WAIT_TIMEOUT
 from tocsin.api.server import server as server_module
@@ -30,12 +33,16 @@ async def test_the_server_stops_at_once_despite_a_long_tick(
 
 async def test_the_date_header_stays_current(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(server_module, "TICK", 0.0)
-    server = Server(uvicorn.Config(nothing), max_connections=10)
-    ticking = asyncio.create_task(server.main_loop())
-    for _ in range(2):
-        server.server_state.default_headers = []
-        async with asyncio.timeout(WAIT_TIMEOUT):
-            while [name for name, _ in server.server_state.default_headers] != [b"date"]:
-                await asyncio.sleep(0)
-    server.begin_shutdown()
-    await ticking
+    config = uvicorn.Config(Response(), lifespan="off", ws="none", log_config=None)
+    server = Server(config, max_connections=10)
+    with socket.create_server(("127.0.0.1", 0)) as listener:
+        serving = asyncio.create_task(server.serve([listener]))
+        async with httpx.AsyncClient(trust_env=False) as client:
+            await asyncio.sleep(0.05)
+            for _ in ("after a time without clients", "on a kept connection"):
+                server.server_state.default_headers = [(b"date", b"stale")]
+                await asyncio.sleep(0.05)
+                response = await client.get(f"http://127.0.0.1:{listener.getsockname()[1]}")
+                assert response.headers["date"].endswith("GMT")
+        server.begin_shutdown()
+        await serving
