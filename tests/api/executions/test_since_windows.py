@@ -138,14 +138,49 @@ async def test_an_existing_job_begins_at_its_last_scheduled_success(api):
     assert await Receiver(api).run_at(3) == (1, 3)
 
 
-async def test_a_retry_keeps_its_window_and_a_past_period_gets_its_own(api):
+async def fail_twice(api):
+    """Return the receiver, and the paths that retry the first and the second hour."""
     await api.create(name="job", **WINDOWED)
     receiver = Receiver(api)
     await receiver.run_at(1, ok=False)
     await receiver.run_at(2, ok=False)
-    failed = (await api.get(EXECUTIONS))["items"][0]
+    failed = reversed((await api.get(EXECUTIONS, state="failed"))["items"])
+    return receiver, [f"{EXECUTIONS}/{run['id']}/retry" for run in failed]
+
+
+@pytest.mark.parametrize("order", [1, -1], ids=["oldest first", "newest first"])
+async def test_retrying_each_failed_run_processes_each_hour_once(api, order):
+    receiver, retries = await fail_twice(api)
+    for path in retries[::order]:
+        api.clock.now += 1
+        await api.ask("POST", path, status=202)
+    for _ in retries:
+        api.clock.now += MINUTE
+        await receiver.start()
+        while receiver.running:
+            await receiver.finish()
+    assert receiver.gaps() == []
+    assert sum(end - start for start, end in receiver.processed) == 2 * HOUR
+
+
+@pytest.mark.parametrize(("ok", "expected"), [(True, (3, 4)), (False, (2, 4))])
+async def test_a_waiting_retry_runs_only_if_the_window_ahead_of_it_fails(api, ok, expected):
+    receiver, (_, retry) = await fail_twice(api)
+    api.clock.now = NOW + 3 * HOUR
+    await receiver.start()
+    await api.ask("POST", retry, status=202)
+    api.clock.now += MINUTE
+    await receiver.finish(ok=ok)
+    await receiver.start()
+    retried = [await receiver.finish() for _ in list(receiver.running)]
+    assert retried == ([] if ok else [(0, 2)])
+    assert await receiver.run_at(4) == expected
+
+
+async def test_a_retry_of_done_work_keeps_its_window_and_a_past_period_gets_its_own(api):
+    receiver, (_, retry) = await fail_twice(api)
     await receiver.run_at(3)
-    await api.ask("POST", f"{EXECUTIONS}/{failed['id']}/retry", status=202)
+    await api.ask("POST", retry, status=202)
     assert await receiver.run_at(3.1) == (0, 2)
     await receiver.trigger(fire_time=format_instant(NOW + 2 * HOUR))
     assert await receiver.run_at(3.2) == (1, 2)

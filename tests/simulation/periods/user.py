@@ -42,8 +42,8 @@ class User(Namespace):
         self._rounds = 0
         self._backfills = {}
         self._retried_times = {}
-        self._retries = set()
-        """The executions that single retries have created."""
+        self._warned_retries = set()
+        """The executions of single retries that came with a warning of repeated work."""
 
     def _work(self, job, fire_time):
         return Work(job, self.shape.period(fire_time))
@@ -165,7 +165,9 @@ class User(Namespace):
         if not (runs := [run for run in ended if run["state"] != "succeeded"] or ended):
             return
         now, original = self.world.now, runs[index]
-        if not (first := await self._request("POST", f"/executions/{original['id']}/retry")):
+        path = f"/executions/{original['id']}/retry"
+        unasked = await self._request("POST", f"{path}?refuse_repeat=true")
+        if not (first := unasked or await self._request("POST", path)):
             return
         retries = [first]
         if (original["skipped_count"] or 1) > 1:
@@ -176,7 +178,8 @@ class User(Namespace):
                 if run["retry_of"] == original["id"] and run["id"] not in known
             ]
         for run in retries:
-            self._retries.add(run["id"])
+            if not unasked:
+                self._warned_retries.add(run["id"])
             work = self._work(job, await self._fire_time(run))
             self.history.named.append(NamedRun(work, now, run["id"]))
 
@@ -385,9 +388,9 @@ class User(Namespace):
         ]
 
     def _extend_request(self, call, earlier):
-        """A retry asks for its whole window; ``--for`` for the time since the previous period."""
+        """A retry despite a warning asks for its whole window, other requests for one period."""
         named = next((run for run in self.history.named if run.execution == call.execution), None)
         if named is not None and named.may_repeat:
-            since = -inf if call.execution in self._retries else call.fire_time - DAY
+            since = -inf if call.execution in self._warned_retries else call.fire_time - DAY
             asked = (work for work in earlier if at(work.period) > since)
             self.history.named += [replace(named, work=work) for work in asked]

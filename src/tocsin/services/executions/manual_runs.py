@@ -10,6 +10,7 @@ from tocsin.domain.jobs.model import Job, Json
 from tocsin.domain.jobs.parameters import with_defaults
 from tocsin.domain.periods.identity import params_variant
 from tocsin.domain.periods.repeats import Repeat, repeat_context
+from tocsin.domain.periods.state import PeriodState
 from tocsin.domain.secrets.redaction import mask_sensitive
 from tocsin.services.jobs.parameters import read_values
 
@@ -72,8 +73,14 @@ def accepts_params(job: Job, run: Execution) -> bool:
 
 def retry_context(repeat: Repeat, job: Job) -> RunContext | None:
     """Return what a retry keeps; raises ``Conflict`` if the job rejects its parameters."""
-    params = _read_params(job, repeat.execution)
-    return update_context(repeat_context(job, *repeat), params=params or None)
+    before, period = repeat
+    params = _read_params(job, before)
+    context = update_context(repeat_context(job, before, period), params=params or None)
+    if before.is_custom or before.state is State.SUCCEEDED or period.state is PeriodState.DONE:
+        return context
+    # Other runs may do a part of the `{{ since }}` window before the retry starts. Unless the user
+    # is repeating work on purpose, the window is therefore chosen only then.
+    return update_context(context, since=None)
 
 
 def _read_params(job: Job, run: Execution) -> dict[str, str]:

@@ -23,7 +23,6 @@ from tocsin.domain.executions.model import (
     TriggerKind,
 )
 from tocsin.domain.executions.output import OutputChunk
-from tocsin.domain.executions.run_context import update_context
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.lifecycle import reject_retired
 from tocsin.domain.jobs.model import Job, JobStatus, Json
@@ -331,10 +330,6 @@ class ExecutionService(AuditedService[_Store]):
             now=slot.fire_time,
         )
         execution = replace(execution, due=slot.due, available_at=slot.due)
-        is_uncertain = period.uncertain_call is not None and before.state is not State.SUCCEEDED
-        if not before.is_custom and (is_uncertain or consent is not None):
-            # A part of its window may have been done since.
-            execution = replace(execution, context=update_context(execution.context, since=None))
         if consent is None:
             check = NamedPeriod(
                 key=period.key,
