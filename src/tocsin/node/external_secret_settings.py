@@ -29,8 +29,8 @@ class ExternalSecretSettings(BaseModel):
         3_600_000,
         ge=0,
         le=30 * 86_400_000,
-        description="How long a secret's last value stays in use while Vault or the file cannot "
-        "be read.",
+        description="How long a secret's last value stays in use while its source has an "
+        "outage. Alert channels use it for longer. A deleted or forbidden secret is not used.",
     )
     vault_url: Annotated[str, AfterValidator(checks.validate_public_url)] = Field(
         "", description="URL of HashiCorp Vault."

@@ -395,7 +395,7 @@ class Settings(BaseSettings, SsoSettings, ExternalSecretSettings, RunnerSettings
         le=3_600_000,
         description="How long an unused connection stays open for the next call. Keep it below "
         "the target's own idle timeout, which is often 5 seconds. Otherwise the target can close "
-        "a connection just as a call begins, and that attempt fails.",
+        "a connection just as a call begins, and that attempt may fail.",
     )
     egress_allow: Annotated[str, parsed_by(lambda x: EgressRules.parse(allow=x)), COMMAS] = Field(
         "",
@@ -410,14 +410,15 @@ class Settings(BaseSettings, SsoSettings, ExternalSecretSettings, RunnerSettings
     egress_ports: Annotated[str, parsed_by(lambda x: EgressRules.parse(ports=x)), COMMAS] = Field(
         "",
         description="The ports that calls may reach, separated by commas, such as "
-        "`443,8000-8999`. By default, every port is allowed.",
+        "`443,8000-8999`, besides those that an entry of `egress_allow` names. By default, "
+        "every port is allowed.",
     )
 
     proxy: Annotated[str | None, parsed_by(lambda url: ProxyRules.parse(url, ""))] = Field(
         None,
         repr=False,
         description="An HTTP proxy through which calls are made with CONNECT: `http://HOST:PORT` "
-        "or `http://USER:PASSWORD@HOST:PORT`.",
+        "or `http://USER:PASSWORD@HOST:PORT`. RabbitMQ, email and Apprise do not use it.",
     )
     no_proxy: Annotated[str, parsed_by(partial(ProxyRules.parse, None)), COMMAS] = Field(
         "localhost,127.0.0.0/8,::1",
@@ -596,9 +597,8 @@ class Settings(BaseSettings, SsoSettings, ExternalSecretSettings, RunnerSettings
     # --- Alerts
     alert_timezone: Annotated[str, AfterValidator(checks.validate_timezone)] = Field(
         "UTC",
-        description="The time zone in which an alert shows times if its job or monitor has no "
-        "schedule or a schedule in UTC, or if it is about several in different zones. The daily "
-        "summary is sent at 08:00 in this zone.",
+        description="The daily summary is sent at 08:00 in this time zone. An alert shows its "
+        "times in this zone too, unless its jobs and monitors share a zone other than UTC.",
     )
     sqs_inputs: Annotated[str, AfterValidator(check_inputs), COMMAS] = Field(
         "",
@@ -638,8 +638,8 @@ class Settings(BaseSettings, SsoSettings, ExternalSecretSettings, RunnerSettings
     success_retention: Duration | None = Field(
         None,
         ge=86_400_000,
-        description="A shorter time for which successful runs are kept. It does not apply to each "
-        "job's 50 newest runs, or to runs that made up for a failure.",
+        description="A shorter time for which successful runs are kept. Some successes are "
+        "exempt, such as those among each job's 50 newest runs.",
     )
     finished_job_retention: Duration | None = Field(
         None,
@@ -650,7 +650,8 @@ class Settings(BaseSettings, SsoSettings, ExternalSecretSettings, RunnerSettings
     monitor_retention: Duration = Field(
         30 * 86_400_000,
         ge=86_400_000,
-        description="How long monitor reports and closed incidents are kept.",
+        description="How long monitor reports and closed incidents are kept. A monitor can set "
+        "its own `retention` for its reports.",
     )
     audit_retention: Duration = Field(
         400 * 86_400_000,

@@ -117,7 +117,7 @@ class Metrics(Collector):
         gauge = partial(Gauge, registry=self.registry)
         self._in_flight = gauge("tocsin_in_flight", "Calls in progress on this node")
         self._held = gauge("tocsin_held", "Unfinished executions that this node has claimed")
-        self._lease_held = gauge("tocsin_lease_held", "Whether this node may run jobs")
+        self._lease_held = gauge("tocsin_lease_held", "Whether this node has a valid lease")
         self._restore_held = gauge(
             "tocsin_restore_held", "Whether this node starts no work until a restore is released"
         )
@@ -232,7 +232,7 @@ class Metrics(Collector):
         """Update the job, queue and storage gauges; ``nodes`` is the number of live nodes."""
         self._store_up.set(1)
         members = GaugeMetricFamily(
-            "tocsin_nodes", "Nodes that are alive and may run jobs", value=nodes
+            "tocsin_nodes", "Nodes that are alive and have a valid lease", value=nodes
         )
         queue = GaugeMetricFamily(
             "tocsin_queue_depth",
