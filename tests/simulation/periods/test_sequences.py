@@ -57,6 +57,7 @@ def test_the_promises_hold_on(store, shape):
         ("standby", "pause:backup,report:succeeded,backfill:backup"),
         ("windows", "fail:sync,fail:export,break:sync,retry-oldest:sync,repair:sync"),
         ("windows", "fail:export,break:sync,all:sync,kill:sync,retry:export"),
+        ("windows", "fail:sync,fail:sync,retry-oldest:sync,retry:sync"),
         ("windows", "break:sync,trigger:sync,outage"),
         ("windows", "skip:sync,fail:sync,period"),
         ("windows", "fail:export,pause:sync,fail:export,downstream:sync"),
