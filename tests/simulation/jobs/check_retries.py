@@ -1,7 +1,6 @@
 """A retry runs the period that the user is looking at, once, and a bulk retry accounts for all.
 
-The specification is docs/usage/repair.md, "Retries" in docs/usage/periods.md, and "Retry what
-failed" in docs/monitoring/alerts.md.
+The specification is docs/usage/repair.md.
 """
 
 from itertools import combinations

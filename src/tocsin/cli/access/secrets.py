@@ -122,7 +122,8 @@ def delete_secret(
 def rekey(server: Server = DEFAULT_SERVER, as_json: AsJson = False) -> None:
     """Re-encrypt all secrets with the server's first master key.
 
-    First give the new key to every node, before the old one: TOCSIN_SECRET_KEY=NEW,OLD.
+    First give the new key to every node, before the old one: on the first line of its key file,
+    or as TOCSIN_SECRET_KEY=NEW,OLD if it has none.
     """
     result = call_api(server, "POST", "/secrets:rekey")
     if as_json:
