@@ -1,5 +1,6 @@
 """Fires continue during maintenance, and with few open files."""
 
+import shutil
 import sqlite3
 from contextlib import closing
 
@@ -30,6 +31,7 @@ def test_a_node_fires_through_a_backup_and_a_compaction(node, receiver, tmp_path
     rows = made.rows().executions()
     assert {row.state for row in rows if row.fire_time <= end} == {"succeeded"}
     check_gapless(rows, step=1_000, until=end)
+    shutil.copy(f"{made.database}.key", tmp_path / "backup.db.key")
     restored = node(database=tmp_path / "backup.db").start()
     assert len(restored.get("/jobs")["items"]) == 1
 

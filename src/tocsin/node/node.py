@@ -36,7 +36,7 @@ from tocsin.domain.access.permissions import ALL_NAMESPACES, DEFAULT_NAMESPACE
 from tocsin.domain.alerts.grouping import JobPauseRequest
 from tocsin.domain.components.lost_nodes import STAYS
 from tocsin.domain.doctor_findings import CheckResult, Finding
-from tocsin.domain.errors import Conflict, NotFound, StoreError
+from tocsin.domain.errors import Conflict, NotFound, StoreError, StoreUnavailable
 from tocsin.domain.executions.model import Attempt
 from tocsin.domain.restores.model import HELD
 from tocsin.domain.schedule.zones import active_rules
@@ -448,7 +448,7 @@ class Node:
         loop = asyncio.get_running_loop()
         if self._supervisor is not None:
             loop.add_reader(self._supervisor.fileno(), self._on_supervisor_exit, self._supervisor)
-        await self._hold.load()
+        await self._load_hold()
         if self._participant is None:
             await self._initialize_database()
         background = [
@@ -520,6 +520,15 @@ class Node:
         if self._siblings is not None:
             self._siblings.close(orphaned=self._orphaned)
         log.info("stopped")
+
+    async def _load_hold(self) -> None:
+        # A replicated node may find its copy damaged only now, as it catches up with the log. It
+        # then fetches another node's copy, and cannot read until that has arrived.
+        while self._participant is not None and not self._stopping.is_set():
+            with contextlib.suppress(StoreUnavailable):
+                return await self._hold.load()
+            await asyncio.sleep(0.2)
+        return await self._hold.load()
 
     async def _initialize_database(self) -> None:
         with contextlib.suppress(StoreError):  # The node stays held, and tries again.
