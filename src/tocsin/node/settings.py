@@ -89,7 +89,7 @@ class Settings(BaseSettings, SsoSettings, ExternalSecretSettings, RunnerSettings
     )
     tls_cert: str | None = Field(
         None,
-        description="A PEM file with the certificate chain. If it is set, the node serves only "
+        description="A PEM file with the certificate chain. If it is set, `port` serves only "
         "HTTPS. The node reloads the file when it changes.",
     )
     tls_key: str | None = Field(None, description="A PEM file with the certificate's private key.")
@@ -192,8 +192,9 @@ class Settings(BaseSettings, SsoSettings, ExternalSecretSettings, RunnerSettings
     public_url: Annotated[str, AfterValidator(checks.validate_public_url)] = Field(
         "",
         description="The URL at which people and programs reach Tocsin. Links in alerts, ping "
-        "URLs and the URLs to which workers report begin with it. If it is unset, the node uses "
-        "the address that it listens on, or its host name if it listens on all interfaces.",
+        "URLs and the URLs to which workers report begin with it. If it is unset, ping URLs use "
+        "the address in the request. The others use the address that the node listens on, or its "
+        "host name if it listens on all interfaces.",
     )
     cors_origins: Annotated[str, AfterValidator(checks.validate_origins), COMMAS] = Field(
         "",
@@ -479,7 +480,7 @@ class Settings(BaseSettings, SsoSettings, ExternalSecretSettings, RunnerSettings
         300_000,
         ge=0,
         le=604_800_000,
-        description="The longest delay between two attempts (`retry.max`).",
+        description="The limit up to which the delay grows (`retry.max`).",
     )
     default_retry_jitter: float = Field(
         0.1,
