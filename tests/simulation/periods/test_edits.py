@@ -121,3 +121,12 @@ async def test_a_blocked_child_recovers_when_its_parent_is_removed(site):
     await site.repair("b")
     assert sorted(site.successes("b")) == NIGHTS[:2]
     assert "b" not in await site.down()
+
+
+@story
+async def test_a_time_that_an_edit_moved_into_the_past_is_among_the_periods(site):
+    await site.add_job("bill", "0 23 * * *", track="every")
+    await site.visit("01-12T23:00", "01-13T12:00")
+    await site.edit("bill", schedule={"cron": "0 9 * * *"})
+    assert await site.undone() == [("bill", "01-13", "check")]
+    assert (await site.statuses("bill"))[-2:] == ["done", "check"]

@@ -100,7 +100,8 @@ def _read_batches(
                 -size:
             ]
             reached = scheduled[0].time if len(scheduled) == size else reached
-            keys.update(scheduled)
+            # A time that an edit moved into the past is undone work, but was on no schedule.
+            keys.update(scheduled, reader.list_entries(job))
         wanted = sorted((key for key in keys if key.time >= reached and key < before), reverse=True)
         before = PeriodKey(reached)
         yield list(reader.load_periods(job, wanted).values()), before if reached > first else None
