@@ -241,6 +241,19 @@ def test_deliveries_that_a_pause_dropped_run_only_if_selected(shell, target):
     assert (len(target.calls()), shell.run("undone")) == (3, "undone work: none\n")
 
 
+def test_a_repair_does_not_list_work_that_its_window_has_done(shell, target):
+    url = target.url + "/sync?since={{ since }}"
+    shell.run("jobs", "create", "sync", "--on-demand", "--max-attempts", "1", "--url", url)
+    target.on("POST", "/sync", Answer({}, status=500))
+    for _ in range(2):
+        shell.run("jobs", "trigger", "sync", "--wait", status=1)
+    newest, _ = map(json.loads, shell.run("jobs", "periods", "sync", "--json").splitlines())
+    target.on("POST", "/sync", {})
+    reported = shell.run("jobs", "repair", "sync", "--wait", "--period", newest["id"])
+    assert shell.run("undone") == "undone work: none\n"
+    assert "Undone work" not in reported
+
+
 def test_the_library_lists_marks_and_selects_undone_work(server, shell, target):
     fail_second_day(shell, target)
     target.asked.clear()

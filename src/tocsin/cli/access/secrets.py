@@ -129,7 +129,7 @@ def rekey(server: Server = DEFAULT_SERVER, as_json: AsJson = False) -> None:
     if as_json:
         print_json(result)
         return
-    print(f"re-encrypted {result['rekeyed']}; older master keys are no longer needed")
+    print(f"re-encrypted {result['rekeyed']}; keep the older master keys for your earlier backups")
 
 
 @signing_app.command("status")

@@ -202,7 +202,7 @@ def _print_backfill(job: str, found: Item, children: list[Item], periods: Item) 
         table.add("Parameters", ", ".join(map("=".join, found["params"].items())))
     table.add("Progress", _describe_progress(found))
     if covered := found["left_out"] - found.get("uncertain", 0):
-        table.add("Left out", f"{count_periods(covered)} that other runs cover")
+        table.add("Left out", f"{count_periods(covered)} already done, skipped or in progress")
     if uncertain := sum(part.get("uncertain", 0) for part in (found, *children)):
         table.add("" if covered else "Left out", describe_uncertain(uncertain))
     if period := found["next_period"]:

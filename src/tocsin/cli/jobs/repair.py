@@ -38,6 +38,7 @@ MAX_SHOWN = 10
 """Periods for each job, except in a dry run."""
 
 _OPTIONS = {"from": "--from", "to": "--to", "periods": "--period"}
+_LEFT_OVER = ("remaining", "remaining_total", "other_entries", "other_entries_total")
 
 
 def repair(
@@ -84,9 +85,9 @@ def repair(
             _print_steps(found, dry_run=dry_run)
         if wait and found["steps"]:
             found["steps"] = [_wait_for_step(client, step) for step in found["steps"]]
-            # A run of the repair may itself have left a period to the user.
+            # A run of the repair may have left a period to the user, or have done several.
             after = client.call("POST", f"{path}:preview", body=request)
-            found |= {name: after[name] for name in ("remaining", "remaining_total")}
+            found |= {name: after[name] for name in _LEFT_OVER if name in after}
             if not as_json:
                 _print_results(found["steps"])
     if as_json:

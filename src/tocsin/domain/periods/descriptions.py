@@ -23,7 +23,7 @@ _WORDS: Mapping[str, str] = {
     Cause.NOT_STARTED: "It starts when its first parent has succeeded.",
     Cause.NO_RUN: "The job was paused at this time, or not scheduled for it.",
     Cause.PAUSED_BY_RULE: "An alert rule had paused the job after repeated failures.",
-    Cause.EXTRA_RUN: "A run that was started by hand since then may have done this work.",
+    Cause.EXTRA_RUN: "A run that was started by hand may have done this work.",
     Cause.BACKFILL_CANCELLED: "Its run failed, and somebody cancelled the backfill or repair.",
     Cause.MOVED: "An edit moved the run to this time, which had already passed.",
     Reason.MISFIRE: "Tocsin was down or too late at this time, and has no record of a run.",
