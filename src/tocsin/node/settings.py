@@ -439,7 +439,7 @@ class Settings(BaseSettings, SsoSettings, ExternalSecretSettings, RunnerSettings
         None,
         repr=False,
         description="The master key: 32 bytes in base64 or hexadecimal, the same on every node. "
-        "To change it, list the new key and the old one, separated by a comma. The first key "
+        "During a rotation (`tocsin secrets rekey`), separate the keys by commas. The first key "
         "encrypts, and all of them can decrypt. With SQLite, the default is a key in a file "
         "beside the database.",
     )
