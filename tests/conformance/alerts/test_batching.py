@@ -113,6 +113,6 @@ async def play_runs(seed: int, batching: random.Random | None) -> list:
 
 
 @pytest.mark.slow(except_for=["0", "1", "2"])
-@pytest.mark.parametrize("seed", range(scaled(20)))
+@pytest.mark.parametrize("seed", sorted({7, *range(scaled(20))}))  # Over 40 % fail with seed 7.
 async def test_runs_have_the_same_effect_in_any_batches(seed):
     assert await play_runs(seed, random.Random(seed)) == await play_runs(seed, None)

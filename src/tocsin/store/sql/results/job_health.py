@@ -38,7 +38,11 @@ from tocsin.store.sql.common.transaction import Transaction
 from tocsin.store.sql.jobs.deadlines import add_lost_periods
 from tocsin.store.sql.jobs.streaming import load_jobs
 from tocsin.store.sql.jobs.tables import health
-from tocsin.store.sql.results.safety_net import update_safety_net
+from tocsin.store.sql.results.safety_net import (
+    find_tolerant_rules,
+    insert_shares,
+    update_safety_net,
+)
 
 _STREAKS = select(health.c.job_id, health.c.since, health.c.failures).where(in_ids(health.c.job_id))
 
@@ -48,8 +52,10 @@ def update_job_health(
 ) -> None:
     """Store the jobs' health and deadlines, and signal failures, misses and recoveries."""
     results = omit_custom_successes(tx, ended.results)
-    signals = _record_results(tx, results, lookups, limits, now) if results else []
-    add_signals(tx, signals, now=now)
+    tolerant = {}
+    if results and (signals := _record_results(tx, results, lookups, limits, now)):
+        tolerant = find_tolerant_rules(tx, results)
+        add_signals(tx, insert_shares(tx, signals, tolerant), now=now)
     # Purging a pool's queue also gives up the fire times that were skipped because the purged runs
     # were still waiting.
     if ended.purged:
@@ -63,7 +69,7 @@ def update_job_health(
         jobs = load_jobs(tx.conn, tx.cache, replaced)
         uncertain = [key for key in sorted(jobs) if has_unknown_outcome(jobs[key], replaced[key])]
         add_signals(tx, [miss_signal(replaced[job_id]) for job_id in uncertain])
-    update_safety_net(tx, ended, signals)
+    update_safety_net(tx, ended, tolerant)
 
 
 def _record_results(

@@ -1,6 +1,7 @@
 """What finished runs mean for the safety net. An ordinary success runs no statement here."""
 
-from collections.abc import Sequence
+from collections import Counter
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import replace
 
 from tocsin.domain.alerts.incident import AlertType, Closing, SubjectKind
@@ -20,17 +21,15 @@ from tocsin.store.sql.jobs.deadlines import request_checks
 from tocsin.store.sql.jobs.streaming import load_jobs
 
 
-def update_safety_net(tx: Transaction, ended: Outcomes, signals: Sequence[Signal]) -> None:
-    """Have jobs without proof checked, and signal shares of failures and skips that are proof.
+def update_safety_net(tx: Transaction, ended: Outcomes, tolerant: Collection[str]) -> None:
+    """Have jobs without proof checked, and signal the skips that are proof.
 
-    ``signals`` are those of the results in ``ended``.
+    ``tolerant`` has the ids of the jobs whose failures may open no incident.
     """
     unproven = list(ended.unproven)
-    if signals:
-        failed = [run for run in ended.results if run.state is State.FAILED]
-        rules = _find_tolerant_rules(tx, failed)
-        unproven += [run for run in failed if run.job_id in rules]
-        _signal_shares(tx, signals, rules)
+    if tolerant:
+        failed = (run for run in ended.results if run.state is State.FAILED)
+        unproven += (run for run in failed if run.job_id in tolerant)
     if unproven:
         at = max(run.finished_at or 0 for run in unproven) + GRACE
         request_checks(tx.conn, [run.job_id for run in unproven], at)
@@ -46,8 +45,9 @@ def end_warnings(tx: Transaction, skips: Sequence[Execution]) -> None:
     )
 
 
-def _find_tolerant_rules(tx: Transaction, failures: Sequence[Execution]) -> dict[str, Rule]:
-    """Return, by job id, the rules under which these failures may open no incident."""
+def find_tolerant_rules(tx: Transaction, results: Sequence[Execution]) -> dict[str, Rule]:
+    """Return, by job id, the rules under which the failed ones of these may open no incident."""
+    failures = [run for run in results if run.state is State.FAILED]
     stored = StoredPolicies(tx.conn, tx.cache.policies)
     policies = {
         namespace: policy
@@ -63,17 +63,29 @@ def _find_tolerant_rules(tx: Transaction, failures: Sequence[Execution]) -> dict
     return {job_id: rule for job_id, rule in rules.items() if rule.may_ignore_failures}
 
 
-def _signal_shares(tx: Transaction, signals: Sequence[Signal], rules: dict[str, Rule]) -> None:
-    last = {signal.id: signal for signal in signals}
-    failures = {signal.id: signal for signal in signals if signal.trouble is AlertType.FAILED}
-    results = [
-        failures[job_id]
-        for job_id, rule in sorted(rules.items())
+def insert_shares(
+    tx: Transaction, signals: Sequence[Signal], rules: Mapping[str, Rule]
+) -> list[Signal]:
+    """Return the signals of results, together with those of their jobs' shares of failures.
+
+    A share directly follows its failure, as if each result had its own transaction. Behind a later
+    recovery, it would open a warning about the failures of the incident that has just closed.
+    """
+    failures = Counter(signal.id for signal in signals if signal.trouble is AlertType.FAILED)
+    counts = {
+        job_id: count_failed_runs(tx.conn, job_id) - failures[job_id]
+        for job_id, rule in rules.items()
         if job_id in failures and find_share_limit(rule.failed_percent, rule.failures) is not None
-    ]
-    results += [
-        replace(last[subject.id], sign=SignalKind.UP)
-        for subject in load_down_subjects(tx.conn, last.keys() - failures.keys())
-        if subject.trouble is AlertType.DEGRADED
-    ]
-    add_signals(tx, [share_signal(last, count_failed_runs(tx.conn, last.id)) for last in results])
+    }
+    found = []
+    for signal in signals:
+        found.append(signal)
+        if signal.trouble is AlertType.FAILED and signal.id in counts:
+            counts[signal.id] += 1
+            found.append(share_signal(signal, max(1, counts[signal.id])))
+    last = {signal.id: signal for signal in signals}
+    for subject in load_down_subjects(tx.conn, last.keys() - failures.keys()):
+        if subject.trouble is AlertType.DEGRADED:
+            success = replace(last[subject.id], sign=SignalKind.UP)
+            found.append(share_signal(success, count_failed_runs(tx.conn, subject.id)))
+    return found
