@@ -10,7 +10,7 @@ import pytest
 from tests.postgres.roles import GRANTS, as_new_role, sql
 from tests.postgres.waiting import QUEUED
 from tests.released.databases import restored
-from tests.released.releases import LAST_WITH_ALEMBIC_TABLE
+from tests.released.releases import LAST_WITH_ALEMBIC_TABLE, MASTER_KEY
 from tests.support.process import (
     WAIT_TIMEOUT,
     Tocsin,
@@ -100,7 +100,7 @@ def test_a_killed_migration_leaves_the_lock_queue(old_url):
 
 @pytest.mark.exhaustive
 def test_a_starting_node_logs_its_blocker_and_can_be_interrupted(old_url, reader, tmp_path):
-    node = Tocsin(tmp_path, options=("--database", old_url))
+    node = Tocsin(tmp_path, options=("--database", old_url), env={"TOCSIN_SECRET_KEY": MASTER_KEY})
     try:
         node.start(ready=False)
         wait_until(lambda: list(node.events("database.blocker")), "the blocker is logged")

@@ -24,6 +24,9 @@ COMMITS = {
     "0037": "de5f6974",
 }
 
+MASTER_KEY = "AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8="
+"""The key with which the stored databases are encrypted."""
+
 LAST_WITH_ALEMBIC_TABLE = "0016"
 """Later releases keep their revision in ``tocsin_version``. Upgrading this one locks tables."""
 

@@ -13,6 +13,7 @@ from tests.released.databases import restored
 from tests.released.releases import (
     FORMATS,
     LATEST,
+    MASTER_KEY,
     RELEASES,
     read,
     read_json,
@@ -32,7 +33,7 @@ SIGN_IN = "/api/v1/session/password"
 ACCOUNT = {"email": "colleague@example.com", "password": "a released password, long enough"}
 ENVIRONMENT = {
     "TOCSIN_BOOTSTRAP_KEY": KEY,
-    "TOCSIN_SECRET_KEY": "AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8=",
+    "TOCSIN_SECRET_KEY": MASTER_KEY,
     "TOCSIN_PUBLIC_URL": "http://tocsin.example.com",
     # Nothing is too old to be kept, and nobody is called.
     "TOCSIN_RETENTION": "36500d",
