@@ -100,7 +100,7 @@ def test_a_report_that_is_sent_twice_changes_nothing_the_second_time(spec, histo
 
 def _apart_from_life(watch: MonitorState) -> MonitorState:
     """Who repeats itself is alive, and that is all."""
-    runs = tuple(replace(run, seen_at=0) for run in watch.runs)
+    runs = tuple(replace(run, seen_at=0, named_at=0) for run in watch.runs)
     return replace(watch, runs=runs, check_at=None, seen_at=None, beat_at=None)
 
 
