@@ -24,7 +24,7 @@ from tocsin.domain.instant import DAY, HOUR, MINUTE, SECOND
         (AlertType.OVERRUN, 1, "running too long since Thu 01:30"),
         (AlertType.STALE, 4, "no heartbeat since Thu 01:30"),
         (AlertType.NEVER_REPORTED, 1, "never reported, expected since Thu 01:30"),
-        (AlertType.SILENT, 1, "silent since Thu 01:30, when Tocsin itself was down"),
+        (AlertType.SILENT, 1, "no report since Thu 01:30, after an outage of Tocsin"),
     ],
 )
 def test_a_condition_says_what_is_wrong_since_when_and_how_often(

@@ -48,7 +48,7 @@ _STATES: Mapping[AlertType, str] = {
     AlertType.OVERRUN: "Running too long",
     AlertType.STALE: "No heartbeat",
     AlertType.NEVER_REPORTED: "Never reported",
-    AlertType.SILENT: "Silent",
+    AlertType.SILENT: "No report while Tocsin was down",
     AlertType.UNPROVEN: "No proven success",
     AlertType.UNAVAILABLE: "Needs action",
     AlertType.DEGRADED: "Needs attention",
@@ -61,7 +61,7 @@ _FIRST_FAILURE: Mapping[AlertType, str] = {
     AlertType.OVERRUN: "running too long since {}",
     AlertType.STALE: "no heartbeat since {}",
     AlertType.NEVER_REPORTED: "never reported, expected since {}",
-    AlertType.SILENT: "silent since {}, when Tocsin itself was down",
+    AlertType.SILENT: "no report since {}, after an outage of Tocsin",
     AlertType.UNPROVEN: "no proven success since {}",
     AlertType.UNAVAILABLE: "needs action since {}",
     AlertType.DEGRADED: "needs attention since {}",
@@ -267,6 +267,11 @@ def _describe_open_periods(count: int) -> str:
 def describe_failure(subject: Subject, notice: Notification) -> str:
     """Return how a job or monitor failed, even if it has recovered since."""
     since = format_time(subject.since, notice)
+    if subject.outage_end is not None:
+        until = format_time(subject.outage_end, notice)
+        return f"no report while Tocsin was down, from {since} to {until}"
+    if subject.is_longer_than_usual:
+        return f"no result since {since}, when the run started"
     if subject.count > 1 and subject.trouble in _REPEATED_FAILURE:
         return _REPEATED_FAILURE[subject.trouble].format(since, subject.count)
     return _FIRST_FAILURE[subject.trouble].format(since)
@@ -319,7 +324,10 @@ def get_status_label(notice: Notification) -> str:
         return "Still down"
     if notice.notification_type is NotificationType.REOPENED:
         return "Down again"
-    alert_types = {subject.trouble for subject in incident.down or incident.subjects}
+    subjects = incident.down or incident.subjects
+    if subjects and all(subject.is_longer_than_usual for subject in subjects):
+        return "Longer than usual"
+    alert_types = {subject.trouble for subject in subjects}
     return _STATES[alert_types.pop()] if len(alert_types) == 1 else "Down"
 
 

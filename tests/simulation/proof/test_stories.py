@@ -193,7 +193,7 @@ def test_a_run_that_is_alive_keeps_its_alert_until_it_is_lost(sign):
     run(story)
 
 
-def test_a_killed_nightly_run_is_named_as_lost_on_its_own_day():
+def test_a_killed_nightly_run_is_announced_on_its_own_day():
     async def story(site):
         await site.add_monitor("etl", "0 5 * * *")
         for day in range(5):

@@ -63,10 +63,12 @@ export function describeCondition(subject: SubjectCondition, zone: string, now: 
       ? `missed ${subject.count} runs in a row since ${when}`
       : `missed the run due ${when}`,
     late: `late since ${when}`,
-    overrun: `running too long since ${when}`,
+    overrun: subject.error?.startsWith("The run is taking longer than usual")
+      ? `no result since ${when}, when the run started`
+      : `running too long since ${when}`,
     stale: `no heartbeat since ${when}`,
     never_reported: `never reported, expected since ${when}`,
-    silent: `no report since a Tocsin outage, ${when}`,
+    silent: `no report since Tocsin went down, ${when}`,
     unproven: `no proven success since ${when}`,
     unavailable: `needs action since ${when}`,
     degraded: `needs attention since ${when}`,

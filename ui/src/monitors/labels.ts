@@ -42,7 +42,7 @@ export function describeHealth(monitor: HealthFields, zone: string, now: number)
       `Late: expected ${when(monitor.due_at)}, ${deadline ? `down at ${when(deadline)} without a report` : "no report yet"}`,
     unknown: () =>
       monitor.reason === "silent"
-        ? `Unknown since ${since}: due during a Tocsin outage`
+        ? `Unknown since ${since}: a report may have been lost in an earlier outage of Tocsin`
         : `Unknown since ${since}: ${monitor.no_result?.split(":")[0] ?? "waiting for the next report"}`,
     new: () => {
       if (monitor.entry && monitor.last_report_at) return "Waiting for the first result";

@@ -9,6 +9,9 @@ from tocsin.domain.instant import Millis
 PAUSED_BY_RULE = "paused by the rule"
 """How ``Subject.changed`` begins while an alert rule has paused the job."""
 
+LONGER_THAN_USUAL = "The run is taking longer than usual"
+"""How ``Subject.error`` begins if the exceeded time limit was only learned from earlier runs."""
+
 
 class SubjectKind(StrEnum):
     """Whether an alert is about a job, a monitor or a component, such as a runner."""
@@ -141,11 +144,19 @@ class Subject:
     """When the subject last succeeded. Set only in a message about a missed or unproven run."""
     timezone: str | None = None
     """The time zone of its schedule; ``None`` for UTC, which is also a schedule's default."""
+    outage_end: Millis | None = None
+    """If a report may have been lost in an outage of Tocsin, its end. It began at ``since``."""
 
     @property
     def paused_by_rule(self) -> bool:
         """Whether an alert rule has paused the job, which keeps it down until it is resumed."""
         return self.recovered_at is None and (self.changed or "").startswith(PAUSED_BY_RULE)
+
+    @property
+    def is_longer_than_usual(self) -> bool:
+        """Whether a monitor's run is past a time limit that is only Tocsin's estimate."""
+        is_overrun = self.trouble is AlertType.OVERRUN
+        return is_overrun and (self.error or "").startswith(LONGER_THAN_USUAL)
 
     @property
     def display_name(self) -> str:

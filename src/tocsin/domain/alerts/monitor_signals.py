@@ -14,7 +14,7 @@ from tocsin.domain.monitors.due_times import (
 )
 from tocsin.domain.monitors.model import Health, Monitor, MonitorSpec
 from tocsin.domain.monitors.state import MonitorState
-from tocsin.domain.monitors.transitions import build_signal
+from tocsin.domain.monitors.transitions import build_signal, update_state_only
 
 
 def rebuild_down_signal(
@@ -45,6 +45,19 @@ def rebuild_down_signal(
         misses = max(spec.misses, state.misses + 1)
         state = replace(state, trouble=AlertType.MISSED, since=state.due_at or first, misses=misses)
     return build_signal(monitor, SignalKind.DOWN, report_deadline(spec, due), state)
+
+
+def dismiss_closed_warning(
+    monitor: Monitor, state: MonitorState, left_at: Millis
+) -> MonitorState | None:
+    """End the warning about a report lost in an outage, once a user has closed its incident.
+
+    The health stays unknown, and the next deadline applies. ``None`` if there is no such warning.
+    """
+    is_closed = left_at >= max(state.since, state.wait_until or 0)
+    if not (state.alerting and state.trouble is AlertType.SILENT and is_closed):
+        return None
+    return update_state_only(monitor, state, replace(state, alerting=False, wait_until=None)).state
 
 
 def _count_missed_runs(spec: MonitorSpec, state: MonitorState, due: Millis) -> int:

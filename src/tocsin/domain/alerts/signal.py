@@ -31,6 +31,8 @@ class Signal:
     trouble: AlertType | None = None
     since: Millis | None = None
     """When the problem began, if before ``at``."""
+    outage_end: Millis | None = None
+    """If a report may have been lost in an outage of Tocsin, its end. It began at ``since``."""
     count: int = 1
     """The number of consecutive failures or missed runs."""
     unfinished: int = 0

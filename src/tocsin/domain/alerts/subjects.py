@@ -96,6 +96,7 @@ class SubjectInfo:
             name=self.name,
             trouble=trouble,
             since=signal.at if signal.since is None else signal.since,
+            outage_end=signal.outage_end,
             last_at=signal.at,
             count=signal.count,
             error=signal.error,

@@ -8,7 +8,8 @@ from tocsin.domain.alerts.incident import AlertType
 from tocsin.domain.alerts.safety_net import Outcome
 from tocsin.domain.alerts.signal import SignalKind
 from tocsin.domain.duration import format_duration
-from tocsin.domain.instant import MINUTE, Millis
+from tocsin.domain.instant import HOUR, MINUTE, Millis
+from tocsin.domain.monitors.diagnosis import describe_unusual_run
 from tocsin.domain.monitors.due_times import (
     count_due_times,
     earliest_report_time,
@@ -23,7 +24,7 @@ from tocsin.domain.monitors.due_times import (
     run_deadline,
     run_time_limit,
 )
-from tocsin.domain.monitors.model import Health, Monitor, MonitorSpec
+from tocsin.domain.monitors.model import LONGEST_RUN, Health, Monitor, MonitorSpec
 from tocsin.domain.monitors.pauses_and_edits import resume
 from tocsin.domain.monitors.proof import (
     count_unproven_run,
@@ -39,9 +40,13 @@ from tocsin.domain.monitors.transitions import (
     set_health,
     update_state_only,
 )
+from tocsin.domain.monitors.usual_duration import usual_duration_of
 
 OUTAGE_WAIT: Millis = 5 * MINUTE
 """How long a monitor waits for a report after an outage of Tocsin, unless configured."""
+
+NEXT_RUN_WAIT: Millis = HOUR
+"""After an outage or a silence, a run that is due within this time is awaited before an alert."""
 
 QUEUE_RECHECK: Millis = MINUTE // 2
 
@@ -88,10 +93,7 @@ def _apply_next_deadline(
         if not run.expired and run_deadline(monitor.spec, run) <= now:
             return _expire_run(monitor, state, run, now, outages)
     if state.wait_until is not None and not state.alerting and state.wait_until <= now:
-        silent = replace(state, alerting=True)
-        return update_state_only(
-            monitor, state, silent, build_signal(monitor, SignalKind.DOWN, now, silent)
-        )
+        return _end_wait_after_outage(monitor, state, now, outages)
     down = state.health is Health.DOWN
     due = first_due_not_yet_missed(monitor.spec, state) if down else state.due_at
     is_expected = not (state.alerting and state.health is Health.NEW)
@@ -102,6 +104,23 @@ def _apply_next_deadline(
     # No deadline has passed, so another version of Tocsin computed `check_at` by other rules.
     # Saving the state computes it again.
     return update_state_only(monitor, state, state)
+
+
+def _end_wait_after_outage(
+    monitor: Monitor, state: MonitorState, now: Millis, outages: Sequence[Outage]
+) -> MonitorUpdate:
+    """Warn of the missing report, unless the awaited run was plainly missed, which says more."""
+    spec, due = monitor.spec, state.due_at
+    if (
+        due is not None
+        and (deadline := report_deadline(spec, due)) == state.wait_until
+        and not _find_outage(outages, earliest_report_time(spec, due), deadline)
+    ):
+        return _record_miss(monitor, replace(state, wait_until=None), due, now, outages)
+    silent = replace(state, alerting=True)
+    return update_state_only(
+        monitor, state, silent, build_signal(monitor, SignalKind.DOWN, now, silent)
+    )
 
 
 def _warn_unless_in_transit(
@@ -133,7 +152,9 @@ def _record_miss(
     if _is_running(state):
         return update_state_only(monitor, state, replace(state, due_at=following, overdue=None))
     if outage := _find_outage(outages, earliest_report_time(spec, due), deadline):
-        return _mark_unknown(monitor, state, outage, now)
+        # If the lost report was a start, the result follows when the run has ended.
+        lasts = min(state.duration or 0, LONGEST_RUN)
+        return _mark_unknown(monitor, state, outage, now, run_lasts=lasts)
     if state.health is Health.NEW:
         after = replace(state, alerting=True)
         never = replace(after, trouble=AlertType.NEVER_REPORTED, since=due)
@@ -207,13 +228,7 @@ def _expire_run(
         error = f"no heartbeat for {format_duration(deadline - run.seen_at)}"
     else:
         trouble = AlertType.OVERRUN
-        allowed = limit - run.started_at
-        error = f"a run did not end within {format_duration(round(allowed, -3) or allowed)}"
-        if state.obstacle:
-            error += f"; {state.obstacle}"
-        elif not (run.awaits_retry or run.parts or is_alive(monitor.spec, run, deadline)):
-            error += "; it shows no sign of life, and counts as lost"
-            since = run.started_at
+        error, since = _describe_overrun(monitor.spec, state, run, deadline)
     if not state.failures:
         after = replace_run(after, expired, replace(expired, is_counted=True))
     # Only the success of a run that began at or after `failed_at` ends the alert. Using this run's
@@ -223,6 +238,27 @@ def _expire_run(
     failed = replace(after, error=error, output=None, failures=max(1, state.failures))
     update = mark_down(monitor, state, failed, trouble, at=deadline, since=since, detail=error)
     return update_state_only(monitor, state, after, *update.signals) if was_down else update
+
+
+def _describe_overrun(
+    spec: MonitorSpec, state: MonitorState, run: Run, deadline: Millis
+) -> tuple[str, Millis]:
+    """Return the error line for a run that is past its time limit, and when the problem began."""
+    limit = run_time_limit(spec, run)
+    allowed = limit - run.started_at
+    error = f"a run did not end within {format_duration(round(allowed, -3) or allowed)}"
+    if state.obstacle:
+        return f"{error}; {state.obstacle}", deadline
+    alive = bool(run.awaits_retry or run.parts) or is_alive(spec, run, deadline)
+    # Plain pings show no sign of life either, so only a later start suggests that the run has died.
+    is_lost = not alive and (state.began_at or 0) > run.started_at
+    learned = run.usual_limit if spec.longest_run is None else None
+    if learned is not None and limit == max(run.started_at, run.resumes_at) + learned:
+        usual = usual_duration_of(learned)
+        return describe_unusual_run(usual, is_alive=alive, is_lost=is_lost), run.started_at
+    if is_lost:
+        return f"{error}; another run has started, so it counts as lost", run.started_at
+    return error, deadline if alive else run.started_at
 
 
 def _handle_run_in_outage(
@@ -241,14 +277,18 @@ def _handle_run_in_outage(
 
 
 def _mark_unknown(
-    monitor: Monitor, state: MonitorState, outage: Outage, now: Millis
+    monitor: Monitor, state: MonitorState, outage: Outage, now: Millis, *, run_lasts: Millis = 0
 ) -> MonitorUpdate:
-    """Allow more time for a report that may have been lost in an outage."""
-    spec, due = monitor.spec, state.due_at
-    after = expect_from(spec, state, max(now, outage.end))
-    wait = _wait_after_outage(spec, due)
+    """Allow more time for a report that may have been lost in an outage, or for the next run."""
+    spec, since = monitor.spec, max(now, outage.end)
+    after = expect_from(spec, state, since)
+    until = outage.end + _wait_after_outage(spec, state.due_at)
+    if spec.outage_wait is None:
+        until += run_lasts
+        if after.due_at is not None and after.due_at <= since + NEXT_RUN_WAIT:
+            until = max(until, report_deadline(spec, after.due_at))
     # A second outage does not extend the wait.
-    after = replace(after, wait_until=state.wait_until or max(now, outage.end + wait))
+    after = replace(after, wait_until=state.wait_until or max(now, until), outage=outage)
     detail = "it was due during an outage of Tocsin"
     return set_health(
         monitor, state, after, Health.UNKNOWN, now, trouble=AlertType.SILENT, detail=detail

@@ -1,9 +1,11 @@
 """The error line, output excerpt and hint shown in a monitor's alert."""
 
+from tocsin.domain.alerts.incident import LONGER_THAN_USUAL
+from tocsin.domain.duration import format_duration
 from tocsin.domain.executions.terminal_output import plain_text
-from tocsin.domain.instant import HOUR, MINUTE, Millis
+from tocsin.domain.instant import HOUR, MINUTE, SECOND, Millis
 from tocsin.domain.monitors.model import MonitorSpec
-from tocsin.domain.monitors.state import MonitorState, Report
+from tocsin.domain.monitors.state import MonitorState, Outage, Report
 from tocsin.domain.secrets.credential_patterns import mask_credentials
 
 MAX_ERROR = 500
@@ -19,6 +21,11 @@ cutting the text first could remove.
 
 _OFFSETS = sorted(range(-14, 15), key=abs)
 
+OUTAGE_HINT = (
+    "Check on the job's machine whether the run succeeded. If it did, close this incident: that "
+    "records no success, and Tocsin expects the next run as usual."
+)
+
 
 def describe_failure(report: Report) -> tuple[str | None, str | None]:
     """Return a failure report's error line and the end of its output, with credentials masked."""
@@ -31,6 +38,26 @@ def describe_failure(report: Report) -> tuple[str | None, str | None]:
         error = ": ".join([*status, *(line.strip() for line in text.splitlines()[-1:])])
     error = error[:MAX_ERROR]
     return error or None, None if text in error else text[-MAX_OUTPUT:]
+
+
+def describe_outage(outage: Outage) -> str:
+    """Return the error line for a report that has not arrived since an outage of Tocsin."""
+    lasted = format_duration(round(outage.end - outage.start, -3))
+    return f"Tocsin was down for {lasted}, so the run may have taken place and its report been lost"
+
+
+def describe_unusual_run(usual: Millis, *, is_alive: bool, is_lost: bool) -> str:
+    """Return the error line for a run that is past the limit that was learned from earlier runs."""
+    if is_lost:
+        status = "Another run has started, so this one counts as lost"
+    elif is_alive:
+        status = "It is still running"
+    else:
+        status = "It may still be running, and counts as lost only once another run has started"
+    return (
+        f"{LONGER_THAN_USUAL}, which is up to {format_duration(max(SECOND, round(usual, -3)))}. "
+        f"{status}. If it may take this long, set the monitor's longest_run"
+    )
 
 
 def detect_timezone_offsets(

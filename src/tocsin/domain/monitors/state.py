@@ -209,6 +209,19 @@ class Durations(Value, frozen=True, kw_only=True, array_like=True):
     longest_before: Millis | None
 
 
+@dataclass(frozen=True, kw_only=True, slots=True)
+class Outage:
+    """A period in which no node could receive reports."""
+
+    start: Millis
+    end: Millis
+
+    def exceeds_threshold(self, spec: MonitorSpec | None = None) -> bool:
+        """Whether the outage was long enough to excuse a monitor's missing report."""
+        own = None if spec is None else spec.outage_after
+        return self.end - self.start > (own or OUTAGE_AFTER)
+
+
 class MonitorState(Value, frozen=True, kw_only=True, omit_defaults=True, rename=_STORED_KEYS):
     """The health of a monitor and its deadlines. Times are by the server's clock."""
 
@@ -300,6 +313,8 @@ class MonitorState(Value, frozen=True, kw_only=True, omit_defaults=True, rename=
     failed_runs: int = 0
     """A bit for each of the latest results, set for a failure. The lowest is for the newest."""
     durations: Durations | None = None
+    outage: Outage | None = None
+    """The last outage of Tocsin in which a report may have been lost."""
 
     @property
     def has_warned(self) -> bool:
@@ -352,16 +367,3 @@ class MonitorUpdate(Value, frozen=True, kw_only=True):
             report=following.report,
             measurement=following.measurement,
         )
-
-
-@dataclass(frozen=True, kw_only=True, slots=True)
-class Outage:
-    """A period in which no node could receive reports."""
-
-    start: Millis
-    end: Millis
-
-    def exceeds_threshold(self, spec: MonitorSpec | None = None) -> bool:
-        """Whether the outage was long enough to excuse a monitor's missing report."""
-        own = None if spec is None else spec.outage_after
-        return self.end - self.start > (own or OUTAGE_AFTER)

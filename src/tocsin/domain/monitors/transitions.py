@@ -1,12 +1,14 @@
 """Health changes of monitors, and the resulting events that open and close incidents."""
 
+import dataclasses
+
 from msgspec.structs import replace
 
 from tocsin.domain.alerts.common_causes import reported_failure_key
 from tocsin.domain.alerts.incident import AlertType, SubjectKind
 from tocsin.domain.alerts.signal import Signal, SignalKind
 from tocsin.domain.instant import HOUR, MINUTE, Millis
-from tocsin.domain.monitors.diagnosis import timezone_hint
+from tocsin.domain.monitors.diagnosis import OUTAGE_HINT, describe_outage, timezone_hint
 from tocsin.domain.monitors.due_times import (
     find_warning_time,
     first_due_not_yet_missed,
@@ -101,7 +103,7 @@ def build_signal(
         return Signal(kind=SubjectKind.MONITOR, id=monitor.id, sign=sign, at=at)
     missed = state.trouble is AlertType.MISSED
     not_started = missed or state.trouble is AlertType.NEVER_REPORTED
-    return Signal(
+    signal = Signal(
         kind=SubjectKind.MONITOR,
         id=monitor.id,
         sign=sign,
@@ -115,6 +117,16 @@ def build_signal(
         hint=timezone_hint(monitor.spec, state) if missed else None,
         cause=_find_cause(state),
     )
+    if state.trouble is AlertType.SILENT and (outage := state.outage) is not None:
+        return dataclasses.replace(
+            signal,
+            since=outage.start,
+            outage_end=outage.end,
+            error=describe_outage(outage),
+            output=None,
+            hint=OUTAGE_HINT,
+        )
+    return signal
 
 
 def _find_cause(state: MonitorState) -> str | None:

@@ -31,6 +31,11 @@ def find_usual_limit(known: Durations | None, at: Millis) -> Millis | None:
     return _FACTOR * max(longest) + _MARGIN
 
 
+def usual_duration_of(limit: Millis) -> Millis:
+    """Return the duration of the longest success, from which a limit was derived."""
+    return (limit - _MARGIN) // _FACTOR
+
+
 def _find_longest(known: Durations | None, at: Millis) -> tuple[Millis | None, Millis | None]:
     """Return the longest successes of the month of ``at``, and of the month before."""
     if known is None or at // _MONTH > known.month + 1:

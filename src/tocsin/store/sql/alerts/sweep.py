@@ -16,7 +16,7 @@ from tocsin.domain.alerts.incident import AlertType, Subject, SubjectKind
 from tocsin.domain.alerts.incident_lifecycle import ONE_OFF_EXPIRY
 from tocsin.domain.alerts.job_deadlines import START_WITHIN
 from tocsin.domain.alerts.job_signals import failure_signal
-from tocsin.domain.alerts.monitor_signals import rebuild_down_signal
+from tocsin.domain.alerts.monitor_signals import dismiss_closed_warning, rebuild_down_signal
 from tocsin.domain.alerts.overdue_jobs import check_job
 from tocsin.domain.alerts.rules_and_silences import FOREVER, RunLimits
 from tocsin.domain.alerts.signal import Signal, SignalKind
@@ -60,7 +60,7 @@ from tocsin.store.sql.jobs.deadlines import clear_deadlines, request_checks, upd
 from tocsin.store.sql.jobs.tables import FAILING, health, jobs, timers
 from tocsin.store.sql.monitors.listing import IS_ALERTING
 from tocsin.store.sql.monitors.outages import has_caught_up_after_outage
-from tocsin.store.sql.monitors.rows import MONITOR_STATE, monitor_from_row
+from tocsin.store.sql.monitors.rows import MONITOR_STATE, monitor_from_row, state_row
 from tocsin.store.sql.monitors.tables import NOT_UP, monitors, watches
 from tocsin.store.sql.pools.max_wait_alerts import PoolWaits
 
@@ -351,6 +351,10 @@ def report_down_monitors(tx: Transaction, ids: Sequence[str], now: Millis) -> No
         except StoreCorrupt as error:
             # The message names the monitor, so a traceback would add nothing.
             log.error("monitor.unreadable", error=str(error))  # noqa: TRY400
+            continue
+        if dismissed := dismiss_closed_warning(monitor, state, row.left_at):
+            own = watches.update().where(watches.c.monitor_id == monitor.id)
+            tx.conn.execute(own, state_row(dismissed))
             continue
         signal = rebuild_down_signal(monitor, state, row.left_at, now)
         if signal is None:

@@ -36,8 +36,8 @@ from tocsin.store.sql.monitors.reports import (
 )
 from tocsin.store.sql.monitors.rows import (
     FIND_MONITORS,
-    MONITOR_STATE,
     decode_monitor,
+    state_row,
 )
 from tocsin.store.sql.monitors.tables import (
     monitor_tags,
@@ -122,13 +122,3 @@ def record_transitions(
             end_pause(tx.conn, monitor.id, step.state.since)
     found = [signal for _, _, step in steps for signal in (*step.signals, *step.warnings)]
     add_signals(tx, found, now=now)
-
-
-def state_row(state: MonitorState) -> dict[str, Any]:
-    """Encode the columns of ``watches`` that hold a state."""
-    return {
-        "health": state.health.value,
-        "due_at": state.due_at,
-        "look_at": state.check_at,
-        "data": MONITOR_STATE.dump(state),
-    }

@@ -63,6 +63,16 @@ def report_from_row(row: Any) -> Report:
     return Report(id=row.id, at=row.at, status=ReportStatus(row.said), size=row.size, **data)
 
 
+def state_row(state: MonitorState) -> dict[str, Any]:
+    """Encode the columns of ``watches`` that hold a state."""
+    return {
+        "health": state.health.value,
+        "due_at": state.due_at,
+        "look_at": state.check_at,
+        "data": MONITOR_STATE.dump(state),
+    }
+
+
 def monitor_row(monitor: Monitor) -> dict[str, Any]:
     """Encode a ``monitors`` row."""
     spec = monitor.spec

@@ -36,7 +36,6 @@ from tocsin.store.sql.changes.monitors import (
     edit_locked_monitor,
     record_transitions,
     save_monitor_updates,
-    state_row,
 )
 from tocsin.store.sql.common.base import (
     StoreBase,
@@ -69,6 +68,7 @@ from tocsin.store.sql.monitors.rows import (
     MONITOR_STATE,
     decode_monitor,
     parse_monitor_retention,
+    state_row,
     try_decode_monitor,
 )
 from tocsin.store.sql.monitors.tables import (

@@ -21,7 +21,6 @@ from tocsin.store.sql.changes.monitors import (
     delete_locked_monitor,
     edit_locked_monitor,
     save_monitor_updates,
-    state_row,
 )
 from tocsin.store.sql.common.base import (
     StoreBase,
@@ -33,7 +32,7 @@ from tocsin.store.sql.common.ids import CHUNK
 from tocsin.store.sql.common.transaction import Transaction
 from tocsin.store.sql.common.upsert import insert_if_new, insert_new_rows, upsert_rows
 from tocsin.store.sql.monitors.definitions import tag_rows
-from tocsin.store.sql.monitors.rows import monitor_row, try_decode_monitor
+from tocsin.store.sql.monitors.rows import monitor_row, state_row, try_decode_monitor
 from tocsin.store.sql.monitors.tables import monitor_tags, monitors, watches
 from tocsin.store.sql.resources.tables import documents
 from tocsin.store.sql.sources.rows import find_source, list_sources, source_key, source_row

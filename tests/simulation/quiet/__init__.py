@@ -1,0 +1,1 @@
+"""Reboots, deploys, slow runs and quiet hours send only the messages that somebody needs."""
