@@ -25,8 +25,16 @@ class PrinterNode(Tocsin):
     It finishes an upgrade without waiting for an old node's restart.
     """
 
+    program = _WITH_PRINTER
+
     def command(self):
-        return [sys.executable, "-c", _WITH_PRINTER, *super().command()[len(tocsin_command()) :]]
+        return [sys.executable, "-c", self.program, *super().command()[len(tocsin_command()) :]]
+
+
+class NextFormatNode(PrinterNode):
+    """A node of a future version, whose format adds the target kind ``printer``."""
+
+    program = "from tocsin.domain import formats; formats.FORMAT += 1" + _WITH_PRINTER
 
 
 class Inbox(MailBox):

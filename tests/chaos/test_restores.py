@@ -13,7 +13,7 @@ from datetime import datetime
 import httpx
 import pytest
 
-from tests.released.releases import LATEST, released_code
+from tests.released.releases import released_code
 from tests.support.postgres import shared_server
 from tests.support.process import (
     KEY,
@@ -170,10 +170,8 @@ def test_a_backup_that_is_copied_in_place_repeats_no_payment(host, receiver, tmp
 
 
 @pytest.mark.parametrize("kind", [KINDS[0], pytest.param(Postgres, marks=pytest.mark.exhaustive)])
-def test_the_previous_version_starts_on_a_backup_with_its_payments_paused(
-    kind, host, receiver, tmp_path
-):
-    data, previous = kind(tmp_path), released_code(LATEST, tmp_path)
+def test_version_0_5_0_starts_on_a_backup_with_its_payments_paused(kind, host, receiver, tmp_path):
+    data, previous = kind(tmp_path), released_code("0037", tmp_path)
     old = host("old", data.old, previous).start()
     add_payroll(old, receiver)
     old.create([{"name": "poll", "schedule": {"every": "1s"}, "target": {"log": "tick"}}])

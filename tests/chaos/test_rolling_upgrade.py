@@ -14,7 +14,7 @@ import subprocess
 import pytest
 
 from tests.chaos.evidence import by_execution, check_gapless
-from tests.chaos.installations import PrinterNode
+from tests.chaos.installations import NextFormatNode
 from tests.chaos.replicated.scenario import check_copies, until
 from tests.released.releases import (
     FORMATS,
@@ -48,6 +48,9 @@ SETTINGS = {"TOCSIN_LEASE_TTL": "60s", "TOCSIN_SECRET_KEY": "ab" * 32}
 
 NEW_CODE = prelude(lower_constants, {"tocsin.engine.maintenance.format_upgrade.RESTART_GRACE": 0})
 """Such a node finishes an upgrade without waiting for an old node's restart."""
+
+RAISES_FORMAT = FORMATS[LATEST] < FORMAT
+BESIDE_OLD_NODES = "attention" if RAISES_FORMAT else "ok"
 
 REVISION = "SELECT version_num FROM tocsin_version"
 
@@ -262,7 +265,7 @@ def roll(workload):
         upgrade(first)
     expected = {first.name: FORMAT} | {node.name: FORMATS[LATEST] for node in others}
     assert formats(first) == expected
-    assert upgrade_status(first) == "attention"
+    assert upgrade_status(first) == BESIDE_OLD_NODES
     with workload.in_flight(incidents=12 if scale.exhaustive else 1):
         # The old nodes alone must finish what the new one has stored. Twelve incidents make a
         # digest, which takes a minute.
@@ -360,10 +363,16 @@ def test_the_charts_order_finishes_an_upgrade(
         workload.start(nodes, webhook_url)
         with workload.in_flight():
             new.start()
-            assert upgrade_status(new) == "attention"
+            assert upgrade_status(new) == BESIDE_OLD_NODES
             assert old.terminate() == 0
         workload.check(rows)
-        assert_refused(old_code, url)
+        if RAISES_FORMAT:
+            assert_refused(old_code, url)
+        else:
+            with workload.in_flight():  # Going back needs no restore.
+                old.start()
+                assert new.terminate() == 0
+            workload.check(rows)
 
 
 def assert_refused(old_code, url):
@@ -375,13 +384,13 @@ def assert_refused(old_code, url):
 @pytest.mark.slow
 def test_a_new_feature_waits_for_the_old_node_which_then_cannot_return(old_code, tmp_path):
     old = Tocsin(tmp_path, env=SETTINGS | old_code, name="old", options=("--node-name", "old"))
-    new = PrinterNode(tmp_path, env=SETTINGS, name="new", options=("--node-name", "new"))
+    new = NextFormatNode(tmp_path, env=SETTINGS, name="new", options=("--node-name", "new"))
     old.name, new.name = "old", "new"
     job = {"schedule": {"at": "2099-01-01T00:00:00Z"}, "target": {"printer": "lobby"}}
     with contextlib.closing(old), contextlib.closing(new):
         old.start()
         new.start()
-        assert formats(new) == {"old": FORMATS[LATEST], "new": FORMAT}
+        assert formats(new) == {"old": FORMATS[LATEST], "new": FORMAT + 1}
         (error,) = api(new, "PUT", "/jobs/print", job, succeeds=False)["errors"]
         assert (error["field"], error["code"]) == ("target.printer", "upgrade_in_progress")
         assert f"first upgrade or stop old (format {FORMATS[LATEST]}, " in error["message"]
@@ -397,6 +406,6 @@ def test_a_new_feature_waits_for_the_old_node_which_then_cannot_return(old_code,
         finally:
             old.send(signal.SIGCONT)
         until(lambda: "a newer Tocsin has upgraded it" in old.log(), "the old node is refused")
-        assert formats(new) == {"new": FORMAT}
+        assert formats(new) == {"new": FORMAT + 1}
         assert old.client.get("/readyz").status_code == 503
         assert_refused(old_code, f"sqlite:///{old.database}")

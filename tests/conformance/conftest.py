@@ -9,12 +9,16 @@ from tests.suite.plugin import needs_of
 from tests.support.alert_desk import AlertDesk
 from tests.support.scale import is_in_sample
 from tests.support.stores import STORES, make_store
-from tocsin.domain.formats import FORMAT
+from tocsin.domain.formats import FORMAT, PREVIOUS_FORMAT
 from tocsin.store.port import Store
 from tocsin.store.sql.nodes.formats import store_format
 
 UPGRADING = "upgrading"
 """SQLite with the previous format, as during a rolling upgrade. All that it could do must work."""
+
+DURING_UPGRADE = (
+    [pytest.param(UPGRADING, marks=pytest.mark.slow)] if FORMAT > PREVIOUS_FORMAT else []
+)
 
 DIALECT_SUBJECTS = {"claims", "common", "nodes"}
 """The folders in which the databases differ most, and which `make test` runs whole on both."""
@@ -27,7 +31,7 @@ def pytest_itemcollected(item: pytest.Item) -> None:
         item.add_marker(pytest.mark.slow)
 
 
-@pytest.fixture(params=[*STORES, pytest.param(UPGRADING, marks=pytest.mark.slow)])
+@pytest.fixture(params=[*STORES, *DURING_UPGRADE])
 def store_kind(request: pytest.FixtureRequest) -> str:
     """The name of the store under test."""
     return "sqlite" if request.param == UPGRADING else str(request.param)
@@ -41,7 +45,7 @@ async def store(
     made = make_store(store_kind, tmp_path)
     await made.open()
     if request.node.callspec.params.get("store_kind") == UPGRADING:
-        await made._db.write(lambda conn: store_format(conn, FORMAT - 1))
+        await made._db.write(lambda conn: store_format(conn, PREVIOUS_FORMAT))
     yield made
     await made.close()
 

@@ -14,7 +14,7 @@ from pathlib import Path
 
 HERE = Path(__file__).parent
 
-FORMATS = {"0005": 1, "0007": 2, "0016": 3, "0030": 4, "0032": 5, "0037": 6}
+FORMATS = {"0005": 1, "0007": 2, "0016": 3, "0030": 4, "0032": 5, "0037": 6, "0042": 7}
 COMMITS = {
     "0005": "c8d41d9",
     "0007": "9aa2209",
@@ -22,6 +22,7 @@ COMMITS = {
     "0030": "03ba07b9",
     "0032": "569162d2",
     "0037": "de5f6974",
+    "0042": "00d001c4",
 }
 
 MASTER_KEY = "AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8="

@@ -169,7 +169,7 @@ def test_only_the_upgrade_itself_uses_the_format_of_this_version():
         *("domain/formats.py", "engine/engine.py", "engine/maintenance/format_upgrade.py"),
         *("node/checks/services.py", "services/common/upgrade_guard.py"),
         *("store/migrations/__init__.py", "store/port/maintenance.py"),
-        *("node/restores/commands.py", "store/sql/nodes/formats.py", "store/sqlite/schema.py"),
+        *("store/sql/nodes/formats.py", "store/sqlite/schema.py"),
     }, "compare with the number of the feature's format"
     assert "Feature(FORMAT" not in texts[Path(formats.__file__)]
 

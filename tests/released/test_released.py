@@ -7,6 +7,7 @@ from pathlib import Path
 from typing import Any
 
 import httpx
+import pyotp
 import pytest
 
 from tests.released.databases import restored
@@ -107,6 +108,14 @@ def drop_new_outcomes(responses):
         del responses["undone"]
 
 
+def needs_its_code(url, secret):
+    """Whether the password alone is refused, and accepted with the authenticator's code."""
+    account = {"email": "guarded@example.com", "password": "another released password, with a code"}
+    if httpx.post(url, json=account).is_success:
+        return False
+    return httpx.post(url, json=account | {"code": pyotp.TOTP(secret).now()}).is_success
+
+
 def moved(url: str, home: Path) -> str:
     """The URL of a copy in the other kind of database."""
     other = shared_server().create() if url.startswith("sqlite") else f"sqlite:///{home}/moved.db"
@@ -179,6 +188,14 @@ def test_stored_data_is_returned_unchanged(
             "password works": {
                 job: httpx.post(client.base_url.join(SIGN_IN), json=ACCOUNT).is_success
                 for job in before.get("password works", ())
+            },
+            "second factor works": [
+                needs_its_code(client.base_url.join(SIGN_IN), monitor["description"])
+                for monitor in before.get("monitors", ())
+                if monitor["name"] == "authenticator"
+            ],
+            "numbers": {
+                name: node.get(f"/monitors/{name}/numbers") for name in before.get("numbers", ())
             },
             "hooks": {job: node.get(f"/jobs/{job}/hook") for job in before.get("hooks", ())},
             "output": {

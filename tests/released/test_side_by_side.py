@@ -13,7 +13,7 @@ from tests.released.releases import FORMATS, LATEST, RELEASES
 from tests.support.process import WAIT_TIMEOUT, wait_until
 from tocsin.cli.main import run
 from tocsin.domain.errors import SchemaMismatch, StoreError
-from tocsin.domain.formats import FORMAT
+from tocsin.domain.formats import FORMAT, PREVIOUS_FORMAT
 from tocsin.node import databases
 from tocsin.store.migrations import HEAD
 from tocsin.store.postgres.database import make_engine, transaction
@@ -39,11 +39,24 @@ def registration(number):
 
 @ON_BOTH
 @pytest.mark.parametrize("release", RELEASES[-2:])
-def test_a_migration_leaves_the_format_of_the_previous_release(kind, release, tmp_path):
+def test_a_migration_leaves_the_format_to_the_nodes(kind, release, tmp_path):
     url = restored(kind, release, tmp_path)
     assert (databases.migrate(url), databases.migrate(url)) == (True, False)
     stored = execute(url, "SELECT version_num, format FROM tocsin_version")
-    assert stored == [(HEAD, FORMATS[LATEST])] == [(HEAD, FORMAT - 1)]
+    assert stored == [(HEAD, FORMATS[release])]
+    assert FORMATS[LATEST] == PREVIOUS_FORMAT
+
+
+@ON_BOTH
+def test_an_unfinished_upgrade_from_0_5_0_continues_once_its_nodes_have_stopped(kind, tmp_path):
+    url = restored(kind, "0042", tmp_path)
+    execute(url, "UPDATE tocsin_version SET format = 6")
+    execute(url, registration(6))
+    with pytest.raises(SchemaMismatch, match="too old to run beside this version"):
+        databases.migrate(url)
+
+    execute(url, "DELETE FROM nodes")
+    assert databases.migrate(url)
 
 
 @ON_BOTH
@@ -57,7 +70,7 @@ def test_an_unfinished_upgrade_from_0_4_0_continues_once_its_nodes_have_stopped(
 
     execute(url, "DELETE FROM nodes")
     assert databases.migrate(url)
-    assert execute(url, "SELECT * FROM tocsin_version") == [(HEAD, FORMAT - 1, None)]
+    assert execute(url, "SELECT * FROM tocsin_version") == [(HEAD, 6, None)]
     with pytest.raises((sqlite3.Error, psycopg.Error), match="a newer Tocsin has upgraded it"):
         execute(url, registration(5))
 
@@ -96,7 +109,7 @@ def test_a_version_can_be_skipped_only_once_its_nodes_have_stopped(kind, tmp_pat
     assert databases.migrate(url)
     copy = f"sqlite:///{tmp_path}/copy.db"
     assert run(["database", "copy", url, copy]) == 0
-    assert execute(copy, "SELECT format FROM tocsin_version") == [(FORMAT - 1,)]
+    assert execute(copy, "SELECT format FROM tocsin_version") == [(6,)]
 
 
 @pytest.mark.slow
@@ -133,7 +146,7 @@ def test_runs_are_written_while_an_index_is_built_and_a_broken_build_is_redone(r
 def test_the_format_does_not_rise_past_an_old_node_that_is_registering(tmp_path):
     url = restored("postgres", LATEST, tmp_path)
     databases.migrate(url)
-    sql(url, "DELETE FROM nodes")
+    sql(url, f"DELETE FROM nodes; UPDATE tocsin_version SET format = {FORMAT - 1}")
 
     def try_to_raise():
         with make_engine(url).connect() as conn, transaction(conn, "BEGIN"):

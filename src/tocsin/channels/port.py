@@ -9,7 +9,6 @@ from tocsin.channels.settings import Setting, SettingType, SettingValues, valida
 from tocsin.delivery.http.message import HttpOutcome, HttpRequest
 from tocsin.domain.alerts.notification import Notification
 from tocsin.domain.errors import FieldProblem
-from tocsin.domain.formats import Feature
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.model import Json
 from tocsin.engine.notifier_port import NotificationError
@@ -88,10 +87,6 @@ class ChannelKind:
         self, _settings: Mapping[str, Json], _stored: Mapping[str, Json], /
     ) -> list[FieldProblem]:
         """Return the errors that only prevent saving, because stored channels may have them."""
-        return []
-
-    def features(self, _settings: Mapping[str, Json], /) -> list[Feature]:
-        """List the features inside the settings' texts, which ``FEATURES`` cannot detect."""
         return []
 
     async def probe(

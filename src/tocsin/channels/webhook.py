@@ -19,7 +19,6 @@ from tocsin.domain.alerts.incident import Incident, Subject
 from tocsin.domain.alerts.notification import Notification, NotificationType
 from tocsin.domain.calls.placeholders import SECRET_REFERENCE, find_origin_error
 from tocsin.domain.errors import FieldProblem
-from tocsin.domain.formats import Feature
 from tocsin.domain.instant import format_instant, format_optional
 from tocsin.domain.jobs.model import Json
 from tocsin.services.alerts.channel_secrets import as_written, without_references
@@ -157,17 +156,6 @@ class Webhook(ChannelKind):
         if values.text("url") != before.text("url"):
             errors.append(("url", _find_url_error(values.text("url"))))
         return [FieldProblem(field=field, message=error) for field, error in errors if error]
-
-    def features(self, settings: Mapping[str, Json]) -> list[Feature]:
-        """List the placeholders that a node of format 6 would send as text, or reject."""
-        values = SettingValues(self.settings, settings)
-        used = list(_list_placeholders(values))
-        if "notification_id" in LineTemplate(*values.template("body")).names:
-            used.append(("body", "notification_id"))
-        return [
-            Feature(7, "channel", f"settings.{field}={{{{ {name} }}}}")
-            for field, name in dict.fromkeys(used)
-        ]
 
     def credential_names(self, settings: Mapping[str, Json]) -> frozenset[str]:
         """Leave out the headers if they hold nothing but placeholders and references to secrets."""

@@ -102,7 +102,7 @@ def add_checks(
         partial(check_outages, store, settings.alert_timezone),
         partial(check_lost_nodes, store, settings.alert_timezone)
         if membership is None
-        else partial(check_members, store, membership),
+        else partial(check_members, membership),
     ]
     refused_rules = check_role_rules(settings)
     watcher.node_checks += [

@@ -1,6 +1,5 @@
 """One person in two teams, each with a lead of its own."""
 
-from dataclasses import replace
 from types import SimpleNamespace
 
 import pytest
@@ -18,10 +17,8 @@ from tests.api.access.accounts import (
 )
 from tests.api.access.callers import log
 from tests.api.harness import JOB, JOBS, KEYS
-from tests.support import build
 from tocsin.domain.instant import DAY, HOUR
 from tocsin.domain.restores.model import RestoreKind
-from tocsin.store.sql.nodes.formats import store_format
 
 PERSON, DATA_LEAD = f"{PEOPLE}/{EMAIL}", f"{PEOPLE}/data@example.com"
 
@@ -164,17 +161,3 @@ async def test_a_mistyped_namespace_gets_a_warning(site):
     await site.server.make(namespace="payments")
     assert "paymnets" in (await site.invite(EMAIL, "viewer", "paymnets")).headers["tocsin-warning"]
     assert "tocsin-warning" not in (await site.invite("a@b.c", "viewer", "payments")).headers
-
-
-async def test_mixed_roles_wait_for_the_end_of_the_upgrade(site, team, store):
-    await store._db.write(lambda conn: store_format(conn, 6))
-    await store.register(replace(build.node("old"), load={"format": 6}))
-    for response in (
-        await site.admin.patch(PERSON, json={"roles": {"data": "viewer"}}),
-        await team.data.post(f"{PERSON}/memberships", json={"role": "viewer"}),
-    ):
-        assert response.json()["errors"][0]["code"] == "upgrade_in_progress"
-    await site.api.ask("PATCH", PERSON, json={"roles": {"data": "admin"}})
-    by_old_node = "UPDATE access_people SET role = 'viewer'"
-    await store._db.write(lambda conn: conn.exec_driver_sql(by_old_node))
-    assert await roles_of(team.person) == {"data": "viewer", "pay": "viewer"}

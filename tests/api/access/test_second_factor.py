@@ -3,7 +3,6 @@
 import asyncio
 import base64
 import re
-from dataclasses import replace
 from types import SimpleNamespace
 
 import pytest
@@ -23,14 +22,12 @@ from tests.api.access.accounts import (
 from tests.api.access.callers import guarded, log
 from tests.api.harness import JOBS
 from tests.api.routes import routes
-from tests.support import build
 from tests.support.authenticator import code_at
 from tocsin.domain.instant import HOUR, MINUTE
 from tocsin.node.master_key import check_master_key
 from tocsin.node.recovery import reset_directly
 from tocsin.node.settings import Settings
 from tocsin.services.secrets.master_key_encryption import Cipher
-from tocsin.store.sql.nodes.formats import store_format
 
 FACTOR, RESET = f"{SESSION}/second-factor", f"{PEOPLE}/{EMAIL}/reset-second-factor"
 PROOF = {"current_password": PHRASE}
@@ -181,15 +178,6 @@ async def test_the_requirement_lets_an_older_session_do_nothing_but_enrol(site):
         assert (await client.get(JOBS)).status_code == 200
     response = await browser.post(f"{FACTOR}/remove", json=PROOF | {"code": owner.next_code})
     assert response.json()["code"] == "second_factor_required"
-
-
-async def test_enrolment_and_the_requirement_wait_for_the_upgrade(site, store):
-    browser = await site.join()
-    site.server.sign_in.requires_second_factor = True
-    await store._db.write(lambda conn: store_format(conn, 6))
-    await store.register(replace(build.node("old"), load={"format": 6}))
-    assert (await start(browser)).json()["errors"][0]["code"] == "upgrade_in_progress"
-    assert (await browser.get(JOBS)).status_code == 200
 
 
 async def test_without_the_master_key_only_recovery_codes_work(store, owner):

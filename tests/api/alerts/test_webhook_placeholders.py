@@ -1,15 +1,11 @@
 """Saving a webhook channel that has placeholders in its URL or headers."""
 
-from dataclasses import replace
-
 import pytest
 
 from tests.api.harness import serving
-from tests.support import build
 from tests.support.stores import InMemory
 from tocsin.channels.registry import all_kinds
 from tocsin.channels.webhook import Webhook
-from tocsin.store.sql.nodes.formats import store_format
 
 CHANNEL = "/api/v1/channels/ops"
 URL = "https://hooks.test/a"
@@ -79,28 +75,3 @@ async def test_a_stored_channel_with_literal_braces_can_be_saved_again(api, monk
         earlier_version.setattr(Webhook, "validate_change", lambda *_: [])
         await save(api, settings)
     await save(api, settings | {"headers": settings["headers"] | {"X-Team": "ops"}}, 200)
-
-
-@pytest.mark.parametrize(
-    "settings",
-    [
-        {"url": URL + "?key=s3cr3tT0ken&text={{ title }}"},
-        {"headers": {"Title": "Alert: {{ title }}"}},
-        {"body": '"{{ notification_id }}"'},
-    ],
-)
-async def test_a_new_placeholder_waits_for_format_7(api, settings):
-    async def begin_upgrade():
-        await api.store._db.write(lambda conn: store_format(conn, 6))
-        await api.store.register(replace(build.node("old"), name="old", load={"format": 6}))
-
-    await begin_upgrade()
-    await save(api, {"body": '"{{ title }}"', "headers": {"X-Key": "{{{ {{ secret.URL }}"}})
-    [problem] = (await save(api, settings, 422))["errors"]
-    assert problem["field"] == f"settings.{next(iter(settings))}"
-    assert problem["code"] == "upgrade_in_progress"
-    await api.store.leave("old")
-    assert await api.store.raise_format(0)
-    await save(api, settings, 200)
-    await begin_upgrade()
-    await save(api, settings | {"method": "PUT"}, 200)

@@ -152,22 +152,20 @@ def test_a_program_may_report_only_that_its_run_has_ended():
     run(story)
 
 
-def test_no_warning_opens_before_the_upgrade_and_a_jobs_times_count_from_then(monkeypatch):
+def test_a_jobs_times_count_from_the_upgrade_to_format_7(monkeypatch):
     async def story(site):
         site.execute("UPDATE tocsin_version SET format = 6")
-        await site.add_monitor("backup", HOURLY, channels=[])
         await site.add_job("bill", HOURLY)
         await JOB_WAYS["failure"](site, "bill")
         await site.api("PUT", "/rules/r", {"when": {"kinds": ["job"]}, "failures": 3})
         for hour in range(1, 7):
             await site.jump(hour * HOUR, stay=20)
-            await site.work("backup", "ended")
             for incident in await site.open_incidents():
                 if incident["severity"] == "critical":
                     await site.api("POST", f"/incidents/{incident['id']}/close")
             await site.jump(hour * HOUR + 7 * MINUTE, stay=40)
             found = {one["subjects"][0]["name"] for one in await site.open_incidents()}
-            assert found == ({"backup"} if hour > 3 else set()) | ({"bill"} if hour > 5 else set())
+            assert found == ({"bill"} if hour > 5 else set())
             if hour == 3:
                 await site.node()._store.raise_format(site.deployment.clock.now())
                 await site.api("PUT", "/rules/r", {"on": ["unproven"]})

@@ -4,10 +4,6 @@ from dataclasses import dataclass, field, replace
 from typing import Self
 
 from tocsin.domain.access.keys import secret_hash
-from tocsin.domain.formats import Feature
-
-SECOND_FACTOR = Feature(7, "person", "second_factor")
-"""An older node would let the password alone sign in."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)

@@ -170,10 +170,3 @@ def is_net_cause(cause: str | None) -> bool:
 def is_guard_cause(cause: str | None) -> bool:
     """Whether an incident with this grouping key warns of a guarded line's exit status 1."""
     return (cause or "").startswith(f"{AlertType.UNPROVEN}:{SubjectKind.MONITOR}:{Outcome.GUARDED}")
-
-
-def without_net(signal: Signal) -> Signal | None:
-    """Return a signal as it is while nodes of format 6 run, which cannot read the warnings."""
-    if signal.dismissal is Closing.SUPERSEDED:
-        return replace(signal, sign=SignalKind.UP, dismissal=None)
-    return None if is_net_warning(signal) else signal

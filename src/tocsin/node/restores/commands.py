@@ -8,7 +8,6 @@ from pathlib import Path
 
 from tocsin.domain.access.permissions import ALL_NAMESPACES
 from tocsin.domain.errors import Conflict, NotFound, SchemaMismatch
-from tocsin.domain.formats import FORMAT
 from tocsin.domain.instant import DAY, SECOND, Millis, format_instant
 from tocsin.domain.restores.model import Restore, RestoreKind
 from tocsin.node import databases
@@ -33,7 +32,7 @@ class Restored:
     """What a command has done."""
 
     restore: Restore | None
-    """``None`` if the database was prepared for the previous version instead of held."""
+    """``None`` if the database was prepared for 0.5.0 instead of held."""
     paused: Sequence[tuple[str, str]] = ()
     key: str | None
     """The secret of a new admin key, unless authentication is off."""
@@ -48,7 +47,7 @@ def restore_file(
 ) -> Restored:
     """Put a held copy of a backup in place of the SQLite database. A failure changes nothing.
 
-    Without a ``kind``, the copy is prepared for the previous version instead.
+    Without a ``kind``, the copy is prepared for 0.5.0 instead.
     """
     _refuse_replica(settings)
     database = Path(databases.sqlite_path(settings.database) or "").resolve()
@@ -102,10 +101,10 @@ async def _hold(
         await require_master_key(store, key_settings)
         restores = RestoreService(store=store, now=now, new_id=Uuid7(now))
         if kind is None:
-            if await store.stored_format() >= FORMAT:
+            if await store.stored_format() >= 7:
                 raise Conflict(
-                    f"--keep-format: the backup has format {FORMAT}, which the previous version "
-                    "cannot open; choose a backup from before the upgrade"
+                    "--keep-format: 0.5.0 cannot open this backup; choose a backup from before the "
+                    "upgrade. For 0.6.0 and later, leave the option out"
                 )
             paused = await restores.prepare_downgrade()
             return Restored(restore=None, paused=paused, key=await _make_key(settings, store, now))

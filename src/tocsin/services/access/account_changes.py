@@ -10,17 +10,13 @@ from tocsin.domain.access.people import Link, Person, grant_in, may_manage
 from tocsin.domain.access.permissions import ALL_NAMESPACES, Grant, Role, without_covered
 from tocsin.domain.access.sso_users import User
 from tocsin.domain.errors import Conflict, Forbidden
-from tocsin.domain.formats import Feature
 from tocsin.domain.instant import DAY, Millis
 from tocsin.services.access.directory import Directory, DirectoryStore
 from tocsin.services.access.people_schemas import MembershipIn
 from tocsin.services.access.random_secrets import new_token
 from tocsin.services.common.scope import AuditedService, CallerScope
-from tocsin.services.common.upgrade_guard import UpgradeGuard
 
 INVITATION_LIFETIME: Millis = 7 * DAY
-
-_MEMBERSHIPS = Feature(7, "person", "roles")
 
 
 class AccountChanges(AuditedService[DirectoryStore]):
@@ -67,8 +63,6 @@ class AccountChanges(AuditedService[DirectoryStore]):
         return Link(hash=secret_hash(token), expires_at=expires_at, issuer_id=issuer_id), token
 
     async def _save(self, account: Person, audit: Sequence[AuditEntry]) -> None:
-        if account.has_mixed_roles or account.membership_links:
-            (await UpgradeGuard.load(self._store)).require([_MEMBERSHIPS])
         if not await self._store.replace_account(account, audit=audit):
             raise contention_error(account)
 

@@ -9,7 +9,7 @@ from contextlib import suppress
 from dataclasses import dataclass, replace
 
 from tocsin.domain.access.people import Person
-from tocsin.domain.access.second_factor import SECOND_FACTOR, SecondFactor, hash_recovery_code
+from tocsin.domain.access.second_factor import SecondFactor, hash_recovery_code
 from tocsin.domain.errors import Conflict, InvalidInput
 from tocsin.domain.instant import MINUTE, Millis
 from tocsin.services.access import one_time_codes
@@ -18,7 +18,6 @@ from tocsin.services.access.code_verifier import decrypt_secret
 from tocsin.services.access.directory import Directory
 from tocsin.services.access.passwords import ClientAddress, PasswordService
 from tocsin.services.access.people_schemas import ConfirmAppIn, ReauthenticationIn
-from tocsin.services.common.upgrade_guard import UpgradeGuard
 from tocsin.services.common.validation import validate_input
 from tocsin.services.secrets.master_key_encryption import Cipher, DecryptionError
 
@@ -56,13 +55,12 @@ class SecondFactorService(AccountChanges):
         if (user := self._scope.user) is None or not user.is_account:
             return None, False
         account = await self._passwords.get_own_account(user)
-        return account.second_factor, await self._sessions.is_second_factor_required()
+        return account.second_factor, self._sessions.requires_second_factor
 
     async def start(self, data: object, client: ClientAddress) -> NewApp:
         """Generate a secret for a caller who proves who they are."""
         fields = validate_input(ReauthenticationIn, data)
         cipher = self._require_cipher()
-        (await UpgradeGuard.load(self._store)).require([SECOND_FACTOR])
         account = await self._passwords.reauthenticate(self._scope.user, fields, client)
         secret, expires_at = one_time_codes.new_app_secret(), self._now() + ENROLMENT_LIFETIME
         return NewApp(

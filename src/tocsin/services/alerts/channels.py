@@ -10,7 +10,6 @@ from typing_extensions import override
 from tocsin.domain.access.permissions import Action, namespace_suffix
 from tocsin.domain.alerts.notification import Notification, NotificationType, make_test_notification
 from tocsin.domain.errors import Conflict, FieldProblem, InvalidInput
-from tocsin.domain.formats import Feature
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.model import Json
 from tocsin.domain.resources.kinds import JOB, SECRET
@@ -26,7 +25,6 @@ from tocsin.services.common.documents import (
     DocumentService,
 )
 from tocsin.services.common.nesting import MAX_DEPTH, require_depth
-from tocsin.services.common.upgrade_guard import UpgradeGuard
 from tocsin.services.common.validation import add_problem, validate_input
 from tocsin.services.secrets.cache import Vault
 from tocsin.services.secrets.master_key_encryption import Cipher, DecryptionError
@@ -72,9 +70,6 @@ class ChannelKind(Protocol):
         self, settings: Mapping[str, Json], stored: Mapping[str, Json], /
     ) -> list[FieldProblem]:
         """Return the problems that only prevent saving, because stored channels may have them."""
-
-    def features(self, settings: Mapping[str, Json], /) -> list[Feature]:
-        """List the features inside the settings' texts, which may be encrypted when stored."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -137,9 +132,6 @@ class ChannelService(DocumentService[_Store]):
             await self._check_settings(kind, ChannelSecrets(settings), stored)
         except InvalidInput as error:
             raise error.with_prefix("settings") from None
-        used = kind.features(stored)
-        if added := [feature for feature in kind.features(settings) if feature not in used]:
-            (await UpgradeGuard.load(self._store)).require(added)
         # A token in a URL is encrypted too, unless that would turn an unchanged save into a change.
         unchanged = same_kind is not None and _plain_settings(same_kind) == _mask_settings(
             settings, without_references(kind.secret_names, settings)

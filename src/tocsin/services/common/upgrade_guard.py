@@ -55,17 +55,9 @@ class UpgradeGuard:
 
 
 def added_job_features(spec: JobSpec, previous: JobSpec | None = None) -> list[Feature]:
-    """List the features that a job's definition adds, including a new placeholder."""
+    """List the features that a job's definition adds."""
     before = None if previous is None else spec_to_json(previous)
-    features = added_features("job", spec_to_json(spec), before)
-    if _has_period_key(spec) and not (previous and _has_period_key(previous)):
-        features.append(Feature(7, "job", "target={{ period_key }}"))
-    return features
-
-
-def _has_period_key(spec: JobSpec) -> bool:
-    names = (name for _, name in spec.target.placeholders())
-    return spec.target.may_mention("period_key") and "period_key" in names
+    return added_features("job", spec_to_json(spec), before)
 
 
 async def require_format(

@@ -63,8 +63,7 @@ class MisfireCheck:
             elif is_lasting(current := [drop for drop in current if drop.fire_time > up_since]):
                 lasting[job_id] = current
         counts = Counter({namespace: len(problems) for namespace, problems in reported.items()})
-        # A node of the previous version would end these problems, because it does not see them.
-        if lasting and await self._store.stored_format() >= 7:
+        if lasting:
             for job in (await self._store.get_jobs(list(lasting))).values():
                 explained = self._saturated_at.get(job.namespace, 0)
                 current = [drop for drop in lasting[job.id] if drop.fire_time > explained]

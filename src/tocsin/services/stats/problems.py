@@ -56,14 +56,11 @@ async def check_lost_nodes(
 
 
 async def check_members(
-    store: NodeReader, membership: Membership, known: Sequence[Problem], _now: Millis
+    membership: Membership, known: Sequence[Problem], _now: Millis
 ) -> list[Problem]:
     """Report the silent members of a replicated cluster. One that has left causes no recovery."""
     roles = {copy.name: copy.role for copy in membership.overview().copies}
     found = [silent_member_problem(name) for name, role in roles.items() if role == "silent"]
-    # A node of the previous version would end these problems, because it does not see them.
-    if found and await store.stored_format() < 7:
-        return []
     return found + [
         replace(problem, dismissed=True)
         for problem in known
@@ -85,8 +82,7 @@ async def check_outages(
         for outage in await store.outages(now - outages.NOTICE_LASTS)
         if outage.exceeds_threshold() and outage.end <= now
     ]
-    # A node of the previous version would end these problems, because it does not see them.
-    if recent and await store.stored_format() >= 7:
+    if recent:
         restore = await store.get_restore()
         for outage in recent:
             is_restore = restore is not None and outage.start <= restore.restored_at <= outage.end

@@ -152,13 +152,6 @@ async def test_the_times_do_not_apply_to_an_older_copy_of_the_database(host):
     assert (await host.other.record_availability(host.now, gap=GAP)).start == 1_000
 
 
-async def test_the_tables_stay_exact_while_an_older_version_may_join(host):
-    host.query("UPDATE tocsin_version SET format = 6")
-    await write_something(host)
-    await host.run(3)
-    assert host.lag() == 0
-
-
 async def test_a_clean_stop_leaves_the_time_in_the_database_and_no_file(host):
     await host.own.leave("inc-a")
     assert not host.file.exists()

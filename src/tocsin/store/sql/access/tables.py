@@ -57,7 +57,7 @@ people = Table(
     Column("created_at", BigInteger, nullable=False),
     Column("signed_in_at", BigInteger),
     Column("version", BigInteger, nullable=False),
-    # Null while `role` applies in all `namespaces`, so that a node of format 6 can change those.
+    # Null while `role` applies in all `namespaces`.
     # Otherwise `role` is the lowest one.
     Column("mixed_roles", Text),
     Column("membership_links", Text),

@@ -9,7 +9,6 @@ from sqlalchemy.exc import SQLAlchemyError
 
 from tocsin.domain.alerts.grouping import apply_signals
 from tocsin.domain.alerts.rules_and_silences import FOREVER
-from tocsin.domain.alerts.safety_net import without_net
 from tocsin.domain.alerts.signal import Signal
 from tocsin.domain.instant import Millis
 from tocsin.store.sql.alerts.incidents import request_review, save_incidents, save_memberships
@@ -29,17 +28,13 @@ from tocsin.store.sql.common.ids import min_id_at_time, sorted_chunks
 from tocsin.store.sql.common.metadata_keys import get_metadata, set_metadata, swap_metadata
 from tocsin.store.sql.common.transaction import Transaction
 from tocsin.store.sql.executions.descriptions import describe_signals
-from tocsin.store.sql.nodes.formats import load_format
 
 log = structlog.stdlib.get_logger("tocsin.alerts")
 
 
 def update_incidents(tx: Transaction) -> None:
     """Apply a transaction's health changes to incidents, or else store them for a retry."""
-    new = tx.alerts.signals
-    if any(without_net(signal) is not signal for signal in new) and load_format(tx.conn) < 7:
-        new = list(filter(None, map(without_net, new)))
-    if new:
+    if new := tx.alerts.signals:
         ids = sorted({signal.id for signal in new})
         if not process_signals(tx, ids, tx.alerts.now, new=new):
             store_signals(tx.conn, new)

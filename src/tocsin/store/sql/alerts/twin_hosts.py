@@ -15,7 +15,6 @@ from tocsin.store.sql.common.upsert import insert_new_rows
 from tocsin.store.sql.components.tables import component_problems
 from tocsin.store.sql.monitors.rows import FIND_MONITORS, try_decode_monitor
 from tocsin.store.sql.monitors.tables import monitors
-from tocsin.store.sql.nodes.formats import load_format
 
 
 def store_twin_problems(
@@ -33,8 +32,7 @@ def store_twin_problems(
         and hosts.has_twins_now
         and is_checked(current.monitor, current.state)
     ]
-    # A node of the previous version would end these problems, because it does not see them.
-    if problems and load_format(conn) >= 7:
+    if problems:
         tracked = (
             OpenProblem(
                 problem=problem, namespace=problem.namespace or "", since=now, opened_at=now

@@ -9,7 +9,6 @@ from tocsin.store.port import Node
 from tocsin.store.sql.common.idle_times import Advance, find_idle_times, latest_time
 from tocsin.store.sql.common.metadata_keys import IDLE_TIME_KEYS, set_table_value
 from tocsin.store.sql.common.rows import node_from_row
-from tocsin.store.sql.nodes.formats import load_format
 from tocsin.store.sql.nodes.tables import nodes
 
 MAX_TABLE_LAG: Millis = 5 * MINUTE
@@ -50,8 +49,7 @@ def renew_lease(
     values = {"heartbeat_at": now, "lease_until": now + ttl, "load": load}
     renewed = bool(conn.execute(_RENEW, {"key": incarnation, **values}).rowcount)
     if times:
-        # A node of an older format would take the times in the tables for the newest.
-        times.allow(renewed and len(leases) == 1 and load_format(conn) >= 7)
+        times.allow(renewed and len(leases) == 1)
     return renewed
 
 

@@ -9,7 +9,6 @@ from tocsin.store.port import Node
 from tocsin.store.sql.common.codecs import StructCodec
 from tocsin.store.sql.common.metadata_keys import delete_metadata, has_prefix, set_metadata
 from tocsin.store.sql.common.tables import facts
-from tocsin.store.sql.nodes.formats import load_format
 from tocsin.store.sql.nodes.tables import nodes
 
 PREFIX = "lost_node/"
@@ -21,8 +20,7 @@ _ALL = select(facts.c.value).where(has_prefix(PREFIX))
 def record_lost_nodes(conn: Connection, lapsed: Sequence[Node]) -> None:
     """Record the lapsed nodes that were meant to stay, before their rows are deleted."""
     lost = [node for node in lapsed if isinstance(node.load, dict) and node.load.get(STAYS)]
-    # A node of the previous version would end their problems, because it does not see them.
-    if not lost or load_format(conn) < 7:
+    if not lost:
         return
     starts = [NodeStart(*row) for row in conn.execute(select(nodes.c.name, nodes.c.started_at))]
     starts += (earlier.start for earlier in list_lost_nodes(conn))

@@ -2,7 +2,7 @@
 
 from sqlalchemy import BigInteger, Boolean, Column, Index, Table, Text
 
-from tocsin.store.sql.common.columns import Id, Name, metadata, partial_index
+from tocsin.store.sql.common.columns import Id, Name, metadata
 
 past_schedules = Table(
     "past_schedules",
@@ -25,8 +25,6 @@ past_pauses = Table(
     Column("review_at", BigInteger),
     sqlite_with_rowid=False,
 )
-# Only nodes of format 6 use this index.
-partial_index("past_pauses_by_rule", past_pauses.c.subject_id, where="by_rule AND ended_at IS NULL")
 
 # The latest mark of each period. `subject_id` is that of a job or a monitor.
 period_marks = Table(
