@@ -76,6 +76,7 @@ def test_other_work_becomes_a_monitor_with_the_step_to_paste(convert, content, r
     pasted = yaml.safe_load(dedent("\n".join(lines)))
     (step,) = pasted["report-work"]["steps"] if "strategy" in reason else pasted
     assert "${{ secrets.TOCSIN_PING_URL }}/work/${{ " in step["run"]
+    assert "--retry 7 --retry-connrefused" in step["run"]
 
 
 def test_a_workflow_without_a_schedule_is_reported(convert):

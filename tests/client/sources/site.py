@@ -83,7 +83,7 @@ class Site:
         if kind == "apscheduler":
             return self.python("-m", "apscheduler_shop", ENTRIES=entries, **env)
         words = ("-m", "celery", "-A", "celery_shop", "beat", "--scheduler", SCHEDULERS[kind])
-        state = ("--schedule", f"beat-{free_port()}")
+        state = ("--schedule", str(env.get("SCHEDULE_FILE") or f"beat-{free_port()}"))
         return self.python(*words, *state, BROKER=self.redis.url, ENTRIES=entries, KIND=kind, **env)
 
     def start(self, kind: str, entries: str, **env: object) -> subprocess.Popen[bytes]:

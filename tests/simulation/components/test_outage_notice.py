@@ -22,18 +22,40 @@ def test_skipped_runs_cause_one_message_in_their_namespace(store):
     async def story(site):
         await site.add_channel("team", "shop")
         job = {"schedule": {"every": "1m"}, "target": TARGET}
-        await site.api("PUT", "/jobs/poll", job, namespace="shop")
+        await site.api("PUT", "/jobs/poll", job | {"misfire": {"policy": "skip"}}, namespace="shop")
+        await site.api("PUT", "/jobs/made-up", job, namespace="shop")
         await go_down(site, 4 * MINUTE + 20)
         runs = await site.api("GET", "/executions?state=skipped", namespace="shop")
-        skipped = sum(run["skipped_count"] or 1 for run in runs["items"])
+        skipped = sum(
+            run["skipped_count"] or 1 for run in runs["items"] if run["job_name"] == "poll"
+        )
         (problem,) = await site.problems("shop")
         assert problem["kind"] == "outage_skipped_runs"
         assert problem["cause"].endswith(f"and skipped {skipped} runs of poll")
-        await site.api("DELETE", "/jobs/poll", namespace="shop")
+        for name in ("poll", "made-up"):
+            await site.api("DELETE", f"/jobs/{name}", namespace="shop")
         await site.fast_forward(15 * MINUTE)
         assert await site.problems("shop") == []
         assert (site.events("team"), site.events("ops")) == (["opened", "closed"], [])
         assert (await site.incidents("shop"))[0]["closing"] != "recovered"
+
+    simulate(story, store)
+
+
+@pytest.mark.parametrize("store", STORES)
+@pytest.mark.parametrize("seconds", [9 * MINUTE + 45, 10 * MINUTE])
+def test_runs_that_the_latest_has_made_up_for_are_news_only_from_ten_minutes(seconds, store):
+    async def story(site):
+        await site.api("PUT", "/jobs/poll", {"schedule": {"every": "1m"}, "target": TARGET})
+        await go_down(site, seconds)
+        assert (await site.api("GET", "/executions?state=skipped"))["items"]
+        if seconds < 10 * MINUTE:
+            assert (await site.problems(), site.events()) == ([], [])
+            return
+        (problem,) = await site.problems()
+        assert site.events() == ["opened"]
+        assert "was down from Tue 12 Jan 00:00 to Tue 12 Jan 00:10 (UTC)" in problem["cause"]
+        assert "log" not in problem["remedy"]
 
     simulate(story, store)
 

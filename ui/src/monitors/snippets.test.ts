@@ -20,6 +20,13 @@ it("pings by POST, which every monitor counts", () => {
   for (const call of calls) expect(call).toContain('-d ""');
 });
 
+it("retries a refused connection for the result, but does not delay the start", () => {
+  const calls = written().flatMap(({ text }) => text.match(/curl .*?https\S*/g) ?? []);
+  for (const call of calls) {
+    expect(call.includes("--retry 7 --retry-connrefused")).toBe(!call.includes("/start"));
+  }
+});
+
 it("inserts the ping URL and the schedule", () => {
   expect(written().map((snippet) => snippet.label)).toEqual([
     "crontab",

@@ -21,7 +21,9 @@ export interface Snippet {
 }
 
 // -d makes it a POST, which every monitor counts, with the Content-Length that some proxies need.
-export const CURL = 'curl -fsS -m 10 --retry 5 -d "" -o /dev/null';
+export const CURL_START = 'curl -fsS -m 10 --retry 5 -d "" -o /dev/null';
+// Seven retries take 127 seconds, which outlasts a reboot of Tocsin. A start must not wait so long.
+export const CURL_RESULT = 'curl -fsS -m 10 --retry 7 --retry-connrefused -d "" -o /dev/null';
 const COMMAND = "/path/to/command";
 const HIDDEN = "https://…/ping/…";
 
@@ -37,7 +39,7 @@ type Template = (
 const TEMPLATES: Record<string, Template> = {
   crontab: ({ ping, cron, timezone }) => ({
     hint: `Put your command between the two pings. Cron uses its machine's time zone; this monitor uses ${timezone}.`,
-    text: `${cron} ${CURL} ${ping}/start; ${COMMAND}; ${CURL} ${ping}/$?`,
+    text: `${cron} ${CURL_START} ${ping}/start; ${COMMAND}; ${CURL_RESULT} ${ping}/$?`,
   }),
 
   "tocsin exec": ({ name, cron, ...connection }) => ({
@@ -53,8 +55,10 @@ ${cron} ${execCommand(connection)} --monitor ${name} -- ${COMMAND}`,
     hint: "Add this to the service, not to its timer.",
     text: `# systemctl edit ${name}.service
 [Service]
-ExecStartPre=-/usr/bin/${CURL} ${ping}/start
-ExecStopPost=-/bin/sh -c '[ "$$SERVICE_RESULT" = success ] && end=0 || end=fail; ${CURL} ${ping}/$$end'`,
+ExecStartPre=-/usr/bin/${CURL_START} ${ping}/start
+# The last ping retries for longer than the default of 90 seconds.
+TimeoutStopSec=4min
+ExecStopPost=-/bin/sh -c '[ "$$SERVICE_RESULT" = success ] && end=0 || end=fail; ${CURL_RESULT} ${ping}/$$end'`,
   }),
 
   Kubernetes: ({ name, ping, cron, timezone }) => ({
@@ -79,10 +83,10 @@ spec:
               command: [sh, -c]
               args:
                 - |
-                  ${CURL} ${ping}/start
+                  ${CURL_START} ${ping}/start
                   ${COMMAND}
                   status=$?
-                  ${CURL} ${ping}/$status
+                  ${CURL_RESULT} ${ping}/$status
                   exit $status`,
   }),
 
@@ -95,10 +99,10 @@ jobs:
   ${name.replaceAll(".", "-").replace(/^(?=\d)/, "job-")}:
     runs-on: ubuntu-latest
     steps:
-      - run: ${CURL} ${ping}/start || true
+      - run: ${CURL_START} ${ping}/start || true
       - run: ${COMMAND}
       - if: always()
-        run: ${CURL} ${ping}/\${{ job.status == 'success' && '0' || 'fail' }} || true`,
+        run: ${CURL_RESULT} ${ping}/\${{ job.status == 'success' && '0' || 'fail' }} || true`,
   }),
 
   Python: ({ ping }) => ({

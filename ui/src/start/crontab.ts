@@ -1,5 +1,5 @@
 import type { ImportedOut } from "../api/schema";
-import { CURL } from "../monitors/snippets";
+import { CURL_RESULT, CURL_START } from "../monitors/snippets";
 
 /** Begins the note that has a crontab's line, wrapped in `tocsin exec`. */
 export const REWRITTEN = "write instead: ";
@@ -27,7 +27,7 @@ export function finishCrontab(
       lines[index] = `# Tocsin runs this as ${name}: ${lines[index]}`;
     } else if (section === "monitors" && rewritten && ping) {
       // It takes the same arguments as `tocsin exec`, and needs only curl on the host.
-      const wrapper = `/bin/sh -c '${CURL} $0/start; "$@"; ${CURL} $0/$?' '${ping.replaceAll("%", "\\%")}'`;
+      const wrapper = `/bin/sh -c '${CURL_START} $0/start; "$@"; ${CURL_RESULT} $0/$?' '${ping.replaceAll("%", "\\%")}'`;
       lines[index] = rewritten.replace(`tocsin exec --monitor ${name} --`, () => wrapper);
     }
   }

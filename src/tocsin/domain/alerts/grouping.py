@@ -8,6 +8,7 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 
 from tocsin.domain.access.audit import SYSTEM, Actor
+from tocsin.domain.alerts.after_silence import extend_silence
 from tocsin.domain.alerts.blocked_runs import upstream_key
 from tocsin.domain.alerts.common_causes import add_origins, is_bare_status
 from tocsin.domain.alerts.incident import PAUSED_BY_RULE, AlertType, Closing, Subject, SubjectKind
@@ -168,6 +169,10 @@ class _IncidentGrouper:
                 subject, changed=f"{PAUSED_BY_RULE} {signal.paused_by}, after {failures}"
             )
         alert = policy.evaluate(subject, info.channels, self._now)
+        entry = None
+        if current is not None and not is_net_cause(current.cause):
+            entry = current, self._memberships[info.id][current.id]
+        alert = extend_silence(alert, info.monitor_spec, policy, entry, self._now)
         if info.one_off:
             alert = replace(alert, rule=rule.for_one_off())
         if current is not None and is_net_cause(current.cause):

@@ -146,6 +146,8 @@ class Subject:
     """The time zone of its schedule; ``None`` for UTC, which is also a schedule's default."""
     outage_end: Millis | None = None
     """If a report may have been lost in an outage of Tocsin, its end. It began at ``since``."""
+    quiet_until: Millis | None = None
+    """The monitor's first deadline after the silence in which it missed runs."""
 
     @property
     def paused_by_rule(self) -> bool:

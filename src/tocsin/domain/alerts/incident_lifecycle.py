@@ -166,6 +166,8 @@ def next_review_time(state: IncidentState, policy: AlertPolicy, now: Millis) -> 
     times = [now + REVIEW_INTERVAL, policy.next_silence_change(now)]
     if not state.silenced:
         times += [state.expires_at, state.escalate_at, _remind_at(state)]
+    elif (state.silenced_until or 0) > now:
+        times.append(state.silenced_until)
     return min(time for time in times if time is not None)
 
 

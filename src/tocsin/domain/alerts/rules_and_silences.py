@@ -106,6 +106,10 @@ class Silence:
     is_quick_silence: bool = False
     """Whether it was created from an incident, job or monitor page, so operators may end it."""
 
+    def suppresses(self, severity: Severity) -> bool:
+        """Whether the silence holds back alerts of this severity."""
+        return self.passes is None or SEVERITY_RANK[severity] < SEVERITY_RANK[self.passes]
+
     def active_until(self, now: Millis) -> Millis | None:
         """Return when the silence ends (perhaps ``FOREVER``), or ``None`` if it is not active."""
         last = FOREVER if self.ends_at is None else self.ends_at
@@ -271,12 +275,12 @@ class AlertPolicy:
             boards := [board.channel for board in self.boards if board.applies_to(subject)]
         ):
             channels = self.resolve_channels([*channels, *boards])
-        times, rank = self._silence_times(now), SEVERITY_RANK[severity]
+        times = self._silence_times(now)
         ends = [
             until
             for index in silences
             if (until := times.ends[index]) is not None
-            and ((passes := self.silences[index].passes) is None or rank < SEVERITY_RANK[passes])
+            and self.silences[index].suppresses(severity)
         ]
         return Alert(
             subject=subject,
@@ -286,6 +290,14 @@ class AlertPolicy:
             muted=muted,
             silenced_until=max(ends, default=None),
         )
+
+    def find_silence_end(self, alert: Alert, at: Millis) -> Millis | None:
+        """Return when the silences end that would have suppressed an alert at another time."""
+        matching = (self.silences[index] for index in self._find_matching(alert.subject)[1])
+        ends = (
+            silence.active_until(at) for silence in matching if silence.suppresses(alert.severity)
+        )
+        return max(filter(None, ends), default=None)
 
     def resolve_channels(self, names: Sequence[str] | None) -> tuple[str, ...]:
         """Return the enabled channels among ``names``, or the fallback channels if there are none.

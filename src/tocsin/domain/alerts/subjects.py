@@ -9,7 +9,7 @@ from tocsin.domain.alerts.signal import Signal
 from tocsin.domain.executions.model import fire_time_from_id
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.model import Job, JobStatus
-from tocsin.domain.monitors.model import Monitor
+from tocsin.domain.monitors.model import Monitor, MonitorSpec
 from tocsin.domain.schedule import Schedule
 from tocsin.domain.secrets.credential_patterns import mask_credentials
 from tocsin.domain.sources.names import source_of
@@ -44,6 +44,7 @@ class SubjectInfo:
     description: str = ""
     timezone: str | None = None
     one_off: bool = False
+    monitor_spec: MonitorSpec | None = None
     failures: int = 1
     """A monitor's own threshold of consecutive failures."""
     reopen_within: Millis = REOPEN_WITHIN
@@ -171,6 +172,7 @@ def monitor_info(monitor: Monitor, parent: str | None) -> SubjectInfo:
         links=spec.links,
         channels=spec.channels,
         parent=parent,
+        monitor_spec=spec,
         failures=spec.failures,
         reopen_within=REOPEN_WITHIN if spec.reopen_within is None else spec.reopen_within,
         reopen_quiet=REOPEN_QUIET if spec.reopen_quiet is None else spec.reopen_quiet,

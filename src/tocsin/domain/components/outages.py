@@ -3,12 +3,15 @@
 from collections.abc import Mapping
 
 from tocsin.domain.components.problem import OUTAGE_SKIPPED_RUNS, Problem
-from tocsin.domain.instant import MINUTE, SECOND, Millis
+from tocsin.domain.instant import MINUTE, Millis
 from tocsin.domain.monitors.state import Outage
-from tocsin.domain.schedule.zones import format_local_time
+from tocsin.domain.schedule.zones import to_local_datetime
 
 NOTICE_LASTS: Millis = 15 * MINUTE
 """Further outages within this time, as in a crash loop, add no incident."""
+
+SHORT_OUTAGE: Millis = 10 * MINUTE
+"""After a shorter outage, such as a reboot, runs that a later run has made up for are no news."""
 
 MAX_READ = 2_000
 """The most records of skipped runs that are counted, since each round of checks reads them."""
@@ -16,8 +19,8 @@ MAX_READ = 2_000
 MAX_NAMED = 3
 
 _AFTER_OUTAGE = (
-    "It is running again. Look for the cause in the node's log, and retry the skipped runs that "
-    "are still needed. Set TOCSIN_WATCHDOG_URL to hear of an outage while it lasts."
+    "It is running again. Retry the skipped runs that are still needed. "
+    "Set TOCSIN_WATCHDOG_URL to hear of an outage while it lasts."
 )
 _AFTER_RESTORE = (
     "These runs may have taken place after the backup. Check that before you retry one."
@@ -34,9 +37,8 @@ def outage_problem(
     is_restore: bool,
 ) -> Problem:
     """Describe an outage, given the number of skipped runs of a namespace's jobs by name."""
-    start, end = (
-        format_local_time(time // SECOND * SECOND, timezone) for time in (outage.start, outage.end)
-    )
+    times = (to_local_datetime(time, timezone) for time in (outage.start, outage.end))
+    start, end = (f"{time:%a} {time.day} {time:%b %H:%M}" for time in times)
     runs, names = sum(skipped.values()), sorted(skipped, key=lambda name: (-skipped[name], name))
     jobs = ", ".join(names[:MAX_NAMED])
     if len(names) > MAX_NAMED:
@@ -48,7 +50,7 @@ def outage_problem(
         "tocsin",
         namespace=namespace,
         since=outage.start,
-        cause=f"Tocsin {state} from {start} to {end}, and skipped "
+        cause=f"Tocsin {state} from {start} to {end} ({timezone}), and skipped "
         f"{'at least ' if is_partial else ''}{runs:,} {'run' if runs == 1 else 'runs'} of {jobs}",
         remedy=remedy,
     )

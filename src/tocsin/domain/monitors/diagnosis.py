@@ -25,6 +25,11 @@ OUTAGE_HINT = (
     "Check on the job's machine whether the run succeeded. If it did, close this incident: that "
     "records no success, and Tocsin expects the next run as usual."
 )
+RESTART_HINT = (
+    "Use a cron schedule, which restarts do not move. Or make the interval outlast a restart: give "
+    "APScheduler's trigger a fixed start_date, or keep Celery beat's schedule file. If nobody "
+    "restarted the application, find out why it ended."
+)
 
 
 def describe_failure(report: Report) -> tuple[str | None, str | None]:
@@ -44,6 +49,15 @@ def describe_outage(outage: Outage) -> str:
     """Return the error line for a report that has not arrived since an outage of Tocsin."""
     lasted = format_duration(round(outage.end - outage.start, -3))
     return f"Tocsin was down for {lasted}, so the run may have taken place and its report been lost"
+
+
+def describe_restart(source: str, after: Millis, interval: Millis) -> str:
+    """Return the error line for a run that a restart, ``after`` into its interval, may postpone."""
+    return (
+        f"The application {source} restarted {format_duration(max(SECOND, round(after, -3)))} into "
+        f"this job's interval of {format_duration(interval)}. Its scheduler may begin the interval "
+        "anew at each restart, which postpones the run"
+    )
 
 
 def describe_unusual_run(usual: Millis, *, is_alive: bool, is_lost: bool) -> str:

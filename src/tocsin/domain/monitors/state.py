@@ -315,6 +315,8 @@ class MonitorState(Value, frozen=True, kw_only=True, omit_defaults=True, rename=
     durations: Durations | None = None
     outage: Outage | None = None
     """The last outage of Tocsin in which a report may have been lost."""
+    restarted_at: Millis | None = None
+    """When the monitor's source last restarted while the run of an interval was awaited."""
 
     @property
     def has_warned(self) -> bool:

@@ -8,7 +8,13 @@ from tocsin.domain.alerts.common_causes import reported_failure_key
 from tocsin.domain.alerts.incident import AlertType, SubjectKind
 from tocsin.domain.alerts.signal import Signal, SignalKind
 from tocsin.domain.instant import HOUR, MINUTE, Millis
-from tocsin.domain.monitors.diagnosis import OUTAGE_HINT, describe_outage, timezone_hint
+from tocsin.domain.monitors.diagnosis import (
+    OUTAGE_HINT,
+    RESTART_HINT,
+    describe_outage,
+    describe_restart,
+    timezone_hint,
+)
 from tocsin.domain.monitors.due_times import (
     find_warning_time,
     first_due_not_yet_missed,
@@ -126,7 +132,25 @@ def build_signal(
             output=None,
             hint=OUTAGE_HINT,
         )
-    return signal
+    return _name_restart(monitor, state, signal) if not_started else signal
+
+
+def _name_restart(monitor: Monitor, state: MonitorState, signal: Signal) -> Signal:
+    """Add a source's restart to the signal of a missed run, if the run may still follow it."""
+    schedule, restarted_at = monitor.spec.schedule, state.restarted_at
+    interval = None if schedule is None else schedule.interval
+    if not (interval and restarted_at and monitor.source):
+        return signal
+    if restarted_at + interval <= (state.due_at or 0) or state.obstacle:
+        return signal
+    times = state.began_at, state.succeeded_at, state.failed_at, state.counted_from
+    began = max(monitor.created_at, *(at or 0 for at in times))
+    return dataclasses.replace(
+        signal,
+        since=min(state.since, began + interval),
+        error=describe_restart(monitor.source, restarted_at - began, interval),
+        hint=RESTART_HINT,
+    )
 
 
 def _find_cause(state: MonitorState) -> str | None:

@@ -23,10 +23,12 @@ def record_contact(source: Source, instance_id: str, now: Millis) -> Source:
     for instance in () if source.live_instances(now) else source.live_instances(last):
         if not instance.is_presumed:
             known[instance.id] = replace(instance, seen_at=now, is_presumed=True)
+    is_restart = source.instances and instance_id not in known
+    restarted_at = now if is_restart else source.restarted_at and min(source.restarted_at, now)
     known[instance_id] = Instance(id=instance_id, seen_at=now)
     if len(known) > MAX_INSTANCES:
         del known[min(known.values(), key=lambda instance: instance.seen_at).id]
-    return replace(source, instances=tuple(known.values()))
+    return replace(source, instances=tuple(known.values()), restarted_at=restarted_at)
 
 
 def is_leading(source: Source, instance_id: str, now: Millis) -> bool:

@@ -12,6 +12,7 @@ from tocsin.domain.monitors.model import Health, Monitor
 from tocsin.domain.monitors.state import MonitorState, MonitorUpdate, Outage
 from tocsin.domain.monitors.transitions import next_check, set_health
 from tocsin.domain.sources.model import OFFLINE_AFTER, Source
+from tocsin.domain.sources.restarts import count_from_restart
 
 SILENT_RECHECK: Millis = 10 * MINUTE
 """Only a safeguard: ``restore_health`` has held deadlines checked at once."""
@@ -51,6 +52,8 @@ def check_released_deadlines(
     """Apply ``check`` up to the instant that the monitor's source, if any, has released."""
     if source is None or state.health is Health.PAUSED:
         return check(monitor, state, now, outages)
+    if postponed := count_from_restart(source, monitor, state, now):
+        state = postponed.state
     state = replace(state, check_at=next_check(monitor.spec, state))
     update = check(monitor, state, min(now, source.deadlines_until), outages)
     if (deadline := update.state.check_at) is None or deadline > now:

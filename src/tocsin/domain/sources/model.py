@@ -102,6 +102,8 @@ class Source(Value, frozen=True, kw_only=True, omit_defaults=True):
     interval: Millis = DEFAULT_INTERVAL
     instances: tuple[Instance, ...] = ()
     """In the order of their first contact."""
+    restarted_at: Millis | None = None
+    """The first contact of the newest instance, unless that is the first instance of all."""
     inventory: Inventory | None = None
     revision: int = 0
     """Counts the inventories that were begun, so that a newer one stops the previous one."""

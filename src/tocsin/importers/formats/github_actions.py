@@ -267,7 +267,7 @@ def _add_monitor(run: _Run, reason: Untranslatable, *comments: str) -> None:
     condition = f"if: always() && github.event.schedule == '{run.schedule['cron']}'"
     url = f"${{{{ secrets.TOCSIN_PING_URL }}}}/{NAME_MARKER}"
     result = f"${{{{ {status} == 'success' && '0' || '1' }}}}"
-    command = f'run: curl -fsS -m 10 --retry 5 "{url}/{result}"'
+    command = f'run: curl -fsS -m 10 --retry 7 --retry-connrefused "{url}/{result}"'
     if is_step:
         paste = [
             f"add this as the last step of {run.id}:",

@@ -171,6 +171,16 @@ class InventoryWriter(AuditedService[InventoryStore]):
             await self._flush_if_full()
         await self._flush()
 
+    async def update_states(
+        self, change: Callable[[Monitor, MonitorState, Millis], MonitorUpdate | None]
+    ) -> None:
+        """Apply a change to the state of each of the source's monitors."""
+        after = None
+        while after := await self._store.update_source_states(
+            self._source, change, after=after, now=self._now()
+        ):
+            pass
+
     async def _name_entries(self, entries: Sequence[EntryIn]) -> dict[str, EntryIn]:
         wanted: dict[str, EntryIn] = {}
         async for sent in cooperatively(entries):
@@ -226,13 +236,8 @@ class InventoryWriter(AuditedService[InventoryStore]):
             last = self._last_runs.get(monitor.name)
             return apply_last_run(monitor, state, last, now) if last else None
 
-        after = None
-        while self._last_runs and (
-            after := await self._store.update_source_states(
-                self._source, change, after=after, now=self._now()
-            )
-        ):
-            pass
+        if self._last_runs:
+            await self.update_states(change)
 
     def _may_adopt(self, current: MonitorWithState) -> bool:
         """Whether a monitor has the source's tag, or a report with the same key created it."""

@@ -29,6 +29,7 @@ from tocsin.domain.sources import contacts
 from tocsin.domain.sources.environments import has_other_environment, record_environment
 from tocsin.domain.sources.model import DEFAULT_INTERVAL, AdapterError, Source
 from tocsin.domain.sources.names import SOURCE_PATTERN, monitor_name, source_tag
+from tocsin.domain.sources.restarts import count_from_restart
 from tocsin.domain.value import Json
 from tocsin.services.access.retired_keys import is_key_retired
 from tocsin.services.common.documents import MAX_DOCUMENTS
@@ -184,6 +185,9 @@ class SourceService(AuditedService[_Store]):
             )
 
         source = await self._change(name, record)
+        # Many workers may start together. The check of a deadline takes the last of them.
+        if (source.restarted_at or 0) - (known.restarted_at or 0) > source.interval:
+            await self._writer(source).update_states(partial(count_from_restart, source))
         leading = contacts.is_leading(source, instance, now)
         if entries is None or not leading:
             needed = leading and contacts.needs_entries(source, digest, now)

@@ -86,7 +86,10 @@ async def check_outages(
         restore = await store.get_restore()
         for outage in recent:
             is_restore = restore is not None and outage.start <= restore.restored_at <= outage.end
-            skipped = await store.count_misfires(outage.start, outage.end, limit=outages.MAX_READ)
+            is_short = outage.end - outage.start < outages.SHORT_OUTAGE and not is_restore
+            skipped = await store.count_misfires(
+                outage.start, outage.end, limit=outages.MAX_READ, omit_made_up=is_short
+            )
             for namespace, counts in skipped.by_namespace.items():
                 problem = outages.outage_problem(
                     outage,

@@ -52,11 +52,14 @@ class ComponentStore(Protocol):
         are down in an incident. Jobs without such a misfire are omitted.
         """
 
-    async def count_misfires(self, since: Millis, until: Millis, *, limit: int) -> MisfireCounts:
+    async def count_misfires(
+        self, since: Millis, until: Millis, *, limit: int, omit_made_up: bool
+    ) -> MisfireCounts:
         """Count the misfires of the first ``limit`` records that begin in ``[since, until)``.
 
         Jobs that have alerted by themselves are left out: those in an incident that opened after
-        ``since``, and those with undone work from that misfire on.
+        ``since``, and those with undone work from that misfire on. With ``omit_made_up``, so
+        are those whose policy ``latest`` has started a later run, unless the limit is reached.
         """
 
     async def list_expiring_keys(self, *, until: Millis, used_since: Millis) -> Sequence[ApiKey]:

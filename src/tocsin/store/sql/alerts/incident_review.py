@@ -5,6 +5,7 @@ from collections import defaultdict
 from msgspec.structs import replace
 from sqlalchemy import Connection, bindparam, select, text, update
 
+from tocsin.domain.alerts.after_silence import await_started_run, extend_silence
 from tocsin.domain.alerts.grouping import MAX_SUBJECTS
 from tocsin.domain.alerts.incident import Subject
 from tocsin.domain.alerts.incident_lifecycle import review_incident
@@ -12,13 +13,15 @@ from tocsin.domain.alerts.incident_state import IncidentMembership, IncidentStat
 from tocsin.domain.alerts.rules_and_silences import AlertPolicy
 from tocsin.domain.alerts.subjects import refresh_entry
 from tocsin.domain.instant import MINUTE, Millis
+from tocsin.domain.monitors.state import MonitorState
 from tocsin.store.sql.alerts.incidents import save_incidents, save_memberships
 from tocsin.store.sql.alerts.inputs import load_subjects
 from tocsin.store.sql.alerts.policies import StoredPolicies
 from tocsin.store.sql.alerts.rows import INCIDENT, SUBJECT
 from tocsin.store.sql.alerts.tables import STILL_DOWN, incident_subjects, incidents
 from tocsin.store.sql.common.transaction import Transaction
-from tocsin.store.sql.monitors.tables import CHECK_SCHEDULED
+from tocsin.store.sql.monitors.rows import MONITOR_STATE
+from tocsin.store.sql.monitors.tables import CHECK_SCHEDULED, watches
 
 BATCH = 200
 """The maximum number of incidents that one transaction reviews."""
@@ -54,15 +57,27 @@ def review_due_incidents(tx: Transaction, now: Millis) -> bool:
         for stored in down[state.id]:
             info = infos.get(stored.id)
             subject = refresh_entry(stored, info, state.namespace)
+            alert = policy.evaluate(subject, None if info is None else info.channels, now)
+            if info is not None and (spec := info.monitor_spec) is not None:
+                alert = extend_silence(alert, spec, policy, (state, stored), now)
+                subject = alert.subject
+                is_over = state.silenced and subject.quiet_until and not alert.silenced
+                if is_over and (monitor_state := _load_monitor_state(conn, subject.id)):
+                    alert = await_started_run(alert, spec, monitor_state, now)
             if subject != stored:
                 edited.append(IncidentMembership(incident_id=state.id, subject=subject))
                 resumed |= stored.paused_by_rule and not subject.paused_by_rule
-            alerts.append(policy.evaluate(subject, None if info is None else info.channels, now))
+            alerts.append(alert)
         after = review_incident(state, alerts, now) if state.open else state
         reviewed.append(replace(after, revision=after.revision + resumed))
     save_memberships(conn, edited)
     save_incidents(tx, reviewed, policies, now, reviewed=True)
     return more
+
+
+def _load_monitor_state(conn: Connection, monitor_id: str) -> MonitorState | None:
+    data = conn.scalar(select(watches.c.data).where(watches.c.monitor_id == monitor_id))
+    return None if data is None else MONITOR_STATE.try_load(data)
 
 
 def _postpone(conn: Connection, incident_id: str, until: Millis) -> None:

@@ -6,13 +6,17 @@ from collections.abc import Collection
 from sqlalchemy import Connection, bindparam, exists, func, literal_column, or_, select, text
 
 from tocsin.domain.components.misfires import Drop
+from tocsin.domain.executions.model import State
 from tocsin.domain.instant import MINUTE, Millis
+from tocsin.domain.jobs.model import MisfirePolicy
 from tocsin.store.port.components import MisfireCounts
 from tocsin.store.sql.alerts.signals import find_alerting_subjects
 from tocsin.store.sql.alerts.tables import incident_subjects
 from tocsin.store.sql.common.id_lists import in_ids
 from tocsin.store.sql.common.ids import min_id_at_time, sorted_chunks
+from tocsin.store.sql.common.job_cache import JobCache
 from tocsin.store.sql.executions.tables import UNSUCCESSFUL, executions
+from tocsin.store.sql.jobs.streaming import load_jobs
 from tocsin.store.sql.periods.tables import undone_periods
 
 SAMPLE = 500
@@ -46,8 +50,19 @@ _HAS_ALERTED = or_(
         undone_periods.c.job_id == _run.job_id, undone_periods.c.fire_time >= _run.fire_time
     ),
 )
+_later = executions.alias("later").c
+_HAS_RUN_SINCE = exists().where(
+    _later.job_id == _run.job_id, _later.id > _run.id, _later.state != State.SKIPPED.value
+)
 _OLDEST = (
-    select(_run.namespace, _run.job_name, _run.skipped_count, _HAS_ALERTED)
+    select(
+        _run.namespace,
+        _run.job_id,
+        _run.job_name,
+        _run.skipped_count,
+        _HAS_ALERTED.label("has_alerted"),
+        _HAS_RUN_SINCE.label("has_run_since"),
+    )
     .where(*_RECENT)
     .order_by(_run.id)
     .limit(bindparam("limit"))
@@ -55,15 +70,31 @@ _OLDEST = (
 )
 
 
-def count_misfires(conn: Connection, since: Millis, until: Millis, *, limit: int) -> MisfireCounts:
+def count_misfires(
+    conn: Connection,
+    cache: JobCache,
+    since: Millis,
+    until: Millis,
+    *,
+    limit: int,
+    omit_made_up: bool,
+) -> MisfireCounts:
     """Implement ``ComponentStore.count_misfires``."""
     within = {"first": min_id_at_time(since), "before": min_id_at_time(until), "limit": limit}
     rows = conn.execute(_OLDEST, within).all()
+    # Beyond the limit there may be runs that nothing has made up for.
+    is_partial = len(rows) == limit
+    ids = {row.job_id for row in rows} if omit_made_up and not is_partial else set()
+    latest = {
+        job.id
+        for job in load_jobs(conn, cache, ids).values()
+        if job.spec.misfire.policy is MisfirePolicy.LATEST
+    }
     counts: defaultdict[str, Counter[str]] = defaultdict(Counter)
-    for namespace, job_name, skipped_count, has_alerted in rows:
-        if not has_alerted:
-            counts[namespace][job_name] += skipped_count or 1
-    return MisfireCounts(by_namespace=dict(counts), is_partial=len(rows) == limit)
+    for row in rows:
+        if not (row.has_alerted or (row.has_run_since and row.job_id in latest)):
+            counts[row.namespace][row.job_name] += row.skipped_count or 1
+    return MisfireCounts(by_namespace=dict(counts), is_partial=is_partial)
 
 
 def list_drops(

@@ -9,7 +9,7 @@ from tocsin.domain.access.keys import ApiKey
 from tocsin.domain.components.lost_nodes import LostNode
 from tocsin.domain.components.tracking import ProblemChanges
 from tocsin.domain.instant import Millis
-from tocsin.store.port.components import ComponentStore, StoredProblems
+from tocsin.store.port.components import ComponentStore, MisfireCounts, StoredProblems
 from tocsin.store.sql.access.rows import key_from_row
 from tocsin.store.sql.access.tables import api_keys
 from tocsin.store.sql.alerts.misfires import count_misfires, list_drops
@@ -36,9 +36,17 @@ class SqlComponents(StoreBase, ComponentStore):
     """The SQL implementation of ``ComponentStore``."""
 
     list_drops = read_method(list_drops)
-    count_misfires = read_method(count_misfires)
     find_monitors_by_name = read_method(find_monitors_by_name)
     list_lost_nodes = read_method(lost_nodes.list_lost_nodes)
+
+    @override
+    @read_transaction
+    def count_misfires(
+        self, conn: Connection, since: Millis, until: Millis, *, limit: int, omit_made_up: bool
+    ) -> MisfireCounts:
+        return count_misfires(
+            conn, self._cache, since, until, limit=limit, omit_made_up=omit_made_up
+        )
 
     @override
     @read_transaction
