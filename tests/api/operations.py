@@ -20,9 +20,10 @@ FREE_FORM = {"body", "headers", "owns"}
 NEEDS_ACCOUNT = {
     f"{API}/session/password/change",
     f"{API}/session/memberships",
+    f"{API}/session/memberships/link",
     *(f"{API}/session/second-factor/{step}" for step in ("start", "confirm", "remove")),
 }
-"""These never succeed with a key; the tests in `access` call them with an account."""
+"""These need an account or its link; the tests in `access` call them with one."""
 
 SLACK = {"kind": "slack", "settings": {"token": "xoxb-1-2-abc", "channel": "C0123456789"}}
 

@@ -12,6 +12,12 @@ from tests.support.process import wait_until
 EMAIL = "ops@example.com"
 
 
+def type_in(monkeypatch, text):
+    terminal = io.StringIO(text)
+    terminal.isatty = lambda: True
+    monkeypatch.setattr("sys.stdin", terminal)
+
+
 def test_a_person_is_invited_changed_reset_and_removed(shell, server, monkeypatch):
     with httpx.Client(
         base_url=f"http://127.0.0.1:{server.port}/api/v1", trust_env=False
@@ -31,14 +37,52 @@ def test_a_person_is_invited_changed_reset_and_removed(shell, server, monkeypatc
         )
         browser.post("/keys", json={"name": "left-behind", "role": "viewer"})
 
-        terminal = io.StringIO("y\n")
-        terminal.isatty = lambda: True
-        monkeypatch.setattr("sys.stdin", terminal)
+        type_in(monkeypatch, "y\n")
         output = shell.run("people", "remove", EMAIL)
         question, _, result = output.partition("Revoke them?")
         assert "key left-behind [a]\n    nothing fails" in question
         assert "revoked:\n  key left-behind [a]" in result
         assert browser.get("/session").status_code == 401
+
+
+def test_nothing_is_revoked_by_a_preview_or_before_a_confirmation(shell, server, monkeypatch):
+    api = f"http://127.0.0.1:{server.port}/api/v1"
+    remove, demote = ("people", "remove", EMAIL), ("people", "update", EMAIL, "--role=viewer")
+    with httpx.Client(base_url=api, trust_env=False) as browser:
+        use_link(browser, shell.run("people", "invite", EMAIL, "--role=admin"))
+        browser.post("/keys", json={"name": "laptop", "role": "admin"})
+        for command in (remove, demote):
+            output = shell.run(*command, "--revoke", "--dry-run")
+            assert "nothing was changed: --dry-run" in output
+            assert "key laptop" in output
+            assert "channels" in output.partition("also consider")[2]
+        for command, typed in (
+            ((*remove, "--revoke"), "n\n"),
+            ((*remove, "--revoke-keys"), "n\n"),
+            ((*demote, "--revoke"), "n\n"),
+            (remove, "n\nn\n"),
+        ):
+            type_in(monkeypatch, typed)
+            assert "key laptop" in shell.run(*command, status=1).partition("Revoke them?")[0]
+        person = server.get(f"/people/{EMAIL}")
+        assert (person["role"], len(person["keys"])) == ("admin", 1)
+
+        type_in(monkeypatch, "n\ny\n")
+        assert "which stay valid; if you revoke them:\n  key laptop" in shell.run(*remove)
+        assert browser.get("/session").status_code == 401
+
+
+@pytest.mark.parametrize("option", [None, "--yes", "--json"])
+def test_a_script_that_revokes_is_not_asked(shell, server, monkeypatch, option):
+    api = f"http://127.0.0.1:{server.port}/api/v1"
+    with httpx.Client(base_url=api, trust_env=False) as browser:
+        use_link(browser, shell.run("people", "invite", EMAIL, "--role=admin"))
+        key = browser.post("/keys", json={"name": "laptop", "role": "admin"}).json()
+    if option:
+        type_in(monkeypatch, "")
+    output = shell.run("people", "remove", EMAIL, "--revoke", *filter(None, [option]))
+    assert "Revoke them?" not in output
+    assert server.get(f"/keys/{key['id']}")["status"] == "revoked"
 
 
 @pytest.mark.slow

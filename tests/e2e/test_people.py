@@ -78,6 +78,7 @@ def test_a_second_teams_lead_adds_and_removes_somebody(visit, node):
     lead.get_by_label("Email").fill(ON_CALL)
     click(lead, "Create link")
     phone.goto(lead.get_by_role("region", name="Link to send").inner_text())
+    expect(phone.get_by_role("main")).to_contain_text("as operator in data")
     sign_in(phone)
     click(phone, f"Join as {ON_CALL}")
     expect(phone).to_have_url(re.compile("/ns/data$"))

@@ -18,6 +18,7 @@ FOLLOWER = pytest.param(
 
 ACCOUNTS = {
     "editor": {"email": "editor@example.com", "groups": ["shop"]},
+    "both": {"email": "both@example.com", "email_verified": True, "groups": ["shop"]},
     "guest": {"email": "guest@example.com"},
 }
 
@@ -43,8 +44,13 @@ def path():
     return ""
 
 
+@pytest.fixture
+def passwords():
+    return "auto"
+
+
 @pytest.fixture(params=["single", FOLLOWER])
-def node(request, start_node, tmp_path, provider, proxy, path):
+def node(request, start_node, tmp_path, provider, proxy, path, passwords):
     env = {
         "TOCSIN_LEADER_TIMEOUT": "30s",
         "TOCSIN_LEASE_TTL": "60s",
@@ -55,6 +61,7 @@ def node(request, start_node, tmp_path, provider, proxy, path):
         "TOCSIN_OIDC_ROLES": "editor@default:groups=shop, viewer@billing:groups=shop, "
         "editor@default:sub=machine",
         "TOCSIN_SECRET_SOURCES": f"default=file:{tmp_path}/token",
+        "TOCSIN_PASSWORDS": passwords,
         "no_proxy": "*",
     }
     with ExitStack() as stack:
@@ -117,6 +124,25 @@ def test_a_person_signs_in_and_adds_an_external_secret(
     sign_out.click()
     expect(page.get_by_label("API key")).to_be_visible()
     assert look.context.request.get(f"{look.base}/api/v1/session").status == 401
+
+
+@pytest.mark.exhaustive
+@pytest.mark.parametrize("passwords", ["on"])
+@pytest.mark.parametrize("node", ["single"], indirect=True)
+def test_a_lead_removes_an_account_and_single_sign_on_at_once(visit, proxy, node, provider):
+    node.post("/people", {"email": "both@example.com", "role": "viewer"})
+    user = visit(at=proxy, key=None)
+    user.open("/")
+    sign_in(user, provider, "both")
+    expect(user.page.get_by_role("button", name="Sign out")).to_be_visible()
+    key = node.post("/keys", {"name": "lead", "role": "admin", "namespace": "default"})["key"]
+    page = visit(at=proxy, key=key).open("/people")
+    page.get_by_role("row", name="Single sign-on").get_by_role("button", name="Remove").click()
+    dialog = page.get_by_role("dialog")
+    expect(dialog.get_by_label("Also remove their account with a password")).to_be_checked()
+    dialog.get_by_role("button", name="Remove").click()
+    expect(page.get_by_role("row", name="both@example.com")).to_have_count(0)
+    assert [person["roles"] for person in node.get("/people")["items"]] == [{"billing": "viewer"}]
 
 
 @pytest.mark.exhaustive

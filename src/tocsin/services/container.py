@@ -254,7 +254,6 @@ def make_services(
             directory=directory, sign_in=sign_in, keys=keys, now=now, new_id=new_id
         ),
         held_credentials=HeldCredentialService(
-            store=store,
             directory=directory,
             keys=keys,
             runners=runners,

@@ -2,6 +2,7 @@
 
 import time
 from contextlib import asynccontextmanager
+from dataclasses import replace
 from types import SimpleNamespace
 
 import httpx
@@ -71,10 +72,14 @@ class Site:
 
     async def single_sign_on(self, sub, *groups, **claims):
         """Return a browser with the session that these claims get."""
-        sso = self.api.context.sso
-        identity = sso._identify([{"iss": ISSUER, "sub": sub, "groups": [*groups], **claims}])
-        user = sso.user_from_session(identity)
-        token = await self.server.sign_in.create_user_session(user, identity, HOUR, "192.0.2.1")
+        sso = replace(
+            self.api.context.sso,
+            sessions=self.server.sign_in,
+            session_lifetime=HOUR,
+            now=self.api.context.now,
+        )
+        claims = {"iss": ISSUER, "sub": sub, "groups": [*groups], **claims}
+        token = await sso.start_session([claims], "192.0.2.1")
         return await adopt_session(self.server.client(Cookie=f"tocsin_session={token}"))
 
     async def people(self, by=None):

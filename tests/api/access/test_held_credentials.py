@@ -170,3 +170,39 @@ async def test_a_membership_link_is_listed_while_it_works(site):
     for expected in ({("link", "a@example.com")}, set()):
         assert names((await site.api.get(PERSON))["credentials"]["held"]) == expected
         site.api.clock.now += 7 * DAY
+
+
+@pytest.mark.parametrize(
+    ("role", "expected"),
+    [
+        ("viewer", []),
+        ("operator", ["ping URLs"]),
+        ("editor", ["ping URLs", "secrets", "channels that they added"]),
+    ],
+)
+async def test_a_removal_mentions_only_what_the_role_could_see(site, role, expected):
+    await site.join(EMAIL, role)
+    listed = (await site.admin.delete(PERSON)).json()["credentials"]
+    assert (listed["consider"], bool(listed["unknown"])) == (expected, role != "viewer")
+
+
+async def test_a_viewer_who_was_an_admin_may_know_anything_of_that_team(site):
+    await site.join(EMAIL, "viewer", "default", "other")
+    for role in ("admin", "viewer"):
+        await site.admin.patch(PERSON, json={"roles": {"default": role}})
+        await site.sign_in()
+    listed = (await site.api.get(PERSON))["credentials"]
+    assert ("key", "first-admin") in names(listed["unknown"])
+    assert "the signing key" in listed["consider"]
+    other = await site.server.of(role="admin", namespace="other")
+    listed = (await other.get(PERSON)).json()["credentials"]
+    assert listed["unknown"] == listed["consider"] == []
+
+
+async def test_a_viewer_whom_an_older_version_has_stored_may_have_been_an_admin(site, store):
+    await site.join(EMAIL, "viewer")
+    forget = "UPDATE access_people SET identity = replace(identity, 'past_roles', 'other')"
+    await store._db.write(lambda conn: conn.exec_driver_sql(forget))
+    await site.admin.patch(PERSON, json={"role": "viewer"})
+    listed = (await site.api.get(PERSON))["credentials"]
+    assert ("key", "first-admin") in names(listed["unknown"])

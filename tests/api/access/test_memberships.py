@@ -161,3 +161,17 @@ async def test_a_mistyped_namespace_gets_a_warning(site):
     await site.server.make(namespace="payments")
     assert "paymnets" in (await site.invite(EMAIL, "viewer", "paymnets")).headers["tocsin-warning"]
     assert "tocsin-warning" not in (await site.invite("a@b.c", "viewer", "payments")).headers
+
+
+async def test_a_link_names_its_team_and_role_before_a_sign_in_and_only_while_it_works(site, team):
+    async def check(link):
+        return await site.browser().post(f"{SESSION}/memberships/link", json=link)
+
+    replaced, link = await offer(team.data), await offer(team.data, "editor")
+    assert (await check(link)).json() == {"roles": {"data": "editor"}}
+    assert (await check(replaced)).status_code == 404
+    assert await accept(team.person, link) == 200
+    assert (await check(link)).status_code == 404
+    expired = await offer(team.data)
+    site.api.clock.now += 7 * DAY
+    assert (await check(expired)).status_code == 404

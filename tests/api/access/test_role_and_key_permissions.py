@@ -24,6 +24,7 @@ PUBLIC = {
     ("POST", "/api/v1/session/oidc"),
     ("POST", "/api/v1/session/oidc/callback"),
     *(("POST", f"/api/v1/session/password{end}") for end in ("", "/link", "/set")),
+    ("POST", "/api/v1/session/memberships/link"),
     *(("POST", f"/api/v1/runs/{{token}}/{what}") for what in ("heartbeat", "output", "result")),
     ("POST", "/hooks/{token}"),
     ("GET", "/api/v1/demo/echo"),

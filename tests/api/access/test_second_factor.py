@@ -4,6 +4,7 @@ import asyncio
 import base64
 import re
 from types import SimpleNamespace
+from urllib.parse import unquote, urlsplit
 
 import pytest
 
@@ -75,12 +76,27 @@ def test_the_oracle_gives_the_codes_of_the_rfc():
     assert [code_at(secret, at) for at in (59, 1111111109)] == ["287082", "081804"]
 
 
+@pytest.mark.parametrize(
+    ("base_url", "issuer"),
+    [
+        ("https://cron.example.com", "Tocsin (cron.example.com)"),
+        ("https://cron.example.com:8443/staging", "Tocsin (cron.example.com 8443 staging)"),
+    ],
+)
+async def test_the_qr_codes_label_names_the_installation(site, base_url, issuer):
+    browser = await site.join()
+    object.__setattr__(site.api.context, "public_url", base_url)
+    url = urlsplit((await start(browser)).json()["url"])
+    assert unquote(url.path) == f"/{issuer}:{EMAIL}"
+    assert f"issuer={issuer}" in unquote(url.query).split("&")
+
+
 async def test_enrolment_needs_the_password_and_a_code_and_ends_other_sessions(site):
     browser, other = await site.join(), site.browser()
     assert (await start(browser, current_password=OTHER_PHRASE)).status_code == 422
     app = (await start(browser)).json()
     assert re.fullmatch(
-        rf"otpauth://totp/Tocsin:ops%40example.com\?.*secret={app['secret']}.*", app["url"]
+        rf"otpauth://totp/Tocsin[^:]+:ops%40example.com\?.*secret={app['secret']}.*", app["url"]
     )
     assert (await confirm(site, browser, app, 5)).status_code == 422
     assert (await confirm(site, await site.join("b@example.com"), app)).status_code == 409

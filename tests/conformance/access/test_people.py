@@ -65,6 +65,27 @@ async def test_a_deletion_needs_the_current_version_and_is_final(store):
     assert (await store.list_people(), await store.find_session("open")) == ([], None)
 
 
+async def test_a_demotion_of_a_user_changes_only_the_given_sessions_and_ends_their_links(store):
+    user = Person.from_sign_in(identity("https://login.example.com"), NOW)
+    invited = account()
+    await store.add_account(
+        replace(invited, link=replace(invited.link, issuer_id=user.id)), audit=()
+    )
+    for name in ("ended", "restricted", "kept"):
+        await open_session(store, user, name)
+    kept = await store.find_session("kept")
+    demoted = replace(
+        user, identity=msgspec.structs.replace(user.identity, removed_from=frozenset({"pay"}))
+    )
+    await store.demote_user(
+        demoted, None, {"ended": None, "restricted": demoted.identity}, audit=()
+    )
+    assert await store.get_person(user.id) == demoted
+    assert (await store.find_session("restricted")).identity == demoted.identity.encode()
+    assert await store.find_session("kept") == kept
+    assert await store.find_session("ended") is await store.find_account_by_link("link") is None
+
+
 async def test_simultaneous_attempts_never_exceed_a_limit(store):
     def take(limits, now=NOW):
         return store.take_attempt(limits, now=now, window=HOUR)

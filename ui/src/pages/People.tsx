@@ -4,6 +4,7 @@ import { IconPlus } from "@tabler/icons-react";
 import { useMutation, useQuery, useQueryClient } from "@tanstack/react-query";
 import { useState } from "react";
 import { OneTimeSecretDialog } from "../access/OneTimeSecretDialog";
+import { describeRoles } from "../access/roles";
 import { UserSessions } from "../access/UserSessions";
 import { api, unwrap } from "../api/client";
 import { messageOf } from "../api/problem";
@@ -89,18 +90,9 @@ export default function People() {
             )}
           </Guarded>
         )}
-        <Guarded reason={isAccount ? null : lacking}>
-          {(disabled) => (
-            <Button
-              {...ROW_BUTTON}
-              c={disabled ? undefined : "var(--bad)"}
-              disabled={disabled}
-              onClick={() => setRemoving(person)}
-            >
-              Remove
-            </Button>
-          )}
-        </Guarded>
+        <Button {...ROW_BUTTON} c="var(--bad)" onClick={() => setRemoving(person)}>
+          Remove
+        </Button>
       </>
     );
   }
@@ -201,9 +193,6 @@ export default function People() {
 }
 
 function PersonCells({ person }: { person: PersonOut }) {
-  const roles = Object.entries(person.roles).map(
-    ([namespace, role]) => `${role} in ${namespace === "*" ? "all namespaces" : namespace}`,
-  );
   return (
     <>
       <td style={{ overflowWrap: "anywhere" }}>
@@ -214,7 +203,7 @@ function PersonCells({ person }: { person: PersonOut }) {
             : person.email !== person.name && person.email}
         </div>
       </td>
-      <td data-label="Role">{roles.join(", ") || "None"}</td>
+      <td data-label="Role">{describeRoles(person.roles) || "None"}</td>
       <td data-label="Sign-in">
         {person.sign_in === "sso" ? (
           "Single sign-on"

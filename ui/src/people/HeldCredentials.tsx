@@ -43,11 +43,13 @@ export function HeldCredentials({
           It is unknown who has these: {unknown.map(nameOf).join(", ")}.
         </Text>
       )}
-      <Text size="sm">
-        {elsewhere > 0 &&
-          `They hold ${count(elsewhere, "credential")} in other namespaces, whose admins will be notified. `}
-        Also consider {consider.join(", ")}.
-      </Text>
+      {elsewhere > 0 && (
+        <Text size="sm">
+          They hold {count(elsewhere, "credential")} in other namespaces, whose admins will be
+          notified.
+        </Text>
+      )}
+      {consider.length > 0 && <Text size="sm">Also consider {consider.join(", ")}.</Text>}
     </>
   );
 }

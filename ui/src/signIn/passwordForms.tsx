@@ -5,9 +5,9 @@ import { api, unwrap } from "../api/client";
 import { ApiError, messageOf } from "../api/problem";
 import { features } from "../api/session";
 import { ErrorNote } from "../components/ErrorNote";
-import { SIGN_IN_PATH } from "../lib/base";
 import { errorsAt } from "../lib/fields";
 import { capitalize } from "../lib/text";
+import { InvalidLink } from "./InvalidLink";
 
 const PATH = "/api/v1/session/password";
 const MIN_LENGTH = 12;
@@ -126,16 +126,7 @@ export function SetPassword({ token, onSignedIn }: { token: string; onSignedIn: 
     staleTime: Number.POSITIVE_INFINITY,
     retry: false,
   });
-  if (link.error) {
-    return (
-      <Stack gap={12}>
-        <ErrorNote error={capitalize(messageOf(link.error))} />
-        <Button component="a" href={SIGN_IN_PATH} variant="default" size="sm">
-          Go to sign-in
-        </Button>
-      </Stack>
-    );
-  }
+  if (link.error) return <InvalidLink error={link.error} />;
   if (!link.data) return <span aria-busy="true">Checking the link…</span>;
   return (
     <PasswordForm

@@ -7,8 +7,7 @@ from pydantic import Field
 from typing_extensions import TypedDict
 
 from tocsin.domain.access.credentials import CredentialKind
-from tocsin.domain.access.holders import KINDS_TO_CONSIDER
-from tocsin.services.access.held_credentials import Holding, Review
+from tocsin.services.access.credential_review import Holding, Review
 
 
 class HeldCredentialOut(TypedDict):
@@ -39,7 +38,7 @@ def review_json(review: Review) -> HeldCredentialsOut:
         "revoked": _holdings_json(review.revoked),
         "unknown": _holdings_json(review.unknown),
         "elsewhere": len(review.elsewhere),
-        "consider": list(KINDS_TO_CONSIDER),
+        "consider": review.consider,
     }
 
 

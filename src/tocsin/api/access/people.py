@@ -8,9 +8,10 @@ from pydantic import Field
 from typing_extensions import TypedDict
 
 from tocsin.api.access.held_credentials import HeldCredentialsOut, review_json
+from tocsin.api.access.passwords import MAX_BODY
 from tocsin.api.access.schemas import KeyOut, RoleOut, key_json
-from tocsin.api.auth.authenticator import get_caller, scoped_to_caller
-from tocsin.api.auth.route_requirements import requires, requires_key
+from tocsin.api.auth.authenticator import check_same_origin, get_caller, scoped_to_caller
+from tocsin.api.auth.route_requirements import public_route, requires, requires_key
 from tocsin.api.context import ApiContext
 from tocsin.api.http.body import read_json
 from tocsin.api.http.openapi import request_docs, response_docs
@@ -19,7 +20,7 @@ from tocsin.api.http.schemas import Instant, page_schema
 from tocsin.api.http.warnings import quote_names, warn
 from tocsin.domain.access.permissions import ALL_NAMESPACES, DEFAULT_NAMESPACE, Action, rank
 from tocsin.domain.instant import Millis, format_instant, format_optional
-from tocsin.services.access.held_credentials import Review
+from tocsin.services.access.credential_review import Review
 from tocsin.services.access.people import PersonView, link_url
 from tocsin.services.access.people_schemas import (
     InvitationIn,
@@ -72,6 +73,10 @@ class PersonWithKeysOut(PersonOut):
 
     keys: list[KeyOut]
     credentials: Annotated[HeldCredentialsOut, Field(description="If the caller removed them.")]
+    other_sign_in: Annotated[
+        PersonOut | None,
+        Field(description="Their account or single sign-on with the same verified address."),
+    ]
 
 
 class ChangedPersonOut(PersonOut):
@@ -102,6 +107,8 @@ class RemovalOut(TypedDict):
     keys: Annotated[list[KeyOut], Field(description="Their keys that stay valid.")]
     credentials: HeldCredentialsOut
 
+
+_LINK = {"token": "0123456789abcdefghijklmnopqrstuv"}
 
 PersonPage = page_schema("PersonPage", PersonOut, "All people in the caller's namespaces.")
 
@@ -158,12 +165,13 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     )
     @requires(Action.ADMIN, all_tags=True)
     async def get_person(ref: PersonRef, request: Request) -> Response:
-        (view, keys, departure), now = await scoped(request).get(ref), context.now()
+        found, now = await scoped(request).get(ref), context.now()
         return json_response(
             {
-                **_person_json(view, now),
-                "keys": [key_json(key, now) for key in keys],
-                "credentials": review_json(await held(request).review(departure)),
+                **_person_json(found.view, now),
+                "keys": [key_json(key, now) for key in found.keys],
+                "credentials": review_json(await held(request).review(found.departure)),
+                "other_sign_in": found.other and _person_json(found.other, now),
             }
         )
 
@@ -189,6 +197,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
             review = demotion and await held(request).settle(
                 demotion, review or Review(), revoke=revoke
             )
+            await held(request).withdraw_warnings(view.person)
             if review and (names := quote_names([found.name for found, _ in review.held])):
                 warn(request, f"their credentials exceed the new role until revoked: {names}")
             await warn_of_empty(request, view.roles)
@@ -212,11 +221,23 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         return json_response({"roles": link.roles, "link": url, "link_expires_at": expiry})
 
     @app.post(
+        "/api/v1/session/memberships/link",
+        summary="Check a membership link",
+        responses=response_docs(200, MembershipOut, "The roles that it gives", 403, 404),
+        openapi_extra=request_docs(MembershipLinkIn, _LINK),
+    )
+    @public_route()
+    async def check_membership_link(request: Request) -> Response:
+        check_same_origin(request)
+        roles = await context.services.memberships.check_link(await read_json(request, MAX_BODY))
+        return json_response({"roles": roles})
+
+    @app.post(
         "/api/v1/session/memberships",
         summary="Accept a membership",
         description="Needs a session of the account for which the link was made.",
         responses=response_docs(200, MembershipOut, "The new roles", 404, 409, 507),
-        openapi_extra=request_docs(MembershipLinkIn, {"token": "0123456789abcdefghijklmnopqrstuv"}),
+        openapi_extra=request_docs(MembershipLinkIn, _LINK),
     )
     @requires_key()
     async def accept_membership(request: Request) -> Response:
@@ -238,7 +259,8 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         summary="Remove a person",
         description="Ends their memberships in the caller's namespaces. Without others, it deletes "
         "the person and ends their sessions. Disable a user of single sign-on at the provider "
-        "first, or they can sign in again.",
+        "first, or they can sign in again. An address names both an account and single sign-on, "
+        "if the provider has verified it; an id names only one.",
         responses=response_docs(200, RemovalOut, "What has ended, and what has not", 404, 409, 507),
     )
     @requires(Action.ADMIN, all_tags=True)
@@ -251,13 +273,17 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         ] = False,
         revoke: Revoke = False,
     ) -> Response:
-        _, _, departure = await scoped(request).get(ref)
-        before = await held(request).review(departure)
+        found = await scoped(request).get(ref)
+        before = await held(request).review(found.departure)
         removal, now = await scoped(request).remove(ref, revoke_keys=revoke_keys), context.now()
         review = await held(request).settle(removal.departure, before, revoke=revoke)
+        if found.other and len(removal.removed) == 1:
+            other = found.other.person
+            way = "a password" if other.is_account else "single sign-on"
+            warn(request, f"they can still sign in with {way}; also remove {other.trusted_email}")
         revoked = {credential.id for credential, _ in review.revoked}
         rendered: RemovalOut = {
-            "deleted": not removal.departure.roles,
+            "deleted": removal.is_deleted,
             "ended": removal.sessions,
             "revoked_keys": [key_json(key, now) for key in removal.revoked],
             "keys": [key_json(key, now) for key in removal.kept if key.id not in revoked],

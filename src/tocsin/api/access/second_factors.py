@@ -78,7 +78,8 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     )
     @requires_key(before_enrolment=True)
     async def start_second_factor(request: Request) -> Response:
-        new = await scoped(request).start(await read_json(request, MAX_BODY), client_of(request))
+        data = await read_json(request, MAX_BODY)
+        new = await scoped(request).start(data, client_of(request), context.base_url(request))
         return json_response({"secret": new.secret, "url": new.url, "token": new.token})
 
     @app.post(

@@ -1,11 +1,11 @@
 """Showing the credentials that a removal or a demotion leaves behind, and asking about them."""
 
-import sys
 from collections.abc import Sequence
 from typing import Annotated, TypeAlias
 
 import typer
 
+from tocsin.cli.common.failure import CommandFailed
 from tocsin.cli.display.output import Item, print_note, single_line
 from tocsin.domain.access.permissions import namespace_suffix
 
@@ -18,25 +18,42 @@ Revoke: TypeAlias = Annotated[
 ]
 
 
-def ask_to_revoke(credentials: Item | None) -> bool:
-    """In a terminal, list what a person holds, and ask whether to revoke it."""
-    if not (credentials and credentials["held"] and sys.stdin.isatty()):
-        return False
-    _print_effects("they were shown these credentials; if you revoke them:", credentials["held"])
-    return typer.confirm("Revoke them?", err=True)
+DryRun: TypeAlias = Annotated[
+    bool, typer.Option("--dry-run", help="Only list the credentials that they hold.")
+]
 
 
-def print_credentials(credentials: Item | None) -> None:
+def ask_to_revoke(held: Sequence[Item], *, revoke: bool | None, otherwise: str) -> bool:
+    """List what a person holds, and ask whether to revoke it.
+
+    Declining changes nothing, unless no option was given and the question ``otherwise`` is
+    confirmed.
+    """
+    if not held or revoke is False:
+        return bool(revoke)
+    _print_effects("they were shown these credentials; if you revoke them:", held)
+    if typer.confirm("Revoke them?", err=True):
+        return True
+    if revoke or not typer.confirm(otherwise, err=True):
+        raise CommandFailed("nothing was changed")
+    return False
+
+
+def print_credentials(credentials: Item | None, *, dry_run: bool = False) -> None:
     """Print what was revoked and what stays valid. An older server sends neither."""
     if not credentials:
         return
     _print_effects("revoked:", credentials["revoked"])
     _print_effects("they hold these, which stay valid; if you revoke them:", credentials["held"])
+    if dry_run and not credentials["held"]:
+        print_note("--revoke would revoke nothing")
     if unknown := credentials["unknown"]:
         print_note(f"it is unknown who has these: {', '.join(map(_name, unknown))}")
     if count := credentials["elsewhere"]:
-        print_note(f"they hold {count:,} more in other namespaces, whose admins are notified")
-    print_note(f"also consider {', '.join(credentials['consider'])}")
+        verb = "would be" if dry_run else "are"
+        print_note(f"they hold {count:,} more in other namespaces, whose admins {verb} notified")
+    if kinds := credentials["consider"]:
+        print_note(f"also consider {', '.join(kinds)}")
 
 
 def _print_effects(title: str, credentials: Sequence[Item]) -> None:

@@ -8,17 +8,24 @@ from typing import Annotated, Any, TypeAlias
 import typer
 
 from tocsin.cli.access.direct import write_directly
-from tocsin.cli.access.held_credentials import Revoke, ask_to_revoke, print_credentials
+from tocsin.cli.access.held_credentials import (
+    DryRun,
+    Revoke,
+    ask_to_revoke,
+    print_credentials,
+)
 from tocsin.cli.common.groups import create_command_group
 from tocsin.cli.common.parameters import (
     DEFAULT_SERVER,
     AsJson,
     Server,
     ServerDatabase,
+    Yes,
     complete_choices,
 )
 from tocsin.cli.common.times import format_relative_time, now_ms
 from tocsin.cli.display.output import (
+    Item,
     ListTable,
     format_state,
     print_json,
@@ -29,9 +36,12 @@ from tocsin.cli.jobs.definition import without_none
 from tocsin.cli.remote.api import call_api, connect, resource_path
 from tocsin.cli.remote.completion import complete_namespaces
 from tocsin.cli.remote.errors import ApiError, requiring_version
-from tocsin.domain.access.permissions import Role
+from tocsin.domain.access.people import normalize_email
+from tocsin.domain.access.permissions import ALL_NAMESPACES, Role
 
 app = create_command_group("Invite, list and remove the people who sign in.")
+
+_UNCHANGED = " (nothing was changed: --dry-run)"
 
 Email: TypeAlias = Annotated[str, typer.Argument(metavar="EMAIL", help="The account's address.")]
 RoleOption: TypeAlias = Annotated[
@@ -113,6 +123,8 @@ def update(
     role: RoleOption,
     namespace: Namespaces = None,
     revoke: Revoke = None,
+    dry_run: DryRun = False,
+    yes: Yes = False,
     server: Server = DEFAULT_SERVER,
     as_json: AsJson = False,
 ) -> None:
@@ -125,16 +137,21 @@ def update(
     change = {"roles": {where: None if name == "none" else name}} if at else {"role": role}
     body = without_none({**change, "namespaces": namespace or None})
     send = partial(call_api, server, "PATCH", resource_path("people", email), body=body)
-    if revoke is None and sys.stdin.isatty():
+    if not dry_run and _may_ask(revoke, yes=yes, as_json=as_json):
         # An older server refuses the preview. Any other error recurs in the change itself.
         with suppress(ApiError):
-            revoke = ask_to_revoke(send(params={"dry_run": True}).get("credentials"))
-    person = send(params={"revoke": True} if revoke else {})
+            revoke = ask_to_revoke(
+                _list_held(send(params={"dry_run": True})),
+                revoke=revoke,
+                otherwise="Change the role, and keep them valid?",
+            )
+    person = send(params={"dry_run": True} if dry_run else {"revoke": True} if revoke else {})
     if as_json:
         print_json(person)
-    else:
-        print_note(f"{person['name']} is now {_format_roles(person)}")
-        print_credentials(person.get("credentials"))
+        return
+    verb, note = ("would be", _UNCHANGED) if dry_run else ("is now", "")
+    print_note(f"{person['name']} {verb} {_format_roles(person)}{note}")
+    print_credentials(person.get("credentials"), dry_run=dry_run)
 
 
 @app.command()
@@ -169,6 +186,7 @@ def recover(email: Email, database: ServerDatabase = None) -> None:
 @app.command()
 def remove(
     person: Annotated[str, typer.Argument(metavar="PERSON", help="Email address, name or id.")],
+    *,
     revoke: Revoke = None,
     revoke_keys: Annotated[
         bool | None,
@@ -177,32 +195,93 @@ def remove(
             help="The same, but only for the keys that they made.",
         ),
     ] = None,
+    dry_run: DryRun = False,
+    yes: Yes = False,
     server: Server = DEFAULT_SERVER,
     as_json: AsJson = False,
 ) -> None:
     """Remove a person from the namespaces in which you are an admin."""
     with connect(server) as client:
         found = client.call("GET", resource_path("people", person))
-        if revoke is None and revoke_keys is None:
-            revoke = ask_to_revoke(found.get("credentials"))
+        if dry_run:
+            _print_preview(found, _list_sign_ins(found, person), as_json=as_json)
+            return
+        if _may_ask(revoke or revoke_keys, yes=yes, as_json=as_json):
+            ask = partial(ask_to_revoke, otherwise="Remove the person, and keep them valid?")
+            if revoke or revoke_keys is None:
+                revoke = ask(_list_held(found), revoke=revoke)
+            if revoke_keys and not revoke:
+                ask(_list_keys(found), revoke=True)
+        sign_ins = _list_sign_ins(found, person)
+        ref = found["id"] if len(sign_ins) == 1 else person
         params = {"revoke_keys": bool(revoke_keys)} | ({"revoke": True} if revoke else {})
-        result = client.call("DELETE", resource_path("people", found["id"]), params=params)
+        result = client.call("DELETE", resource_path("people", ref), params=params)
     if as_json:
         print_json(result)
         return
-    count = result["ended"]
+    count, name = result["ended"], _format_name(sign_ins)
     if result.get("deleted", True):
-        print_note(f"removed {found['name']}, and ended {count} session{'s' * (count != 1)}")
+        print_note(f"removed {name}, and ended {count} session{'s' * (count != 1)}")
+    elif namespaces := _format_namespaces(sign_ins):
+        print_note(f"removed {name} from {namespaces}")
+        print_note("they keep their roles outside your namespaces")
     else:
-        print_note(f"removed {found['name']} from {', '.join(found['roles'])}")
-        print_note("their account stays, because they are also in another team")
+        print_note(f"{name} had already left your namespaces")
     for key in result["revoked_keys"]:
         print_note(f"revoked their key {key['name']}")
     for key in result["keys"]:
         print_note(f"their key {key['name']} stays valid: tocsin keys revoke {key['prefix']}")
     print_credentials(result.get("credentials"))
-    if found["sign_in"] == "sso":
-        print_note("they can sign in again unless you disable them at the provider")
+    if any(sign_in["sign_in"] == "sso" and sign_in["roles"] for sign_in in sign_ins):
+        print_note("their next sign-in restores their roles unless you change them at the provider")
+
+
+def _may_ask(revoke: bool | None, *, yes: bool, as_json: bool) -> bool:
+    """A script that has made its choice and reads JSON is not asked, even at a terminal."""
+    return sys.stdin.isatty() and not yes and not (revoke and as_json)
+
+
+def _list_sign_ins(found: Item, ref: str) -> list[Item]:
+    """Return what a removal covers: an address names both an account and single sign-on."""
+    other = found.get("other_sign_in")
+    return (
+        [found, other]
+        if other and normalize_email(ref) == normalize_email(found["email"])
+        else [found]
+    )
+
+
+def _list_held(person: Item) -> list[Item]:
+    return list((person.get("credentials") or {}).get("held", ()))
+
+
+def _list_keys(person: Item) -> list[Item]:
+    return [{**key, "kind": "key", "effect": "programs that use it fail"} for key in person["keys"]]
+
+
+def _print_preview(found: Item, sign_ins: list[Item], *, as_json: bool) -> None:
+    if as_json:
+        print_json(found)
+        return
+    name = _format_name(sign_ins)
+    if namespaces := _format_namespaces(sign_ins):
+        print_note(f"would remove {name} from {namespaces}{_UNCHANGED}")
+    else:
+        print_note(f"{name} has no role in your namespaces{_UNCHANGED}")
+    # A server before 0.6.0 lists only keys.
+    if "credentials" not in found:
+        for key in found["keys"]:
+            print_note(f"they made the key {key['name']}")
+    print_credentials(found.get("credentials"), dry_run=True)
+
+
+def _format_name(sign_ins: list[Item]) -> str:
+    return f"{sign_ins[0]['name']}{' (account and single sign-on)' * (len(sign_ins) > 1)}"
+
+
+def _format_namespaces(sign_ins: list[Item]) -> str:
+    names = sorted({name for sign_in in sign_ins for name in sign_in["roles"]})
+    return "all namespaces" if ALL_NAMESPACES in names else ", ".join(names)
 
 
 def _format_roles(person: dict[str, Any]) -> str:

@@ -12,9 +12,9 @@ from typing import assert_never
 
 from tocsin.domain.access.credentials import Credential, CredentialKind
 from tocsin.domain.access.keys import ApiKey
-from tocsin.domain.access.people import Person
-from tocsin.domain.access.permissions import ALL_NAMESPACES, Action, Grant, Role
-from tocsin.domain.access.sso_users import Identity
+from tocsin.domain.access.people import administers, person_id
+from tocsin.domain.access.permissions import ALL_NAMESPACES, ROLE_ACTIONS, Action, Grant, Role
+from tocsin.domain.access.sso_users import Identity, User
 from tocsin.domain.instant import format_instant
 
 _USER = "user:"
@@ -22,23 +22,44 @@ _USER = "user:"
 NOBODY = _USER
 """The holder of a value that was discarded unseen."""
 
-KINDS_TO_CONSIDER = ("ping URLs", "the signing key", "secrets", "accounts that they invited")
-"""What somebody may also know or control, although nothing records that."""
+KINDS_TO_CONSIDER = {
+    "ping URLs": Action.PING,
+    "the signing key": Action.ADMIN,
+    "secrets": Action.DEFINE,
+    "channels that they added": Action.DEFINE,
+    "accounts that they invited": Action.ADMIN,
+}
+"""What somebody who had an action may also know or control, although nothing records that."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class Departure:
     """A removal or a demotion."""
 
-    person: Person
+    name: str
     identities: Collection[Identity]
     roles: Mapping[str, Role]
     """The roles that remain."""
+    past_roles: Collection[tuple[str, Role]]
+    """Every role that the person may have had until now, with its namespace."""
 
-    def keeps(self, grant: Grant) -> bool:
-        """Whether the person still has these rights by themselves."""
-        role = self.roles.get(grant.namespace, self.roles.get(ALL_NAMESPACES))
-        return role is not None and Grant(role=role, namespace=grant.namespace).covers(grant)
+    @property
+    def holders(self) -> set[str]:
+        """How the records name the person."""
+        return {
+            as_holder(name)
+            for identity in self.identities
+            for name in (person_id(identity), identity.subject)
+        }
+
+    def find_past_actions(self, admin: Grant | User) -> set[Action]:
+        """Return what the person was ever allowed to do in the namespaces of an admin."""
+        return {
+            action
+            for namespace, role in self.past_roles
+            if namespace == ALL_NAMESPACES or administers(admin, namespace)
+            for action in ROLE_ACTIONS[role]
+        }
 
 
 def as_holder(subject: str) -> str:

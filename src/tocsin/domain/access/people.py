@@ -1,6 +1,6 @@
 """People: accounts with a password, and those who have signed in through single sign-on.
 
-The two kinds are never joined, even if their addresses are equal.
+The two kinds never share roles or sessions, even if their addresses are equal.
 """
 
 import uuid
@@ -9,7 +9,7 @@ from dataclasses import dataclass, field, replace
 from typing import Literal, Self
 
 from tocsin.domain.access.keys import ApiKey, secret_hash
-from tocsin.domain.access.permissions import Action, Grant, Role, without_covered
+from tocsin.domain.access.permissions import ALL_NAMESPACES, Action, Grant, Role, without_covered
 from tocsin.domain.access.second_factor import SecondFactor
 from tocsin.domain.access.sso_users import Identity, User
 from tocsin.domain.instant import Millis
@@ -72,6 +72,14 @@ class Person:
         return self.identity.name
 
     @property
+    def trusted_email(self) -> str | None:
+        """An account's address, or one that the provider has verified."""
+        email = self.identity.email
+        # In lower case, the Kelvin sign in somebody else's address would become a k.
+        is_trusted = self.is_account or (self.identity.email_verified and email.isascii())
+        return normalize_email(email) if is_trusted else None
+
+    @property
     def is_account(self) -> bool:
         """Whether the person signs in with a password."""
         return self.identity.issuer == OWN_ISSUER
@@ -103,6 +111,7 @@ class Person:
         return replace(
             # An earlier offer must not undo a removal or a demotion.
             self.without_offers_in(changes),
+            identity=self.identity.having_had(self.roles),
             roles=without_covered(roles),
             # An issuer's rights are checked when the link is used. Without one, they cannot be.
             link=self.link if self.link and self.link.issuer_id else None,
@@ -144,6 +153,19 @@ def may_manage(rights: Grant | User, roles: Mapping[str, Role]) -> bool:
         administers(rights, namespace)
         and grant_in(rights, namespace).covers(Grant(role=role, namespace=namespace))
         for namespace, role in roles.items()
+    )
+
+
+def includes(roles: Mapping[str, Role], grant: Grant) -> bool:
+    """Whether somebody with these roles has all the rights of a grant."""
+    role = roles.get(grant.namespace, roles.get(ALL_NAMESPACES))
+    return role is not None and Grant(role=role, namespace=grant.namespace).covers(grant)
+
+
+def is_demotion(before: Mapping[str, Role], after: Mapping[str, Role]) -> bool:
+    """Whether a change of roles takes any right away."""
+    return not all(
+        includes(after, Grant(role=role, namespace=name)) for name, role in before.items()
     )
 
 

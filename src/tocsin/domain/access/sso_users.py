@@ -21,6 +21,19 @@ class Identity(msgspec.Struct, frozen=True, kw_only=True):
     email: str = ""
     """Lets an admin find the user. It grants nothing, and may belong to somebody else."""
     email_verified: bool = False
+    removed_from: frozenset[str] = frozenset()
+    """The namespaces from which an admin has removed the user since this sign-in."""
+    past_roles: frozenset[tuple[str, Role]] | None = None
+    """The roles that the person has had, with their namespaces. They grant nothing.
+
+    ``None`` means unknown, because a version before 0.7.0 has written the person.
+    """
+
+    def having_had(self, roles: Mapping[str, Role]) -> Self:
+        """Return the identity with further past roles."""
+        if self.past_roles is None:
+            return self
+        return msgspec.structs.replace(self, past_roles=self.past_roles.union(roles.items()))
 
     def encode(self) -> str:
         """Return the stored form."""

@@ -1,9 +1,13 @@
 """The list of everybody who can sign in, with their roles and open sessions."""
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Protocol, TypeAlias
 
+from msgspec.structs import replace
+
+from tocsin.domain.access.audit import AuditEntry
+from tocsin.domain.access.holders import Departure
 from tocsin.domain.access.keys import KeyStatus, Session
 from tocsin.domain.access.people import (
     OWN_ISSUER,
@@ -13,9 +17,10 @@ from tocsin.domain.access.people import (
     may_manage,
     person_id,
 )
-from tocsin.domain.access.permissions import Grant, Role
+from tocsin.domain.access.permissions import ALL_NAMESPACES, Grant, Role
 from tocsin.domain.access.sso_users import Identity, User
 from tocsin.domain.instant import Millis
+from tocsin.services.access.left_credentials import NoticeStore
 from tocsin.store.port import AccessStore, NodeReader
 from tocsin.store.port.people import PeopleStore
 from tocsin.store.port.sign_in_attempts import SignInAttemptStore
@@ -24,7 +29,9 @@ SsoUserLookup: TypeAlias = Callable[[Identity], User | None]
 """Applies the role rules to a user of single sign-on; ``None`` if they grant no role."""
 
 
-class DirectoryStore(PeopleStore, SignInAttemptStore, AccessStore, NodeReader, Protocol):
+class DirectoryStore(
+    PeopleStore, SignInAttemptStore, AccessStore, NodeReader, NoticeStore, Protocol
+):
     """The store methods that sign people in and manage them."""
 
 
@@ -51,6 +58,20 @@ class DirectoryEntry:
         )
 
 
+def departure_of(entries: Sequence[DirectoryEntry], remaining: Mapping[str, Role]) -> Departure:
+    """Describe a removal or a demotion of somebody who has one entry for each way to sign in."""
+    past_roles: set[tuple[str, Role]] = set()
+    for entry in entries:
+        known = entry.person.identity.having_had(entry.roles).past_roles
+        past_roles.update({(ALL_NAMESPACES, Role.ADMIN)} if known is None else known)
+    return Departure(
+        name=entries[0].person.name,
+        identities={identity for entry in entries for identity in entry.identities},
+        roles=remaining,
+        past_roles=past_roles,
+    )
+
+
 @dataclass(frozen=True, slots=True)
 class Directory:
     """Reads people, whatever the caller may see."""
@@ -63,6 +84,38 @@ class Directory:
         if person.is_account:
             return person.user
         return self.sso_user(person.identity) if self.sso_user else None
+
+    def roles_of(self, identity: Identity) -> Mapping[str, Role]:
+        """Return the roles that an identity from single sign-on gives now."""
+        user = self.sso_user(identity) if self.sso_user else None
+        return user.roles if user else {}
+
+    def without_roles_in(self, identity: Identity, namespaces: Iterable[str]) -> Identity:
+        """Return an identity from single sign-on that gives no role in these namespaces."""
+        # One condition can give roles in several namespaces, so dropping conditions is not enough.
+        rest = replace(identity, removed_from=identity.removed_from.union(namespaces))
+        # Those that give nothing else are dropped too, because 0.6.0 ignores `removed_from`.
+        useful = frozenset(
+            condition
+            for condition in rest.conditions
+            if self.roles_of(replace(rest, conditions=frozenset({condition})))
+        )
+        return replace(rest, conditions=useful)
+
+    async def demote_user(
+        self,
+        person: Person,
+        sessions: Sequence[Session],
+        restrict: Callable[[Identity], Identity],
+        audit: Sequence[AuditEntry],
+    ) -> int:
+        """Store a user of single sign-on, and restrict their sessions; return how many ended."""
+        changed: dict[str, Identity | None] = {}
+        for session in sessions:
+            identity = restrict(Identity.decode(session.identity or ""))
+            changed[session.hash] = identity if self.roles_of(identity) else None
+        await self.store.demote_user(person, self.user_of(person), changed, audit=audit)
+        return sum(identity is None for identity in changed.values())
 
     def entry_of(self, person: Person) -> DirectoryEntry:
         """Describe a person, without sessions."""

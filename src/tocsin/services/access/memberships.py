@@ -6,10 +6,11 @@ from dataclasses import asdict, replace
 import msgspec
 
 from tocsin.domain.access.keys import secret_hash
-from tocsin.domain.access.people import MembershipLink, list_changed, normalize_email
+from tocsin.domain.access.people import MembershipLink, Person, list_changed, normalize_email
 from tocsin.domain.access.permissions import Role
 from tocsin.domain.errors import Conflict, NotFound
-from tocsin.services.access.account_changes import INVITATION_LIFETIME, AccountChanges
+from tocsin.services.access.account_changes import INVITATION_LIFETIME
+from tocsin.services.access.credential_review import CredentialReviewService
 from tocsin.services.access.people_schemas import MembershipIn, MembershipLinkIn
 from tocsin.services.common.validation import validate_input
 
@@ -17,7 +18,7 @@ MAX_LINKS = 50
 """Unused membership links of one account. A further one replaces the oldest."""
 
 
-class MembershipService(AccountChanges):
+class MembershipService(CredentialReviewService):
     """Offers memberships, and starts those that are accepted."""
 
     async def offer(self, ref: str, data: object) -> tuple[MembershipLink, str]:
@@ -35,6 +36,14 @@ class MembershipService(AccountChanges):
         await self._save(replace(account, membership_links=links), audit)
         return link, token
 
+    async def check_link(self, data: object) -> Mapping[str, Role]:
+        """Return the roles of a link without using it up; raises ``NotFound``."""
+        hashed = secret_hash(validate_input(MembershipLinkIn, data)["token"])
+        for account in await self._store.list_people():
+            if link := await self._find_link(account, hashed):
+                return link.roles
+        raise NotFound("this link was used or is no longer valid; ask its sender for a new one")
+
     async def accept(self, data: object) -> Mapping[str, Role]:
         """Give the caller's own account the roles of a link, and return those."""
         hashed = secret_hash(validate_input(MembershipLinkIn, data)["token"])
@@ -43,8 +52,7 @@ class MembershipService(AccountChanges):
         if old is None:
             message = "sign in with the password of the account for which this link was made"
             raise Conflict(message, code="no_password")
-        link = next((link for link in old.membership_links if link.hash == hashed), None)
-        if link is None or not await self._directory.is_valid(link, self._now()):
+        if (link := await self._find_link(old, hashed)) is None:
             raise NotFound(
                 f"this link was used, is no longer valid, or is not for {old.name}; ask its sender "
                 "for a new one"
@@ -54,4 +62,9 @@ class MembershipService(AccountChanges):
         before = {name: role for name, role in old.roles.items() if name in changed}
         member = self.with_scope(msgspec.structs.replace(self._scope, user=account.user))
         await self._save(account, member._audit("person.join", account, before, link.roles))
+        await self.withdraw_warnings(account)
         return link.roles
+
+    async def _find_link(self, account: Person, hashed: str) -> MembershipLink | None:
+        link = next((link for link in account.membership_links if link.hash == hashed), None)
+        return link if link and await self._directory.is_valid(link, self._now()) else None

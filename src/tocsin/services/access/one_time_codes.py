@@ -1,6 +1,7 @@
 """The codes of authenticator apps (TOTP, RFC 6238), and recovery codes."""
 
 import base64
+import re
 import secrets
 from contextlib import suppress
 
@@ -29,9 +30,16 @@ def new_recovery_code() -> str:
     return "-".join("".join(secrets.choice(_ALPHABET) for _ in range(4)) for _ in range(4))
 
 
-def otpauth_url(secret: str, email: str) -> str:
-    """Return the URL that adds an account to an app."""
-    return _totp(secret).get_provisioning_uri(email, "Tocsin")
+def otpauth_url(secret: str, email: str, base_url: str) -> str:
+    """Return the URL that adds an account to an app, under a name for this installation.
+
+    Some apps replace an entry that has the same label.
+    """
+    # A colon would end the issuer within the label, and a slash the label itself.
+    installation = re.sub("[:/]", " ", base_url.partition("://")[2])
+    url = _totp(secret).get_provisioning_uri(email, f"Tocsin ({installation})")
+    # Apps do not read a plus sign in the query as a space.
+    return url.replace("+", "%20")
 
 
 def is_app_code(code: str) -> bool:

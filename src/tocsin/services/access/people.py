@@ -12,13 +12,14 @@ from tocsin.domain.access.people import (
     OWN_ISSUER,
     Person,
     administers,
+    is_demotion,
     keys_made_by,
     may_manage,
     normalize_email,
 )
-from tocsin.domain.access.permissions import ALL_NAMESPACES, Grant, Role
+from tocsin.domain.access.permissions import ALL_NAMESPACES, Role, rank, without_covered
 from tocsin.domain.access.sso_users import Identity
-from tocsin.domain.errors import CapacityExceeded, Conflict, Forbidden, InvalidInput, NotFound
+from tocsin.domain.errors import CapacityExceeded, Conflict, Forbidden, InvalidInput
 from tocsin.domain.instant import DAY, Millis
 from tocsin.services.access.account_changes import (
     INVITATION_LIFETIME,
@@ -26,8 +27,10 @@ from tocsin.services.access.account_changes import (
     contention_error,
 )
 from tocsin.services.access.authentication import SignInService
-from tocsin.services.access.directory import Directory, DirectoryEntry
+from tocsin.services.access.directory import Directory, DirectoryEntry, departure_of
 from tocsin.services.access.keys import KeyService
+from tocsin.services.access.left_credentials import find_warned_namespaces
+from tocsin.services.access.people_lookup import find_entries, find_other_sign_in, find_person
 from tocsin.services.access.people_schemas import InvitationIn, RoleIn
 from tocsin.services.common.upgrade_guard import require_format
 from tocsin.services.common.validation import validate_input
@@ -53,10 +56,23 @@ class PersonView:
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
+class PersonDetails:
+    """A person, with the active keys that they made and what their removal would be."""
+
+    view: PersonView
+    other: PersonView | None
+    """Their other way to sign in: an account or single sign-on with the same address."""
+    keys: Sequence[ApiKey]
+    departure: Departure
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
 class Removal:
     """The result of removing a person."""
 
     departure: Departure
+    removed: Sequence[Person]
+    is_deleted: bool
     sessions: int
     revoked: Sequence[ApiKey]
     kept: Sequence[ApiKey]
@@ -82,12 +98,18 @@ class PeopleService(AccountChanges):
         """List the people in the caller's namespaces, by name."""
         return await self._views(await self._list_visible())
 
-    async def get(self, ref: str) -> tuple[PersonView, Sequence[ApiKey], Departure]:
-        """Return a person, the active keys that they made, and what their removal would be."""
-        entry = _only(await self._find(ref), ref)
-        [view] = await self._views([entry])
-        rest = entry.person.with_roles(dict.fromkeys(view.roles))
-        return view, await self._list_keys(entry), _departure(entry, rest.roles)
+    async def get(self, ref: str) -> PersonDetails:
+        """Return a person, and preview their removal."""
+        visible = await self._list_visible()
+        entries = find_person(visible, ref)
+        view, *other = await self._views([entries[0], *find_other_sign_in(visible, entries[0])])
+        departure = self._plan_removal(entries)
+        return PersonDetails(
+            view=view,
+            other=other[0] if other else None,
+            keys=await self._list_keys(departure),
+            departure=departure,
+        )
 
     async def invite(self, data: object) -> tuple[PersonView, str]:
         """Create an account without a password; return it and the token of its link."""
@@ -105,6 +127,7 @@ class PeopleService(AccountChanges):
                 name=email,
                 email=email,
                 conditions=frozenset(),
+                past_roles=frozenset(),
             ),
             roles=self._read_roles(fields),
             link=link,
@@ -142,13 +165,12 @@ class PeopleService(AccountChanges):
                 f"{old.name} is also in another team, so a further membership needs a link from "
                 "`tocsin people add`"
             )
-        await self._require_another_admin(old, account.roles)
+        await self._require_another_admin(old, {old.id: account.roles})
         if not dry_run:
             audit = self._audit("person.update", old, own, self._own(account.roles))
             await self._save(account, audit)
-        departure = _departure(self._directory.entry_of(old), account.roles)
-        former = (Grant(role=role, namespace=name) for name, role in own.items())
-        return await self._view(account), None if all(map(departure.keeps, former)) else departure
+        departure = departure_of([self._directory.entry_of(old)], account.roles)
+        return await self._view(account), departure if is_demotion(own, account.roles) else None
 
     async def reset(self, ref: str) -> tuple[PersonView, str]:
         """Replace an account's link; return the account and the token."""
@@ -178,34 +200,58 @@ class PeopleService(AccountChanges):
     async def remove(self, ref: str, *, revoke_keys: bool) -> Removal:
         """End a person's memberships in the caller's namespaces, and delete them if none is left.
 
-        Keys that the caller cannot revoke are kept.
+        An address names both an account and the same person's single sign-on. Keys that the caller
+        cannot revoke are kept.
         """
-        entry = _only(await self._find(ref), ref)
-        person = entry.person
-        ended = self._own(entry.roles) if person.is_account else entry.roles
-        self._require_manageable(person, ended)
-        offered = (name for link in person.membership_links for name in self._own(link.roles))
-        rest = person.with_roles(dict.fromkeys([*ended, *offered]))
-        await self._require_another_admin(person, rest.roles)
-        audit = self._audit("person.remove", person, ended, {})
-        hashes = [] if rest.roles else [session.hash for session in entry.sessions]
-        if rest.roles:
-            await self._save(rest, audit)
-        elif not await self._store.delete_person(person, hashes, audit=audit):
-            raise contention_error(person)
+        entries = find_person(await self._list_visible(), ref)
+        remaining = {entry.person.id: self._foreign(entry.roles) for entry in entries}
+        for entry in entries:
+            self._require_manageable(entry.person, self._own(entry.roles))
+            await self._require_another_admin(entry.person, remaining)
+        sessions = sum([await self._end_memberships(entry) for entry in entries])
         self._sign_in.clear_cache()
-        revoked, kept = [], {key.id: key for key in await self._list_keys(entry)}
+        departure = self._plan_removal(entries)
+        revoked, kept = [], {key.id: key for key in await self._list_keys(departure)}
         for key in [*kept.values()] if revoke_keys else ():
             keys = self._keys.with_scope(self._scope_in(key.grant.namespace))
             with suppress(Forbidden, Conflict):
                 await keys.revoke(key.id)
                 revoked.append(await keys.get(kept.pop(key.id).id))
         return Removal(
-            departure=_departure(entry, rest.roles),
-            sessions=len(hashes),
+            departure=departure,
+            removed=[entry.person for entry in entries],
+            is_deleted=all(map(self._is_only_ours, entries)),
+            sessions=sessions,
             revoked=revoked,
             kept=[*kept.values()],
         )
+
+    def _plan_removal(self, entries: Sequence[DirectoryEntry]) -> Departure:
+        remaining = (held for entry in entries for held in self._foreign(entry.roles).items())
+        ascending = sorted(remaining, key=lambda held: rank(held[1]))
+        return departure_of(entries, without_covered(dict(ascending)))
+
+    async def _end_memberships(self, entry: DirectoryEntry) -> int:
+        """Remove somebody from the caller's namespaces; return how many sessions ended."""
+        person, ended = entry.person, self._own(entry.roles)
+        audit = self._audit("person.remove", person, ended, {})
+        if self._is_only_ours(entry):
+            hashes = [session.hash for session in entry.sessions]
+            if not await self._store.delete_person(person, hashes, audit=audit):
+                raise contention_error(person)
+            return len(hashes)
+        if person.is_account:
+            offered = (name for link in person.membership_links for name in self._own(link.roles))
+            if changes := dict.fromkeys([*ended, *offered]):
+                await self._save(person.with_roles(changes), audit)
+            return 0
+
+        def restrict(identity: Identity) -> Identity:
+            own = self._own(self._directory.roles_of(identity))
+            return self._directory.without_roles_in(identity, own)
+
+        rest = replace(person, identity=restrict(person.identity).having_had(ended))
+        return await self._directory.demote_user(rest, entry.sessions, restrict, audit)
 
     async def _views(self, entries: Sequence[DirectoryEntry]) -> Sequence[PersonView]:
         people = [entry.person for entry in entries]
@@ -220,32 +266,27 @@ class PeopleService(AccountChanges):
         ]
 
     async def _list_visible(self) -> Sequence[DirectoryEntry]:
+        """List the caller's members, and those who have left credentials in their namespaces."""
+        warned = await find_warned_namespaces(self._store, self._now())
         return [
             entry
             for entry in await self._directory.list(self._now())
-            if any(administers(self._rights, name) for name in entry.roles or [ALL_NAMESPACES])
+            if any(
+                administers(self._rights, name)
+                for name in (ALL_NAMESPACES, *entry.roles, *warned.get(entry.person.name, ()))
+            )
         ]
-
-    async def _find(self, ref: str) -> Sequence[DirectoryEntry]:
-        visible = await self._list_visible()
-        # The id comes first, because people choose their names.
-        found = [entry for entry in visible if entry.person.id == ref] or [
-            entry for entry in visible if entry.is_known_as(ref)
-        ]
-        if not found:
-            raise NotFound(f"there is no person {ref!r}")
-        return found
 
     async def _find_account(self, ref: str, otherwise: str) -> Person:
-        for entry in await self._find(ref):
+        for entry in find_entries(await self._list_visible(), ref):
             if entry.person.is_account:
                 return entry.person
         raise Conflict(f"{ref!r} uses single sign-on, so {otherwise}", code="single_sign_on")
 
-    async def _list_keys(self, entry: DirectoryEntry) -> Sequence[ApiKey]:
+    async def _list_keys(self, departure: Departure) -> Sequence[ApiKey]:
         return [
             key
-            for key in keys_made_by(entry.identities, await self._store.list_keys())
+            for key in keys_made_by(departure.identities, await self._store.list_keys())
             if key.status(self._now()) is KeyStatus.ACTIVE
             and administers(self._rights, key.grant.namespace)
         ]
@@ -259,23 +300,27 @@ class PeopleService(AccountChanges):
     async def _require_room_for(self, email: str) -> None:
         entries = await self._directory.list(self._now())
         for entry in entries:
-            identity = entry.person.identity
-            if entry.roles and identity.email_verified and normalize_email(identity.email) == email:
+            if entry.roles and not entry.person.is_account and entry.person.trusted_email == email:
                 message = f"{email} uses single sign-on, so they get no password"
                 raise Conflict(message, code="single_sign_on")
         if sum(entry.person.is_account for entry in entries) >= MAX_ACCOUNTS:
             message = f"there are {MAX_ACCOUNTS:,} accounts, which is the limit; remove some"
             raise CapacityExceeded(message, limit="accounts")
 
-    async def _require_another_admin(self, old: Person, roles: Mapping[str, Role]) -> None:
-        """Keep the last admin of a namespace from giving up their own role."""
+    async def _require_another_admin(
+        self, old: Person, changed: Mapping[str, Mapping[str, Role]]
+    ) -> None:
+        """Keep the last admin of a namespace from giving up their own role.
+
+        ``changed`` has the new roles of everybody whom the request changes, by id.
+        """
         if self._scope.user is None or self._scope.user.person_id != old.id:
             return
         now = self._now()
-        remaining = [roles] + [
-            entry.roles
+        remaining = [
+            changed.get(entry.person.id, entry.roles)
             for entry in await self._directory.list(now)
-            if entry.person.id != old.id and entry.person.status(now) == "active"
+            if entry.person.status(now) == "active"
         ]
         covered = {name for held in remaining for name, role in held.items() if role is Role.ADMIN}
         for name, role in old.roles.items():
@@ -292,14 +337,18 @@ class PeopleService(AccountChanges):
         """Return the memberships in the caller's namespaces."""
         return {name: role for name, role in roles.items() if administers(self._rights, name)}
 
+    def _foreign(self, roles: Mapping[str, Role]) -> dict[str, Role]:
+        """Return the memberships that the caller cannot change."""
+        return {name: role for name, role in roles.items() if not administers(self._rights, name)}
+
+    def _is_only_ours(self, entry: DirectoryEntry) -> bool:
+        """Whether a removal deletes a person. One without a role may concern any team."""
+        return all(administers(self._rights, name) for name in entry.roles or [ALL_NAMESPACES])
+
 
 def link_url(base: str, token: str, kind: Literal["link", "join"] = "link") -> str:
     """Return a link's URL. Browsers do not send the fragment, so no proxy logs the token."""
     return f"{base}/sign-in#{kind}={token}"
-
-
-def _departure(entry: DirectoryEntry, remaining: Mapping[str, Role]) -> Departure:
-    return Departure(person=entry.person, identities=entry.identities, roles=remaining)
 
 
 def _read_changes(fields: RoleIn, own: Mapping[str, Role]) -> Mapping[str, Role | None]:
@@ -310,15 +359,3 @@ def _read_changes(fields: RoleIn, own: Mapping[str, Role]) -> Mapping[str, Role 
     if "role" not in fields:
         raise InvalidInput.of("role", "is required, unless you give roles", "required")
     return dict.fromkeys(own) | dict.fromkeys(fields.get("namespaces", own), Role(fields["role"]))
-
-
-def _only(found: Sequence[DirectoryEntry], ref: str) -> DirectoryEntry:
-    if len(found) > 1:
-        choices = ", ".join(
-            f"{person.id} ({'account' if person.is_account else person.name})"
-            for person in (entry.person for entry in found)
-        )
-        raise Conflict(
-            f"several people are known as {ref!r}; name one by id: {choices}", code="ambiguous"
-        )
-    return found[0]

@@ -57,7 +57,7 @@ class SecondFactorService(AccountChanges):
         account = await self._passwords.get_own_account(user)
         return account.second_factor, self._sessions.requires_second_factor
 
-    async def start(self, data: object, client: ClientAddress) -> NewApp:
+    async def start(self, data: object, client: ClientAddress, base_url: str) -> NewApp:
         """Generate a secret for a caller who proves who they are."""
         fields = validate_input(ReauthenticationIn, data)
         cipher = self._require_cipher()
@@ -65,7 +65,7 @@ class SecondFactorService(AccountChanges):
         secret, expires_at = one_time_codes.new_app_secret(), self._now() + ENROLMENT_LIFETIME
         return NewApp(
             secret=secret,
-            url=one_time_codes.otpauth_url(secret, account.name),
+            url=one_time_codes.otpauth_url(secret, account.name, base_url),
             token=cipher.encrypt(f"{secret} {expires_at}", _token_context(account)),
         )
 

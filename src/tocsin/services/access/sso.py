@@ -22,9 +22,11 @@ from tocsin.domain.access.sso_role_rules import (
 from tocsin.domain.access.sso_users import Identity, User
 from tocsin.domain.instant import Millis
 from tocsin.services.access.authentication import SignInService
+from tocsin.services.access.directory import Directory
 from tocsin.services.access.oidc_provider import OidcProvider
 from tocsin.services.access.random_secrets import new_token
 from tocsin.services.access.sso_errors import InvalidToken, NoRole, ProviderUnavailable
+from tocsin.services.access.sso_role_changes import SsoRoleChanges
 
 log = structlog.stdlib.get_logger("tocsin.oidc")
 
@@ -109,16 +111,25 @@ class SingleSignOn:
         else:
             if more.get("sub") == claims["sub"]:
                 claim_sets.append(more)
-        identity = self._identify(claim_sets)
-        return await self.sessions.create_user_session(
-            self._user(identity), identity, self.session_lifetime, address
-        )
+        return await self.start_session(claim_sets, address)
+
+    async def start_session(self, claim_sets: Sequence[Claims], address: str) -> str:
+        """Sign in the person whom validated claims describe; return the session's token."""
+        sessions = self.sessions
+        directory = Directory(sessions.store, self.user_from_session)
+        changes = SsoRoleChanges(directory=directory, now=self.now, new_id=sessions.new_id)
+        # Somebody who is refused for having no role left is demoted too.
+        identity = await changes.apply(self._identify(claim_sets))
+        sessions.forget_sessions()
+        user = self._require_role(identity, claim_sets)
+        return await sessions.create_user_session(user, identity, self.session_lifetime, address)
 
     async def user_from_jwt(self, token: str) -> User:
         """Validate a bearer JWT, and return the user whom it identifies."""
         if not self.token_issuers:
             raise InvalidToken("this server accepts JWTs only if TOCSIN_OIDC_AUDIENCE is set")
-        return self._user(self._identify([await self._validate_jwt(token, self.token_issuers)]))
+        claim_sets = [await self._validate_jwt(token, self.token_issuers)]
+        return self._require_role(self._identify(claim_sets), claim_sets)
 
     def user_from_session(self, identity: Identity) -> User | None:
         """Return the user of a session, unless the settings no longer grant them a role."""
@@ -165,7 +176,7 @@ class SingleSignOn:
         return [rule for rule in self.rules if rule.applies_to(issuer, main=self.provider.issuer)]
 
     def _identify(self, claim_sets: Sequence[Claims]) -> Identity:
-        """Return who the claims describe; raises ``NoRole`` if they match no rule."""
+        """Return who the claims describe."""
         issuer, subject = claim_sets[0]["iss"], claim_sets[0]["sub"]
         names = (
             claims.get(claim, "")
@@ -178,10 +189,6 @@ class SingleSignOn:
             # Another issuer must not be able to appear as one of the main issuer's users.
             subject, name = f"{issuer}#{subject}", f"{name} ({urlsplit(issuer).netloc})"
         conditions = frozenset(rule.condition for rule in rules if rule.matches(claim_sets))
-        if not conditions:
-            raise _no_role_error(name, claim_sets, rules)
-        if _lacks_groups(claim_sets, rules):
-            log.warning("oidc.groups_omitted", user=name, reason=_GROUPS_OMITTED)
         addressed = [claims for claims in claim_sets if _is_printable_name(claims.get("email"))]
         best = max(addressed, key=has_verified_email) if addressed else {}
         return Identity(
@@ -193,8 +200,19 @@ class SingleSignOn:
             email_verified=has_verified_email(best),
         )
 
+    def _require_role(self, identity: Identity, claim_sets: Sequence[Claims]) -> User:
+        """Return the user; raises ``NoRole`` if their claims match no rule."""
+        rules = self._rules_for(identity.issuer)
+        if not identity.conditions:
+            raise _no_role_error(identity.name, claim_sets, rules)
+        if _lacks_groups(claim_sets, rules):
+            log.warning("oidc.groups_omitted", user=identity.name, reason=_GROUPS_OMITTED)
+        return self._user(identity)
+
     def _user(self, identity: Identity) -> User:
-        roles = roles_for(self._rules_for(identity.issuer), identity.conditions)
+        rules = self._rules_for(identity.issuer)
+        kept = (rule for rule in rules if rule.namespace not in identity.removed_from)
+        roles = roles_for(kept, identity.conditions)
         return User(subject=identity.subject, name=identity.name, roles=roles)
 
 

@@ -5,6 +5,7 @@ from typing import Protocol
 
 from tocsin.domain.access.audit import AuditEntry
 from tocsin.domain.access.people import Person
+from tocsin.domain.access.sso_users import Identity, User
 
 
 class PeopleStore(Protocol):
@@ -33,7 +34,21 @@ class PeopleStore(Protocol):
         """
 
     async def record_sign_in(self, person: Person) -> None:
-        """Store ``signed_in_at`` and the identity. A new user of single sign-on is added."""
+        """Store ``signed_in_at``. A user of single sign-on is added, or gets this identity."""
+
+    async def demote_user(
+        self,
+        person: Person,
+        rights: User | None,
+        sessions: Mapping[str, Identity | None],
+        *,
+        audit: Sequence[AuditEntry],
+    ) -> None:
+        """Store a user of single sign-on whose identity now gives only these rights, or none.
+
+        Each session, by hash, gets its new identity, or ends if that is ``None``. The links that
+        the user could no longer issue are deleted.
+        """
 
     async def delete_person(
         self, person: Person, hashes: Collection[str], *, audit: Sequence[AuditEntry]

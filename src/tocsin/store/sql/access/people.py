@@ -80,9 +80,27 @@ class SqlPeople(StoreBase, PeopleStore):
     @override
     @write_transaction
     def record_sign_in(self, tx: Transaction, person: Person) -> None:
-        if person.is_account or not insert_if_new(tx.conn, people, _to_row(person)):
-            latest = {"identity": person.identity.encode(), "signed_in_at": person.signed_in_at}
+        if person.is_account:
+            latest = {"signed_in_at": person.signed_in_at}
             tx.conn.execute(update(people).filter_by(id=person.id).values(latest))
+        else:
+            _put_user(tx.conn, person)
+
+    @override
+    @write_transaction
+    def demote_user(
+        self,
+        tx: Transaction,
+        person: Person,
+        rights: User | None,
+        sessions: Mapping[str, Identity | None],
+        *,
+        audit: Sequence[AuditEntry],
+    ) -> None:
+        _put_user(tx.conn, person)
+        end_links_of(tx.conn, person.id, unless_within=rights)
+        _replace_sessions(tx.conn, sessions)
+        write_audit(tx, audit, ())
 
     @override
     @write_transaction
@@ -133,6 +151,20 @@ def end_links_of(conn: Connection, issuer_id: str, *, unless_within: User | None
         link = old.link if old.link and stays(old.link, old.roles) else None
         if (account := replace(old, link=link, membership_links=offers)) != old:
             _replace(conn, account)
+
+
+def _put_user(conn: Connection, person: Person) -> None:
+    if not insert_if_new(conn, people, _to_row(person)):
+        latest = {"identity": person.identity.encode(), "signed_in_at": person.signed_in_at}
+        conn.execute(update(people).filter_by(id=person.id).values(latest))
+
+
+def _replace_sessions(conn: Connection, identities: Mapping[str, Identity | None]) -> None:
+    for hashed in sorted(identities):
+        if identity := identities[hashed]:
+            conn.execute(update(sessions).filter_by(hash=hashed).values(identity=identity.encode()))
+        else:
+            conn.execute(delete(sessions).filter_by(hash=hashed))
 
 
 def _replace(conn: Connection, account: Person) -> bool:
