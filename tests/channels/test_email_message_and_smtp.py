@@ -309,7 +309,7 @@ async def test_an_incident_without_subjects_or_a_link_is_sent(
 @pytest.mark.parametrize(
     ("machine", "changes", "greeting"),
     [
-        ("3f9c1e7a52b4", {}, "a.example"),
+        ("3f9c1e7a52b4", {}, "[127.0.0.1]"),
         ("3f9c1e7a52b4", {"from": "tocsin@localhost"}, "[127.0.0.1]"),
         ("web-1.b.example", {}, "web-1.b.example"),
         ("web-1.b.example", {"ehlo_name": "Bücher.example"}, "xn--bcher-kva.example"),
@@ -317,12 +317,53 @@ async def test_an_incident_without_subjects_or_a_link_is_sent(
         ("web-1.b.example", {"ehlo_name": "2001:db8::1"}, "[IPv6:2001:db8::1]"),
     ],
 )
-async def test_the_greeting_names_a_domain_even_in_a_container(
+async def test_the_greeting_names_the_machine(
     box, transport, authority, monkeypatch, machine, changes, greeting
 ):
     monkeypatch.setattr("socket.gethostname", lambda: machine)
     await notify(transport, authority, notice(), settings(box, **changes))
     assert box.greetings == [greeting]
+
+
+@pytest.fixture
+def container(monkeypatch):
+    monkeypatch.setattr("socket.gethostname", lambda: "3f9c1e7a52b4")
+
+
+@pytest.mark.usefixtures("container")
+@pytest.mark.parametrize("command", ["EHLO", "close", "MAIL", "RCPT"])
+@pytest.mark.parametrize(
+    ("refused", "accepted"), [("[127.0.0.1]", "a.example"), ("a.example", "[127.0.0.1]")]
+)
+async def test_a_server_that_accepts_one_greeting_gets_the_email_once(
+    box, transport, authority, command, refused, accepted
+):
+    box.bad_greetings = {refused: command}
+    await notify(transport, authority, notice(), settings(box))
+    assert box.greetings == [accepted]
+
+
+@pytest.mark.usefixtures("container")
+@pytest.mark.parametrize("command", ["EHLO", "close", "MAIL", "RCPT"])
+@pytest.mark.parametrize(("changes", "connections"), [({}, 2), ({"ehlo_name": "b.example"}, 1)])
+async def test_the_error_of_a_refused_greeting_names_the_setting(
+    box, transport, authority, command, changes, connections
+):
+    box.bad_greetings = dict.fromkeys(["[127.0.0.1]", "a.example", "b.example"], command)
+    with pytest.raises(NotificationError, match="ehlo_name"):
+        await notify(transport, authority, notice(), settings(box, **changes))
+    assert box.connections == connections
+
+
+@pytest.mark.usefixtures("container")
+@pytest.mark.parametrize("changes", [{}, {"user": USER, "password": "wrong"}])
+async def test_neither_a_message_nor_a_wrong_password_is_sent_twice(
+    box, transport, authority, changes
+):
+    box.refuse["DATA"] = "554 Spam"
+    with pytest.raises(NotificationError) as refusal:
+        await notify(transport, authority, notice(), settings(box, **changes))
+    assert (box.connections, "ehlo_name" in str(refusal.value)) == (1, False)
 
 
 @pytest.mark.parametrize("name", ["a b", "a.example\r\nRSET", "a.example:25"])

@@ -17,6 +17,7 @@ from aiosmtpd.smtp import SMTP, AuthResult, Envelope, LoginPassword, Session
 HOST = "mail.example"
 """What its certificate says."""
 USER, PASSWORD = "tocsin", "correct horse"
+BAD_GREETING = "550 Bad HELO - Host impersonating domain name"
 
 
 @dataclass
@@ -32,10 +33,33 @@ class MailBox:
     access_token: str = "token-1"
     refuse: dict[str, str] = field(default_factory=dict)
     """Answers to commands, by the command or the recipient."""
+    bad_greetings: dict[str, str] = field(default_factory=dict)
+    """By greeting, the command at which it is refused, or ``"close"``."""
+    connections: int = 0
+
+    async def handle_EHLO(  # noqa: N802  # as aiosmtpd calls them
+        self, server: SMTP, session: Session, envelope: Envelope, name: str, responses: list[str]
+    ) -> list[str]:
+        if self.bad_greetings.get(name) == "close":
+            server.transport.close()
+        if self.bad_greetings.get(name) == "EHLO":
+            return [BAD_GREETING]
+        session.host_name = name
+        return responses
+
+    async def handle_HELO(  # noqa: N802  # as aiosmtpd calls them
+        self, server: SMTP, session: Session, envelope: Envelope, name: str
+    ) -> str:
+        if self.bad_greetings.get(name) == "EHLO":
+            return BAD_GREETING
+        session.host_name = name
+        return f"250 {HOST}"
 
     async def handle_RCPT(  # noqa: N802  # as aiosmtpd calls them
         self, server: SMTP, session: Session, envelope: Envelope, address: str, options: list[str]
     ) -> str:
+        if self.bad_greetings.get(session.host_name) == "RCPT":
+            return BAD_GREETING
         if address in self.refuse:
             return self.refuse[address]
         envelope.rcpt_tos.append(address)
@@ -44,6 +68,8 @@ class MailBox:
     async def handle_MAIL(  # noqa: N802  # as aiosmtpd calls them
         self, server: SMTP, session: Session, envelope: Envelope, address: str, options: list[str]
     ) -> str:
+        if self.bad_greetings.get(session.host_name) == "MAIL":
+            return BAD_GREETING
         if "MAIL" in self.refuse:
             return self.refuse["MAIL"]
         envelope.mail_from = address
@@ -100,6 +126,7 @@ async def receiving(
     box = MailBox()
 
     def speak() -> SMTP:
+        box.connections += 1
         return SMTP(
             box,
             hostname=HOST,

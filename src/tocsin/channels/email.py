@@ -79,7 +79,7 @@ class Email(ChannelKind):
         Setting(
             name="ehlo_name",
             description="The name with which Tocsin greets the server. By default the machine's "
-            "host name if that has a dot, and otherwise the sender's domain.",
+            "host name if that has a dot. Otherwise its address, and then the sender's domain.",
             example="tocsin.example.com",
             section="Greeting",
         ),
@@ -155,7 +155,7 @@ class EmailChannel:
             security=security,
             user=values.text("user"),
             password=values.text("password"),
-            ehlo_name=_normalize_host(ehlo_name) if ehlo_name else _find_own_name(self._sender),
+            greetings=[_normalize_host(ehlo_name)] if ehlo_name else _list_greetings(self._sender),
             tokens=TokenSource(values, transport) if values.text("oauth_token_url") else None,
         )
         self._tls = tls
@@ -206,13 +206,20 @@ class EmailChannel:
         return notice.reference if test else first
 
 
-def _find_own_name(sender: Address) -> str | None:
-    """Return a fully qualified name to greet with, which a container's host name is not.
+def _list_greetings(sender: Address) -> list[str | None]:
+    """Return the names to greet with, in the order in which they are tried.
 
-    Some relays, such as Google Workspace's, refuse an address and expect the sender's domain.
+    RFC 5321 asks for the machine's fully qualified name, which a container lacks, or its address.
+    Google Workspace's relay refuses an address and expects the sender's domain, while many shared
+    hosts refuse a greeting with a domain of their own.
     """
-    names = socket.gethostname(), sender.domain
-    return next((name for name in names if "." in name and name.isascii()), None)
+    if _is_qualified(own := socket.gethostname()):
+        return [own]
+    return [None, sender.domain] if _is_qualified(sender.domain) else [None]
+
+
+def _is_qualified(name: str) -> bool:
+    return "." in name and name.isascii()
 
 
 def _normalize_host(text: str) -> str:

@@ -9,17 +9,19 @@ from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
 from functools import partial
-from typing import Any, Final
+from typing import Any, Final, TypeGuard
 
 from aiosmtplib import (
     SMTP,
     SMTPAuthenticationError,
+    SMTPConnectError,
     SMTPException,
     SMTPNotSupported,
     SMTPRecipientsRefused,
     SMTPResponse,
     SMTPResponseException,
     SMTPSenderRefused,
+    SMTPServerDisconnected,
 )
 
 from tocsin.channels.email_message import EncodedEmail
@@ -58,8 +60,23 @@ class _NoLoginMethod(SMTPException):
         self.offered = sorted({method.upper() for method in offered})
 
 
+class _Refused(Exception):
+    """The server refused before it got the message, which may be because of the greeting."""
+
+    def __init__(self, greeting: str, error: NotificationError) -> None:
+        super().__init__(greeting)
+        self.greeting = greeting
+        self.error = error
+
+
 class _Client(SMTP):
-    """Reports the server's login methods, which aiosmtplib forgets when a login fails."""
+    """Records how far it got, and the login methods that aiosmtplib forgets when a login fails."""
+
+    has_begun_message = False
+
+    async def data(self, *args: Any, **kwargs: Any) -> SMTPResponse:
+        self.has_begun_message = True
+        return await super().data(*args, **kwargs)
 
     async def login(self, *args: Any, **kwargs: Any) -> SMTPResponse:
         try:
@@ -80,8 +97,8 @@ class MailServer:
     """`STARTTLS`, `TLS` or `PLAIN`. The certificate must match the host."""
     user: str
     password: str
-    ehlo_name: str | None = None
-    """The name or IP address to greet with; ``None`` for the connection's own address."""
+    greetings: Sequence[str | None] = (None,)
+    """The names or IP addresses to try greeting with; ``None`` is the connection's own address."""
     tokens: TokenSource | None = None
 
     @property
@@ -96,11 +113,28 @@ class MailServer:
 
         Without an email, only logs in. Raises ``NotificationError`` if no recipient was accepted.
         """
+        refusals = []
+        for greeting in self.greetings:
+            try:
+                return await self._send_as(greeting, mail, transport, tls, now)
+            except _Refused as refusal:
+                refusals.append(refusal)
+        raise _combine_refusals(refusals)
+
+    async def _send_as(
+        self,
+        greeting: str | None,
+        mail: EncodedEmail | None,
+        transport: Transport,
+        tls: ssl.SSLContext,
+        now: Millis,
+    ) -> Mapping[str, tuple[int, str]]:
         rejected: dict[str, SMTPResponse] = {}
         try:
             async with asyncio.timeout(TOTAL_TIMEOUT):
-                addresses = await transport.addresses(self.host, self.port)
-                smtp = self._create_client(await self._open_socket(addresses), tls, now)
+                sock = await self._open_socket(await transport.addresses(self.host, self.port))
+                greeting = _format_ehlo_name(greeting or sock.getsockname()[0])
+                smtp = self._create_client(sock, greeting, tls, now)
                 try:
                     await smtp.connect()
                     if mail is not None:
@@ -108,8 +142,10 @@ class MailServer:
                         rejected, _ = await smtp.sendmail(
                             mail.sender, mail.to, mail.content, mail_options=options
                         )
-                except BaseException:
+                except BaseException as error:
                     smtp.close()
+                    if _may_concern_greeting(error) and not smtp.has_begun_message:
+                        raise _Refused(greeting, self._translate_error(error)) from error
                     raise
         except TimeoutError as error:
             hint = f"; port {self.port} needs security tls" if self._expects_tls else ""
@@ -153,7 +189,9 @@ class MailServer:
                 return sock
         raise last
 
-    def _create_client(self, sock: socket.socket, tls: ssl.SSLContext, now: Millis) -> SMTP:
+    def _create_client(
+        self, sock: socket.socket, greeting: str, tls: ssl.SSLContext, now: Millis
+    ) -> _Client:
         return _Client(
             hostname=self.host,
             sock=sock,
@@ -163,7 +201,7 @@ class MailServer:
             username=self.user or None,
             password=self.password or None,
             oauth_token_generator=partial(self.tokens.get, now) if self.tokens else None,
-            local_hostname=_format_ehlo_name(self.ehlo_name or sock.getsockname()[0]),
+            local_hostname=greeting,
             timeout=TIMEOUT,
         )
 
@@ -226,6 +264,32 @@ class MailServer:
         if isinstance(error, SMTPSenderRefused):
             return ": set a sender that it accepts (from)"
         return ""
+
+
+def _may_concern_greeting(error: BaseException) -> TypeGuard[SMTPException]:
+    """Whether an error is a refusal of a kind with which servers react to a greeting.
+
+    Many accept the greeting itself, and then refuse the sender or the recipients. A refused login
+    is not repeated, because that would hasten a lockout.
+    """
+    if isinstance(error, SMTPConnectError | SMTPAuthenticationError):
+        return False
+    if isinstance(error, SMTPRecipientsRefused):
+        return any(map(_may_concern_greeting, error.recipients))
+    if isinstance(error, SMTPResponseException):
+        return not _QUOTA.search(error.message)
+    return isinstance(error, SMTPServerDisconnected)
+
+
+def _combine_refusals(refusals: Sequence[_Refused]) -> NotificationError:
+    """Return the error of a delivery that was refused with each greeting."""
+    errors = [refusal.error for refusal in refusals]
+    texts = "; then ".join(dict.fromkeys(map(str, errors)))
+    greetings = " and ".join(refusal.greeting for refusal in refusals)
+    return NotificationError(
+        f"{texts} (greeted as {greetings}; ehlo_name sets the greeting)",
+        permanent=all(error.permanent for error in errors),
+    )
 
 
 def is_permanent_failure(code: int, message: str) -> bool:
