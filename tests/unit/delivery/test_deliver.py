@@ -437,6 +437,26 @@ async def test_keywords_are_searched_beyond_the_excerpt_up_to_the_size_limit(way
         assert (await getattr(lab, way)(only_failure)).attempt.error_kind is ErrorKind.KEYWORD
 
 
+@pytest.mark.parametrize(
+    ("location", "shown"),
+    [
+        ("/accounts/login?next=/hook&token=hunter2", "/accounts/login"),
+        ("https://ann:hunter2@sso.example/in;jsessionid=1#code", "https://sso.example/in"),
+        ("/moved/a-long-token", "/moved/[secret]"),
+    ],
+)
+async def test_a_redirect_names_its_destination_and_does_not_advise_following(location, shown):
+    async with delivering(
+        [ANSWER, response(b"", 307, f"Location: {location}\r\n".encode())]
+    ) as lab:
+        await lab.secrets.set("default", "KEY", {"value": "a-long-token"})
+        result = await lab.long(lab.claim(auth=BearerAuth(token="{{ secret.KEY }}")))
+    assert result.attempt.error == (
+        f"HTTP 307 Temporary Redirect (expected 2xx); it redirects to {shown}; "
+        "use that URL if it is the right one"
+    )
+
+
 async def test_the_202_of_deferred_work_is_not_searched_but_another_response_is() -> None:
     target = {"keywords": Keywords(success=("done",)), "deferred": Deferral(deadline=1_000)}
     async with delivering([ANSWER, response(b"queued", 202), response(b"queued")]) as lab:
