@@ -88,7 +88,7 @@ def select_items(
     def is_known(item: AttentionItem) -> bool:
         if item.kind is AttentionKind.CHANNEL:
             return False
-        # A job's first entry of undone work came with an incident or a warning.
+        # A job's first entry of undone work came with an alert, or a rule tolerates it.
         return item.acknowledged or now - (alerted.get(item.id) or item.since) < DAY
 
     # An alert or an acknowledgement also stands for the undone work of the incident's jobs, and

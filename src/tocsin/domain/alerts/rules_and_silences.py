@@ -80,6 +80,12 @@ class Rule:
         """Whether a failed run can go without an incident, so that the safety net must see it."""
         return self.failures > 1 or bool(self.alert_types)
 
+    @property
+    def tolerates_a_failure(self) -> bool:
+        """Whether a single failed run is meant to notify nobody."""
+        ignores_failures = bool(self.alert_types) and AlertType.FAILED not in self.alert_types
+        return self.failures > 1 or ignores_failures
+
     def for_one_off(self) -> "Rule":
         """Return the rule with ``failures`` set to 1, for a subject that runs only once."""
         return replace(self, failures=1)
