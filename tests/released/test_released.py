@@ -1,5 +1,7 @@
 """Data that a release stored opens with this version, and the API returns it unchanged."""
 
+import base64
+import time
 from collections.abc import Iterator, Mapping
 from contextlib import closing
 from itertools import product
@@ -7,8 +9,9 @@ from pathlib import Path
 from typing import Any
 
 import httpx
-import pyotp
 import pytest
+from cryptography.hazmat.primitives.hashes import SHA1
+from cryptography.hazmat.primitives.twofactor.totp import TOTP
 
 from tests.released.databases import restored
 from tests.released.releases import (
@@ -113,7 +116,8 @@ def needs_its_code(url, secret):
     account = {"email": "guarded@example.com", "password": "another released password, with a code"}
     if httpx.post(url, json=account).is_success:
         return False
-    return httpx.post(url, json=account | {"code": pyotp.TOTP(secret).now()}).is_success
+    code = TOTP(base64.b32decode(secret), 6, SHA1(), 30).generate(time.time()).decode()
+    return httpx.post(url, json=account | {"code": code}).is_success
 
 
 def moved(url: str, home: Path) -> str:
