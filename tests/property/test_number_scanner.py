@@ -7,7 +7,13 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from tests.inputs.growth import find_growth, measure
-from tocsin.domain.numbers.scanner import Scan, find_all_numbers, read_numbers, scan_chunk
+from tocsin.domain.numbers.scanner import (
+    Scan,
+    find_all_numbers,
+    finish_scan,
+    read_numbers,
+    scan_chunk,
+)
 from tocsin.domain.numbers.wording import describe_unreadable, format_range
 
 NAMES = ["rows", "r", "db.rows"]
@@ -57,19 +63,63 @@ def scan(chunks, names=NAMES):
         ("\x1b[36mrows\x1b[0m=\x1b[1;35m5\x1b[0m", 5),
         ("rows=48\x1b[0mM", "48M"),
         ("rows=3/10", "3/10"),
+        ("rows: 1204", 1204),
+        ("rows: 1\r\n  rows:   12 \r\nDone", 12),
+        ("rows: 1,204\n", "1,204"),
+        ("rows=5\nrows: 7\n", 5),
+        ('rows: 7\n{"rows": 5}', 5),
+        *((text, None) for text in ("bad rows: 1", "rows: 1 of 2", "rows: 48 MB", "rows: many")),
         *((f"rows=12\nrows={text}", "") for text in ("", "\n5", "null", "NaN", "hunter2", "-")),
     ],
 )
 def test_a_number_is_read_or_refused_wherever_the_text_is_split(text, reading):
     data = text.encode()
-    assert read_numbers(["rows"], data).get("rows") == reading
-    for at in range(len(data)):
-        assert scan([data[:at], data[at:]]).found.get("rows") == reading
-    assert scan(bytes([byte]) for byte in data).found.get("rows") == reading
+    for chunks in splits(data):
+        assert finish_scan(NAMES, scan(chunks)).last.get("rows") == reading
 
 
-KEYS = [form.format(name) for name in NAMES for form in ("{}=", '"{}": ', "'{}' :")]
-PIECES = [*NAMES, *"=:\"' \n,._-e", " MB", "é", "x" * 60, "9" * 45, *"{{{}\\", "}\n{", "\x1b[0m"]
+def splits(data):
+    yield from ([data[:at], data[at:]] for at in range(len(data)))
+    yield [bytes([byte]) for byte in data]
+
+
+DOCUMENTS = st.recursive(
+    st.integers(0, 99),
+    lambda parts: (
+        st.lists(st.dictionaries(st.sampled_from(["rows", "a"]), parts), max_size=3)
+        | st.dictionaries(st.sampled_from(["rows", "a", "b"]), parts)
+    ),
+    max_leaves=8,
+)
+
+
+def values_by_depth(part, depth=0):
+    if isinstance(part, list):
+        for item in part:
+            yield from values_by_depth(item, depth)
+    elif isinstance(part, dict):
+        for name, value in part.items():
+            if name == "rows":
+                yield depth, value if isinstance(value, int) else ""
+            yield from values_by_depth(value, depth + 1)
+
+
+@given(DOCUMENTS, st.sampled_from([None, 1]), st.integers(1, 30))
+def test_bounds_see_the_extremes_at_the_outermost_depth_of_a_document(document, indent, size):
+    found = list(values_by_depth(document))
+    expected = [value for depth, value in found if depth == min(dict(found))] or [None]
+    data = b"[INFO] done\n" + json.dumps(document, indent=indent).encode()
+    chunks = [data[at : at + size] for at in range(0, len(data), size)]
+    values = finish_scan(NAMES, scan(chunks)).list_values("rows")
+    assert values[-1] == expected[-1]
+    if found and "" not in expected:
+        assert (min(values), max(values)) == (min(expected), max(expected))
+    assert ("" in values) == ("" in expected)
+
+
+KEYS = [form.format(name) for name in NAMES for form in ("{}=", "\n{}: ", '"{}": ', "'{}' :")]
+PIECES = [*NAMES, *"=:\"' \n,._-e", " MB", "é", "x" * 60, "9" * 45, *"{{{}\\", *"[]", "}\n{", "},{"]
+PIECES += ["\x1b[0m"]
 PARTS = (st.sampled_from(texts).map(str.encode) for texts in (KEYS, PIECES, ["1", "204", " "]))
 TEXTS = st.lists(st.one_of(*PARTS, st.binary(max_size=2)), min_size=10, max_size=60).map(b"".join)
 
@@ -81,7 +131,7 @@ def test_chunks_and_repeated_chunks_give_the_readings_of_the_whole_text(text, rn
         start, end = max(0, end - rng.choice([0, 0, 3])), end + rng.choice([1, 2, 5, 40])
         found = scan_chunk(NAMES, found, text[start:end], start)
         assert len(found.partial) < 300
-    assert found.found == read_numbers(NAMES, text)
+    assert finish_scan(NAMES, found) == read_numbers(NAMES, text)
 
 
 @given(
@@ -95,7 +145,7 @@ def test_what_programs_print_is_read_back(numbers, indent):
     wanted = {name: value for name, value in numbers.items() if name in NAMES}
     pairs = " ".join(f"{name}={value}" for name, value in numbers.items())
     for text in (json.dumps(numbers, indent=indent), repr(numbers), pairs):
-        assert read_numbers(NAMES, text.encode()) == wanted
+        assert read_numbers(NAMES, text.encode()).last == wanted
         assert find_all_numbers(text.encode(), 10) == numbers
 
 
@@ -106,8 +156,9 @@ def test_nothing_is_read_across_missing_bytes(before, after):
 
 
 def test_the_state_between_chunks_keeps_no_other_text():
-    for text in (b"password=hunter2", b"rows=hunter2", b"rows=1 hunter2"):
-        assert b"hunter" not in bytes.fromhex(scan([text]).partial)
+    for text in (b"password=hunter2", b"rows=hunter2", b"rows=1 hunter2", b"rows: hunter2"):
+        state = scan([text])
+        assert b"hunter" not in bytes.fromhex(state.partial) + state.line.encode()
 
 
 @pytest.mark.parametrize(
@@ -134,6 +185,8 @@ LINES = [
     "12:00:01 INFO copied bytes of table t0.25\n",
     "bytes=1 ",
     "xbytes=",
+    "bytes: 1 \n",
+    "}]\n]",
     '{"message_type":"status","bytes":1204,"current":{"file":"/srv/a","rows":3}}\n',
     '{"bytes":1204},',
 ]

@@ -11,6 +11,7 @@ __all__ = ["quick"]
 
 MONITORS = "/api/v1/monitors"
 RULES = {"expect": ["rows>=100"], "usual": ["duration"]}
+MANY = b'{"rows": 500},' * 12_000
 BROKEN = ("failed", None, ["expect"])
 
 
@@ -55,10 +56,21 @@ async def test_a_target_without_output_is_refused_also_in_an_edit(api):
         (b"." * 200_000 + b"\nrows=500\n" + b"." * 200_000, None),
         (b"\nrows=500".rjust(100_001) + b"\n" * 200_000, None),
         (b"\nrows=1000".rjust(100_000) + b",5" + b"\n" * 200_000, 'rows is "1000,5'),
+        (b'{"orders": {"rows": 7}, "refunds": {"rows": 500}}', "rows is 7, expected at least 100"),
+        (b'[{"rows": 7}, {"rows": 500}]', "rows is 7,"),
+        (b'{"a": {"rows": null}, "b": {"rows": 500}}', "rows is not a number"),
+        (b'{"rows": 500, "parts": [{"rows": 7}, {"rows": 493}]}', None),
+        (b'{"rows": 7}\n{"rows": 500}', None),
+        (b"[" + MANY + b'{"rows": 7},' + MANY + b'{"rows": 500}]', "rows is 7,"),
+        (b"[" + MANY + b'{"rows": null},' + MANY + b'{"rows": 500}]', "rows is not a number"),
+        (b'{"a": [' + MANY + b'{"rows": 7}], "rows": 500, "b": [' + MANY + b'{"rows": 7}]}', None),
+        (b"Done.\r\nrows: 1204\r\n", None),
+        (b"." * 200_000 + b"\nrows: 500\n" + b"." * 200_000, None),
+        (b"rows=5\nrows: 500", "rows is 5,"),
     ],
-    ids=range(9),
+    ids=range(20),
 )
-async def test_a_ping_of_any_length_is_judged_by_its_last_number(api, body, error):
+async def test_a_ping_of_any_length_is_judged_by_the_numbers_that_count(api, body, error):
     made = await api.ask("PUT", f"{MONITORS}/load", status=201, json={"expect": ["rows>=100"]})
     await api.client.post(made.json()["ping_url"], content=body)
     monitor = await api.get(f"{MONITORS}/load")
@@ -92,7 +104,13 @@ async def test_a_monitor_suggests_numbers_charts_them_and_takes_them_along_when_
 
 
 @pytest.mark.parametrize(
-    ("output", "outcome"), [("rows=1204\n", ("succeeded", None, [None])), ("rows=1204,5", BROKEN)]
+    ("output", "outcome"),
+    [
+        ("rows=1204\n", ("succeeded", None, [None])),
+        ("rows: 1204", ("succeeded", None, [None])),
+        ("rows=1204,5", BROKEN),
+        ('[{"rows":7},{"rows":500}]', BROKEN),
+    ],
 )
 async def test_the_output_of_deferred_work_is_read_across_chunks(quick, output, outcome):
     await quick.create({}, **RULES)

@@ -410,13 +410,30 @@ async def test_a_query_parameter_without_an_effect_gets_a_warning(keyed):
     by_uuid, by_slug = await make(keyed.api), f"/ping/{await ping_key(keyed)}/new"
     for path, status, warns in (
         (f"{by_uuid}?rid={RUN}", 200, False),
-        (f"{by_uuid}?status=sideways", 200, True),
+        (f"{by_uuid}?result=failed", 200, True),
         (f"{by_uuid}?create=1", 200, True),
         (f"{by_slug}?create=true", 404, True),
         (f"{by_slug}?create=1&rid={RUN}", 201, False),
     ):
         response = await keyed.api.client.get(path)
         assert (response.status_code, "tocsin-warning" in response.headers) == (status, warns)
+
+
+FAILURES = (
+    "fail",
+    "failed",
+    "failure",
+    "timeout",
+    "1",
+    "-1",
+    "137",
+    "199",
+    "300",
+    "503",
+    "9" * 5_000,
+)
+SUCCESSES = ("ok", "success", "succeeded", "done", "0", "200", "299")
+KEYWORDS = {"start_keywords": ["start"], "failure_keywords": ["ERROR"]}
 
 
 @pytest.mark.parametrize(
@@ -429,14 +446,47 @@ async def test_a_query_parameter_without_an_effect_gets_a_warning(keyed):
         ("?state=run", "started", False),
         ("?status=up&msg=start", "started", False),  # borgmatic's hook for Uptime Kuma
         ("?status=up&msg=finish", "succeeded", False),
+        *(
+            (f"?{name}={word}", "failed", False)
+            for name in ("status", "state")
+            for word in FAILURES
+        ),
+        *((f"?status={word}", "succeeded", False) for word in SUCCESSES),
+        ("?Status=+Failed%0A", "failed", False),
+        ("?status=up&msg=OK&ping=&status=down", "failed", True),
+        ("?status=down&status=up", "failed", False),
+        ("?status=partial", "ended", False),
+        ("?status=partial&state=complete", "ended", False),
+        ("?status=partial&state=1", "failed", False),
+        ("?status=partial&msg=ERROR", "failed", False),
+        ("?status=", "succeeded", True),
+        ("?state=complete&message=ERROR+no+rows", "failed", False),
+        ("?msg=done&message=ERROR", "failed", False),
         ("/fail?status=up", "failed", True),
         ("/0?state=run", "succeeded", True),
     ],
+    ids=lambda value: str(value)[:40],
 )
 async def test_a_ping_without_a_suffix_has_the_result_that_it_states(api, query, status, warns):
-    response = await api.client.get(await make(api, start_keywords=["start"]) + query)
+    response = await api.client.get(await make(api, **KEYWORDS) + query)
     (report,) = (await api.get(f"{MONITORS}/backup/reports"))["items"]
     assert (report["status"], "tocsin-warning" in response.headers) == (status, warns)
+
+
+async def test_an_unknown_word_is_no_recovery_and_its_report_names_it(api):
+    url = await make(api)
+    await api.client.get(f"{url}/fail")
+    await api.client.get(f"{url}?status=partial%00{'x' * 999}")
+    assert (await look(api, "backup"))["health"] == "down"
+    report = (await api.get(f"{MONITORS}/backup/reports"))["items"][0]
+    assert "status=partial" in report["error"]
+    assert len(report["error"]) < 100
+
+
+async def test_a_bound_reads_the_parameter_message(api):
+    url = await make(api, expect=["rows>=1"])
+    await api.client.get(f"{url}?state=complete&message=rows%3D12")
+    assert (await look(api, "backup"))["health"] == "up"
 
 
 async def test_a_slug_may_be_the_name_of_another_monitor(keyed: Guarded) -> None:

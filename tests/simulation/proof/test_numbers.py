@@ -282,3 +282,18 @@ def test_the_incident_of_a_prune_that_sat_out_two_nights_closes_with_the_next_go
         assert (await closings(site), len(site.ledger["prune"])) == (["recovered"], 2)
 
     run(story)
+
+
+def test_every_part_of_a_response_must_meet_a_bound_and_the_last_is_charted():
+    async def story(site):
+        await site.add_job("sync", NIGHTLY, expect=["failed<=0"])
+        respond(site, "sync", {"orders": {"failed": 7}, "refunds": {"failed": 0}})
+        await next_night(site)
+        await asyncio.sleep(5)
+        ((_, text),) = alerts(site)
+        assert "failed is 7, expected at most 0" in text
+        (execution,) = (await site.api("GET", "/executions"))["items"]
+        (attempt,) = (await site.api("GET", f"/executions/{execution['id']}"))["attempts"]
+        assert attempt["details"]["numbers"] == {"failed": 0}
+
+    run(story)

@@ -32,6 +32,17 @@ def test_the_third_unknown_result_warns_once_until_a_success(store):
     run(story, store)
 
 
+def test_a_ping_with_an_unknown_word_warns_with_a_hint_that_names_it():
+    async def story(site):
+        monitor = await site.api("PUT", "/monitors/backup", {})
+        await site.deployment.request("GET", f"/ping/{monitor['ping_url'][-36:]}?status=partial")
+        await asyncio.sleep(90)
+        ((_, _, text),) = site.inbox
+        assert "Instead of status=partial, send status=ok or status=failed." in text
+
+    run(story)
+
+
 def test_a_weekly_monitor_warns_at_the_first_deadline_and_is_not_up_after_a_start():
     async def story(site):
         await site.add_monitor("backup", "0 1 * * 2")

@@ -9,7 +9,6 @@ from collections.abc import Awaitable, Callable
 from contextlib import suppress
 from functools import partial
 from typing import TypeAlias, TypeVar
-from urllib.parse import unquote_plus
 
 import structlog
 from msgspec.structs import replace
@@ -17,6 +16,7 @@ from starlette.requests import ClientDisconnect, Request
 from starlette.types import ASGIApp, Receive, Scope, Send
 
 from tocsin.api.http.timeouts import SharedTimeout
+from tocsin.api.monitors.ping_query import NO_QUERY, parse_query
 from tocsin.api.server.ping_fast_path import StaticResponse
 from tocsin.api.server.security_headers import Header
 from tocsin.domain.errors import (
@@ -46,19 +46,6 @@ _STATUS_BY_SUFFIX = {
     "fail": ReportStatus.FAILED,
     "log": ReportStatus.LOG,
 }
-_STATUS_BY_PARAMETER = {
-    "status": {  # Uptime Kuma and Sentry
-        **dict.fromkeys(("up", "ok"), ReportStatus.SUCCEEDED),
-        **dict.fromkeys(("down", "error"), ReportStatus.FAILED),
-        "in_progress": ReportStatus.STARTED,
-    },
-    "state": {  # Cronitor
-        **dict.fromkeys(("complete", "ok"), ReportStatus.SUCCEEDED),
-        "fail": ReportStatus.FAILED,
-        "run": ReportStatus.STARTED,
-    },
-}
-"""The results that clients of other products state in the query."""
 _METHODS = frozenset({"GET", "HEAD", "POST", "PUT", "OPTIONS"})
 _MAX_READ_BYTES = 10_000_000
 """Bytes of a body that are read; beyond them the connection is closed."""
@@ -104,8 +91,8 @@ _PREFLIGHT = _text_response(
 _NO_METHOD = _text_response(405, "method not allowed", headers=((b"allow", _ALLOWED),))
 _IGNORED_PARAMETER = (
     b"tocsin-warning",
-    b"a query parameter was ignored; valid are rid, msg, create=1 with a slug, and a known status "
-    b"or state without a suffix",
+    b"a query parameter was ignored; valid are rid, msg, message, create=1 with a slug, and "
+    b"status or state without a suffix",
 )
 _UNAVAILABLE = _text_response(503, "try again", headers=((b"retry-after", b"2"),))
 
@@ -118,6 +105,7 @@ class _PingPath(Value, frozen=True):
     slug: str = ""
     status: ReportStatus = ReportStatus.SUCCEEDED
     exit_status: int | None = None
+    has_suffix: bool = False
 
 
 class PingMiddleware:
@@ -155,21 +143,21 @@ class PingMiddleware:
         address = _parse_ping_path(scope["path"])
         if address is None:
             return _text_response(400, "invalid url format")
-        query = _parse_query(scope["query_string"])
-        run = query.get("rid", "")
+        query = parse_query(scope["query_string"]) if scope["query_string"] else NO_QUERY
+        run = query.run
         if run and _UUID.fullmatch(run) is None:
             return _text_response(400, "invalid uuid format")
-        status = _take_stated_status(query, address) if query else address.status
-        message = query.pop("msg", "").encode("utf-8", "replace")
+        stated = None if address.has_suffix else query.status
         headers, client = dict(scope["headers"]), scope.get("client")
         has_body = headers.get(b"content-length", b"0") != b"0" or b"transfer-encoding" in headers
         ping = Ping(
             ping_id=address.ping_id,
             key=address.key,
             slug=address.slug,
-            create=address.ping_id is None and query.get("create") == "1",
-            status=status,
-            body=message or None,
+            create=address.ping_id is None and query.create == "1",
+            status=stated or address.status,
+            unknown_word=query.unknown_word if stated else "",
+            body=query.message.encode("utf-8", "replace") or None,
             exit_status=address.exit_status,
             run=_canonical_uuid(run) if run else "",
             address=client[0] if client else "",
@@ -194,7 +182,8 @@ class PingMiddleware:
             return _text_response(500, "something went wrong inside Tocsin")
         # Accept a ping with unknown query parameters, which clients add to bypass caches. Rejecting
         # it would cause a false alarm.
-        if query and query.keys() - ({"rid", "create"} if ping.create else {"rid"}):
+        ignores_create = query.create is not None and not ping.create
+        if query.has_other_parameters or ignores_create or query.status is not stated:
             return response._replace(headers=(*response.headers, _IGNORED_PARAMETER))
         return response
 
@@ -254,29 +243,7 @@ def _parse_ping_path(path: str) -> _PingPath | None:
             return None
         exit_status = int(suffix)
         status_name = ReportStatus.FAILED if exit_status else ReportStatus.SUCCEEDED
-    return replace(parsed, status=status_name, exit_status=exit_status)
-
-
-def _parse_query(query: bytes) -> dict[str, str]:
-    """Parse a query string of any length, keeping the first value of each parameter."""
-    found: dict[str, str] = {}
-    for pair in query.decode("latin-1").split("&") if query else ():
-        name, _, value = pair.partition("=")
-        found.setdefault(unquote_plus(name), unquote_plus(value))
-    return found
-
-
-def _take_stated_status(query: dict[str, str], path: _PingPath) -> ReportStatus:
-    """Return a ping's status, and remove the parameters that state it. A suffix overrides them."""
-    if path.status is not ReportStatus.SUCCEEDED or path.exit_status is not None:
-        return path.status
-    stated = set()
-    for name, statuses in _STATUS_BY_PARAMETER.items():
-        if status := statuses.get(query.get(name, "").lower()):
-            stated.add(status)
-            del query[name]
-    worst_first = (ReportStatus.FAILED, ReportStatus.STARTED)
-    return next((status for status in worst_first if status in stated), path.status)
+    return replace(parsed, status=status_name, exit_status=exit_status, has_suffix=True)
 
 
 def _canonical_uuid(text: str) -> str:

@@ -11,7 +11,7 @@ from tocsin.domain.executions.keywords import KeywordSearch
 from tocsin.domain.executions.model import ErrorKind
 from tocsin.domain.instant import Millis
 from tocsin.domain.numbers.runs import judge_success
-from tocsin.domain.numbers.scanner import Scan, scan_chunk
+from tocsin.domain.numbers.scanner import Scan, finish_scan, scan_chunk
 
 
 def search_output(
@@ -43,5 +43,6 @@ def check_output(
     scan = attempt.scans.get(source, Scan())
     duration = max(0, min(result.finished_at or now, now) - attempt.started_at)
     note = "" if scan.offset else "the run had no output"
-    judged = judge_success(rules, rules.complete(scan.found, duration), result.details, note)
+    readings = rules.complete(finish_scan(rules.scanned, scan), duration)
+    judged = judge_success(rules, readings, result.details, note)
     return replace(result, **judged, retry=False)

@@ -53,7 +53,7 @@ def check_numbers(
         kind=SubjectKind.MONITOR,
         subject_id=monitor.id,
         rules=rules,
-        readings=readings,
+        readings=readings.last,
         at=at,
         day=find_day(monitor.spec.schedule, at - (duration or 0)),
         succeeded=error is None,
@@ -64,7 +64,8 @@ def check_numbers(
 
 def _classify_by_keywords(spec: MonitorSpec, report: Report) -> Report:
     """Reclassify a report by keywords in its body. An explicit failure stays a failure."""
-    if report.status is ReportStatus.FAILED or report.will_retry or report.status in NO_RESULTS:
+    states_no_result = report.status in NO_RESULTS and not report.has_unknown_word
+    if report.status is ReportStatus.FAILED or report.will_retry or states_no_result:
         return report
     body = report.body or b""
     if keyword := find_keyword(spec.failure_keywords, body):

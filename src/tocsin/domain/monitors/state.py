@@ -91,6 +91,8 @@ class Report(Value, frozen=True, kw_only=True):
     """Whether the run ended with status 1, which may come from a guard or from the work."""
     hint: str | None = None
     """What a person can do so that such runs prove their work."""
+    has_unknown_word: bool = False
+    """Whether it is ``ENDED`` because a ping's query has an unknown status. It is not stored."""
     manual: bool = False
     """Whether a person started the run, which therefore says nothing about the schedule."""
     ignored: bool = False

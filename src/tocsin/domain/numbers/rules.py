@@ -8,7 +8,7 @@ from typing import Any, NamedTuple
 
 from tocsin.domain.duration import parse_duration
 from tocsin.domain.instant import SECOND
-from tocsin.domain.numbers.scanner import NAME, Reading, read_numbers
+from tocsin.domain.numbers.scanner import NAME, Reading, Readings, read_numbers
 from tocsin.domain.numbers.wording import DURATION, describe_unreadable, format_number
 from tocsin.domain.value import Value
 
@@ -93,23 +93,25 @@ class NumberRules(Value, frozen=True, kw_only=True):
         """The names that are searched in the output."""
         return [name for name in self.names if name != DURATION]
 
-    def read(self, text: bytes, duration_ms: float | None) -> dict[str, Reading]:
+    def read(self, text: bytes, duration_ms: float | None) -> Readings:
         """Return a reading for each name, from a run's whole output and its duration."""
         return self.complete(read_numbers(self.scanned, text), duration_ms)
 
-    def complete(
-        self, found: Mapping[str, Reading], duration_ms: float | None
-    ) -> dict[str, Reading]:
+    def complete(self, found: Readings, duration_ms: float | None) -> Readings:
         """Return a reading for each name, given those that were ``found`` in the output."""
         seconds = None if duration_ms is None else round(duration_ms / SECOND, 3)
-        return {name: seconds if name == DURATION else found.get(name) for name in self.names}
+        last = {name: seconds if name == DURATION else found.last.get(name) for name in self.names}
+        return Readings(last, found.earlier)
 
-    def find_error(self, readings: Mapping[str, Reading], note: str = "") -> str | None:
+    def find_error(self, readings: Readings, note: str = "") -> str | None:
         """Return why readings fail the run, or ``None``. ``note`` may explain a missing number."""
-        errors = dict.fromkeys(bound.check(readings.get(bound.name)) for bound in self.bounds)
+        errors = dict.fromkeys(
+            next(filter(None, map(bound.check, readings.list_values(bound.name))), None)
+            for bound in self.bounds
+        )
         error = "; ".join(filter(None, errors))
         names = {bound.name for bound in self.bounds} - {DURATION}
-        is_missing = any(readings.get(name) is None for name in names)
+        is_missing = any(readings.last.get(name) is None for name in names)
         return f"{error} ({note})" if note and is_missing else error or None
 
 

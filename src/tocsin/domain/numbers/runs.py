@@ -9,12 +9,12 @@ from tocsin.domain.executions.model import ErrorKind, Execution, State, TriggerK
 from tocsin.domain.jobs.model import Job
 from tocsin.domain.numbers.history import Measurement, find_day
 from tocsin.domain.numbers.rules import NUMBERS, NumberRules
-from tocsin.domain.numbers.scanner import Reading
+from tocsin.domain.numbers.scanner import Readings
 
 
 def judge_success(
     rules: NumberRules,
-    readings: Mapping[str, Reading],
+    readings: Readings,
     details: Mapping[str, Any] | None = None,
     note: str = "",
 ) -> dict[str, Any]:
@@ -23,7 +23,7 @@ def judge_success(
     return {
         "error_kind": None if error is None else ErrorKind.EXPECT,
         "error": error,
-        "details": {**(details or {}), NUMBERS: dict(readings)},
+        "details": {**(details or {}), NUMBERS: dict(readings.last)},
     }
 
 

@@ -1,14 +1,18 @@
-"""Finds numbers that a text gives as ``NAME=NUMBER`` or ``"NAME": NUMBER``."""
+"""Finds numbers that a text gives as ``NAME=NUMBER`` or ``"NAME": NUMBER``.
+
+For a name that has neither form, a line that is only ``NAME: NUMBER`` counts.
+"""
 
 import re
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from functools import lru_cache
 from math import isfinite
-from typing import TypeAlias
+from typing import NamedTuple, TypeAlias
 
 from msgspec import field
 
-from tocsin.domain.numbers.nesting import Nesting, choose_keys
+from tocsin.domain.numbers.labelled_lines import find_lines
+from tocsin.domain.numbers.nesting import Chosen, Nesting, choose_keys
 from tocsin.domain.value import Value
 
 Reading: TypeAlias = int | float | str | None
@@ -41,16 +45,35 @@ _AMBIGUOUS = re.compile(
     rb"|[\w%\x80-\xff]+"  # 48M
     rb"| (?:\d{3}|[KMG]|(?i:[kmgt]i?b))\b"  # 1 204 or 48 MB
 )
-_ANY_KEY = re.compile(rb"""(?<!%b)(%b)(?:=|["'] ?:)""" % (_IN_NAME, NAME.encode()))
+_ANY_KEY = re.compile(rb"""(?<!%b)(%b)(?:=|["'] ?:|:(?= *[-+.\d]))""" % (_IN_NAME, NAME.encode()))
 _COLOR = re.compile(rb"\x1b\[[\d;]{0,40}m")
 _UNFINISHED_COLOR = re.compile(rb"\x1b(?:\[[\d;]{0,40})?\Z")
+
+
+class Readings(NamedTuple):
+    """The numbers in a run's output."""
+
+    last: Mapping[str, Reading]
+    """The last value of each name, which is stored and charted."""
+    earlier: Mapping[str, Sequence[Reading]]
+    """Of a name's other values that a bound applies to, the extremes, or one that is no number."""
+
+    def list_values(self, name: str) -> list[Reading]:
+        """Return the values that must meet a name's bounds, with the last one at the end."""
+        return [*self.earlier.get(name, ()), self.last.get(name)]
 
 
 class Scan(Value, frozen=True, kw_only=True):
     """What has been found so far in text that arrives in chunks."""
 
     found: dict[str, Reading] = field(default_factory=dict)
-    """The readings if the text ends here. Names that have not occurred are omitted."""
+    """The last value of each name that has occurred in one of the two main forms."""
+    earlier: dict[str, list[Reading]] = field(default_factory=dict)
+    """See ``Readings.earlier``."""
+    lines: dict[str, Reading] = field(default_factory=dict)
+    """The value in each name's last complete line of the form ``NAME: NUMBER``."""
+    line: str = ""
+    """The unfinished line, if it may take that form."""
     offset: int = 0
     """The position after the last byte that was scanned."""
     partial: str = ""
@@ -63,9 +86,15 @@ class Scan(Value, frozen=True, kw_only=True):
     nesting: Nesting = Nesting()
 
 
-def read_numbers(names: Sequence[str], text: bytes) -> dict[str, Reading]:
+def read_numbers(names: Sequence[str], text: bytes) -> Readings:
     """Read numbers from a whole text. Names that do not occur are omitted."""
-    return scan_chunk(names, Scan(), text).found
+    return finish_scan(names, scan_chunk(names, Scan(), text))
+
+
+def finish_scan(names: Sequence[str], scan: Scan) -> Readings:
+    """Return the readings of a text that ends after the scanned chunks."""
+    last_line, _ = _read_lines(names, scan.line, b"\n")
+    return Readings(scan.lines | last_line | scan.found, scan.earlier)
 
 
 def scan_chunk(names: Sequence[str], before: Scan, data: bytes, offset: int | None = None) -> Scan:
@@ -81,11 +110,23 @@ def scan_chunk(names: Sequence[str], before: Scan, data: bytes, offset: int | No
     partial = bytes.fromhex(before.partial)
     text = partial + new
     nesting = Nesting() if start > before.offset else before.nesting
-    separators, nesting = _find_separators(names, text, len(partial), nesting)
-    found, unfinished = _read_values(separators, text)
-    keep = min(unfinished, _find_unfinished_key(names, text))
+    chosen, nesting = _find_separators(names, text, len(partial), nesting)
+    # The value that the previous chunk ended in is read again.
+    begun = _find_last_separators(names, partial)
+    found = before.found | {name: _read_value(text, position) for name, position in begun.items()}
+    earlier = dict(before.earlier)
+    for name, (positions, continues) in chosen.items():
+        values = [*earlier.get(name, ()), found.get(name)] if continues else []
+        values += (_read_value(text, position) for position in positions)
+        found[name], earlier[name] = values[-1], _keep_extremes(values[:-1])
+    last = begun | {name: positions[-1] for name, (positions, _) in chosen.items()}
+    keep = min(_find_unfinished_value(last, text), _find_unfinished_key(names, text))
+    lines, line = _read_lines([name for name in names if name not in found], before.line, new)
     return Scan(
-        found=before.found | found,
+        found=found,
+        earlier={name: values for name, values in earlier.items() if values},
+        lines=before.lines | lines,
+        line=line,
         offset=start + len(data),
         partial=(_stand_in(text[max(0, keep - 1) : keep]) + text[keep:]).hex(),
         color=color,
@@ -96,7 +137,7 @@ def scan_chunk(names: Sequence[str], before: Scan, data: bytes, offset: int | No
 def find_all_numbers(text: bytes, limit: int) -> dict[str, int | float]:
     """Return up to ``limit`` of the numbers in a text, whatever their names, for suggestions."""
     names = dict.fromkeys(key[1].decode() for key in _ANY_KEY.finditer(_COLOR.sub(b"", text)))
-    found = read_numbers(list(names)[-5 * limit :], text).items()
+    found = read_numbers(list(names)[-5 * limit :], text).last.items()
     return dict([(name, value) for name, value in found if isinstance(value, int | float)][-limit:])
 
 
@@ -108,15 +149,14 @@ def _remove_colors(text: bytes) -> tuple[bytes, str]:
 
 def _find_separators(
     names: Sequence[str], text: bytes, seen: int, nesting: Nesting
-) -> tuple[dict[str, int], Nesting]:
-    """Return where the ``=`` or ``:`` is that counts for each name, and the nesting at the end.
+) -> tuple[dict[str, Chosen], Nesting]:
+    """Return where each ``=`` or ``:`` is that counts for a name, and the nesting at the end.
 
     The first ``seen`` bytes are from the previous chunk, and a name in them has been chosen there.
     """
     last = _find_last_separators(names, text)
-    if not nesting.depth and b"{" not in text:
-        return last, nesting
-    separators = _find_last_separators(names, text[:seen])
+    if not (nesting.depth or nesting.depths) and b"{" not in text:
+        return {name: Chosen([at]) for name, at in last.items() if at >= seen}, nesting
     # Lines of JSON that precede the last occurrence of every name cannot change the result.
     if (line_end := text.rfind(b"}\n{", seen, min(last.values(), default=len(text)))) >= 0:
         seen, nesting = line_end + 2, Nesting()
@@ -127,7 +167,10 @@ def _find_separators(
         if (position := key.end() - 1 - seen) >= 0
     }
     chosen, nesting = choose_keys(nesting, text[seen:], keys)
-    return separators | {name: seen + position for name, position in chosen.items()}, nesting
+    return {
+        name: Chosen([seen + position for position in positions], continues)
+        for name, (positions, continues) in chosen.items()
+    }, nesting
 
 
 def _find_last_separators(names: Sequence[str], text: bytes) -> dict[str, int]:
@@ -137,15 +180,31 @@ def _find_last_separators(names: Sequence[str], text: bytes) -> dict[str, int]:
     return {name: key.end() - 1 for name, key in keys.items() if key}
 
 
-def _read_values(separators: dict[str, int], text: bytes) -> tuple[dict[str, Reading], int]:
-    """Return the readings, and where the first name begins whose value may continue."""
-    found, unfinished = {}, len(text)
-    for name, position in separators.items():
-        if value := _VALUE.match(text, position + 1):
-            found[name] = _parse_value(value[1] or b"")
-            if value.end() == len(text):
-                unfinished = min(unfinished, text.rfind(name.encode(), 0, position))
-    return found, unfinished
+def _read_value(text: bytes, separator: int) -> Reading:
+    value = _VALUE.match(text, separator + 1)
+    return _parse_value((value and value[1]) or b"")
+
+
+def _read_lines(names: Sequence[str], begun: str, chunk: bytes) -> tuple[dict[str, Reading], str]:
+    values, rest = find_lines(names, begun, chunk)
+    return {name: _parse_value(value) for name, value in values.items()}, rest
+
+
+def _keep_extremes(values: Sequence[Reading]) -> list[Reading]:
+    numbers = [value for value in values if isinstance(value, int | float)]
+    if len(numbers) < len(values):
+        return [next(value for value in values if not isinstance(value, int | float))]
+    return [min(numbers), max(numbers)] if numbers else []
+
+
+def _find_unfinished_value(separators: Mapping[str, int], text: bytes) -> int:
+    """Return where the first name begins whose value may continue."""
+    starts = [
+        text.rfind(name.encode(), 0, position)
+        for name, position in separators.items()
+        if (value := _VALUE.match(text, position + 1)) and value.end() == len(text)
+    ]
+    return min(starts, default=len(text))
 
 
 @lru_cache(maxsize=2_048)

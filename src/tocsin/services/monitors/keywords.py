@@ -8,7 +8,7 @@ from functools import partial
 
 from tocsin.domain.executions.keywords import contains, encode_keyword, is_slow_search
 from tocsin.domain.monitors.model import MonitorSpec
-from tocsin.domain.numbers.scanner import CUT, Scan, read_numbers, scan_chunk
+from tocsin.domain.numbers.scanner import CUT, Reading, Scan, finish_scan, read_numbers, scan_chunk
 from tocsin.pacing import run_aside
 
 GAP = "\n[…]\n".encode()
@@ -75,10 +75,16 @@ class KeywordScanner:
         A number may have been omitted or cut in two. If the end of the body was not read, so that
         it is not complete, the last value of every number is unknown.
         """
-        found, shown = self._scan.found, read_numbers(self._names, kept)
+        found, shown = finish_scan(self._names, self._scan), read_numbers(self._names, kept)
         for name in self._names:
-            value = found.get(name) if is_complete else None
-            if value != shown.get(name):
-                cut = b"" if isinstance(value, int | float) else CUT
-                kept += f"\n{name}={'' if value is None else value}".encode() + cut
+            values = found.list_values(name) if is_complete else [None]
+            if values != shown.list_values(name):
+                kept += f"\n{name}={_restate(values[-1])}".encode()
+                if len(values) > 1:
+                    parts = ", ".join(f'"{name}": {_restate(value)}' for value in values)
+                    kept += f"\n{{{parts}}}".encode()
         return kept
+
+
+def _restate(value: Reading) -> str:
+    return str(value) if isinstance(value, int | float) else f"{value or ''}{CUT.decode()}"

@@ -4,6 +4,8 @@ from collections.abc import Awaitable, Callable
 from enum import Enum, auto
 from typing import TypeAlias
 
+from msgspec.structs import replace
+
 from tocsin.domain.errors import InvalidInput
 from tocsin.domain.instant import Millis
 from tocsin.domain.monitors.model import MonitorOrigin, MonitorSpec
@@ -13,7 +15,7 @@ from tocsin.group_commit import GroupCommit
 from tocsin.services.common.scope import CallerScope
 from tocsin.services.common.validation import require_name
 from tocsin.services.monitors.healthchecks_fields import DEFAULT_CHECK, monitor_fields
-from tocsin.services.monitors.json_reports import sanitize_text
+from tocsin.services.monitors.json_reports import error_summary, sanitize_text
 from tocsin.services.monitors.names import candidate_names
 from tocsin.services.monitors.report_batching import MAX_REPORTS_PER_COMMIT, ReportIngester
 from tocsin.services.monitors.service import MonitorService
@@ -46,6 +48,8 @@ class Ping(Value, frozen=True, kw_only=True):
     create: bool = False
     """Whether to create a monitor for an unknown slug."""
     status: ReportStatus
+    unknown_word: str = ""
+    """The query parameter that leaves the result unknown, such as ``status=partial``."""
     exit_status: int | None = None
     run: str = ""
     body: bytes | None = None
@@ -163,7 +167,7 @@ class PingService:
         ]
 
     def _build_report(self, ping: Ping) -> Report:
-        return Report(
+        report = Report(
             id=self._new_id(),
             status=ping.status,
             at=self._now(),
@@ -173,4 +177,13 @@ class PingService:
             host=ping.address or None,
             body=ping.body,
             source=sanitize_text(f"{ping.address} {ping.method} {ping.program}".strip())[:200],
+        )
+        if not ping.unknown_word:
+            return report
+        word = error_summary(ping.unknown_word)
+        return replace(
+            report,
+            error=f"the ping said {word}",
+            hint=f"Instead of {word}, send status=ok or status=failed.",
+            has_unknown_word=True,
         )
