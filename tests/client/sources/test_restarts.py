@@ -21,15 +21,16 @@ EVERY = 24
 )
 def test_a_restart_late_in_an_interval_is_quiet(site, kind, schedule_file):
     env = {"EVERY": EVERY, "GRACE": "4s", "SCHEDULE_FILE": schedule_file}
+    runs = 2 if kind == "apscheduler" else 1  # Its program also runs a one-off job at each start.
     old = site.start(kind, "added", **env)
-    site.wait_for_runs("healthy", 1)
+    site.wait_for_runs("healthy", runs)
     ran_at = time.monotonic()
     wait_until(lambda: time.monotonic() > ran_at + EVERY / 2, "half of the interval has passed")
     old.terminate()
     old.wait()
     restarted_at = time.monotonic()
     site.schedule(kind, "added", **env)
-    site.wait_for_runs("healthy", 1)
+    site.wait_for_runs("healthy", runs)
     assert (time.monotonic() - restarted_at > EVERY) is not bool(schedule_file)
     site.wait_for_health(added="up")
     site.assert_no_alert()

@@ -242,15 +242,14 @@ class Oracle:
             alerts = []
             for subject in namespace.subjects.values():
                 rule = namespace.rule(subject)
+                is_silenced = subject.is_quiet(rule, namespace.is_silenced(subject, rule))
                 if not subject.is_down(rule):
                     continue
                 self._down[subject] = previously_down.get(subject, now())
                 names = subject.definition.get("channels", rule.get("channels"))
                 if names == []:
                     subject.notified = True
-                elif subject.acknowledged_until < now() and not namespace.is_silenced(
-                    subject, rule
-                ):
+                elif subject.acknowledged_until < now() and not is_silenced:
                     alerts.append((subject, rule, names))
             # A count of unnamed subjects stands for those that have been down the longest.
             alerts.sort(key=lambda alert: self._down[alert[0]])

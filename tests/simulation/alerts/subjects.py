@@ -78,6 +78,10 @@ class Subject:
     def has_failed(self, rule):
         return self.failures >= self.threshold(rule) and "failed" in rule.get("on", ["failed"])
 
+    def is_quiet(self, _rule, is_silenced):
+        """Whether a silence, or the wait after one, holds back its alert. Called regularly."""
+        return is_silenced
+
     def is_down(self, rule):
         if not self.active:
             return False
@@ -158,6 +162,18 @@ class Monitor(Subject):
         self._running_since = inf
         self.dead_run_limit = inf
         """The limit of a single run that died. Earlier successes of other runs do not lift it."""
+        self._quiet_until, self._has_waited = -inf, False
+
+    def is_quiet(self, rule, is_silenced):
+        """After one silence, missed runs wait for the next run, which may start and not end."""
+        if is_silenced and self.period and not self._has_waited:
+            self._quiet_until = now() + self.period + self.grace
+        until = self._quiet_until
+        if self._running_since <= until:
+            until = max(until, self._running_since + self.longest_run)
+        is_waiting = not (is_silenced or self.notified or self.has_failed(rule)) and now() < until
+        self._has_waited |= is_waiting and self.is_down(rule)
+        return is_silenced or is_waiting
 
     def started(self):
         self.starts.append(now())
