@@ -9,6 +9,7 @@ import type {
 import type { Tone } from "../lib/labels";
 import { capitalize, count } from "../lib/text";
 import { compactTime, formatDuration } from "../lib/time";
+import { isLongerThanUsual } from "../monitors/labels";
 import type { Named, Subject } from "../work/requests";
 
 export const SEVERITIES: readonly Severity[] = ["critical", "warning", "info"];
@@ -40,7 +41,7 @@ export function alertTypeLabel(trouble: string): string {
 }
 
 type SubjectCondition = Pick<SubjectOut, "trouble" | "since" | "count" | "recovered_at"> & {
-  set_aside?: boolean;
+  set_aside?: boolean & Partial<Pick<SubjectOut, "error">>;
   marked_by?: string | null;
 };
 
@@ -63,7 +64,7 @@ export function describeCondition(subject: SubjectCondition, zone: string, now: 
       ? `missed ${subject.count} runs in a row since ${when}`
       : `missed the run due ${when}`,
     late: `late since ${when}`,
-    overrun: subject.error?.startsWith("The run is taking longer than usual")
+    overrun: isLongerThanUsual(subject.error)
       ? `no result since ${when}, when the run started`
       : `running too long since ${when}`,
     stale: `no heartbeat since ${when}`,

@@ -32,7 +32,12 @@ export const ADVANCED_SETTINGS = {
     "Longer Tocsin outages excuse missed pings.",
     "30s",
   ),
-  outage_wait: setting(TEXT, "Wait after outage", "Minimum time before alerts resume.", "5m"),
+  outage_wait: setting(
+    TEXT,
+    "Wait after outage",
+    "If empty, a run due within 1h is awaited.",
+    "5m",
+  ),
   reopen_within: setting(
     TEXT,
     "Reopen window",

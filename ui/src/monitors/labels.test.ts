@@ -76,3 +76,9 @@ it("offers pauses that end in a morning", () => {
 it("gives no duration to a change that was reported late", () => {
   expect([1, 400, 120_000].map(durationSuffix)).toEqual(["", " · for under 1s", " · for 2m"]);
 });
+
+it("words a time limit that was only learned as an estimate", () => {
+  const error = "The run is taking longer than usual, which is up to 10m.";
+  expect(how({ reason: "overrun", error })).toMatch(/^Longer than usual since/);
+  expect(how({ reason: "overrun", error: "a run did not end" })).toMatch(/^Running too long/);
+});

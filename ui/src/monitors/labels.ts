@@ -29,7 +29,7 @@ type HealthFields = Pick<
   | "paused_until"
   | "last_report_at"
 > &
-  Partial<Pick<MonitorOut, "entry" | "no_result">>;
+  Partial<Pick<MonitorOut, "entry" | "error" | "no_result">>;
 
 /** Describes a monitor's health, such as `Up since Thu 01:30`. */
 export function describeHealth(monitor: HealthFields, zone: string, now: number): string {
@@ -66,6 +66,11 @@ export function describeHealth(monitor: HealthFields, zone: string, now: number)
   return known[monitor.health as Health]?.() ?? `${capitalize(monitor.health)} since ${since}`;
 }
 
+/** Whether an overrun's error says that its time limit was only learned from earlier runs. */
+export function isLongerThanUsual(error: string | null | undefined): boolean {
+  return error?.startsWith("The run is taking longer than usual") ?? false;
+}
+
 function describeDown(monitor: HealthFields, when: (at: string | null) => string): string {
   const since = when(monitor.since);
   const failures = monitor.failures_in_a_row;
@@ -76,7 +81,7 @@ function describeDown(monitor: HealthFields, when: (at: string | null) => string
       Date.parse(monitor.last_report_at ?? "") > Date.parse(monitor.since)
         ? `Down since ${since}: missed a run`
         : `Missed the run due ${when(monitor.due_at)}`,
-    overrun: `Running too long since ${since}`,
+    overrun: `${isLongerThanUsual(monitor.error) ? "Longer than usual" : "Running too long"} since ${since}`,
     stale: `No heartbeat since ${since}`,
   };
   return known[monitor.reason as Trouble] ?? `Down since ${since}`;

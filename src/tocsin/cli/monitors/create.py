@@ -210,7 +210,10 @@ def create(
         _duration_option("An outage of Tocsin longer than this excuses silence. Default: 30 s."),
     ] = None,
     outage_wait: Annotated[
-        str | None, _duration_option("Minimum wait for a report after an outage. Default: 5 min.")
+        str | None,
+        _duration_option(
+            "Wait for a report after an outage. Default: 5 min, or a run due within 1 h."
+        ),
     ] = None,
     reopen_within: Annotated[
         str | None,

@@ -81,7 +81,10 @@ class MonitorIn(TypedDict, total=False):
     ]
     outage_wait: Annotated[
         Duration,
-        Field(description="Minimum wait for a report after an outage of Tocsin. By default 5 min."),
+        Field(
+            description="Minimum wait for a report after an outage of Tocsin. By default 5 min, or "
+            "until the next run if that is due within an hour."
+        ),
     ]
     reopen_within: Annotated[
         Duration,
