@@ -438,7 +438,7 @@ def test_an_error_opens_its_collapsed_section_and_a_name_is_suggested(visit, nod
     page.get_by_role("textbox", name="URL").fill(ORIGIN)
     attempts = page.get_by_label("Maximum attempts")
     expect(attempts).to_be_hidden()
-    page.get_by_text("Up to 3 attempts").click()
+    page.get_by_text("Up to 6 attempts").click()
     attempts.fill("many")
     page.locator("summary", has_text="Retries").click()
     save(page, "Create job", "Fix 1 error")

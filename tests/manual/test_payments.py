@@ -67,6 +67,7 @@ def reader(tmp_path):
 
 def test_a_day_is_billed_once_although_the_receiver_is_killed_halfway(reader):
     receiver = reader.start_receiver()
+    reader.type("tocsin jobs update billing --retry-initial 20ms")  # The retries end sooner.
     reader.type(TRIGGER)
     assert any("charging customer 2" in line for line in receiver.stdout)
     receiver.kill()
@@ -84,7 +85,7 @@ def test_a_day_is_billed_once_although_the_receiver_is_killed_halfway(reader):
 def test_a_retry_during_the_work_gets_503_and_a_later_one_does_nothing(reader):
     receiver = reader.start_receiver()
     url = f"http://localhost:{reader.port}/bill?key={{{{period_key}}}}"
-    retries = "--timeout 1s --retry-initial 100ms --max-attempts 9"
+    retries = "--timeout 1s --retry-on timeout,503 --retry-initial 100ms --max-attempts 9"
     reader.type(f"tocsin jobs update billing {retries} --url {url}")
     reader.type(TRIGGER)
     (run,) = wait_until(lambda: reader.node.get("/executions", state="succeeded")["items"], "a run")

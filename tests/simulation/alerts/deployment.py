@@ -82,13 +82,15 @@ class _HttpClient:
         started = now()
         headers = dict(line.lower().split(": ", 1) for line in request.raw_headers.splitlines())
         headers |= request.headers
-        status = retry_after = error = None
+        status = retry_after = kind = error = None
         text = ()
         try:
             async with asyncio.timeout(request.timeout):
                 status, retry_after, *text = await self._respond(request.url, headers, request.body)
         except TimeoutError:
-            error = "timeout"
+            kind = error = "timeout"
+        except ConnectionRefusedError:
+            kind, error = "connection", "app.example.com:443: connection refused"
         return HttpOutcome(
             status=status,
             content_type=None,
@@ -96,9 +98,9 @@ class _HttpClient:
             retry_after=retry_after,
             excerpt="".join(text),
             truncated=False,
-            error_kind=error,
+            error_kind=kind,
             error=error,
-            request_written=True,
+            request_written=kind != "connection",
             timings=Timings(),
             total_ms=1_000 * (now() - started),
         )

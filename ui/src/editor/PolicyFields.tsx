@@ -1,7 +1,7 @@
 import { NativeSelect, TagsInput, Textarea, TextInput } from "@mantine/core";
 import { useQuery } from "@tanstack/react-query";
 import type { JobOut } from "../api/schema";
-import { errorsAt, type JobForm, overlapOf, trackOf } from "../lib/form";
+import { errorsAt, type JobForm, overlapOf, trackOf, usualRetries } from "../lib/form";
 import { jsonProblem } from "../lib/json";
 import { POLICY_HELP } from "../lib/labels";
 import { SERVER_DEFAULT } from "../lib/retryConditions";
@@ -35,8 +35,9 @@ interface Props {
   errors: Errors;
 }
 
-export function retrySummary({ retry, target }: JobForm): string {
-  const attempts = retry.max_attempts.trim() || "3";
+export function retrySummary(form: JobForm): string {
+  const { retry, target } = form;
+  const attempts = retry.max_attempts.trim() || usualRetries(form).max_attempts;
   if (attempts === "1" || retry.on?.length === 0) return "Off";
   return `Up to ${attempts} attempts${TARGETS[target.kind].retryNote?.(retry.on) ?? ""}`;
 }
@@ -62,7 +63,7 @@ const IMPORTANCE: Record<Importance, { label: string; help: string }> = {
   },
 };
 
-/** One question that sets tracking, overlap, the delivery guarantee and retries of timeouts. */
+/** One question that sets tracking, overlap, the delivery guarantee and retries. */
 export function ImportanceField({
   form,
   set,
@@ -89,13 +90,14 @@ export function ImportanceField({
 
 export function RetryFields({ form, set, errors }: Props) {
   const change = (part: Partial<JobForm["retry"]>) => set({ retry: { ...form.retry, ...part } });
+  const usual = usualRetries(form);
   return (
     <div className="fields">
       <TextInput
         style={{ gridColumn: "span 4" }}
         label="Maximum attempts"
         description="Including the first; 1 disables retries."
-        placeholder="3"
+        placeholder={usual.max_attempts}
         inputMode="numeric"
         value={form.retry.max_attempts}
         error={errorsAt(errors, "retry.max_attempts")}
@@ -105,7 +107,7 @@ export function RetryFields({ form, set, errors }: Props) {
         style={{ gridColumn: "span 4" }}
         label="Initial delay"
         description="Before the second attempt."
-        placeholder="1s"
+        placeholder={usual.initial}
         value={form.retry.initial}
         error={errorsAt(errors, "retry.initial")}
         onChange={(event) => change({ initial: event.currentTarget.value })}

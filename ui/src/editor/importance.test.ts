@@ -1,5 +1,14 @@
 import { expect, it } from "vitest";
-import { type JobForm, NEW_JOB, newChildForm, overlapOf, trackOf } from "../lib/form";
+import {
+  definitionFrom,
+  type JobForm,
+  NEW_JOB,
+  newChildForm,
+  overlapOf,
+  trackOf,
+} from "../lib/form";
+import PRESETS from "../lib/presets.test.json";
+import { parseDuration } from "../lib/time";
 import { ANSWERS, importanceOf, withImportance } from "./importance";
 
 const SAVED = {
@@ -50,4 +59,34 @@ it("suggests that every run matters, unless the job runs more often than hourly"
   ];
   for (const form of rare) expect([trackOf(form), overlapOf(form)]).toEqual(["every", "queue"]);
   for (const form of frequent) expect([trackOf(form), overlapOf(form)]).toEqual(["latest", "skip"]);
+});
+
+const retryOf = (form: JobForm) =>
+  definitionFrom(form).definition.retry as { max_attempts: number; initial: string };
+
+it("saves the fields that the command line's presets set", () => {
+  const saved = ANSWERS.map(
+    (answer) => definitionFrom({ ...NEW_JOB, ...withImportance(NEW_JOB, answer) }).definition,
+  );
+  const retry = { on: PRESETS.on, max_attempts: 6, initial: "10s" };
+  expect(saved).toMatchObject(Object.values(PRESETS.answers).map((one) => ({ ...one, retry })));
+});
+
+it.each(PRESETS.retries)("retries a new job with %s %s as a preset does", (...row) => {
+  const [kind, text, attempts, initial] = row;
+  const retry = retryOf(scheduled({ kind, [kind as string]: text } as JobForm["schedule"]));
+  expect([retry.max_attempts, Math.round(parseDuration(retry.initial))]).toEqual([
+    attempts,
+    initial,
+  ]);
+});
+
+it("shows the answer of a job with short retries, and keeps them until it gets another", () => {
+  const retry = { ...NEW_JOB.retry, max_attempts: "3", initial: "1s" };
+  const earlier = { ...NEW_JOB, track: "every", overlap: "queue", retry };
+  expect(importanceOf(earlier)).toBe("every");
+  expect(retryOf(earlier)).toMatchObject({ max_attempts: 3, initial: "1s" });
+  expect(retryOf({ ...earlier, ...withImportance(earlier, "latest") }).max_attempts).toBe(6);
+  const tuned = { ...earlier, retry: { ...retry, max_attempts: "2" } };
+  expect(retryOf({ ...tuned, ...withImportance(tuned, "latest") }).max_attempts).toBe(2);
 });

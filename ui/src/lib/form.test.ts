@@ -128,7 +128,8 @@ describe("the form of a job", () => {
     };
     const { definition } = definitionFrom(form);
     expect(definition.target).toEqual({ url: "https://example.com", method: "POST" });
-    expect(definition.retry).toEqual({ on: ["connection", "dns", "408", "425", "429", "500-503"] });
+    const on = ["connection", "dns", "408", "425", "429", "500-503"];
+    expect(definition.retry).toEqual({ max_attempts: 6, initial: "10s", on });
     expect(definition).not.toHaveProperty("name");
     expect(definition).not.toHaveProperty("delivery");
   });

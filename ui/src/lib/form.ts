@@ -4,6 +4,7 @@ import { ANY_DAY, type DaysForm, daysForm, daysFrom } from "../calendars/days";
 import { parentFromText, parentToText } from "../dependencies/parents";
 import { TARGETS, type TargetForm, targetForm } from "../targets";
 import type { Definition, Job } from "./definition";
+import { deployRetries, SERVER_RETRIES, type UsualRetries } from "./deployRetries";
 import {
   type FieldError,
   formatJson,
@@ -144,6 +145,11 @@ export function overlapOf(form: JobForm): string {
   return form.overlap || usualOverlap(form);
 }
 
+/** What the empty retry fields mean. A call of a URL is retried for as long as a deploy may take. */
+export function usualRetries({ target, schedule }: JobForm): UsualRetries {
+  return TARGETS[target.kind].meetsDeploys ? deployRetries(schedule) : SERVER_RETRIES;
+}
+
 /** The initial form values for a new job that runs after `parent`. */
 export function newChildForm(parent: string): JobForm {
   return { ...NEW_JOB, after: [parent], schedule: { ...NEW_JOB.schedule, kind: "after" } };
@@ -217,12 +223,14 @@ export function scheduleForm(
 }
 
 /**
- * Converts a form to a job definition. Empty fields are omitted and get the server's defaults. Also
- * returns the errors that only the client can detect: invalid JSON, duplicate headers, no parent.
+ * Converts a form to a job definition. Empty fields are omitted and get the server's defaults,
+ * apart from `usualRetries`. Also returns the errors that only the client can detect:
+ * invalid JSON, duplicate headers, no parent.
  */
 export function definitionFrom(form: JobForm): { definition: Definition; errors: FieldError[] } {
   const errors: FieldError[] = [];
   const { retry, misfire } = form;
+  const usual = usualRetries(form);
   const links = linksOf(form);
   const { kind, timezone } = form.schedule;
   // With parents, the server would give a job without a schedule that of the first.
@@ -242,8 +250,8 @@ export function definitionFrom(form: JobForm): { definition: Definition; errors:
     params: parametersOf(form.params, errors),
     target: TARGETS[form.target.kind].toTarget(form.target, errors),
     retry: omitUndefined({
-      max_attempts: optionalNumber(retry.max_attempts),
-      initial: optionalText(retry.initial),
+      max_attempts: optionalNumber(retry.max_attempts.trim() || usual.max_attempts),
+      initial: optionalText(retry.initial) ?? usual.initial,
       factor: optionalNumber(retry.factor),
       max: optionalText(retry.max),
       jitter: optionalNumber(retry.jitter),

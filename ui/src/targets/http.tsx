@@ -25,6 +25,7 @@ export interface HttpForm extends MessageForm, KeywordForm, AccessForm {
 export const http: TargetKind<HttpForm> = {
   label: "HTTP",
   mayTimeOut: true,
+  meetsDeploys: true,
   summary: (target) => `${target.method} ${target.url}`,
   Fields,
   toForm(target, exact) {

@@ -16,6 +16,8 @@ export interface TargetKind<F> {
   testCallUnavailable?: string;
   /** Whether a call can time out although it has arrived. */
   mayTimeOut?: boolean;
+  /** Whether it calls an application that is unavailable while it is deployed. */
+  meetsDeploys?: boolean;
   /** Whether the job's success status codes do not apply. */
   ignoresStatusCodes?: boolean;
   /** A remark to append to the number of attempts, depending on the job's `retry.on`. */

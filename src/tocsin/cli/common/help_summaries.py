@@ -26,7 +26,7 @@ def _set_from_file(kind: str, name: str, content: str) -> Summary:
 
 _JOB_OPTIONS = (
     "--cron --every --at --timezone --after --url --method --header --body --timeout --command "
-    "--runner --max-attempts"
+    "--runner --preset"
 )
 _MONITOR_OPTIONS = "--cron --every --timezone --grace --longest-run --failures --channel --tag"
 
@@ -36,7 +36,7 @@ SUMMARIES: Mapping[str, Summary] = {
         "import people doctor",
         examples=(
             "tocsin serve --demo",
-            "tocsin jobs create ping --every 30s --url https://example.com/hook",
+            "tocsin jobs create ping --every 5m --url https://example.com --preset latest",
             'tocsin exec --monitor backup --cron "0 2 * * *" -- /opt/backup.sh',
             "tocsin jobs create --help",
         ),
@@ -69,7 +69,7 @@ SUMMARIES: Mapping[str, Summary] = {
     "jobs": Summary(
         shown="list show preview create update delete pause resume trigger stop repair mark",
         examples=(
-            "tocsin jobs create ping --every 30s --url https://example.com/hook",
+            "tocsin jobs create ping --every 5m --url https://example.com --preset latest",
             "tocsin jobs trigger ping --wait",
         ),
         rest="describes all commands",

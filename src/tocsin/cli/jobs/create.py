@@ -1,5 +1,6 @@
 """The ``tocsin jobs create`` command, which creates a job from command-line options."""
 
+import sys
 from contextlib import suppress
 from functools import partial
 from typing import Annotated
@@ -32,9 +33,10 @@ from tocsin.cli.common.parameters import (
     WhenClosed,
     complete_choices,
 )
-from tocsin.cli.display.output import Item, print_line
+from tocsin.cli.display.output import Item, print_line, print_note
 from tocsin.cli.jobs.definition import OPTIONS, build_job_definition
 from tocsin.cli.jobs.details import describe_repeats, print_confirmation
+from tocsin.cli.jobs.presets import PRESETS, apply_preset, parse_preset
 from tocsin.cli.remote.api import call_api, resource_path
 from tocsin.cli.remote.completion import complete_runner_labels
 from tocsin.cli.remote.errors import errors_with_option_names
@@ -242,6 +244,15 @@ def create(
     start_timeout: Annotated[
         str | None, _command(help="How long to wait for a runner. Default: 5m.", metavar="DURATION")
     ] = None,
+    preset: Annotated[
+        str | None,
+        _policy(
+            help="Which runs matter? latest: only the latest; every: each one; never-twice: each, "
+            "and none may repeat. Also sets retries that outlast a deploy.",
+            metavar="ANSWER",
+            autocompletion=complete_choices(*PRESETS),
+        ),
+    ] = None,
     max_attempts: Annotated[
         int | None, _policy(help="Maximum attempts, including the first.")
     ] = None,
@@ -379,9 +390,11 @@ def create(
 ) -> None:
     """Create a job.
 
-    tocsin jobs create ping --every 30s --url https://example.com/hook --body '{"hello": "world"}'
+    tocsin jobs create ping --every 5m --url https://example.com/hook --preset latest
     """
     definition = build_job_definition(locals())
+    if preset := parse_preset(preset):
+        definition = apply_preset(preset, definition)
     headers = {} if idempotency_key is None else {"Idempotency-Key": idempotency_key}
     with errors_with_option_names(OPTIONS):
         job = call_api(server, "POST", "/jobs", body=definition, headers=headers)
@@ -389,6 +402,9 @@ def create(
     if not as_json:
         print_line(describe_repeats(job))
         print_line(_describe_tracking(server, job))
+        if preset is None and sys.stdout.isatty():
+            effect = "sets retries that outlast a deploy" if url else "says which runs matter"
+            print_note(f"tip: --preset {'|'.join(PRESETS)} {effect}")
 
 
 def _describe_tracking(server: str, job: Item) -> str:

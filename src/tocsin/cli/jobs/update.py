@@ -12,6 +12,7 @@ from tocsin.cli.jobs.definition import build_job_definition
 from tocsin.cli.jobs.details import print_confirmation
 from tocsin.cli.jobs.parameters import OptionalJobRef
 from tocsin.cli.jobs.patch import patch_job
+from tocsin.cli.jobs.presets import apply_preset, parse_preset
 from tocsin.cli.jobs.update_many import update_tagged_jobs
 from tocsin.cli.remote.api import connect, resource_path
 
@@ -31,7 +32,8 @@ def _update(
             raise usage_error("missing job: give a JOB, or --tag to select by tag")
         options["tag"] = None
     change = build_job_definition({"name": None, **options}, as_patch=True)
-    if not change:
+    preset = parse_preset(options["preset"])
+    if not (change or preset):
         raise usage_error(
             "say what to change: --every 30s, --url https://…; --help-all lists all options"
         )
@@ -40,13 +42,18 @@ def _update(
         change["target"]["auth"] = {"token": None, "username": None, "password": None, **auth}
     with connect(server) as client:
         if job is None:
-            update_tagged_jobs(client, tags, change, dry_run=dry_run, yes=yes, as_json=as_json)
+            update_tagged_jobs(
+                client, tags, change, preset, dry_run=dry_run, yes=yes, as_json=as_json
+            )
             return
         if dry_run:
             raise usage_error(
                 "--dry-run goes with --tag; 'jobs apply --dry-run' compares a single job"
             )
-        saved = patch_job(client, resource_path("jobs", job), change)
+        path = resource_path("jobs", job)
+        if preset:
+            change = apply_preset(preset, change, client.get(path))
+        saved = patch_job(client, path, change)
     print_confirmation("updated", saved, as_json=as_json)
 
 

@@ -11,6 +11,7 @@ from tocsin.cli.apply.results import ApplyOutcome, ApplyResult
 from tocsin.cli.common.failure import CommandFailed, ExitCode
 from tocsin.cli.display.output import print_line, print_note
 from tocsin.cli.jobs.patch import patch_job
+from tocsin.cli.jobs.presets import apply_preset
 
 if TYPE_CHECKING:
     from tocsin.cli.remote.client import Client
@@ -25,6 +26,7 @@ def update_tagged_jobs(
     client: "Client",
     tags: Sequence[str],
     change: dict[str, Any],
+    preset: str | None,
     *,
     dry_run: bool,
     yes: bool,
@@ -52,7 +54,9 @@ def update_tagged_jobs(
     results: list[ApplyResult] = []
     with progress_bar(len(jobs), quiet=as_json) as advance:
         for job in jobs:
-            results.append(_update_job(client, job, change))
+            results.append(
+                _update_job(client, job, apply_preset(preset, change, job) if preset else change)
+            )
             advance()
     report_results(results, dry_run=False, as_json=as_json)
 

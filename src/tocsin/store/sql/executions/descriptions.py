@@ -1,5 +1,6 @@
 """Loading of what a target kind needs to describe an attempt, for alerts and for the API."""
 
+import dataclasses
 from collections.abc import Iterable, Sequence
 
 from msgspec.structs import replace
@@ -8,7 +9,8 @@ from sqlalchemy import Connection, bindparam, select
 from tocsin.domain.alerts.job_signals import describe_signal
 from tocsin.domain.alerts.signal import Signal
 from tocsin.domain.deferred.attempts import Phase, attempt_so_far
-from tocsin.domain.executions.model import Attempt, Execution
+from tocsin.domain.executions.deploy_retries import advise_longer_retries
+from tocsin.domain.executions.model import Attempt, Execution, State
 from tocsin.domain.executions.terminal_output import plain_text
 from tocsin.domain.jobs.model import Job
 from tocsin.domain.targets.description import AttemptDescription
@@ -73,6 +75,13 @@ class AttemptDescriber:
             return replace(described, waiting_for=current.deferral.waits_for)
         return described
 
+    def advise(self, execution: Execution) -> str | None:
+        """Return what would have let a failed run succeed, if its attempts show that."""
+        job = self._jobs.get(execution.job_id)
+        if job is None or execution.state is not State.FAILED:
+            return None
+        return advise_longer_retries(job.spec, execution)
+
     def describe_latest(
         self, execution: Execution, *, with_output: bool
     ) -> AttemptDescription | None:
@@ -105,6 +114,8 @@ def describe_signals(conn: Connection, cache: JobCache, signals: Sequence[Signal
             return signal
         if (attempt := describer.find_attempt(run, signal.attempt)) is None:
             return signal
+        if advice := describer.advise(run):
+            signal = dataclasses.replace(signal, hint=advice)
         return describe_signal(
             signal, run, attempt, describer.describe(run, attempt, with_output=True)
         )
