@@ -5,13 +5,6 @@ Summer time begins on 28 March. A name is no ordinary word, so that the oracle f
 
 from dataclasses import dataclass
 
-PRESETS = {
-    "latest": "",
-    "every": "",
-    "never-twice": "--track every --overlap queue --delivery at-most-once",
-}
-"""The options of ``tocsin jobs create`` that the README and the guides give each kind of job."""
-
 JOBS = {
     "latest": {
         "queue-drain": "* 4,16 16,21 3 *",
@@ -68,11 +61,11 @@ REMINDERS = {
 
 def list_job_commands():
     """Return the arguments of ``tocsin`` that create each job, by its name."""
-    options = {name: f"--at {at} {PRESETS['latest']}" for name, at in REMINDERS.items()}
+    options = {name: f"--at {at} --preset latest" for name, at in REMINDERS.items()}
     for preset, jobs in JOBS.items():
         body = "" if preset == "latest" else """--body '{"day": "{{ fire_date }}"}'"""
         for name, cron in jobs.items():
-            options[name] = f"--cron '{cron}' --timezone Europe/Berlin {body} {PRESETS[preset]}"
+            options[name] = f"--cron '{cron}' --timezone Europe/Berlin {body} --preset {preset}"
     return {
         name: f"jobs create {name} --url https://app.example.com/{name} {rest}"
         for name, rest in options.items()

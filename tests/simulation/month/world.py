@@ -25,23 +25,6 @@ from tocsin.engine.maintenance_poller import RULES
 LONGEST_SKIP = 60 * MINUTE
 
 
-class _HttpClient(deployment._HttpClient):
-    """A target may also refuse the connection."""
-
-    async def call(self, request):
-        try:
-            return await super().call(request)
-        except ConnectionRefusedError:
-            return deployment.HttpOutcome(
-                *(None, None, None, None, "", False),
-                error_kind="connection",
-                error="app.example.com:443: connection refused",
-                request_written=False,
-                timings=deployment.Timings(),
-                total_ms=1.0,
-            )
-
-
 class World:
     def __init__(self, seed, start):
         self.seed, self.record, self.clients = seed, Record(), Clients(self)
@@ -204,7 +187,6 @@ class World:
                 await self._deployment.close()
 
         with ExitStack() as stack:
-            stack.enter_context(patch.object(deployment, "_HttpClient", _HttpClient))
             stack.enter_context(patch.object(MailServer, "send", self._receive_email))
             stack.enter_context(self._deployment.installed({}))
             stack.enter_context(self.clients.installed())
