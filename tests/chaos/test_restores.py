@@ -169,16 +169,21 @@ def test_a_backup_that_is_copied_in_place_repeats_no_payment(host, receiver, tmp
     check_payments(new, receiver)
 
 
-@pytest.mark.parametrize("kind", [KINDS[0], pytest.param(Postgres, marks=pytest.mark.exhaustive)])
+@pytest.mark.parametrize(
+    "kind",
+    [Sqlite, pytest.param(Postgres, marks=[pytest.mark.exhaustive, pytest.mark.needs("postgres")])],
+)
 def test_version_0_5_0_starts_on_a_backup_with_its_payments_paused(kind, host, receiver, tmp_path):
     data, previous = kind(tmp_path), released_code("0037", tmp_path)
     old = host("old", data.old, previous).start()
     add_payroll(old, receiver)
     old.create([{"name": "poll", "schedule": {"every": "1s"}, "target": {"log": "tick"}}])
     data.back_up()
+    lease_ends = now_ms() + 5_000
     go_on_paying(receiver)
     old.kill()
     new = host("new", data.new, previous)
+    wait_until(lambda: now_ms() > lease_ends, "the old node's lease in the backup has ended")
     assert "default/pay default/refund" in data.restore("--keep-format")
 
     started = now_ms()
