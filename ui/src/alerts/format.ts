@@ -41,7 +41,8 @@ export function alertTypeLabel(trouble: string): string {
 }
 
 type SubjectCondition = Pick<SubjectOut, "trouble" | "since" | "count" | "recovered_at"> & {
-  set_aside?: boolean & Partial<Pick<SubjectOut, "error">>;
+  set_aside?: boolean;
+  error?: string | null;
   marked_by?: string | null;
 };
 
