@@ -101,6 +101,33 @@ def test_a_rare_run_warns_once_with_the_times_of_the_outage_and_closing_ends_tha
     run(story, store)
 
 
+def test_a_warning_that_nobody_closes_is_the_only_message_until_the_next_run():
+    async def story(site):
+        await lose_second_ping(site, "0 4 * * 2,3", DAY)
+        await site.jump(DAY + 5 * HOUR, stay=2 * MINUTE)
+        for day in range(2, 7):
+            await site.jump(day * DAY + 8 * HOUR, stay=5)
+        await site.jump(7 * DAY + 4 * HOUR)
+        await site.report("backup", "succeeded")
+        await site.until(site.time + 10)
+        assert (site.subjects(), await site.open_incidents()) == ([WARNING], [])
+
+    run(story)
+
+
+def test_a_miss_after_the_warning_alerts_and_gets_its_recovery():
+    async def story(site):
+        await lose_second_ping(site, "0 4 * * *", DAY)
+        await site.jump(DAY + 5 * HOUR, stay=2 * MINUTE)
+        await site.jump(2 * DAY + 5 * HOUR, stay=2 * MINUTE)
+        await site.report("backup", "succeeded")
+        await site.until(site.time + 10)
+        assert len(site.inbox) == 3
+        assert site.subjects()[-1].startswith("Recovered: backup")
+
+    run(story)
+
+
 @pytest.mark.parametrize("ends", [True, False])
 def test_a_long_run_whose_start_was_lost_has_time_to_end(ends):
     async def story(site):

@@ -88,8 +88,10 @@ def select_items(
     def is_known(item: AttentionItem) -> bool:
         if item.kind is AttentionKind.CHANNEL:
             return False
+        # A report that was lost in an outage of Tocsin is settled by the next run, if that is near.
+        known_for = STALE_AFTER if item.problem == AlertType.SILENT else DAY
         # A job's first entry of undone work came with an alert, or a rule tolerates it.
-        return item.acknowledged or now - (alerted.get(item.id) or item.since) < DAY
+        return item.acknowledged or now - (alerted.get(item.id) or item.since) < known_for
 
     # An alert or an acknowledgement also stands for the undone work of the incident's jobs, and
     # for the failing channels that the alert has named.

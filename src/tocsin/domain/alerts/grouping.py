@@ -11,7 +11,14 @@ from tocsin.domain.access.audit import SYSTEM, Actor
 from tocsin.domain.alerts.after_silence import extend_silence
 from tocsin.domain.alerts.blocked_runs import upstream_key
 from tocsin.domain.alerts.common_causes import add_origins, is_bare_status
-from tocsin.domain.alerts.incident import PAUSED_BY_RULE, AlertType, Closing, Subject, SubjectKind
+from tocsin.domain.alerts.incident import (
+    PAUSED_BY_RULE,
+    AlertType,
+    Closing,
+    Severity,
+    Subject,
+    SubjectKind,
+)
 from tocsin.domain.alerts.incident_lifecycle import (
     ONE_OFF_EXPIRY,
     apply_rules,
@@ -214,6 +221,9 @@ class _IncidentGrouper:
                     self.result.last_open[state.id] = self.result.incidents[state.id]
                 state = close_incident(state, closing, self._now, by=by, note=note)
                 state = replace(state, dismissal=signal.dismissal)
+                # A later run says nothing about the report that may have been lost in an outage.
+                if subject.trouble is AlertType.SILENT and state.severity is not Severity.CRITICAL:
+                    state = replace(state, notify_recovery=False)
             elif set_aside:
                 state = replace(state, last_join_down=state.last_join_down or state.joined)
                 self.result.reviews.add(state.id)
