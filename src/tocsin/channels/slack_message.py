@@ -174,7 +174,7 @@ def thread_update_reply(
     if not incident.open:
         return (
             build_message([Paragraph([_render_headline(notice), *_render_note(notice)])])
-            if incident.closing is not None and incident.closing.is_announced
+            if incident.announces_closing
             else None
         )
     lines = _render_acknowledgement(notice) if acknowledged else []

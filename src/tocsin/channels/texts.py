@@ -238,6 +238,7 @@ def describe_subject_status(subject: Subject, notice: Notification) -> str:
     if subject.recovered_at is not None:
         if subject.set_aside:
             is_warning = subject.trouble is AlertType.UNPROVEN or _is_undone_work(subject)
+            is_warning = is_warning or notice.incident.host_stopped
             ended = "this warning ended" if is_warning else "no longer expected since"
             return f"{ended} {format_time(subject.recovered_at, notice)}"
         what = (
@@ -308,6 +309,8 @@ def get_status_label(notice: Notification) -> str:
         return "Test"
     if notice.superseded:
         return "Continued in a newer incident"
+    if incident.host_stopped:
+        return "Closed, a host stopped reporting"
     if incident.closing is Closing.PAUSED and any(map(_is_undone_work, incident.subjects)):
         return "Warning ended, work may still be undone"
     if incident.closing is Closing.PAUSED and any(

@@ -352,7 +352,8 @@ def _message_for_closed_incident(
         return None
     if received is None and now - closed_at > OBSOLETE_AFTER:
         return None
-    notifies = state.notify_recovery if recovered else state.closing is Closing.BY_HAND
+    is_news = state.closing is Closing.BY_HAND or state.host_stopped
+    notifies = state.notify_recovery if recovered else is_news
     if not (notifies or entry.needs_resolve or (recovered and not reported_open)):
         return None
     quiet = recovered and not notifies and reported_open
@@ -369,7 +370,9 @@ def _message_priority(
     state: IncidentState, entry: OutboxEntry, notification_type: NotificationType
 ) -> MessagePriority:
     if not state.open:
-        return MessagePriority.RESOLVE if entry.needs_resolve else MessagePriority.RECOVERY
+        # A combined message would omit the host, and would read as a recovery.
+        alone = entry.needs_resolve or state.host_stopped
+        return MessagePriority.RESOLVE if alone else MessagePriority.RECOVERY
     if notification_type is NotificationType.ACKNOWLEDGED:
         return MessagePriority.RESOLVE
     if notification_type is NotificationType.CHANGED:

@@ -43,6 +43,7 @@ from tocsin.domain.alerts.safety_net import (
 )
 from tocsin.domain.alerts.signal import Signal, SignalKind
 from tocsin.domain.alerts.subjects import SubjectInfo, refresh_entry
+from tocsin.domain.components.problem import TWIN_HOSTS
 from tocsin.domain.instant import MINUTE, Millis
 
 JOIN_WINDOW: Millis = 5 * MINUTE
@@ -131,6 +132,18 @@ def apply_signals(
     return grouper.result
 
 
+def _add_note(notes: str | None, note: str | None) -> str | None:
+    """Append a note to the earlier ones, unless it is among them."""
+    if notes is None or note is None:
+        return notes or note
+    return notes if f" {note}" in f" {notes}" else f"{notes} {note}"
+
+
+def _is_about_two_hosts(state: IncidentState) -> bool:
+    """Whether an incident warns that the same two hosts report to each of its monitors."""
+    return (state.cause or "").startswith(f"{SubjectKind.COMPONENT}:{TWIN_HOSTS.name}@")
+
+
 class _IncidentGrouper:
     """Applies health changes of jobs and monitors to an in-memory copy of the incidents."""
 
@@ -216,6 +229,9 @@ class _IncidentGrouper:
             at = min(signal.at, self._now)
             subject = replace(subject, recovered_at=at, set_aside=set_aside, marked_by=by)
             state = replace(state, down=state.down - 1)
+            if set_aside and signal.kind is SubjectKind.COMPONENT:
+                note = _add_note(state.closed_note, signal.note)
+                state = replace(state, closed_note=note)
             if state.down <= 0:
                 if state.id in self.result.incidents:
                     self.result.last_open[state.id] = self.result.incidents[state.id]
@@ -390,6 +406,11 @@ class _IncidentGrouper:
         # Subjects that are silent after an outage of Tocsin, or that lack proof for one reason,
         # share an incident whenever they are due.
         at_any_time = alert.subject.trouble in {AlertType.SILENT, AlertType.UNPROVEN}
+        if _is_about_two_hosts(state):
+            # Each monitor needs three of its own scheduled times, so they join days apart.
+            at_any_time = True
+            if (alert.severity, set(alert.channels)) != (state.severity, set(state.route or ())):
+                return False
         origins = info.origins(state.cause, alert.subject)
         if is_bare_status(state.cause) and set(origins).isdisjoint(state.origins):
             return False
@@ -406,6 +427,7 @@ class _IncidentGrouper:
             severity=alert.severity,
             closed_at=None,
             closing=None,
+            closed_note=None,
             origins=add_origins(state.origins, info.origins(state.cause, alert.subject)),
             acknowledged_at=None,
             acknowledged_by=None,
@@ -426,6 +448,8 @@ class _IncidentGrouper:
 
     def _join_incident(self, state: IncidentState, info: SubjectInfo, alert: Alert) -> None:
         expires = info.one_off and state.expires_at is not None
+        # That the same two hosts share a further monitor is no news, so it only edits messages.
+        is_news, last_news = not _is_about_two_hosts(state), state.last_join_down or state.joined
         state = replace(
             merge_alert(state, alert),
             origins=add_origins(state.origins, info.origins(state.cause, alert.subject)),
@@ -434,9 +458,10 @@ class _IncidentGrouper:
             newest=(*state.newest, info.id)[-MAX_NEWEST:],
             joined_at=max(self._now, state.joined_at),
             expires_at=self._now + ONE_OFF_EXPIRY if expires else None,
-            last_join_down=None,
+            last_join_down=None if is_news else last_news,
         )
-        self._save_incident(state, replace(alert.subject, joined=state.joined))
+        subject = replace(alert.subject, joined=state.joined) if is_news else alert.subject
+        self._save_incident(state, subject)
 
     def _save_incident(
         self, state: IncidentState, subject: Subject, *, visible: bool = True

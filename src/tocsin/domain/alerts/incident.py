@@ -203,6 +203,16 @@ class Incident:
         return self.closed_at is None
 
     @property
+    def host_stopped(self) -> bool:
+        """Whether a warning about two hosts closed because one stopped. The note names it."""
+        return self.closing is Closing.PAUSED and self.closed_note is not None
+
+    @property
+    def announces_closing(self) -> bool:
+        """Whether the incident has closed in a way that channels get a new message about."""
+        return self.closing is not None and (self.closing.is_announced or self.host_stopped)
+
+    @property
     def down(self) -> tuple[Subject, ...]:
         """The incident's jobs and monitors that have not recovered."""
         return tuple(subject for subject in self.subjects if subject.recovered_at is None)

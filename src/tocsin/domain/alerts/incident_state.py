@@ -40,7 +40,10 @@ class IncidentState(Value, frozen=True, kw_only=True, omit_defaults=True):
     """
     closed_by: str | None = None
     closed_note: str | None = None
-    """Who closed it, manually or by marking a period, and why."""
+    """Who closed it, manually or by marking a period, and why.
+
+    A warning about two hosts collects its note while it is open, as hosts stop reporting.
+    """
     acknowledged_at: Millis | None = None
     acknowledged_by: str | None = None
     acknowledged_note: str | None = None
@@ -58,7 +61,7 @@ class IncidentState(Value, frozen=True, kw_only=True, omit_defaults=True):
     last_join_down: tuple[Millis, int] | None = None
     """The ``joined`` value of the last subject to join among those that are still down.
 
-    Set only after a subject was paused or deleted, so that channels are not alerted that it joined.
+    Set only if channels must not be alerted that a subject joined, as after it was paused.
     """
 
     route: tuple[str, ...] | None = None
@@ -97,6 +100,11 @@ class IncidentState(Value, frozen=True, kw_only=True, omit_defaults=True):
         """Why the incident closed, as users see it."""
         is_marked = self.closing is Closing.RECOVERED and self.closed_by is not None
         return Closing.MARKED if is_marked else self.dismissal or self.closing
+
+    @property
+    def host_stopped(self) -> bool:
+        """Whether a warning about two hosts closed because one stopped."""
+        return self.closing is Closing.PAUSED and self.closed_note is not None
 
     @property
     def open(self) -> bool:

@@ -115,7 +115,7 @@ class Notification:
     @property
     def quiet(self) -> bool:
         """Whether the channel should only edit its existing message, without notifying anyone."""
-        dismissed = self.incident.closing is not None and not self.incident.closing.is_announced
+        dismissed = self.incident.closing is not None and not self.incident.announces_closing
         return (
             dismissed
             or self.superseded

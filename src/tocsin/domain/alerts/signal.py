@@ -73,7 +73,10 @@ class Signal:
     """Why a ``SET_ASIDE`` signal ends the alert, if not because of a pause."""
     marked_by: str | None = None
     note: str | None = None
-    """If a recovery is only a period that a person has marked as done: who did that, and why."""
+    """If a recovery is only a period that a person has marked as done: who did that, and why.
+
+    A component's ``SET_ASIDE`` signal has a note if the end of its incident must be announced.
+    """
     cause: str | None = None
     """The key that groups jobs and monitors that fail for the same reason."""
 

@@ -160,6 +160,8 @@ def build_timeline(
     closing = state.closing_reason
     if closing is not None and not any(action.kind is _Kind.CLOSED for action in actions):
         detail = None if closing is Closing.BY_HAND else closing.replace("_", " ")
+        if state.host_stopped:
+            detail = state.closed_note
         events += [IncidentEvent(at=closed_at, kind=_Kind.CLOSED, template="Closed", detail=detail)]
     return list(_merge(sorted([*events, *deliveries], key=lambda event: event.at)))
 

@@ -35,6 +35,8 @@ class Problem(Value, frozen=True, kw_only=True, omit_defaults=True):
     """When the problem began, if that was before a check first saw it."""
     dismissed: bool = False
     """Set by a check to end an open problem without a recovery, as for a removed component."""
+    closing_note: str | None = None
+    """Why the problem is dismissed, if channels must get a message about that."""
 
     @property
     def concerns_installation(self) -> bool:
@@ -177,7 +179,7 @@ BACKFILL_FAILING = _register("backfill_failing", "backfill", critical=True, afte
 WORK_DROPPED = _register("work_dropped", "undone", critical=False, after=MINUTE)
 PARENT_INCOMPLETE = _register("parent_incomplete", "dependency", critical=False)
 RUNS_DROPPED = _register("runs_dropped", "job", critical=False, by_host=True)
-TWIN_HOSTS = _register("twin_hosts", "monitor", critical=False)
+TWIN_HOSTS = _register("twin_hosts", "monitor", critical=False, by_host=True)
 TWIN_HOST_GONE = _register("twin_host_gone", "monitor", critical=False)
 JOB_UNUSUAL = _register("job_unusual", "job", critical=False, alone=True)
 MONITOR_UNUSUAL = _register("monitor_unusual", "monitor", critical=False, alone=True)

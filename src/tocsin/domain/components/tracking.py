@@ -162,7 +162,8 @@ class ProblemTracker:
                 self._update(changes, before, problem, nodes, found=found, now=now)
             elif before is not None:
                 changes.deleted.append(key)
-                changes.signals.append(_end_signal(key, SignalKind.SET_ASIDE, now))
+                ending = _end_signal(key, SignalKind.SET_ASIDE, now, problem.closing_note)
+                changes.signals.append(ending)
         # Endings first, so that a problem that moves does not join the incident that it leaves.
         changes.signals.sort(key=lambda signal: signal.sign is SignalKind.DOWN)
         return changes
@@ -247,5 +248,5 @@ def _ending(
     return SignalKind.SET_ASIDE if stored.nodes and not starts else SignalKind.UP
 
 
-def _end_signal(key: str, sign: SignalKind, at: Millis) -> Signal:
-    return Signal(kind=SubjectKind.COMPONENT, id=key, sign=sign, at=at)
+def _end_signal(key: str, sign: SignalKind, at: Millis, note: str | None = None) -> Signal:
+    return Signal(kind=SubjectKind.COMPONENT, id=key, sign=sign, at=at, note=note)
