@@ -1,67 +1,108 @@
-"""The problems of a monitor to which two hosts report."""
+"""The warning about a monitor to which two hosts report, and what ends it."""
+
+from collections import defaultdict
+from collections.abc import Sequence
 
 from msgspec.structs import replace
 
-from tocsin.domain.components.problem import TWIN_HOST_GONE, TWIN_HOSTS, Problem
-from tocsin.domain.instant import DAY, Millis
+from tocsin.domain.components.problem import TWIN_HOSTS, Problem, ProblemKind
+from tocsin.domain.instant import DAY, MINUTE, Millis
 from tocsin.domain.monitors.model import Health, Monitor
 from tocsin.domain.monitors.state import MonitorState
 from tocsin.domain.monitors.twin_hosts import ReportingHosts, expects_one_host
 
-GONE_REPORTED_FOR: Millis = DAY
-"""After this long, a host is taken to have left on purpose."""
+LEGACY_HOST_GONE = ProblemKind(name="twin_host_gone", component=TWIN_HOSTS.component)
+"""The problem that version 0.6 opens when a twin stops. Its text says that it ends after a day."""
+
+_SEPARATOR = ", "
 
 
-def is_checked(monitor: Monitor, state: MonitorState) -> bool:
-    """Whether a monitor's twins deserve a warning."""
-    return state.health is not Health.PAUSED and expects_one_host(monitor)
+def _checked_hosts(monitor: Monitor, state: MonitorState) -> ReportingHosts | None:
+    """Return a monitor's hosts, unless it may have any number of them now."""
+    return state.hosts if state.health is not Health.PAUSED and expects_one_host(monitor) else None
 
 
-def twin_hosts_problem(monitor: Monitor, hosts: ReportingHosts) -> Problem:
-    """Describe a monitor that has twins."""
-    name = monitor.name
+def find_problem(monitor: Monitor, state: MonitorState, now: Millis) -> Problem | None:
+    """Return the problem of a monitor that has just received a report, if it has one."""
+    hosts = _checked_hosts(monitor, state)
+    # Only a new result counts. Otherwise the start of the remaining host's next run would renew a
+    # warning that has ended because the other host stopped.
+    if hosts is None or not hosts.deserves_warning or now - hosts.last_seen_at > MINUTE:
+        return None
+    return _describe(monitor, hosts)
+
+
+def review_problems(
+    problems: Sequence[tuple[Problem, Monitor, MonitorState]], now: Millis
+) -> list[Problem]:
+    """Return what has become of a namespace's open problems.
+
+    A host that has stopped also ends the warnings of the slower monitors that it shares with the
+    same host. The closing message would otherwise wait for three runs of a weekly monitor.
+    """
+    stops: defaultdict[str | None, list[tuple[str, Millis]]] = defaultdict(list)
+    for problem, monitor, state in problems:
+        if problem.kind == TWIN_HOSTS.name and (hosts := _checked_hosts(monitor, state)):
+            # The host stopped within a scheduled time of its last result, and three have passed.
+            # So it was down by the middle of its silence.
+            stops[problem.host] += (
+                (host, (hosts.seen_at[host] + now) // 2)
+                for host in hosts.gone
+                if host in hosts.seen_at
+            )
+    found = []
+    for problem, monitor, state in problems:
+        hosts = _checked_hosts(monitor, state)
+        if hosts is None or not hosts.twins:
+            found.append(replace(problem, dismissed=True))
+        elif problem.kind == LEGACY_HOST_GONE.name:
+            if (has_expired := now - (problem.since or 0) >= DAY) or hosts.gone:
+                found.append(replace(problem, dismissed=has_expired))
+        else:
+            stopped = {host for host, by in stops[problem.host] if hosts.seen_at.get(host, 0) < by}
+            found.append(_review(problem, monitor, hosts, stopped))
+    return found
+
+
+def _review(
+    problem: Problem, monitor: Monitor, hosts: ReportingHosts, stopped_elsewhere: set[str]
+) -> Problem:
+    current, stopped = _describe(monitor, hosts), stopped_elsewhere.union(hosts.gone)
+    if problem.host is not None and problem.host != current.host:
+        # Other hosts have become the twins.
+        stopped = set(problem.host.split(_SEPARATOR)) - hosts.twins.keys()
+    if not stopped:
+        return current
+    note = (
+        f"{' and '.join(sorted(stopped))} stopped reporting to a monitor that had two hosts. "
+        "Unless you have moved or removed that work, check why."
+    )
+    return replace(problem, dismissed=True, closing_note=note)
+
+
+def _describe(monitor: Monitor, hosts: ReportingHosts) -> Problem:
+    """Describe a monitor that has twins. The text names no other monitor: keys may not see it."""
+    name, twins = monitor.name, sorted(hosts.twins)
+    cause = f"{' and '.join(twins)} both report to {name}, so one hides the other's failures"
+    if hosts.failing_twin is not None:
+        cause += f". A run failed on {hosts.failing_twin} while the other host succeeded"
     problem = TWIN_HOSTS.problem(
         name,
         namespace=monitor.namespace,
-        cause=f"{' and '.join(sorted(hosts.twins))} both report to {name}, so one hides the "
-        "other's failures",
-        remedy=f"Give each host its own monitor, as with --monitor {name}-$(hostname). If one "
-        f"host's success is enough, run `tocsin monitors update {name} --any-host`.",
+        host=_SEPARATOR.join(twins),
+        cause=cause,
+        remedy=f"Give each host its own monitor{_suggest_how(name, hosts)}. If one host's success "
+        f"is enough, run `tocsin monitors update {name} --any-host`. Other monitors of these "
+        "hosts join this incident without a new alert.",
     )
-    return _route_like(monitor, problem)
-
-
-def review_problem(
-    problem: Problem, monitor: Monitor, state: MonitorState, now: Millis
-) -> list[Problem]:
-    """Return what has become of an open problem. Only the return of a lost twin is a recovery."""
-    hosts, dismissed = state.hosts, replace(problem, dismissed=True)
-    if hosts is None or not is_checked(monitor, state):
-        return [dismissed]
-    if problem.kind == TWIN_HOST_GONE.name:
-        if now - (problem.since or 0) >= GONE_REPORTED_FOR:
-            return [dismissed]
-        return [_route_like(monitor, problem)] if hosts.gone else []
-    if hosts.gone:
-        # This is the failure that the warning was about. A change of its text would only edit old
-        # messages, so a second problem announces it.
-        return [dismissed, _gone_host_problem(monitor, hosts, now)]
-    return [twin_hosts_problem(monitor, hosts) if hosts.twins else dismissed]
-
-
-def _gone_host_problem(monitor: Monitor, hosts: ReportingHosts, now: Millis) -> Problem:
-    gone = " and ".join(hosts.gone)
-    problem = TWIN_HOST_GONE.problem(
-        monitor.name,
-        namespace=monitor.namespace,
-        since=now,
-        cause=f"{gone} has stopped reporting to {monitor.name}. The monitor does not show that, "
-        "because another host still reports",
-        remedy=f"Check that the work is still done on {gone}. If you have moved or removed it, "
-        "there is nothing to do: this incident closes after a day.",
-    )
-    return _route_like(monitor, problem)
-
-
-def _route_like(monitor: Monitor, problem: Problem) -> Problem:
     return replace(problem, tags=monitor.spec.tags, channels=monitor.spec.channels)
+
+
+def _suggest_how(name: str, hosts: ReportingHosts) -> str:
+    """Say how hosts get their own monitors, for the client with which they report."""
+    if hosts.are_addresses or hosts.user_agent in {"curl", "Wget"}:
+        return ", and use that monitor's ping URL on the host"
+    # Of the clients that name their host, only `tocsin exec` sends no user agent.
+    if hosts.user_agent == "":
+        return f", as with `tocsin exec --monitor {name}-$(hostname)`"
+    return ", by adding the host's name to the monitor name that it reports to"

@@ -54,7 +54,7 @@ from tocsin.domain.monitors.transitions import (
     set_health,
     update_state_only,
 )
-from tocsin.domain.monitors.twin_hosts import add_host
+from tocsin.domain.monitors.twin_hosts import HostResult, add_host
 from tocsin.domain.monitors.usual_duration import add_duration
 
 START_RETRY_WINDOW: Millis = 2 * MINUTE
@@ -198,7 +198,9 @@ def _apply_result(monitor: Monitor, state: MonitorState, received: Report) -> Mo
             after = record_manual_run(monitor, after, report)
         else:
             after = record_run(monitor, after, report, began, at)
-            hosts = add_host(monitor, state.hosts, report.host, began, after.due_at)
+            failed = report.status is ReportStatus.FAILED
+            result = HostResult(report.host, report.source, began, report.at, failed)
+            hosts = add_host(monitor, state.hosts, result, after.due_at)
             after = replace(after, hosts=hosts)
         if duration is not None:
             after = replace(after, duration=duration)

@@ -4,13 +4,8 @@ from collections.abc import Sequence
 
 from msgspec.structs import replace
 
-from tocsin.domain.components.problem import (
-    TWIN_HOST_GONE,
-    TWIN_HOSTS,
-    Problem,
-    group_by_namespace,
-)
-from tocsin.domain.components.twin_hosts import review_problem
+from tocsin.domain.components.problem import TWIN_HOSTS, Problem, group_by_namespace
+from tocsin.domain.components.twin_hosts import LEGACY_HOST_GONE, review_problems
 from tocsin.domain.instant import Millis
 from tocsin.store.port import ComponentStore
 
@@ -20,12 +15,14 @@ async def check_twin_hosts(
 ) -> list[Problem]:
     """Review the problems that reports have stored. No other monitor is read."""
     found = []
-    for namespace, problems in group_by_namespace(known, TWIN_HOSTS, TWIN_HOST_GONE).items():
+    for namespace, problems in group_by_namespace(known, TWIN_HOSTS, LEGACY_HOST_GONE).items():
         names = [problem.name for problem in problems]
         monitors = await store.find_monitors_by_name(namespace, names)
+        existing = []
         for problem in problems:
             if (current := monitors.get(problem.name)) is None:
                 found.append(replace(problem, dismissed=True))
             else:
-                found += review_problem(problem, current.monitor, current.state, now)
+                existing.append((problem, current.monitor, current.state))
+        found += review_problems(existing, now)
     return found

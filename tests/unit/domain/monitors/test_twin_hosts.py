@@ -3,8 +3,9 @@
 import pytest
 
 from tests.support import build
-from tests.support.build import HOUR, NOW, SECOND
+from tests.support.build import HOUR, MINUTE, NOW, SECOND
 from tests.support.monitors import Watching
+from tocsin.domain.components.twin_hosts import find_problem
 from tocsin.domain.monitors.model import SourceEntry
 from tocsin.domain.monitors.state import ReportStatus, SkipReason
 
@@ -71,3 +72,52 @@ def test_a_twin_is_gone_after_three_whole_times_unless_others_replace_it(schedul
     watching = Watching(schedule)
     find_twins(watching, "a b | " * 3 + later)
     assert watching.state.hosts.gone == gone
+
+
+def first_warning(watching, times, *, step=HOUR, source=None):
+    """Return the index of the time that first warns, and the problem. A ``!`` marks a failure."""
+    for index, hosts in enumerate(times.split("|")):
+        for number, host in enumerate(hosts.split()):
+            at = FIRST + index * step + number * SECOND
+            send = watching.fail if host.endswith("!") else watching.succeed
+            send(at, host=host.rstrip("!"), source=source)
+            if problem := find_problem(watching.monitor, watching.state, at):
+                return index, problem
+    return None, None
+
+
+@schedules
+@pytest.mark.parametrize(
+    ("times", "index"),
+    [
+        ("a b | " * 8, 6),
+        ("a | " * 7 + "a b | " * 6, None),
+        ("a b | a b | a b | a | a b | a b | a b", 6),
+        ("a b! | a b! | a b!", 2),
+        ("a b | a b | a b | a! b", 3),
+        ("a b! | a b | a b | a b", None),
+        ("a! b! | " * 4, None),
+    ],
+)
+def test_twins_warn_after_six_hours_or_when_only_one_fails(schedule, times, index):
+    assert first_warning(Watching(schedule), times)[0] == index
+
+
+@pytest.mark.parametrize(("step", "index"), [(5 * MINUTE, 72), (24 * HOUR, 2)])
+def test_a_warning_needs_both_three_times_and_six_hours(step, index):
+    assert first_warning(Watching(build.every(step)), "a b | " * 80, step=step)[0] == index
+
+
+@pytest.mark.parametrize(
+    ("hosts", "source", "advice"),
+    [
+        ("10.0.0.1 10.0.0.2!", "10.0.0.2", "ping URL"),
+        ("a b!", "10.0.0.2 curl/8.5.0", "ping URL"),
+        ("a b!", "10.0.0.2", "tocsin exec --monitor"),
+        ("a b!", "10.0.0.2 tocsin-client", "adding the host's name"),
+    ],
+)
+def test_the_advice_fits_how_the_hosts_report(hosts, source, advice):
+    _, problem = first_warning(Watching(SCHEDULES["cron"]), f"{hosts} | " * 3, source=source)
+    assert advice in problem.remedy
+    assert ("--monitor" in problem.remedy) is ("exec" in advice)

@@ -5,7 +5,7 @@ from collections.abc import Iterable, Sequence
 from sqlalchemy import Connection
 
 from tocsin.domain.components.tracking import OpenProblem
-from tocsin.domain.components.twin_hosts import is_checked, twin_hosts_problem
+from tocsin.domain.components.twin_hosts import find_problem
 from tocsin.domain.errors import StoreCorrupt
 from tocsin.domain.instant import Millis
 from tocsin.store.port.monitors import MonitorWithState
@@ -20,17 +20,15 @@ from tocsin.store.sql.monitors.tables import monitors
 def store_twin_problems(
     conn: Connection, reported: Iterable[MonitorWithState | StoreCorrupt], now: Millis
 ) -> None:
-    """Store a problem for each of these monitors that has twins, unless it has one already.
+    """Store a problem for each of these monitors whose twins deserve one, unless it exists.
 
     The next round of checks opens the incident, and later rounds decide when the problem ends.
     """
     problems = [
-        twin_hosts_problem(current.monitor, hosts)
+        problem
         for current in reported
         if isinstance(current, MonitorWithState)
-        and (hosts := current.state.hosts) is not None
-        and hosts.has_twins_now
-        and is_checked(current.monitor, current.state)
+        and (problem := find_problem(current.monitor, current.state, now)) is not None
     ]
     if problems:
         tracked = (
