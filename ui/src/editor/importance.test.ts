@@ -5,6 +5,7 @@ import {
   NEW_JOB,
   newChildForm,
   overlapOf,
+  type ScheduleKind,
   trackOf,
 } from "../lib/form";
 import PRESETS from "../lib/presets.test.json";
@@ -74,7 +75,7 @@ it("saves the fields that the command line's presets set", () => {
 
 it.each(PRESETS.retries)("retries a new job with %s %s as a preset does", (...row) => {
   const [kind, text, attempts, initial] = row;
-  const retry = retryOf(scheduled({ kind, [kind as string]: text } as JobForm["schedule"]));
+  const retry = retryOf(scheduled({ kind: kind as ScheduleKind, [String(kind)]: String(text) }));
   expect([retry.max_attempts, Math.round(parseDuration(retry.initial))]).toEqual([
     attempts,
     initial,
