@@ -88,7 +88,10 @@ def test_a_clone_gets_one_warning_for_all_its_monitors_and_one_message_when_it_s
         assert await list_shared(site) == [["backup", "export"]]
         await live(site, BOTH, range(8, 9), **hours)
         assert await list_shared(site) == [["backup", "export", "payroll"]]
-        assert site.events() == ["opened"]
+        # A webhook's type is the same for an edit and for an alert about further subjects.
+        timeline = await site.api("GET", "/incidents/1/timeline")
+        sent = [event for event in timeline["items"] if event["kind"] == "notified"]
+        assert [(event["detail"], event["count"]) for event in sent] == [("opened", 1)]
 
         # The hourly monitor shows the stop before the slowest has missed two runs.
         await live(site, ["db-1"], range(9, 13), **hours)
