@@ -42,10 +42,11 @@ def test_the_end_of_a_warning_about_undone_work_does_not_sound_settled() -> None
     ended = subject(
         kind=SubjectKind.COMPONENT, tags=("work_dropped",), recovered_at=NOW, set_aside=True
     )
+    ended = replace(ended, name="undone/bill")
     closed = notice()
     incident = replace(closed.incident, subjects=(ended,), closed_at=NOW, closing=Closing.PAUSED)
-    label = texts.get_status_label(replace(closed, incident=incident))
-    assert label == "Warning ended, work may still be undone"
+    headline = texts.format_headline(replace(closed, incident=incident))
+    assert headline.startswith("Warning ended: Work of bill may not be done")
     assert texts.describe_subject_status(ended, closed) == "this warning ended Thu 01:40"
 
 

@@ -41,7 +41,7 @@ BLOCKS = {
     ("text", r" *Tocsin starts the work"): "diagram",
     ("json", r'\{\s*"type": "(incident\.|urn:tocsin:problem:)'): "output",
     ("http", r"POST /"): "a request that Tocsin sent",
-    ("text", r"NEEDS ATTENTION |Still needs attention: |No proven success: |Failed: "): "output",
+    ("text", r"NEEDS ATTENTION |Daily summary: |No proven success: |Failed: "): "output",
     ("text", r"Error: The request is not valid"): "output",
     ("json", r'\{"timestamp":'): "a line of the log",
     ("text", r'\{"(every|cron)": .*\n\d{4}-'): "computed by test_schedules.py",

@@ -43,7 +43,7 @@ def get_output_excerpt(notice: Notification, length: int) -> tuple[str, str] | N
     """
     for subject in list_failing_subjects(notice):
         text = clean_lines(mask_credentials_cached(subject.output))
-        if one_line(text) in truncate(one_line(error_text(subject)), 100):
+        if one_line(text) in truncate(one_line(error_text(subject, notice)), 100):
             continue
         lines = [line for line in text.splitlines() if line]
         of = format_of_subject(subject, notice)
@@ -137,6 +137,7 @@ def body_text(
             _append_error(
                 f"{format_subject_name(subject)}: {describe_subject_status(subject, notice)}",
                 subject,
+                notice,
                 error,
             )
             for subject in subjects
@@ -170,16 +171,16 @@ def describe_last_edit(subject: Subject, notice: Notification) -> str:
 
 def _single_subject_lines(subject: Subject, notice: Notification, error: int) -> list[str]:
     description = describe_subject_status(subject, notice)
-    lines = [_append_error(description[0].upper() + description[1:], subject, error)]
-    if subject.recovered_at is not None:
+    lines = [_append_error(description[0].upper() + description[1:], subject, notice, error)]
+    if subject.recovered_at is not None and subject.kind is not SubjectKind.COMPONENT:
         lines.append(f"Before: {describe_failure(subject, notice)}")
     if changed := describe_last_edit(subject, notice):
         lines.append(f"Changed last: {changed}")
     return lines
 
 
-def _append_error(description: str, subject: Subject, error: int) -> str:
-    reason = truncate(one_line(error_text(subject)), error)
+def _append_error(description: str, subject: Subject, notice: Notification, error: int) -> str:
+    reason = truncate(one_line(error_text(subject, notice)), error)
     return f"{description}. {reason}" if reason and subject.recovered_at is None else description
 
 

@@ -84,7 +84,7 @@ def _render_body(notice: Notification) -> Sequence[str]:
         lines = alert_body.body_text(notice, error=0, excerpt=0).splitlines()
         return [
             *map(_render_paragraph, lines[:1]),
-            *_render_error(subject, MAX_ERROR),
+            *_render_error(subject, notice, MAX_ERROR),
             *map(_render_paragraph, lines[1:]),
         ]
     subjects, omitted = texts.subjects_to_list(notice, MAX_SUBJECTS)
@@ -102,12 +102,12 @@ def _render_incident_subject(subject: Subject, notice: Notification) -> str:
     return (
         '<div class="line" style="padding:8px 0;border-bottom:1px solid #d8dee4;'
         f'overflow-wrap:anywhere"><b><bdi>{name}</bdi></b> {description}'
-        f"{''.join(_render_error(subject, MAX_LISTED_ERROR))}</div>"
+        f"{''.join(_render_error(subject, notice, MAX_LISTED_ERROR))}</div>"
     )
 
 
-def _render_error(subject: Subject, max_length: int) -> Sequence[str]:
-    error = texts.truncate(texts.error_text(subject), max_length)
+def _render_error(subject: Subject, notice: Notification, max_length: int) -> Sequence[str]:
+    error = texts.truncate(texts.error_text(subject, notice), max_length)
     if not error or subject.recovered_at is not None:
         return []
     return [_render_preformatted(error)]

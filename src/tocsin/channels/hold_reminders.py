@@ -43,7 +43,7 @@ def _describe(restore: Restore, due: Millis) -> Subject:
         kind=SubjectKind.COMPONENT,
         id="tocsin:held",
         name="tocsin",
-        title="Tocsin",
+        title="Tocsin held after a restore",
         trouble=AlertType.UNAVAILABLE,
         since=restore.restored_at,
         last_at=due,

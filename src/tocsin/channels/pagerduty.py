@@ -97,7 +97,7 @@ def _build_alert(notice: Notification) -> Mapping[str, Json]:
     for subject in subjects:
         name = texts.format_subject_name(subject)
         reason = (
-            f". {texts.truncate(texts.one_line(texts.error_text(subject)), MAX_ERROR)}"
+            f". {texts.truncate(texts.one_line(texts.error_text(subject, notice)), MAX_ERROR)}"
             if subject.error
             else ""
         )

@@ -96,7 +96,7 @@ def _render_open_incident(
     if len(down) == 1 == len(notice.incident.subjects):
         if not texts.is_reminder(headline_notice):
             head.append(_render_failing_since(down[0], notice))
-        parts.append(Quote(_error_preview(texts.error_text(down[0]))))
+        parts.append(Quote(_error_preview(texts.error_text(down[0], notice))))
     else:
         subjects, omitted = texts.subjects_to_list(notice, MAX_SUBJECTS)
         listed = [
@@ -123,12 +123,12 @@ def error_details_reply(notice: Notification) -> Message | None:
         return None
     if len(subjects) == 1:
         error = texts.clean_lines(texts.mask_credentials_cached(subjects[0].error))
-        if _error_preview(texts.error_text(subjects[0])) == error:
+        if _error_preview(texts.error_text(subjects[0], notice)) == error:
             return None
         return build_message(
             [Paragraph([[Text("Full error:")]]), Quote(texts.truncate(error, _MAX_DETAILS))]
         )
-    max_length = max(len(texts.one_line(texts.error_text(subject))) for subject in subjects)
+    max_length = max(len(texts.one_line(texts.error_text(subject, notice))) for subject in subjects)
     if len(subjects) <= MAX_SUBJECTS and max_length <= _MAX_LISTED_ERROR:
         return None
     lines: list[Line] = []
@@ -151,7 +151,7 @@ def _group_subjects(
     """Group jobs and monitors with the same status and error, up to ``MAX_SUBJECTS`` per group."""
     found: dict[tuple[str, str], list[list[Subject]]] = {}
     for subject in subjects:
-        same = texts.describe_subject_status(subject, notice), _short_error(subject, error)
+        same = texts.describe_subject_status(subject, notice), _short_error(subject, notice, error)
         groups = found.setdefault(same, [[]])
         if len(groups[-1]) == MAX_SUBJECTS:
             groups.append([])
@@ -227,7 +227,7 @@ def _render_status_line(similar: Sequence[Subject], notice: Notification, error:
     first = similar[0]
     at = first.since if first.recovered_at is None else first.recovered_at
     names = Text(", ".join(map(texts.format_subject_name, similar)), bold=True)
-    reason = _short_error(first, error)
+    reason = _short_error(first, notice, error)
     end = [Text(f". {reason}")] if reason else []
     return [
         names,
@@ -244,10 +244,10 @@ def _error_preview(error: str) -> str:
     return texts.truncate(error, MAX_ERROR)
 
 
-def _short_error(subject: Subject, error: int) -> str:
+def _short_error(subject: Subject, notice: Notification, error: int) -> str:
     if subject.recovered_at is not None:
         return ""
-    return texts.truncate(texts.one_line(texts.error_text(subject)), error)
+    return texts.truncate(texts.one_line(texts.error_text(subject, notice)), error)
 
 
 def _describe_common_job_edit(notice: Notification) -> str:

@@ -20,7 +20,13 @@ from tocsin.domain.alerts.incident import (
     measure_downtime,
 )
 from tocsin.domain.alerts.notification import Notification, NotificationType
-from tocsin.domain.components.problem import WORK_DROPPED
+from tocsin.domain.alerts.wording import (
+    ALERT_LABELS,
+    add_missed_runs,
+    choose_timezone,
+    localize_times,
+)
+from tocsin.domain.components.problem import WORK_DROPPED, format_title
 from tocsin.domain.executions.error_line import summary_line
 from tocsin.domain.instant import DAY, HOUR, MINUTE, SECOND, Millis
 from tocsin.domain.schedule.zones import to_local_datetime
@@ -41,19 +47,6 @@ _INVISIBLE = re.compile(
 )
 """Control characters, line breaks, bidirectional and zero-width marks, and lone surrogates."""
 
-_STATES: Mapping[AlertType, str] = {
-    AlertType.FAILED: "Failed",
-    AlertType.MISSED: "Missed",
-    AlertType.LATE: "Late",
-    AlertType.OVERRUN: "Running too long",
-    AlertType.STALE: "No heartbeat",
-    AlertType.NEVER_REPORTED: "Never reported",
-    AlertType.SILENT: "No report while Tocsin was down",
-    AlertType.UNPROVEN: "No proven success",
-    AlertType.UNAVAILABLE: "Needs action",
-    AlertType.DEGRADED: "Needs attention",
-}
-
 _FIRST_FAILURE: Mapping[AlertType, str] = {
     AlertType.FAILED: "failed {}",
     AlertType.MISSED: "missed the run of {}",
@@ -63,8 +56,8 @@ _FIRST_FAILURE: Mapping[AlertType, str] = {
     AlertType.NEVER_REPORTED: "never reported, expected since {}",
     AlertType.SILENT: "no report since {}, after an outage of Tocsin",
     AlertType.UNPROVEN: "no proven success since {}",
-    AlertType.UNAVAILABLE: "needs action since {}",
-    AlertType.DEGRADED: "needs attention since {}",
+    AlertType.UNAVAILABLE: "not working since {}",
+    AlertType.DEGRADED: "too many runs fail since {}",
 }
 
 _REPEATED_FAILURE: Mapping[AlertType, str] = {
@@ -170,8 +163,8 @@ def format_elapsed(duration: Millis) -> str:
 
 def get_timezone(notice: Notification) -> str:
     """Return the subjects' time zone, or else the server's; UTC if this machine lacks it."""
-    own = {subject.timezone for subject in notice.incident.subjects if subject.timezone}
-    zone = own.pop() if len(own) == 1 else notice.timezone
+    own = choose_timezone(subject.timezone for subject in notice.incident.subjects)
+    zone = own or notice.timezone
     try:
         to_local_datetime(notice.at, zone)
     except ValueError:  # An unknown zone must not prevent the alert.
@@ -195,6 +188,8 @@ def _format_day(then: datetime, now: datetime) -> str:
 
 def format_subject_name(subject: Subject) -> str:
     """Return the display name of a job or monitor, and its source, truncated to fit a line."""
+    if subject.kind is SubjectKind.COMPONENT and (title := one_line(format_title(subject))):
+        return truncate(title, 2 * MAX_NAME)
     name = one_line(subject.display_name) or one_line(subject.name) or one_line(subject.id)
     suffix = f" ({source_of(subject.name)})" if subject.title and has_source(subject) else ""
     return truncate(name, MAX_NAME - len(suffix)) + suffix
@@ -211,12 +206,14 @@ def mask_credentials_cached(text: str | None) -> str:
     return mask_credentials(text or "")
 
 
-def error_text(subject: Subject) -> str:
+def error_text(subject: Subject, notice: Notification) -> str:
     """Return a job's or monitor's last error, with credentials masked.
 
     A Python traceback is reduced to its exception line.
     """
     error = clean_lines(mask_credentials_cached(subject.error))
+    if subject.kind is SubjectKind.COMPONENT:
+        error = localize_times(error, lambda instant: format_time(instant, notice))
     return summary_line(error) if TRACEBACK in error else error
 
 
@@ -244,6 +241,8 @@ def describe_subject_status(subject: Subject, notice: Notification) -> str:
         what = (
             add_person("marked as done", subject.marked_by) + ","
             if subject.marked_by
+            else "resolved"
+            if subject.kind is SubjectKind.COMPONENT
             else "recovered"
         )
         after = format_elapsed(subject.recovered_at - subject.since)
@@ -268,14 +267,19 @@ def _describe_open_periods(count: int) -> str:
 def describe_failure(subject: Subject, notice: Notification) -> str:
     """Return how a job or monitor failed, even if it has recovered since."""
     since = format_time(subject.since, notice)
+    if subject.kind is SubjectKind.COMPONENT:
+        return f"since {since}"
     if subject.outage_end is not None:
         until = format_time(subject.outage_end, notice)
         return f"no report while Tocsin was down, from {since} to {until}"
     if subject.is_longer_than_usual:
         return f"no result since {since}, when the run started"
+    failure = _FIRST_FAILURE[subject.trouble].format(since)
     if subject.count > 1 and subject.trouble in _REPEATED_FAILURE:
-        return _REPEATED_FAILURE[subject.trouble].format(since, subject.count)
-    return _FIRST_FAILURE[subject.trouble].format(since)
+        failure = _REPEATED_FAILURE[subject.trouble].format(since, subject.count)
+    if subject.missed_since is not None:
+        return add_missed_runs(failure, format_time(subject.missed_since, notice))
+    return failure
 
 
 def subjects_to_list(notice: Notification, limit: int) -> tuple[Sequence[Subject], int]:
@@ -303,7 +307,10 @@ def is_reminder(notice: Notification) -> bool:
 
 
 def get_status_label(notice: Notification) -> str:
-    """Return the status label: ``Failed``, ``Still down``, ``Recovered``."""
+    """Return the status label: ``Failed``, ``Still down``, ``Recovered``.
+
+    A component's new problem has none, because its title says what has happened.
+    """
     incident = notice.incident
     if notice.notification_type is NotificationType.TEST:
         return "Test"
@@ -312,17 +319,22 @@ def get_status_label(notice: Notification) -> str:
     if incident.host_stopped:
         return "Closed, a host stopped reporting"
     if incident.closing is Closing.PAUSED and any(map(_is_undone_work, incident.subjects)):
-        return "Warning ended, work may still be undone"
+        return "Warning ended"
     if incident.closing is Closing.PAUSED and any(
         subject.kind is SubjectKind.COMPONENT for subject in incident.subjects
     ):
         return "Closed, no longer checked"
+    if incident.closing is Closing.RECOVERED and _is_about_components(notice):
+        return "Resolved"
     if not incident.open:
         return add_person(_CLOSED[incident.closing or Closing.RECOVERED], incident.closed_by)
     if notice.notification_type is NotificationType.ACKNOWLEDGED:
         return add_person("Acknowledged", incident.acknowledged_by)
     if _count_paused(notice) == incident.down_count > 0:
         return "Failed and paused"
+    if _is_about_components(notice):
+        is_back = notice.notification_type is NotificationType.REOPENED
+        return "Unresolved" if is_reminder(notice) else "Again" if is_back else ""
     if is_reminder(notice):
         return "Still down"
     if notice.notification_type is NotificationType.REOPENED:
@@ -331,7 +343,13 @@ def get_status_label(notice: Notification) -> str:
     if subjects and all(subject.is_longer_than_usual for subject in subjects):
         return "Longer than usual"
     alert_types = {subject.trouble for subject in subjects}
-    return _STATES[alert_types.pop()] if len(alert_types) == 1 else "Down"
+    label = ALERT_LABELS[alert_types.pop()] if len(alert_types) == 1 else "down"
+    return label[0].upper() + label[1:]
+
+
+def _is_about_components(notice: Notification) -> bool:
+    subjects = notice.incident.down or notice.incident.subjects
+    return {subject.kind for subject in subjects} == {SubjectKind.COMPONENT}
 
 
 def add_person(action: str, by: str | None) -> str:
@@ -375,9 +393,9 @@ def _summarize_incident(notice: Notification) -> str:
         down, count = alike, count - len(down) + len(alike)
     text = get_status_label(notice)
     if down:
-        text += f": {format_subject_name(down[0])}"
+        text = ": ".join(filter(None, (text, format_subject_name(down[0]))))
         if count > 1:
-            text += f" and {count - 1:,} more"
+            text += "," * _is_about_components(notice) + f" and {count - 1:,} more"
     if incident.open and 0 < (paused := _count_paused(notice)) < count:
         text += f", {paused:,} paused by a rule"
     if notice.digest or notice.superseded:
@@ -388,7 +406,8 @@ def _summarize_incident(notice: Notification) -> str:
         left = sum(subject.open_periods for subject in incident.subjects)
         return f"{text}, after {format_elapsed(downtime)}{_describe_open_periods(left)}"
     if is_reminder(notice):
-        return f"{text}, since {format_time(incident.opened_at, notice)}"
+        since = min((subject.since for subject in down), default=incident.opened_at)
+        return f"{text}, since {format_time(since, notice)}"
     if len(down) == 1 and down[0].count > 1 and down[0].trouble in _REPEATED_FAILURE:
         return f"{text}, {down[0].count:,} in a row"
     return text

@@ -116,7 +116,7 @@ def test_a_hung_scheduler_alerts_once_for_all_its_entries(site, kind):
     if waits_for_alert := kind in {"beat", "apscheduler"}:
         (alert,) = wait_until(site.alerts, "an alert", timeout=180)
         assert alert["name"] == "source/shop"
-        assert "stopped sending its inventory" in alert["error"]
+        assert "has stopped reporting" in alert["error"]
         assert len(site.node.get("/incidents")["items"]) == 1
     (site.home / "hang").unlink()
     site.wait_for_health(healthy="up", added="up")

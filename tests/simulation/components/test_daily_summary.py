@@ -8,7 +8,7 @@ import pytest
 from tests.simulation.alerts.clock import DAY, EPOCH, HOUR
 from tests.simulation.components.installation import STORES, Installation, simulate
 
-SUMMARY = "Still needs attention"
+SUMMARY = "Daily summary"
 FIRST_MONDAY = 6
 
 

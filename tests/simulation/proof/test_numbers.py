@@ -27,7 +27,11 @@ async def back_up(site, *sizes, **fields):
 
 
 def alerts(site):
-    return [(subject, text) for _, subject, text in site.inbox if not subject.startswith("Still")]
+    return [
+        (subject, text)
+        for _, subject, text in site.inbox
+        if not subject.startswith(("Still", "Daily summary"))
+    ]
 
 
 async def closings(site):

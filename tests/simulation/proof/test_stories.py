@@ -249,7 +249,7 @@ def test_a_high_share_of_failures_warns_once_and_ends_at_half(kind, rule, result
             await site.api("PUT", "/monitors/sync", {"failures": 3})
         await site.api("PUT", "/rules/r", rule | {"failures": 3} if kind == "job" else rule)
         await end_runs(results)
-        assert site.subjects() == ["Needs attention: sync"] * warns
+        assert site.subjects() == ["Too many runs fail: sync"] * warns
         if kind == "job" and results.endswith("S"):
             health = (await site.api("GET", "/jobs/sync?include=health"))["health"]
             assert health["state"] == ("unknown" if warns else "up")

@@ -34,8 +34,8 @@ export function alertTypeLabel(trouble: string): string {
     never_reported: "never reported",
     silent: "no report after outage",
     unproven: "no proven success",
-    unavailable: "needs action",
-    degraded: "needs attention",
+    unavailable: "not working",
+    degraded: "too many runs fail",
   };
   return labels[trouble as Trouble] ?? trouble;
 }
@@ -44,6 +44,8 @@ type SubjectCondition = Pick<SubjectOut, "trouble" | "since" | "count" | "recove
   set_aside?: boolean;
   error?: string | null;
   marked_by?: string | null;
+  missed_since?: string | null;
+  kind?: SubjectOut["kind"];
 };
 
 /** Describes a subject's condition, such as `failing since Thu 01:30, 2 in a row`. */
@@ -72,10 +74,13 @@ export function describeCondition(subject: SubjectCondition, zone: string, now: 
     never_reported: `never reported, expected since ${when}`,
     silent: `no report since Tocsin went down, ${when}`,
     unproven: `no proven success since ${when}`,
-    unavailable: `needs action since ${when}`,
-    degraded: `needs attention since ${when}`,
+    unavailable: `since ${when}`,
+    degraded: subject.kind === "component" ? `since ${when}` : `too many runs fail since ${when}`,
   };
-  return labels[subject.trouble as Trouble] ?? `${subject.trouble} since ${when}`;
+  const condition = labels[subject.trouble as Trouble] ?? `${subject.trouble} since ${when}`;
+  if (!subject.missed_since) return condition;
+  const due = compactTime(Date.parse(subject.missed_since), zone, now);
+  return `missed every run since ${due}; before that, ${condition}`;
 }
 
 export function displayName(subject: Pick<SubjectOut, "title" | "name">): string {

@@ -172,6 +172,8 @@ function alertTypeVerb(trouble: Trouble): string {
     stale: "sends no heartbeat",
     silent: "has not reported since an outage",
     unproven: "has no proven success",
+    unavailable: "needs action",
+    degraded: "needs attention",
   };
   return known[trouble] ?? alertTypeLabel(trouble);
 }

@@ -29,7 +29,10 @@ export function describeJobHealth(job: HealthFields, zone: string, now: number):
       undone: `The work for ${since} is still not done`,
       degraded: "Too many runs fail",
     };
-    return known[health.reason ?? ""] ?? `${capitalize(health.state)} since ${since}`;
+    const text = known[health.reason ?? ""] ?? `${capitalize(health.state)} since ${since}`;
+    return health.missed_since
+      ? `Missed every run since ${when(health.missed_since)}; before that, f${text.slice(1)}`
+      : text;
   }
   if (job.status !== "active") {
     const until = job.paused_until ? ` until ${when(job.paused_until)}` : "";

@@ -29,7 +29,7 @@ type HealthFields = Pick<
   | "paused_until"
   | "last_report_at"
 > &
-  Partial<Pick<MonitorOut, "entry" | "error" | "no_result">>;
+  Partial<Pick<MonitorOut, "entry" | "error" | "no_result" | "runs">>;
 
 /** Describes a monitor's health, such as `Up since Thu 01:30`. */
 export function describeHealth(monitor: HealthFields, zone: string, now: number): string {
@@ -37,7 +37,13 @@ export function describeHealth(monitor: HealthFields, zone: string, now: number)
   const since = when(monitor.since);
   const { deadline_at: deadline } = monitor;
   const known: Record<Health, () => string> = {
-    down: () => describeDown(monitor, when),
+    down: () => {
+      const down = describeDown(monitor, when);
+      const isOverdue = deadline && Date.parse(deadline) < now && !monitor.runs?.length;
+      return monitor.reason === "failed" && isOverdue
+        ? `Missed every run since ${when(monitor.due_at)}; before that, f${down.slice(1)}`
+        : down;
+    },
     late: () =>
       `Late: expected ${when(monitor.due_at)}, ${deadline ? `down at ${when(deadline)} without a report` : "no report yet"}`,
     unknown: () =>

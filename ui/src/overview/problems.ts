@@ -77,6 +77,8 @@ function countSubjects(incidents: readonly IncidentOut[]): number {
 }
 
 function describeSubject(subject: SubjectOut): string {
+  if (subject.kind === "component") return displayName(subject);
+  if (subject.missed_since) return `${displayName(subject)} has stopped running`;
   const verbs: Record<SubjectOut["trouble"], string> = {
     failed: subject.kind === "job" ? "is failing" : "is down",
     missed: "missed a run",
@@ -86,8 +88,8 @@ function describeSubject(subject: SubjectOut): string {
     never_reported: "never reported",
     silent: "has not reported since an outage",
     unproven: "has no proven success",
-    unavailable: "needs action",
-    degraded: "needs attention",
+    unavailable: "is not working",
+    degraded: "fails too often",
   };
   return `${displayName(subject)} ${verbs[subject.trouble] ?? "is down"}`;
 }

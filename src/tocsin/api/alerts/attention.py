@@ -35,6 +35,7 @@ class AttentionItemOut(TypedDict):
     names: Annotated[
         list[str], Field(description="Up to three jobs, monitors or components, or the channel.")
     ]
+    titles: Annotated[list[str], Field(description="For components, what is wrong with each.")]
     more: Annotated[int, Field(description="How many others it concerns.")]
     problem: Annotated[
         str, Field(description="An incident's type of alert, or else `undone` or `failing`.")
@@ -46,6 +47,9 @@ class AttentionItemOut(TypedDict):
     waits_for_parent: Annotated[bool, Field(description="Whether `error` may name a parent.")]
     since: Annotated[
         Instant, Field(description="When it began; for a channel, when its last message failed.")
+    ]
+    missed_since: Annotated[
+        Instant | None, Field(description="The first run that was missed after the last failure.")
     ]
     acknowledged: Annotated[bool, Field(description="Whether it was, within the last 24 hours.")]
     silenced: bool

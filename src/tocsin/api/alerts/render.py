@@ -8,6 +8,7 @@ from tocsin.api.resources.documents import document_json
 from tocsin.domain.alerts.codec import silence_definition, silence_from_json
 from tocsin.domain.alerts.incident import Subject, measure_downtime
 from tocsin.domain.alerts.rules_and_silences import FOREVER
+from tocsin.domain.components.problem import format_title
 from tocsin.domain.components.tracking import OpenProblem
 from tocsin.domain.instant import Millis, format_instant, format_optional
 from tocsin.domain.monitors.proof import find_offer
@@ -67,10 +68,11 @@ def _subject_json(
         "kind": subject.kind,
         "id": subject.id,
         "name": subject.name,
-        "title": subject.title,
+        "title": format_title(subject),
         "trouble": subject.trouble,
         "since": format_instant(subject.since),
         "last_at": format_instant(subject.last_at),
+        "missed_since": format_optional(subject.missed_since),
         "count": subject.count,
         "error": subject.error and mask_credentials(subject.error),
         "host": subject.host,

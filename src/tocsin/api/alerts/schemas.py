@@ -25,6 +25,9 @@ class SubjectOut(TypedDict):
     trouble: AlertType
     since: Instant
     last_at: Instant
+    missed_since: Annotated[
+        Instant | None, Field(description="The first run that was missed after the last failure.")
+    ]
     count: Annotated[int, Field(description="Consecutive failures or misses.")]
     error: str | None
     host: Annotated[

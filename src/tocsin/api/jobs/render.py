@@ -57,6 +57,7 @@ def health_json(condition: JobCondition) -> JobHealthOut:
         "reason": condition.reason,
         "error": condition.error,
         "since": format_optional(condition.since),
+        "missed_since": format_optional(condition.missed_since),
         "execution_id": condition.execution_id,
         "waits_for_parent": condition.waits_for_parent,
     }

@@ -101,6 +101,9 @@ class JobHealthOut(TypedDict):
     ]
     error: str | None
     since: Annotated[Instant | None, Field(description="When the problem began.")]
+    missed_since: Annotated[
+        Instant | None, Field(description="The first run that was missed after the last failure.")
+    ]
     execution_id: Annotated[str | None, Field(description="The run that shows the problem.")]
     waits_for_parent: Annotated[bool, Field(description="Whether a parent holds the job up.")]
 

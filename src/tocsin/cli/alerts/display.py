@@ -15,6 +15,7 @@ from tocsin.cli.display.output import (
     print_note,
     single_line,
 )
+from tocsin.domain.alerts.wording import label_alert_type
 
 
 def print_incident(incident: Item) -> None:
@@ -81,7 +82,11 @@ def _print_affected_resource(subject: Item, now: int) -> None:
     streak = f", {subject['count']:,} in a row" if subject["count"] > 1 else ""
     table = DetailView()
     table.add(subject["kind"].capitalize(), Text(subject["name"], style="bold"))
-    table.add("Problem", subject["trouble"].replace("_", " ") + streak)
+    if missed_since := subject.get("missed_since"):
+        table.add("Missed since", format_timestamp(missed_since, now))
+    is_component = subject["kind"] == "component"
+    problem = subject["title"] if is_component else label_alert_type(subject["trouble"]) + streak
+    table.add("Before that" if missed_since else "Problem", single_line(problem))
     table.add("Since", format_timestamp(subject["since"], now))
     if at := subject["recovered_at"]:
         when = format_timestamp(at, now)

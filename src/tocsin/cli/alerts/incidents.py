@@ -32,6 +32,7 @@ from tocsin.cli.remote.completion import complete_open_incidents
 from tocsin.cli.remote.errors import errors_with_option_names
 from tocsin.cli.remote.repeats import post_after_asking
 from tocsin.domain.alerts.incident import PAUSED_BY_RULE
+from tocsin.domain.alerts.wording import label_alert_type
 
 app = create_command_group("Inspect, acknowledge, silence, retry and close incidents.")
 
@@ -73,7 +74,9 @@ def list_incidents(
             else ""
         )
         first = incident["subjects"][0] if incident["subjects"] else {}
-        reason = first.get("error") or first.get("trouble", "").replace("_", " ")
+        reason = first.get("error") or label_alert_type(first.get("trouble", ""))
+        if first.get("missed_since"):
+            reason = f"missed; before that: {reason}"
         table.add(
             str(incident["number"]),
             Text(incident_title(incident), style=style),

@@ -8,6 +8,7 @@ from rich.text import Text
 
 from tocsin.cli.common.times import format_relative_time, now_ms
 from tocsin.cli.display.output import DetailView, ListTable, console, print_note, single_line
+from tocsin.domain.alerts.wording import label_alert_type
 
 LISTED_PER_KIND = 3
 LISTED_ITEMS = 20
@@ -62,9 +63,13 @@ def print_attention(attention: Mapping[str, Any]) -> None:
     for item in items:
         others = len(item["names"]) + item["more"] - 1
         name = "channel " * (item["kind"] == "channel") + "".join(item["names"][:1])
-        problem = item["problem"].replace("_", " ")
+        problem = label_alert_type(item["problem"])
         if item["kind"] == "undone" or (item["count"] > 1 and not others):
             problem += f" ({item['count']:,})"
+        if item.get("missed_since"):
+            problem = f"missed, before that {problem}"
+        if item["kind"] == "incident" and (titles := item.get("titles")):
+            name, problem = titles[0], item["severity"]
         handled = [state for state in ("acknowledged", "silenced", "muted") if item[state]]
         style = "dim" if handled else _STYLES.get(item["severity"], "")
         table.add(

@@ -80,7 +80,7 @@ def _format_health_row(job: Item, now: int) -> Cells:
     health = job["health"]
     return (
         job["name"],
-        format_health({"health": health["state"], "reason": health["reason"]}),
+        format_health({**health, "health": health["state"]}),
         format_age(health["since"], now),
         format_job_schedule(job),
         format_relative_time(job.get("next_fire_at"), now),

@@ -6,7 +6,7 @@ from rich.text import Text
 
 from tocsin.cli.common.number_options import add_number_rows
 from tocsin.cli.common.times import format_elapsed, format_relative_time, now_ms
-from tocsin.cli.display.health import format_health
+from tocsin.cli.display.health import find_missed_since, format_health
 from tocsin.cli.display.output import (
     DetailView,
     Item,
@@ -72,6 +72,8 @@ def print_monitor(monitor: Item) -> None:
     table.add_pause(monitor, now)
     if reason := monitor.get("no_result"):
         table.add("No result", Text(str(reason), style="yellow"))
+    if missed := find_missed_since(monitor):
+        table.add("Missed", Text(f"every run since {format_timestamp(missed, now)}", style="red"))
     if error := monitor.get("error"):
         table.add("Error", Text(str(error), style="red"))
     if (failures := monitor.get("failures_in_a_row") or 0) > 1:

@@ -12,7 +12,9 @@ from tocsin.domain.alerts.incident import AlertType, Severity, SubjectKind
 from tocsin.domain.alerts.incident_lifecycle import ACKNOWLEDGED_FOR
 from tocsin.domain.alerts.incident_state import IncidentState
 from tocsin.domain.alerts.rules_and_silences import SEVERITY_RANK, Alert, AlertPolicy
-from tocsin.domain.alerts.subjects import as_subject
+from tocsin.domain.alerts.subjects import as_subject, own_timezone
+from tocsin.domain.alerts.wording import choose_timezone
+from tocsin.domain.components.problem import format_title
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.model import Job
 from tocsin.domain.periods.descriptions import describe_period, describe_range
@@ -44,6 +46,8 @@ class AttentionItem:
     severity: Severity
     names: tuple[str, ...] = ()
     """The first jobs, monitors or components that it concerns, or the channel."""
+    titles: tuple[str, ...] = ()
+    """For an incident about components, what is wrong with each of those in ``names``."""
     more: int = 0
     """How many others it concerns."""
     problem: str = ""
@@ -56,6 +60,10 @@ class AttentionItem:
     """Whether ``error`` is about a wait for parents, which a limited key may not see."""
     since: Millis
     """When it began; for a channel, when its last message failed."""
+    missed_since: Millis | None = None
+    """The first run that the first subject has missed after its last failure."""
+    timezone: str | None = None
+    """The zone in which its alerts give times, if not the server's."""
     changed_at: Millis = 0
     """When it last changed or failed again. Unproven results never change, and have 0."""
     incident: int | None = None
@@ -115,16 +123,23 @@ def add_subjects(item: AttentionItem, alerts: Sequence[Alert], down: int) -> Att
     audible = [alert for alert in alerts if not (alert.silenced or alert.muted)] or alerts
     subjects = [alert.subject for alert in audible]
     first, named = subjects[0], subjects[:MAX_NAMES]
-    changes = (subject.last_at for subject in subjects if subject.trouble is not AlertType.UNPROVEN)
+    changes = (
+        subject.missed_at or subject.last_at
+        for subject in subjects
+        if subject.trouble is not AlertType.UNPROVEN
+    )
     return replace(
         item,
         names=tuple(subject.name for subject in named),
+        titles=tuple(map(format_title, named)) if first.kind is SubjectKind.COMPONENT else (),
         more=max(0, down - (len(alerts) - len(audible)) - len(named)),
         problem=first.trouble.value,
         count=first.count,
         error=one_line_cause(first.error),
         waits_for_parent=first.kind is SubjectKind.JOB and bool(first.caused_by),
         since=min(subject.since for subject in subjects),
+        missed_since=first.missed_since,
+        timezone=choose_timezone(alert.subject.timezone for alert in alerts),
         changed_at=max(changes, default=0),
         covers=item.covers.union(subject.id for subject in subjects),
     )
@@ -146,6 +161,7 @@ def undone_item(
         problem="undone",
         count=count,
         since=listed[0],
+        timezone=own_timezone(job.spec.schedule),
         changed_at=listed[1],
         silenced=alert.silenced,
         muted=alert.muted,

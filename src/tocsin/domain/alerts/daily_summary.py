@@ -4,14 +4,16 @@ An alert is sent once, and is easily overlooked. The summary says it again each 
 as it lasts. If nothing needs attention, no message is sent.
 """
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from datetime import date, datetime, time, timedelta
 from typing import Any, assert_never
 
 from tocsin.domain.alerts.attention import AttentionItem, AttentionKind
 from tocsin.domain.alerts.incident import AlertType
 from tocsin.domain.alerts.notification import ReportSummary
-from tocsin.domain.instant import DAY, SECOND, Millis, format_instant
+from tocsin.domain.alerts.wording import add_missed_runs, label_alert_type, localize_times
+from tocsin.domain.components.problem import WORK_DROPPED
+from tocsin.domain.instant import DAY, SECOND, Millis, format_instant, format_optional
 from tocsin.domain.reliability.period import Day
 from tocsin.domain.schedule.zones import to_local_datetime
 
@@ -106,19 +108,23 @@ def select_items(
 
 def build_daily_summary(items: Sequence[AttentionItem], timezone: str) -> ReportSummary:
     """Build the message for a channel's items, which are in order and not empty."""
-    lines = [f"• {_describe(item, timezone)}{_quote_error(item)}" for item in items[:MAX_LINES]]
-    if len(items) > MAX_LINES:
-        lines.append(f"and {len(items) - MAX_LINES:,} more")
-    names = {name for item in items for name in item.names}
+    entries = _merge_undone_work(items)
+    zones = {_choose_zone(item, timezone) for item, _ in entries[:MAX_LINES]}
+    common = zones.pop() if len(zones) == 1 else timezone
+    lines = [f"• {_describe(*entry, timezone, common)}" for entry in entries[:MAX_LINES]]
+    if len(entries) > MAX_LINES:
+        lines.append(f"and {len(entries) - MAX_LINES:,} more")
+    names = {name for item, _ in entries for name in item.names}
     others = len(names) + sum(item.more for item in items) - 1
     return ReportSummary(
-        title=f"Still needs attention: {_join_names(items[0].names[:1], others)}",
+        title=f"Daily summary: {_format_title(entries[0][0])}"
+        + f", and {others:,} more" * (others > 0),
         lines=tuple(lines),
         path="/incidents" if all(item.incident for item in items) else "/",
         data={"total": len(items), "items": [item_json(item) for item in items[:MAX_ITEMS]]},
         event="attention.summary",
         severity=items[0].severity,
-        timezone=timezone,
+        timezone=common,
     )
 
 
@@ -129,38 +135,94 @@ def item_json(item: AttentionItem) -> dict[str, Any]:
         "severity": item.severity.value,
         "incident": item.incident,
         "names": list(item.names),
+        "titles": list(item.titles),
         "more": item.more,
         "problem": item.problem,
         "count": item.count,
         "error": item.error,
         "waits_for_parent": item.waits_for_parent,
         "since": format_instant(item.since),
+        "missed_since": format_optional(item.missed_since),
         "acknowledged": item.acknowledged,
         "silenced": item.silenced,
         "muted": item.muted,
     }
 
 
-def _describe(item: AttentionItem, timezone: str) -> str:
-    local = to_local_datetime(item.since, timezone)
-    names, since = _join_names(item.names, item.more), f"{local:%a} {local.day} {local:%b %H:%M}"
+def _merge_undone_work(items: Sequence[AttentionItem]) -> list[tuple[AttentionItem, int]]:
+    """Pair each item with the number of undone runs that it stands for, to list a failure once."""
+    undone = {item.id: item for item in items if item.kind is AttentionKind.UNDONE}
+    warnings = {f"{WORK_DROPPED.component}/{item.names[0]}" for item in undone.values()}
+    counts = {
+        item.id: sum(undone.pop(job).count for job in item.covers & undone.keys())
+        for item in items
+        if item.kind is AttentionKind.INCIDENT
+    }
+
+    def is_repeated(item: AttentionItem) -> bool:
+        if item.kind is AttentionKind.UNDONE:
+            return item.id not in undone
+        return bool(item.titles) and not item.more and warnings.issuperset(item.names)
+
+    return [(item, counts.get(item.id, 0)) for item in items if not is_repeated(item)]
+
+
+def _choose_zone(item: AttentionItem, default: str) -> str:
+    try:
+        to_local_datetime(item.since, item.timezone or default)
+    except ValueError:  # An unknown zone must not prevent the summary.
+        return "UTC"
+    return item.timezone or default
+
+
+def _format_title(item: AttentionItem) -> str:
+    name = "".join(item.names[:1])
+    match item.kind:
+        case AttentionKind.INCIDENT:
+            problem = AlertType.MISSED if item.missed_since else item.problem
+            return item.titles[0] if item.titles else f"{name} ({label_alert_type(problem)})"
+        case AttentionKind.UNDONE:
+            return WORK_DROPPED.title.format(name)
+        case AttentionKind.CHANNEL:
+            return f"Cannot notify the channel {name}"
+    assert_never(item.kind)
+
+
+def _describe(item: AttentionItem, undone: int, default_zone: str, common_zone: str) -> str:
+    zone = _choose_zone(item, default_zone)
+
+    def format_time(instant: Millis) -> str:
+        local = to_local_datetime(instant, zone)
+        return f"{local:%a} {local.day} {local:%b %H:%M}" + f" {zone}" * (zone != common_zone)
+
+    error = item.error or ""
+    if item.titles or item.kind is AttentionKind.UNDONE:
+        error = localize_times(error, format_time)
+    if len(error) > _MAX_ERROR:
+        error = f"{error[: _MAX_ERROR - 1]}…"
+    return ". ".join(filter(None, (_describe_state(item, undone, format_time), error)))
+
+
+def _describe_state(item: AttentionItem, undone: int, format_time: Callable[[Millis], str]) -> str:
+    names, since = _join_names(item.titles or item.names, item.more), format_time(item.since)
     match item.kind:
         case AttentionKind.INCIDENT:
             repeated = item.count > 1 and item.problem in _IN_A_ROW and len(item.names) == 1
-            state = item.problem.replace("_", " ") + f" {item.count:,} runs in a row" * repeated
-            return f"{names}: {state} since {since} (incident {item.incident})"
+            state = label_alert_type(item.problem) + f" {item.count:,} runs in a row" * repeated
+            if item.missed_since:
+                state = add_missed_runs(state, format_time(item.missed_since))
+            what = f"{names}," if item.titles else f"{names}: {state}"
+            left = f"; {_count_undone(undone)}" if undone else ""
+            return f"{what} since {since}{left} (incident {item.incident})"
         case AttentionKind.UNDONE:
-            runs = f"{item.count:,} run{'s' * (item.count > 1)}"
-            return f"{names}: {runs} listed as undone work since {since}"
+            return f"{names}: {_count_undone(item.count)} since {since}"
         case AttentionKind.CHANNEL:
             return f"The channel {names} could not be notified on {since}"
     assert_never(item.kind)
 
 
-def _quote_error(item: AttentionItem) -> str:
-    if not (error := item.error):
-        return ""
-    return f". {error}" if len(error) <= _MAX_ERROR else f". {error[: _MAX_ERROR - 1]}…"
+def _count_undone(count: int) -> str:
+    return f"{count:,} run{'s' * (count > 1)} listed as undone work"
 
 
 def _join_names(names: Sequence[str], more: int) -> str:

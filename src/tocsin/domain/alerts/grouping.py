@@ -25,7 +25,12 @@ from tocsin.domain.alerts.incident_lifecycle import (
     close_incident,
     record_relapse,
 )
-from tocsin.domain.alerts.incident_merging import can_join_incident, merge_alert, outranks
+from tocsin.domain.alerts.incident_merging import (
+    can_join_incident,
+    merge_alert,
+    note_missed_run,
+    outranks,
+)
 from tocsin.domain.alerts.incident_state import IncidentMembership, IncidentState
 from tocsin.domain.alerts.job_signals import check_run_limits
 from tocsin.domain.alerts.rules_and_silences import (
@@ -317,7 +322,7 @@ class _IncidentGrouper:
         if subject.trouble is before.trouble or subject.trouble is AlertType.FAILED:
             subject = replace(subject, since=min(before.since, subject.since))
         elif not succeeded and outranks(before, subject):
-            subject = before
+            subject = note_missed_run(before, subject)
         after = state
         if alert.meets_rule and (state.silenced or not alert.silenced):
             after = merge_alert(state, alert)

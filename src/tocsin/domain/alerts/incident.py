@@ -146,6 +146,10 @@ class Subject:
     """The time zone of its schedule; ``None`` for UTC, which is also a schedule's default."""
     outage_end: Millis | None = None
     """If a report may have been lost in an outage of Tocsin, its end. It began at ``since``."""
+    missed_since: Millis | None = None
+    """The first run that was missed after the last failure, which the other fields describe."""
+    missed_at: Millis | None = None
+    """When the latest of those runs was missed."""
     quiet_until: Millis | None = None
     """The monitor's first deadline after the silence in which it missed runs."""
 

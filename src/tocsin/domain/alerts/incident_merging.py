@@ -30,6 +30,18 @@ def outranks(before: Subject, new: Subject) -> bool:
     )
 
 
+def note_missed_run(before: Subject, new: Subject) -> Subject:
+    """Return the entry of a failure that outranks ``new``, with the runs that were missed since.
+
+    Otherwise somebody who has fixed the error would wait for a run that does not come.
+    """
+    if before.trouble is not AlertType.FAILED or new.trouble is not AlertType.MISSED:
+        return before
+    if before.missed_since is None and new.since <= before.last_at:
+        return before
+    return replace(before, missed_since=before.missed_since or new.since, missed_at=new.last_at)
+
+
 def can_join_incident(state: IncidentState, alert: Alert) -> bool:
     """Whether an alert can join an incident without losing a message, reminder or escalation."""
     rule = alert.rule

@@ -147,7 +147,7 @@ def job_info(job: Job) -> SubjectInfo | None:
         host=spec.target.host,
         line=spec.target.command_line,
         target=mask_credentials(spec.target.label)[:MAX_DETAIL] or None,
-        timezone=_own_zone(spec.schedule),
+        timezone=own_timezone(spec.schedule),
         one_off=spec.schedule.is_once,
         edited_at=job.updated_at if job.updated_at > job.created_at else None,
         stopped_at=(job.paused_at or job.updated_at) if stopped else None,
@@ -176,13 +176,14 @@ def monitor_info(monitor: Monitor, parent: str | None) -> SubjectInfo:
         failures=spec.failures,
         reopen_within=REOPEN_WITHIN if spec.reopen_within is None else spec.reopen_within,
         reopen_quiet=REOPEN_QUIET if spec.reopen_quiet is None else spec.reopen_quiet,
-        timezone=_own_zone(spec.schedule),
+        timezone=own_timezone(spec.schedule),
         one_off=spec.schedule is not None and spec.schedule.is_once,
         edited_at=monitor.updated_at if monitor.updated_at > monitor.created_at else None,
     )
 
 
-def _own_zone(schedule: Schedule | None) -> str | None:
+def own_timezone(schedule: Schedule | None) -> str | None:
+    """Return the zone of a schedule's alerts; ``None`` for UTC, which is only the default."""
     return None if schedule is None or schedule.timezone == "UTC" else schedule.timezone
 
 

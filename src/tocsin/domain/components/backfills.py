@@ -2,6 +2,7 @@
 
 from msgspec.structs import replace
 
+from tocsin.domain.alerts.subjects import own_timezone
 from tocsin.domain.backfills.model import Backfill
 from tocsin.domain.backfills.pacing import is_held
 from tocsin.domain.components.problem import BACKFILL_FAILING, Problem
@@ -44,7 +45,7 @@ def check_backfill(backfill: Backfill, job: Job, now: Millis) -> Problem | None:
     problem = BACKFILL_FAILING.problem(
         job.name, namespace=job.namespace, cause=". ".join(causes), remedy=remedy
     )
-    return replace(problem, tags=job.spec.tags)
+    return replace(problem, tags=job.spec.tags, timezone=own_timezone(job.spec.schedule))
 
 
 def _describe_wait(backfill: Backfill) -> str:

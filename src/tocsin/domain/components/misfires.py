@@ -9,6 +9,7 @@ from typing import NamedTuple
 
 from msgspec.structs import replace
 
+from tocsin.domain.alerts.subjects import own_timezone
 from tocsin.domain.components.problem import RUNS_DROPPED, Problem
 from tocsin.domain.instant import MINUTE, Millis
 from tocsin.domain.jobs.model import Job
@@ -76,4 +77,4 @@ def dropped_runs_problem(job: Job, since: Millis) -> Problem:
         remedy=f"{cure} run the job less often. To skip a run on purpose while the previous one "
         "is unfinished, set the job's overlap to skip.",
     )
-    return replace(problem, tags=job.spec.tags)
+    return replace(problem, tags=job.spec.tags, timezone=own_timezone(job.spec.schedule))

@@ -4,10 +4,14 @@ from collections import defaultdict
 from collections.abc import Iterable
 from uuid import UUID, uuid5
 
-from tocsin.domain.alerts.incident import SubjectKind
+from tocsin.domain.alerts.incident import Subject, SubjectKind
 from tocsin.domain.instant import MINUTE, SECOND, Millis
 from tocsin.domain.value import Value
 
+INSTALLATION = "installation"
+"""The name of a component of the installation in a namespace that may not see its details."""
+
+_MAX_NAME_IN_TITLE = 80
 _ID_SPACE = UUID("6f0c6f0e-7c1b-4f57-9d5e-3b0a5c1d8e42")
 
 
@@ -20,7 +24,10 @@ class Problem(Value, frozen=True, kw_only=True, omit_defaults=True):
     """The kind of component, such as ``runner``."""
     name: str
     cause: str
-    """One line without secrets. A change edits messages, so it should not count or measure."""
+    """One line without secrets. A change edits messages, so it should not count or measure.
+
+    A quoted error follows a colon. Before it, messages show RFC 3339 times in their own zone.
+    """
     remedy: str
     critical: bool = False
     """Whether work is not done now. Otherwise the problem is a warning."""
@@ -31,6 +38,8 @@ class Problem(Value, frozen=True, kw_only=True, omit_defaults=True):
     """The tags of the job or monitor that it concerns, for rules, silences and limited keys."""
     channels: tuple[str, ...] | None = None
     """The channels of the monitor that it concerns, if that has its own."""
+    timezone: str | None = None
+    """The time zone of the job or monitor that it concerns, in which its messages give times."""
     since: Millis | None = None
     """When the problem began, if that was before a check first saw it."""
     dismissed: bool = False
@@ -63,6 +72,8 @@ class ProblemKind(Value, frozen=True, kw_only=True):
     name: str
     """The value of the metric's label, and the tag by which rules and silences select it."""
     component: str
+    title: str
+    """What has happened to what, with ``{}`` for the name. It also follows "Resolved:"."""
     critical: bool = False
     after: Millis = 0
     """For how long a running node must see the problem before it opens."""
@@ -100,6 +111,21 @@ PROBLEM_KINDS: dict[str, ProblemKind] = {}
 """All kinds by name."""
 
 
+def format_title(subject: Subject) -> str:
+    """Return a subject's title, which for a component also says what is wrong with it.
+
+    It is derived from the kind and not stored, so that older incidents have it too.
+    """
+    if subject.kind is not SubjectKind.COMPONENT or not subject.tags:
+        return subject.title
+    kind, name = PROBLEM_KINDS.get(subject.tags[0]), subject.name.partition("/")[2]
+    if name == INSTALLATION:
+        return "Problem with the Tocsin installation"
+    if kind is None:
+        return f"Problem with {subject.display_name}"
+    return kind.title.format(name[:_MAX_NAME_IN_TITLE])
+
+
 def owner_of_component(name: str) -> tuple[SubjectKind, str] | None:
     """Return the job or monitor that a component such as ``backfill/load`` belongs to, if any."""
     component, _, owner = name.partition("/")
@@ -132,6 +158,7 @@ def group_by_namespace(
 def _register(
     name: str,
     component: str,
+    title: str,
     *,
     critical: bool,
     after: Millis = 0,
@@ -139,58 +166,157 @@ def _register(
     alone: bool = False,
 ) -> ProblemKind:
     kind = ProblemKind(
-        name=name, component=component, critical=critical, after=after, by_host=by_host, alone=alone
+        name=name,
+        component=component,
+        title=title,
+        critical=critical,
+        after=after,
+        by_host=by_host,
+        alone=alone,
     )
     PROBLEM_KINDS[name] = kind
     return kind
 
 
 # The delay lets runners reconnect after an outage of Tocsin itself.
-RUNNER_OFFLINE = _register("runner_offline", "runner", critical=True, after=MINUTE)
-RUNNER_FILE_REJECTED = _register("runner_file_rejected", "runner", critical=True)
-RUNNER_CLONED = _register("runner_cloned", "runner", critical=True)
-CRONTAB_CHANGED = _register("crontab_changed", "runner", critical=True)
-RUNNER_CLOCK = _register("runner_clock", "runner", critical=False)
-JOB_RETIRED = _register("job_retired", "schedule", critical=False, after=MINUTE)
-SOURCE_OFFLINE = _register("source_offline", "source", critical=True, after=MINUTE)
-SOURCE_PROBLEM = _register("source_problem", "source", critical=False, after=MINUTE)
-ENTRIES_REMOVED = _register("entries_removed", "source", critical=False)
+RUNNER_OFFLINE = _register(
+    "runner_offline", "runner", "Runner {} offline", critical=True, after=MINUTE
+)
+RUNNER_FILE_REJECTED = _register(
+    "runner_file_rejected", "runner", "Configuration of runner {} rejected", critical=True
+)
+RUNNER_CLONED = _register(
+    "runner_cloned", "runner", "Second machine with the key of runner {}", critical=True
+)
+CRONTAB_CHANGED = _register(
+    "crontab_changed", "runner", "Crontab changed on runner {}", critical=True
+)
+RUNNER_CLOCK = _register("runner_clock", "runner", "Wrong clock on runner {}", critical=False)
+JOB_RETIRED = _register(
+    "job_retired",
+    "schedule",
+    "Job {} removed from its runner's files",
+    critical=False,
+    after=MINUTE,
+)
+SOURCE_OFFLINE = _register(
+    "source_offline", "source", "No contact with scheduler {}", critical=True, after=MINUTE
+)
+SOURCE_PROBLEM = _register(
+    "source_problem", "source", "Scheduler {} not fully monitored", critical=False, after=MINUTE
+)
+ENTRIES_REMOVED = _register(
+    "entries_removed", "source", "Jobs removed from scheduler {}", critical=False
+)
 
-LIMIT_NEAR = _register("limit_near", "limit", critical=False)
-CALENDAR_ENDING = _register("calendar_ending", "calendar", critical=False)
-CALENDAR_BLOCKING = _register("calendar_blocking", "calendar", critical=True, after=MINUTE)
-CERTIFICATE_EXPIRING = _register("certificate_expiring", "certificate", critical=False)
-KEY_EXPIRING = _register("key_expiring", "key", critical=False)
-VAULT_FAILING = _register("vault_failing", "vault", critical=True, after=MINUTE)
-SECRET_UNREADABLE = _register("secret_unreadable", "secret", critical=False, after=MINUTE)
-SQS_INPUT_FAILING = _register("sqs_input_failing", "queue", critical=True, after=MINUTE)
-SQS_MESSAGE_REJECTED = _register("sqs_message_rejected", "queue", critical=True)
-RETENTION_FAILING = _register("retention_failing", "retention", critical=False, after=5 * MINUTE)
-RECORDER_STUCK = _register("recorder_stuck", "recorder", critical=True, after=MINUTE // 2)
-NODE_SATURATED = _register("node_saturated", "node", critical=True)
-DELIVERY_REFUSED = _register("delivery_refused", "hook", critical=True)
-DELIVERY_INVALID = _register("delivery_invalid", "hook", critical=False)
-DELIVERIES_UNATTRIBUTED = _register("deliveries_unattributed", "node", critical=True)
-SSO_RULE_REFUSED = _register("sso_rule_refused", "sso", critical=True)
-DATABASE_RESTORED = _register("database_restored", "database", critical=False)
-CREDENTIALS_LEFT = _register("credentials_left", "person", critical=False)
-BATCH_UNFINISHED = _register("batch_unfinished", "batch", critical=True, after=MINUTE)
-BACKFILL_FAILING = _register("backfill_failing", "backfill", critical=True, after=MINUTE)
-WORK_DROPPED = _register("work_dropped", "undone", critical=False, after=MINUTE)
-PARENT_INCOMPLETE = _register("parent_incomplete", "dependency", critical=False)
-RUNS_DROPPED = _register("runs_dropped", "job", critical=False, by_host=True)
-TWIN_HOSTS = _register("twin_hosts", "monitor", critical=False, by_host=True)
-JOB_UNUSUAL = _register("job_unusual", "job", critical=False, alone=True)
-MONITOR_UNUSUAL = _register("monitor_unusual", "monitor", critical=False, alone=True)
-DISK_LOW = _register("disk_low", "disk", critical=False)
-OPEN_FILES_LOW = _register("open_files_low", "limit", critical=False)
-CLOCK_SKEWED = _register("clock_skewed", "clock", critical=False)
-REDIS_FAILING = _register("redis_failing", "redis", critical=False)
-UPGRADE_UNFINISHED = _register("upgrade_unfinished", "upgrade", critical=False)
-VACUUM_BLOCKED = _register("vacuum_blocked", "database", critical=False)
-MASTER_KEY_MISSING = _register("master_key_missing", "key", critical=True)
-BACKUP_FAILING = _register("backup_failing", "backup", critical=False)
+LIMIT_NEAR = _register("limit_near", "limit", "Limit nearly or fully used: {}", critical=False)
+CALENDAR_ENDING = _register(
+    "calendar_ending", "calendar", "Calendar {} running out of dates", critical=False
+)
+CALENDAR_BLOCKING = _register(
+    "calendar_blocking",
+    "calendar",
+    "Calendar {} leaves schedules without runs",
+    critical=True,
+    after=MINUTE,
+)
+CERTIFICATE_EXPIRING = _register(
+    "certificate_expiring", "certificate", "Certificate {} expiring", critical=False
+)
+KEY_EXPIRING = _register("key_expiring", "key", "API key {} expiring", critical=False)
+VAULT_FAILING = _register(
+    "vault_failing", "vault", "Cannot read secrets from Vault at {}", critical=True, after=MINUTE
+)
+SECRET_UNREADABLE = _register(
+    "secret_unreadable", "secret", "Cannot read secret {}", critical=False, after=MINUTE
+)
+SQS_INPUT_FAILING = _register(
+    "sqs_input_failing", "queue", "Cannot read SQS queue {}", critical=True, after=MINUTE
+)
+SQS_MESSAGE_REJECTED = _register(
+    "sqs_message_rejected", "queue", "Message from SQS queue {} rejected", critical=True
+)
+RETENTION_FAILING = _register(
+    "retention_failing", "retention", "Cannot delete old history", critical=False, after=5 * MINUTE
+)
+RECORDER_STUCK = _register(
+    "recorder_stuck",
+    "recorder",
+    "Cannot store the results of runs",
+    critical=True,
+    after=MINUTE // 2,
+)
+NODE_SATURATED = _register("node_saturated", "node", "Node {} overloaded", critical=True)
+DELIVERY_REFUSED = _register(
+    "delivery_refused", "hook", "Call to the trigger URL of {} refused", critical=True
+)
+DELIVERY_INVALID = _register(
+    "delivery_invalid", "hook", "Invalid call to the trigger URL of {}", critical=False
+)
+DELIVERIES_UNATTRIBUTED = _register(
+    "deliveries_unattributed", "node", "Calls to trigger URLs refused by node {}", critical=True
+)
+SSO_RULE_REFUSED = _register(
+    "sso_rule_refused", "sso", "Single sign-on rule not in force: {}", critical=True
+)
+DATABASE_RESTORED = _register(
+    "database_restored", "database", "Tocsin restored from a backup", critical=False
+)
+CREDENTIALS_LEFT = _register(
+    "credentials_left", "person", "Credentials still known to {}", critical=False
+)
+BATCH_UNFINISHED = _register(
+    "batch_unfinished", "batch", "Jobs of a batch not added", critical=True, after=MINUTE
+)
+BACKFILL_FAILING = _register(
+    "backfill_failing", "backfill", "Backfill of {} failed or stalled", critical=True, after=MINUTE
+)
+WORK_DROPPED = _register(
+    "work_dropped", "undone", "Work of {} may not be done", critical=False, after=MINUTE
+)
+PARENT_INCOMPLETE = _register(
+    "parent_incomplete",
+    "dependency",
+    "Job {} started without all the work it depends on",
+    critical=False,
+)
+RUNS_DROPPED = _register(
+    "runs_dropped", "job", "Job {} keeps skipping runs", critical=False, by_host=True
+)
+TWIN_HOSTS = _register(
+    "twin_hosts", "monitor", "Two hosts report to {}", critical=False, by_host=True
+)
+JOB_UNUSUAL = _register(
+    "job_unusual", "job", "Unusual result of job {}", critical=False, alone=True
+)
+MONITOR_UNUSUAL = _register(
+    "monitor_unusual", "monitor", "Unusual result of {}", critical=False, alone=True
+)
+DISK_LOW = _register("disk_low", "disk", "Tocsin low on disk space", critical=False)
+OPEN_FILES_LOW = _register(
+    "open_files_low", "limit", "Tocsin near its limit of open files", critical=False
+)
+CLOCK_SKEWED = _register("clock_skewed", "clock", "Wrong clock on a Tocsin node", critical=False)
+REDIS_FAILING = _register("redis_failing", "redis", "Tocsin cannot use Redis", critical=False)
+UPGRADE_UNFINISHED = _register(
+    "upgrade_unfinished", "upgrade", "Upgrade of Tocsin unfinished", critical=False
+)
+VACUUM_BLOCKED = _register(
+    "vacuum_blocked", "database", "Vacuum of Tocsin's database blocked", critical=False
+)
+MASTER_KEY_MISSING = _register(
+    "master_key_missing", "key", "Master key missing on a Tocsin node", critical=True
+)
+BACKUP_FAILING = _register(
+    "backup_failing", "backup", "Daily backup of Tocsin failed", critical=False
+)
 # The delay lets a service manager restart the node, or a machine reboot.
-NODE_LOST = _register("node_lost", "node", critical=False, after=90 * SECOND)
+NODE_LOST = _register("node_lost", "node", "Tocsin node {} lost", critical=False, after=90 * SECOND)
 # The delay lets the nodes work through the overdue jobs, so that the numbers are complete.
-OUTAGE_SKIPPED_RUNS = _register("outage_skipped_runs", "outage", critical=False, after=10 * SECOND)
+OUTAGE_SKIPPED_RUNS = _register(
+    "outage_skipped_runs",
+    "outage",
+    "Runs skipped while Tocsin was down",
+    critical=False,
+    after=10 * SECOND,
+)

@@ -2,6 +2,7 @@
 
 from msgspec.structs import replace
 
+from tocsin.domain.alerts.subjects import own_timezone
 from tocsin.domain.components.problem import JOB_RETIRED, Problem
 from tocsin.domain.instant import DAY, Millis
 from tocsin.domain.jobs.model import Job, JobStatus
@@ -27,4 +28,4 @@ def check_retirement(job: Job, now: Millis) -> Problem | None:
         remedy="If that is a mistake, restore the command, and the job continues. Otherwise close "
         f"this incident, or run `tocsin jobs delete {job.name}`.",
     )
-    return replace(problem, tags=job.spec.tags)
+    return replace(problem, tags=job.spec.tags, timezone=own_timezone(job.spec.schedule))

@@ -50,8 +50,8 @@ def _source_problems(source: Source, now: Millis) -> Iterator[Problem]:
             name,
             namespace=source.namespace,
             since=source.confirmed_at,
-            cause=f"The {source.kind} source has stopped sending its inventory, so its jobs may "
-            "not be running, and missed runs are not detected" + (f": {error}" if error else ""),
+            cause=f"The {source.kind} scheduler has stopped reporting, so its jobs may not be "
+            "running, and missed runs are not detected" + (f": {error}" if error else ""),
             remedy="Check that the scheduler or its watcher is running and can reach Tocsin. If "
             f"it is retired, run `tocsin sources delete {name}`." + _RETIRE * source.is_host,
         )

@@ -10,7 +10,7 @@ from tocsin.domain.alerts.incident import AlertType, SubjectKind
 from tocsin.domain.alerts.rules_and_silences import FOREVER, AlertPolicy
 from tocsin.domain.alerts.signal import Signal, SignalKind
 from tocsin.domain.alerts.subjects import SubjectInfo
-from tocsin.domain.components.problem import PROBLEM_KINDS, Problem
+from tocsin.domain.components.problem import INSTALLATION, PROBLEM_KINDS, Problem
 from tocsin.domain.instant import DAY, MINUTE, SECOND, Millis
 from tocsin.domain.value import Value
 
@@ -53,7 +53,7 @@ class OpenProblem(Value, frozen=True, kw_only=True, omit_defaults=True):
             return self
         vague = replace(
             problem,
-            name="installation",
+            name=INSTALLATION,
             host=None,
             cause=f"The Tocsin installation has a problem of the kind {problem.kind}",
             remedy="Notify its operator: `tocsin status` shows the cause and the remedy to a key "
@@ -73,6 +73,7 @@ class OpenProblem(Value, frozen=True, kw_only=True, omit_defaults=True):
             title=f"{problem.component} {problem.name}",
             tags=(problem.kind, *problem.tags),
             channels=problem.channels,
+            timezone=problem.timezone,
         )
 
     def signal(self, now: Millis) -> Signal:

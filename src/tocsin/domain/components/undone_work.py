@@ -4,6 +4,7 @@ from collections.abc import Sequence
 
 from msgspec.structs import replace
 
+from tocsin.domain.alerts.subjects import own_timezone
 from tocsin.domain.components.problem import PARENT_INCOMPLETE, WORK_DROPPED, Problem
 from tocsin.domain.executions.model import Reason, TriggerKind
 from tocsin.domain.instant import DAY, Millis
@@ -42,10 +43,11 @@ def dropped_work_problem(job: Job, periods: Sequence[Period], now: Millis) -> Pr
         job.name,
         namespace=job.namespace,
         cause=f"The work of {first}{more} may not be done. {_explain(periods[0])}",
-        remedy=f"Find it {_WHERE}. Repair what is still needed, and mark the rest.",
+        remedy=f"Find it {_WHERE}. If it is still needed, run it with `tocsin jobs repair "
+        f"{job.name}`. Otherwise record that with `tocsin jobs mark`.",
         since=now,
     )
-    return replace(problem, tags=job.spec.tags)
+    return replace(problem, tags=job.spec.tags, timezone=own_timezone(job.spec.schedule))
 
 
 def _format_time(job: Job, time: Millis) -> str:
@@ -69,9 +71,9 @@ def incomplete_parent_problem(child: Job, times: Sequence[Millis], now: Millis) 
     problem = PARENT_INCOMPLETE.problem(
         child.name,
         namespace=child.namespace,
-        cause=f"The job has started although a job that it runs after has not done {first}{more}",
-        remedy=f"Its result may lack that work, which you find {_WHERE}. After a repair, decide "
-        "whether this job has to run again.",
+        cause=f"The work of {first}{more} is not done in a job that this one runs after",
+        remedy=f"Find that work {_WHERE}, and repair it. Then run {child.name} again if its "
+        "result is incomplete.",
         since=now,
     )
-    return replace(problem, tags=child.spec.tags)
+    return replace(problem, tags=child.spec.tags, timezone=own_timezone(child.spec.schedule))

@@ -4,6 +4,7 @@ from collections.abc import Mapping
 
 from msgspec.structs import replace
 
+from tocsin.domain.alerts.subjects import own_timezone
 from tocsin.domain.components.problem import JOB_UNUSUAL, MONITOR_UNUSUAL, Problem
 from tocsin.domain.jobs.model import Job
 from tocsin.domain.monitors.model import Monitor
@@ -30,4 +31,9 @@ def unusual_numbers_problem(subject: Job | Monitor, warned: Mapping[str, Series]
         remedy=_UNREADABLE if any(own.unreadable for own in warned.values()) else _UNUSUAL,
     )
     channels = subject.spec.channels if isinstance(subject, Monitor) else None
-    return replace(problem, tags=subject.spec.tags, channels=channels)
+    return replace(
+        problem,
+        tags=subject.spec.tags,
+        timezone=own_timezone(subject.spec.schedule),
+        channels=channels,
+    )

@@ -39,6 +39,8 @@ class JobCondition:
     """An ``AlertType``, or ``UNDONE``."""
     error: str | None = None
     since: Millis | None = None
+    missed_since: Millis | None = None
+    """The first run that was missed after the last failure."""
     execution_id: str | None = None
     waits_for_parent: bool = False
     """Whether ``error`` names the parents that hold the job up."""

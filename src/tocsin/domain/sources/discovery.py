@@ -4,7 +4,8 @@ from dataclasses import replace
 from typing import Literal
 
 from tocsin.domain.alerts.incident import AlertType
-from tocsin.domain.instant import Millis, format_instant
+from tocsin.domain.duration import format_duration
+from tocsin.domain.instant import Millis
 from tocsin.domain.monitors.due_times import next_due_time, report_deadline, run_time_limit
 from tocsin.domain.monitors.model import Health, Monitor
 from tocsin.domain.monitors.state import MonitorState, MonitorUpdate, Run
@@ -38,7 +39,7 @@ def apply_last_run(
         return _mark_broken(monitor, after, AlertType.FAILED, last.at, now)
     if last.status == "started":
         limit = run_time_limit(spec, Run(id="", started_at=last.at, seen_at=last.at))
-        error = f"a run has not ended since {format_instant(last.at)}"
+        error = f"a run has not ended for {_format_age(last.at, now)}"
         after = replace(state, failed_at=last.at, failures=1, error=error)
         return _mark_broken(monitor, after, AlertType.OVERRUN, limit, now) if limit < now else None
     if state.began_at is not None or spec.schedule is None:
@@ -50,9 +51,13 @@ def apply_last_run(
         return None
     if report_deadline(spec, due) > now:
         return update_state_only(monitor, state, replace(state, due_at=due, obstacle=last.error))
-    cause = last.error or f"no run has started since {format_instant(last.at)}"
+    cause = last.error or f"no run has started for {_format_age(last.at, now)}"
     after = replace(state, due_at=first, misses=spec.misses, missed_at=now, obstacle=cause)
     return _mark_broken(monitor, after, AlertType.MISSED, first, now)
+
+
+def _format_age(instant: Millis, now: Millis) -> str:
+    return format_duration(max(round(now - instant, -3), 0))
 
 
 def _mark_broken(

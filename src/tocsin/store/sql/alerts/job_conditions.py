@@ -59,6 +59,7 @@ def _describe_alert(state: JobHealth, subject: Subject) -> JobCondition:
         reason=subject.trouble,
         error=subject.error,
         since=subject.since,
+        missed_since=subject.missed_since,
         execution_id=subject.execution_id,
         waits_for_parent=bool(subject.caused_by),
     )
