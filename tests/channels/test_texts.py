@@ -225,3 +225,29 @@ def test_what_was_paused_has_not_recovered_and_wakes_nobody() -> None:
     )
     assert alert_body.body_text(notified).startswith("No longer expected since Thu 01:40")
     assert notified.quiet
+
+
+@pytest.mark.parametrize(
+    ("kind", "name", "headline"),
+    [
+        ("runner_offline", "runner/web-1", "Runner web-1 offline"),
+        ("runner_offline", "runner/installation", "Problem with the Tocsin installation"),
+        ("twin_host_gone", "monitor/backup", "Problem with monitor backup"),
+    ],
+)
+def test_a_problem_that_an_earlier_version_stored_gets_a_title(kind, name, headline) -> None:
+    stored = subject(kind=SubjectKind.COMPONENT, tags=(kind,), title=name.replace("/", " "))
+    opened = notice()
+    incident = replace(opened.incident, subjects=(replace(stored, name=name),))
+    opened = replace(opened, incident=incident)
+    assert texts.format_headline(opened) == headline
+    reminder = replace(opened, notification_type=NotificationType.REMINDER)
+    assert texts.format_headline(reminder) == f"Unresolved: {headline}, since Thu 01:30"
+
+
+def test_times_are_localized_in_a_problem_but_not_in_a_quoted_error() -> None:
+    error = "The run for 2026-12-03T00:00:00Z failed: no rows after 2026-12-03T00:00:00Z"
+    shown = texts.error_text(subject(kind=SubjectKind.COMPONENT, error=error), notice())
+    own, quoted = shown.split(": ")
+    assert ("2026-" in own, quoted) == (False, "no rows after 2026-12-03T00:00:00Z")
+    assert texts.error_text(subject(error=error), notice()) == error

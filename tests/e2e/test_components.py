@@ -20,7 +20,7 @@ def test_an_incident_leads_to_its_runner_which_can_be_drained(visit, node):
     page = browser.open(f"/incidents/{incident['number']}")
     expect(page.get_by_text("commands.<b>backup</b>.scrip")).to_be_visible()
     expect(page.get_by_text("tocsin runner --check")).to_be_visible()
-    page.get_by_role("link", name="runner web-1").click()
+    page.get_by_role("link", name="Configuration of runner web-1 rejected").click()
     page.get_by_role("button", name="Drain: web-1").click()
     page.get_by_role("dialog").get_by_role("button", name="Drain").click()
     expect(page.get_by_role("row", name="web-1")).to_contain_text("Drained")

@@ -94,7 +94,7 @@ class _HttpClient:
         return HttpOutcome(
             status=status,
             content_type=None,
-            location=None,
+            location="".join(text) if status == 302 else None,
             retry_after=retry_after,
             excerpt="".join(text),
             truncated=False,

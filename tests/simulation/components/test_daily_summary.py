@@ -246,7 +246,7 @@ def test_work_that_an_edit_loses_warns_once_and_follows_its_jobs_routing(store):
     run(story, store)
 
 
-def test_a_job_that_adds_an_entry_each_night_without_an_incident_warns_once():
+def test_a_job_that_adds_an_entry_each_night_without_an_incident_is_in_the_summary():
     async def story(site):
         await site.api("PUT", "/rules/tolerant", {"failures": 10})
         await site.add_job("bill", "0 2 */2 * *", track="every")
@@ -254,8 +254,9 @@ def test_a_job_that_adds_an_entry_each_night_without_an_incident_warns_once():
         for day in (1, 3, 5):
             await site.go(day, 2, stay=100)
             await site.go(day, 4)
-        (warning,) = site.alerts()
-        assert "bill" in warning
+        await site.mornings(6)
+        assert site.alerts() == []
+        assert "bill: 3 runs listed as undone work" in site.summaries()[6]
         assert (await site.api("GET", "/undone"))["total"] == 3
 
     run(story)

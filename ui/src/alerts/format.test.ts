@@ -21,6 +21,7 @@ const subject = (overrides: Partial<SubjectOut>): SubjectOut => ({
   trouble: "failed",
   since: "2026-12-24T00:30:00Z",
   last_at: "2026-12-24T08:30:00Z",
+  missed_since: null,
   count: 1,
   error: null,
   owner: null,
@@ -135,4 +136,11 @@ describe("a job that its parent holds up", () => {
     const backfill = subject({ kind: "component", name: "backfill/mail" });
     expect(names(other, slow, load, report, backfill)).toEqual(["other", "load", "mail"]);
   });
+});
+
+it("says first that runs were missed after a failure", () => {
+  const stopped = subject({ missed_since: "2026-12-24T02:30:00Z" });
+  expect(describeCondition(stopped, "UTC", NOW)).toMatch(
+    /^missed every run since .*02:30; before that, failed .*00:30$/,
+  );
 });

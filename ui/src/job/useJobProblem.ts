@@ -32,7 +32,15 @@ export function useJobProblem(job: JobOut) {
   const toRepair = mayRepair ? choices.filter((choice) => choice.preselected) : [];
 
   const { failing_since: since, failures_in_a_row: count } = job;
-  const failure = since ? { trouble: "failed" as const, since, count, recovered_at: null, missed_since: entry?.missed_since } : null;
+  const failure = since
+    ? {
+        trouble: "failed" as const,
+        since,
+        count,
+        recovered_at: null,
+        missed_since: entry?.missed_since,
+      }
+    : null;
   // A large incident lists only some of its jobs, but their health says the same.
   const { reason, since: began, execution_id, error } = job.health ?? {};
   const alert =

@@ -55,7 +55,9 @@ const DEGRADED = { recent: { failed: 5, succeeded: 4, degraded: true } };
 const WARNING = { severity: "warning" } as const;
 const ACKNOWLEDGED = { acknowledged_at: "2026-12-24T09:00:00Z" };
 const UNPROVEN = incident([subject("a", { trouble: "unproven" })], WARNING);
-const RUNNER = incident([subject("runner db-1", { kind: "component", trouble: "unavailable" })]);
+const RUNNER = incident([
+  subject("Runner db-1 offline", { kind: "component", trouble: "unavailable" }),
+]);
 const RECOVERED = subject("b", { recovered_at: "2026-12-24T09:00:00Z" });
 
 describe("the overview's headline", () => {
@@ -101,7 +103,7 @@ describe("the overview's headline", () => {
       "a missed a run",
     ],
     [down("", "", [UNPROVEN]), "warn", "a has no proven success"],
-    [down("", "", [RUNNER]), "bad", "runner db-1 needs action"],
+    [down("", "", [RUNNER]), "bad", "Runner db-1 offline"],
     [down("", "", [RUNNER, UNPROVEN]), "bad", "2 incidents need attention"],
     [{ undone: 2 }, "warn", "2 runs are undone"],
     [{ missed: 2 }, "warn", "Some runs were missed"],

@@ -5,13 +5,14 @@ from collections.abc import Sequence
 
 from msgspec.structs import replace
 
+from tocsin.domain.alerts.subjects import own_timezone
 from tocsin.domain.components.problem import TWIN_HOSTS, Problem, ProblemKind
 from tocsin.domain.instant import DAY, MINUTE, Millis
 from tocsin.domain.monitors.model import Health, Monitor
 from tocsin.domain.monitors.state import MonitorState
 from tocsin.domain.monitors.twin_hosts import ReportingHosts, expects_one_host
 
-LEGACY_HOST_GONE = ProblemKind(name="twin_host_gone", component=TWIN_HOSTS.component)
+LEGACY_HOST_GONE = ProblemKind(name="twin_host_gone", component=TWIN_HOSTS.component, title="")
 """The problem that version 0.6 opens when a twin stops. Its text says that it ends after a day."""
 
 _SEPARATOR = ", "
@@ -95,7 +96,12 @@ def _describe(monitor: Monitor, hosts: ReportingHosts) -> Problem:
         f"is enough, run `tocsin monitors update {name} --any-host`. Other monitors of these "
         "hosts join this incident without a new alert.",
     )
-    return replace(problem, tags=monitor.spec.tags, channels=monitor.spec.channels)
+    return replace(
+        problem,
+        tags=monitor.spec.tags,
+        timezone=own_timezone(monitor.spec.schedule),
+        channels=monitor.spec.channels,
+    )
 
 
 def _suggest_how(name: str, hosts: ReportingHosts) -> str:
