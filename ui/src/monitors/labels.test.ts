@@ -82,3 +82,11 @@ it("words a time limit that was only learned as an estimate", () => {
   expect(how({ reason: "overrun", error })).toMatch(/^Longer than usual since/);
   expect(how({ reason: "overrun", error: "a run did not end" })).toMatch(/^Running too long/);
 });
+
+it("says first that a failed monitor has missed its next run", () => {
+  const failed = { reason: "failed", due_at: "2026-12-24T07:00:00Z" } as const;
+  expect(how({ ...failed, deadline_at: "2026-12-24T10:00:00Z" })).toBe("Failed 01:30");
+  expect(how({ ...failed, deadline_at: "2026-12-24T08:00:00Z" })).toBe(
+    "Missed every run since 08:00; before that, failed 01:30",
+  );
+});

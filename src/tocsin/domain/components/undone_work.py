@@ -71,7 +71,7 @@ def incomplete_parent_problem(child: Job, times: Sequence[Millis], now: Millis) 
     problem = PARENT_INCOMPLETE.problem(
         child.name,
         namespace=child.namespace,
-        cause=f"The work of {first}{more} is not done in a job that this one runs after",
+        cause=f"A job that this one runs after has not done the work of {first}{more}",
         remedy=f"Find that work {_WHERE}, and repair it. Then run {child.name} again if its "
         "result is incomplete.",
         since=now,
