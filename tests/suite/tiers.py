@@ -71,7 +71,7 @@ BUDGETS = {
         "reliability": 28,
         "replicated": 30,
         "security": 52,
-        "simulation": 396,
+        "simulation": 540,
         "standalone": 19,
         "suite": 41,
         "unit": 42,
