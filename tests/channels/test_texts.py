@@ -22,7 +22,7 @@ from tocsin.domain.instant import DAY, HOUR, MINUTE, SECOND
         (AlertType.MISSED, 3, "missing since Thu 01:30, 3 runs in a row"),
         (AlertType.LATE, 1, "late since Thu 01:30"),
         (AlertType.OVERRUN, 1, "running too long since Thu 01:30"),
-        (AlertType.STALE, 4, "no heartbeat since Thu 01:30"),
+        (AlertType.STALE, 4, "heartbeat overdue since Thu 01:30"),
         (AlertType.NEVER_REPORTED, 1, "never reported, expected since Thu 01:30"),
         (AlertType.SILENT, 1, "no report since Thu 01:30, after an outage of Tocsin"),
     ],

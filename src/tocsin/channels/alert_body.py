@@ -15,6 +15,7 @@ from tocsin.channels.texts import (
     format_subject_name,
     format_time,
     has_source,
+    is_reminder,
     list_failing_subjects,
     mask_credentials_cached,
     one_line,
@@ -22,7 +23,7 @@ from tocsin.channels.texts import (
     truncate,
     truncate_start,
 )
-from tocsin.domain.alerts.incident import Subject, SubjectKind
+from tocsin.domain.alerts.incident import AlertType, Subject, SubjectKind
 from tocsin.domain.alerts.notification import Notification, NotificationType, RunOutput
 from tocsin.domain.instant import parse_instant
 
@@ -31,6 +32,17 @@ _MAX_DESCRIPTIONS = 5
 _OUTPUT_LINES = 20
 _CHAT_OUTPUT, _CHAT_OUTPUT_LINES = 1_400, 40
 """How much of a run's output fits in a message of every chat service."""
+
+_USUAL_HINTS = {
+    AlertType.NEVER_REPORTED: "This monitor is new, so its setup may be unfinished. Check that the "
+    "job runs at that time, and that it reports to Tocsin. The monitor's page shows how.",
+    AlertType.STALE: "A run has started, and then stopped reporting. Check whether its process has "
+    "died or hangs.",
+}
+_UNDONE_HINT = (
+    "Hint: `tocsin undone` lists that work, and says whether it may have been done. Check that "
+    "before you run it again with `tocsin jobs repair`."
+)
 
 _RUN_ENDS = {"succeeded": "succeeded", "failed": "failed", "cancelled": "was cancelled"}
 
@@ -95,12 +107,18 @@ def format_context(notice: Notification) -> list[str]:
             listed = ", ".join(truncate(text, MAX_NAME if texts[1:] else 200) for text in texts[:3])
             plural, more = "s" if texts[1:] else "", " and others" if texts[3:] else ""
             lines.append(f"{label}{plural}: {listed}{more}")
-    if hinted := next((subject for subject in down if subject.hint), None):
+    if hinted := next(filter(_find_hint, down), None):
         label = "Remedy" if hinted.kind is SubjectKind.COMPONENT else "Hint"
         if notice.incident.subject_count > 1:
             label += f" for {format_subject_name(hinted)}"
-        lines.append(f"{label}: {truncate(one_line(hinted.hint or ''), 400)}")
+        lines.append(f"{label}: {truncate(one_line(_find_hint(hinted) or ''), 400)}")
+    if not down and any(subject.open_periods for subject in notice.incident.subjects):
+        lines.append(_UNDONE_HINT)
     return lines
+
+
+def _find_hint(subject: Subject) -> str | None:
+    return subject.hint or _USUAL_HINTS.get(subject.trouble)
 
 
 def _choose_described(down: Sequence[Subject]) -> list[Subject]:
@@ -174,6 +192,9 @@ def _single_subject_lines(subject: Subject, notice: Notification, error: int) ->
     lines = [_append_error(description[0].upper() + description[1:], subject, notice, error)]
     if subject.recovered_at is not None and subject.kind is not SubjectKind.COMPONENT:
         lines.append(f"Before: {describe_failure(subject, notice)}")
+    failed_once = subject.trouble is AlertType.FAILED and subject.count == 1
+    if is_reminder(notice) and failed_once and not (subject.missed_since or subject.paused_by_rule):
+        lines.append("This is a reminder of the same failure. No later run has had a result.")
     if changed := describe_last_edit(subject, notice):
         lines.append(f"Changed last: {changed}")
     return lines

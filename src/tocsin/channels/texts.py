@@ -52,7 +52,7 @@ _FIRST_FAILURE: Mapping[AlertType, str] = {
     AlertType.MISSED: "missed the run of {}",
     AlertType.LATE: "late since {}",
     AlertType.OVERRUN: "running too long since {}",
-    AlertType.STALE: "no heartbeat since {}",
+    AlertType.STALE: "heartbeat overdue since {}",
     AlertType.NEVER_REPORTED: "never reported, expected since {}",
     AlertType.SILENT: "no report since {}, after an outage of Tocsin",
     AlertType.UNPROVEN: "no proven success since {}",

@@ -39,7 +39,9 @@ async def test_only_a_wait_beyond_max_wait_opens_an_incident(desk, store, overla
     assert desk.news() == ["ops opened sync"]
     ((subject,),) = (view.subjects for view in await desk.incidents())
     assert (subject.trouble, subject.since) == ("late", NOW)
-    assert subject.error == "waiting for the pool db: it is paused"
+    assert subject.error == (
+        "waiting for the pool db: it is paused, and starts no run until `tocsin pools resume db`"
+    )
     await put_pool(store, concurrency=1, max_wait="10m")
     now = desk.clock.now()
     await record(store, succeed(await claim_one(store, now), now), now=now)

@@ -1,6 +1,7 @@
 """Runs the stories, and collects their emails."""
 
 import re
+from functools import partial
 from pathlib import Path
 from typing import NamedTuple
 
@@ -19,11 +20,18 @@ class Examples(NamedTuple):
     """What the incidents that sent them were about, as the API gives it."""
 
 
+async def _report_from_host(site, name, status, **fields):
+    """Name the host, as Tocsin's own clients do."""
+    path, headers = f"/api/v1/monitors/{name}/reports", {"tocsin-host": "app-1"}
+    await site.deployment.request("POST", path, {"status": status, **fields}, headers=headers)
+
+
 def collect_examples():
     examples = Examples([], [])
     for story in STORIES:
 
         async def record(site, story=story):
+            site.report = partial(_report_from_host, site)
             await story(site)
             assert site.inbox, story.__name__
             for _, subject, text in site.inbox:

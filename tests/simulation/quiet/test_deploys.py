@@ -83,7 +83,7 @@ def test_frequent_restarts_alert_after_three_intervals_and_name_the_cure(has_run
         subject = "Missed: sync (shop)" if has_run else "Never reported: sync (shop)"
         text = await app.assert_alert(3 * HOUR, subject)
         assert "Tue 01:00" in text
-        assert "shop restarted 2h5" in text
+        assert "The latest restart came 2h5" in text
         assert "Use a cron schedule" in text
 
     run(story)
@@ -104,7 +104,7 @@ def test_a_daily_interval_keeps_its_deadline_and_the_alert_names_the_restart():
     async def story(site):
         app = await Application(site, "1d").start()
         await app.restart_at(10 * HOUR)
-        assert "shop restarted 10h" in await app.assert_alert(DAY + HOUR)
+        assert "The latest restart came 10h" in await app.assert_alert(DAY + HOUR)
 
     run(story)
 

@@ -70,7 +70,7 @@ export function describeCondition(subject: SubjectCondition, zone: string, now: 
     overrun: isLongerThanUsual(subject.error)
       ? `no result since ${when}, when the run started`
       : `running too long since ${when}`,
-    stale: `no heartbeat since ${when}`,
+    stale: `heartbeat overdue since ${when}`,
     never_reported: `never reported, expected since ${when}`,
     silent: `no report since Tocsin went down, ${when}`,
     unproven: `no proven success since ${when}`,

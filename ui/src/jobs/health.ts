@@ -24,7 +24,7 @@ export function describeJobHealth(job: HealthFields, zone: string, now: number):
       missed: `Missed the run due ${since}`,
       late: `${health.waits_for_parent ? "Blocked" : "Late"}: expected ${since}`,
       overrun: `Running too long since ${since}`,
-      stale: `No heartbeat since ${since}`,
+      stale: `Heartbeat overdue since ${since}`,
       unproven: `No proven success since ${since}`,
       undone: `The work for ${since} is still not done`,
       degraded: "Too many runs fail",

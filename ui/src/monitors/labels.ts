@@ -88,7 +88,7 @@ function describeDown(monitor: HealthFields, when: (at: string | null) => string
         ? `Down since ${since}: missed a run`
         : `Missed the run due ${when(monitor.due_at)}`,
     overrun: `${isLongerThanUsual(monitor.error) ? "Longer than usual" : "Running too long"} since ${since}`,
-    stale: `No heartbeat since ${since}`,
+    stale: `Heartbeat overdue since ${since}`,
   };
   return known[monitor.reason as Trouble] ?? `Down since ${since}`;
 }

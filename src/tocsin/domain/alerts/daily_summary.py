@@ -114,6 +114,8 @@ def build_daily_summary(items: Sequence[AttentionItem], timezone: str) -> Report
     lines = [f"• {_describe(*entry, timezone, common)}" for entry in entries[:MAX_LINES]]
     if len(entries) > MAX_LINES:
         lines.append(f"and {len(entries) - MAX_LINES:,} more")
+    if any(item.kind is AttentionKind.UNDONE for item, _ in entries):
+        lines.append("`tocsin undone` lists the undone work, and how to rerun or dismiss it.")
     names = {name for item, _ in entries for name in item.names}
     others = len(names) + sum(item.more for item in items) - 1
     return ReportSummary(

@@ -37,6 +37,7 @@ from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.model import Job
 from tocsin.domain.periods.marks import Mark
 from tocsin.domain.periods.recovery import OVERLAP_SKIPS, can_recover, stands_for
+from tocsin.domain.pools.model import WaitReason, describe_wait
 from tocsin.domain.stats.counters import lateness
 
 SKIP_WINDOW = 20
@@ -352,7 +353,10 @@ def _describe_wait(activity: JobActivity, run: Execution) -> str:
 
 def _describe_pool_wait(activity: JobActivity) -> str:
     parts = f"waiting for the pool {_pool(activity)}", activity.pool_explanation
-    return ": ".join(filter(None, parts))
+    text = ": ".join(filter(None, parts))
+    if activity.pool_explanation == describe_wait(WaitReason.PAUSED, ()):
+        return f"{text}, and starts no run until `tocsin pools resume {_pool(activity)}`"
+    return text
 
 
 def _pool(activity: JobActivity) -> str | None:

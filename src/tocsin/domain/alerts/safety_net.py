@@ -61,8 +61,8 @@ _MONITOR_CURES = {
     Outcome.GUARDED: "If the work has failed, repair it. If the guard only found nothing to do, "
     'choose "Status 1 is normal here" on the incident\'s page, or run `tocsin incidents accept` '
     "with the incident's number and its namespace.",
-    Outcome.LOCKED: "Find the process that holds the lock and end it, or remove a stale lock. "
-    + _ACCEPT,
+    Outcome.LOCKED: "The job's own lock, such as that of flock, was held, so the run did no work. "
+    "Check whether an earlier run hangs or has left a stale lock. " + _ACCEPT,
     Outcome.SKIPPED: f"Check the lock or condition that keeps the job from running. {_ACCEPT}",
 }
 _MONITOR_CURE = "The monitor's reports show what happened. One successful run ends this warning."
@@ -90,7 +90,9 @@ def unproven_signal(
 
     Subjects share a warning, and are accepted together, only if ``hint`` and ``line`` are equal.
     """
-    times = "The last scheduled run" if count == 1 else f"Of {count:,} scheduled runs, the last"
+    times = "The last scheduled run"
+    if count > 1:
+        times = f"None of {count:,} scheduled runs is known to have done its work. The last"
     cure = _JOB_CURE if kind is SubjectKind.JOB else _MONITOR_CURES.get(outcome, _MONITOR_CURE)
     cause = f"{AlertType.UNPROVEN}:{kind}:{outcome}"
     if hint or line:

@@ -19,8 +19,8 @@ MAX_READ = 2_000
 MAX_NAMED = 3
 
 _AFTER_OUTAGE = (
-    "It is running again. Retry the skipped runs that are still needed. "
-    "Set TOCSIN_WATCHDOG_URL to hear of an outage while it lasts."
+    "Tocsin is running again. If a job's skipped work is still needed, run it now with "
+    "`tocsin jobs trigger JOB`. Set TOCSIN_WATCHDOG_URL to hear of an outage while it lasts."
 )
 _AFTER_RESTORE = (
     "These runs may have taken place after the backup. Check that before you retry one."

@@ -13,8 +13,6 @@ from tocsin.domain.periods.descriptions import describe_period
 from tocsin.domain.periods.state import Period
 from tocsin.domain.schedule.zones import format_local_time
 
-_WHERE = "under Undone work on the overview, or with `tocsin undone`"
-
 SAME_CAUSE_WITHIN: Millis = DAY
 """An entry continues those that were listed for the same reason within this time."""
 
@@ -43,8 +41,9 @@ def dropped_work_problem(job: Job, periods: Sequence[Period], now: Millis) -> Pr
         job.name,
         namespace=job.namespace,
         cause=f"The work of {first}{more} may not be done. {_explain(periods[0])}",
-        remedy=f"Find it {_WHERE}. If it is still needed, run it with `tocsin jobs repair "
-        f"{job.name}`. Otherwise record that with `tocsin jobs mark`.",
+        remedy="Find it under Undone work on the overview, or with `tocsin undone`. If it is still "
+        f"needed, run it with `tocsin jobs repair {job.name}`. Otherwise record that with "
+        "`tocsin jobs mark`.",
         since=now,
     )
     return replace(problem, tags=job.spec.tags, timezone=own_timezone(job.spec.schedule))
@@ -61,6 +60,8 @@ def _explain(period: Period) -> str:
     # The usual description names the parents, which a key that is limited to tags may not see.
     if period.reason is Reason.UPSTREAM:
         return "Its run gave up waiting for its parents."
+    if period.owed_since is not None:
+        return "The job was paused when it was due, and Tocsin will not make up for it by itself."
     return describe_period(period)
 
 
@@ -72,7 +73,8 @@ def incomplete_parent_problem(child: Job, times: Sequence[Millis], now: Millis) 
         child.name,
         namespace=child.namespace,
         cause=f"A job that this one runs after has not done the work of {first}{more}",
-        remedy=f"Find that work {_WHERE}, and repair it. Then run {child.name} again if its "
+        remedy=f"`tocsin jobs show {child.name}` names those jobs, and `tocsin undone` their "
+        "missing work. Run that work with `tocsin jobs repair`. Then run this job again if its "
         "result is incomplete.",
         since=now,
     )

@@ -52,11 +52,12 @@ def describe_outage(outage: Outage) -> str:
 
 
 def describe_restart(source: str, after: Millis, interval: Millis) -> str:
-    """Return the error line for a run that a restart, ``after`` into its interval, may postpone."""
+    """Return the error line for a run that a restart, ``after`` its last run, may postpone."""
+    last = format_duration(max(SECOND, round(after, -3)))
     return (
-        f"The application {source} restarted {format_duration(max(SECOND, round(after, -3)))} into "
-        f"this job's interval of {format_duration(interval)}. Its scheduler may begin the interval "
-        "anew at each restart, which postpones the run"
+        f"Restarts of the application {source} have probably postponed it, because each may begin "
+        f"its interval of {format_duration(interval)} anew. The latest restart came {last} after "
+        "the last run"
     )
 
 
