@@ -4,9 +4,11 @@ import asyncio
 from unittest.mock import patch
 
 from tests.simulation.alerts.clock import DAY, HOUR, MINUTE
-from tests.simulation.quiet.test_deploys import Application
-from tests.simulation.quiet.test_long_runs import start_after_five_successes
-from tests.simulation.quiet.test_reboots import lose_second_ping
+from tests.simulation.quiet.beginnings import (
+    Application,
+    lose_second_ping,
+    start_after_five_successes,
+)
 from tocsin.domain.sources import entries as removals
 
 BERLIN = {"cron": "0 2 * * *", "timezone": "Europe/Berlin"}

@@ -5,48 +5,7 @@ import pytest
 from tests.simulation.alerts.clock import DAY, HOUR, MINUTE
 from tests.simulation.components.installation import STORES
 from tests.simulation.proof.site import run
-
-STEP = 5 * MINUTE
-
-
-class Application:
-    """Its workers make contact every five minutes, and its job runs when a test says so."""
-
-    def __init__(self, site, every="1h", **envelope):
-        self.site, self.workers = site, ["first"]
-        entries = [{"key": "sync", "schedule": {"every": every}}]
-        self.body = {"kind": "apscheduler", "interval": "5m", "entries": entries, **envelope}
-
-    async def contact(self):
-        for worker in self.workers:
-            await self.site.api("PUT", "/sources/shop", self.body | {"instance": worker})
-
-    async def until(self, time):
-        while self.site.time < time:
-            await self.site.jump(min(time, (self.site.time // STEP + 1) * STEP), stay=1)
-            await self.contact()
-
-    async def start(self):
-        await self.contact()
-        await self.run_at(0)
-        return self
-
-    async def restart_at(self, time, *workers):
-        await self.until(time)
-        self.workers = workers or [f"started-{time}"]
-        await self.contact()
-
-    async def run_at(self, time):
-        await self.until(time)
-        await self.site.report("shop.sync", "succeeded")
-
-    async def assert_alert(self, deadline, subject="Missed: sync (shop)"):
-        """Check that the alert comes after a deadline, within the time that a source holds it."""
-        await self.until(deadline - 1)
-        assert self.site.inbox == []
-        await self.until(deadline + 4 * STEP + MINUTE)
-        assert self.site.subjects() == [subject]
-        return self.site.inbox[0][2]
+from tests.simulation.quiet.beginnings import Application
 
 
 @pytest.mark.parametrize("store", STORES)

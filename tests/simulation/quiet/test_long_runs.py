@@ -4,17 +4,9 @@ import pytest
 
 from tests.simulation.alerts.clock import DAY, HOUR
 from tests.simulation.proof.site import run
+from tests.simulation.quiet.beginnings import start_after_five_successes
 
 LOST = "so this one counts as lost"
-
-
-async def start_after_five_successes(site, **fields):
-    await site.add_monitor("etl", "0 5 * * *", **fields)
-    for day in range(5):
-        await site.jump(day * DAY + 5 * HOUR, stay=0)
-        await site.report("etl", "succeeded", duration="10m")
-    await site.jump(5 * DAY + 5 * HOUR, stay=0)
-    await site.report("etl", "started", run="slow")
 
 
 @pytest.mark.parametrize("has_successor", [False, True])

@@ -5,29 +5,14 @@ import pytest
 from tests.simulation.alerts.clock import DAY, HOUR, MINUTE
 from tests.simulation.components.installation import STORES
 from tests.simulation.proof.site import run
+from tests.simulation.quiet.beginnings import lose_second_ping, reboot
 
 WARNING = "No report while Tocsin was down: backup"
-
-
-async def reboot(site, at):
-    """Be down from 10 seconds before a time until 80 seconds after it."""
-    await site.jump(at - 20, stay=10)
-    await site.kill("node-1")
-    await site.until(at + 80)
-    await site.start("node-1")
-    await site.until(at + 90)
 
 
 async def count_alerting(site):
     """Count the unknown monitors that the status page and badges show as down."""
     return (await site.node()._store.count_monitors(None, site.deployment.clock.now())).silent
-
-
-async def lose_second_ping(site, cron, gap, **fields):
-    await site.add_monitor("backup", cron, **fields)
-    await site.jump(4 * HOUR)
-    await site.report("backup", "succeeded")
-    await reboot(site, 4 * HOUR + gap)
 
 
 @pytest.mark.parametrize(
