@@ -99,7 +99,7 @@ def test_a_call_that_hangs_is_told_and_looked_at(
         wait_until(lambda: "ops webhook yes arrived" in said("channels", "list"), "the delivery")
         shown = said("incidents", "show", "1")
         assert shown.startswith("Incident 1 open, warning")
-        assert "Channels ops Job pay Problem overrun" in shown
+        assert "Channels ops Job pay Problem running too long" in shown
         assert said("rules", "list").endswith("slow all ops longest run 1s")
         assert said("silences", "list").endswith("move tag:db active nothing [red]disks")
         assert said("boards", "list").endswith("night (off) room 00:00-24:00 UTC all")

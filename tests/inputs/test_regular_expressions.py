@@ -24,6 +24,7 @@ BUILT_AT_RUNTIME = {
     "tocsin.domain.schedule.dialects": lambda: [
         re.compile(layout.mark) for layout in dialects._BARE
     ],
+    "tocsin.domain.numbers.labelled_lines": "it matches once, and all but one repetition are short",
     "tocsin.domain.numbers.scanner": "it matches once, and its one repetition leads to a literal",
     "tocsin.domain.search.terms": "it has no repetition",
     "tocsin.delivery.auth.aws": "its one repetition ends at the character that must follow",

@@ -33,7 +33,8 @@ function shortestGap({ kind, every, cron, oncalendar }: Schedule): number {
     return gapOfTimes(hour, minute, second);
   }
   if (kind !== "oncalendar") return DAY;
-  const time = oncalendar.replace(/minutely/i, "*:*").match(/\S+:\S+/)?.[0];
+  const words = oncalendar.replace(/minutely/i, "*:*").split(/\s+/);
+  const time = words.find((word) => word.includes(":"));
   const [hour, minute, second = "0"] = time?.split(":") ?? [];
   return gapOfTimes(hour, minute, second);
 }
