@@ -57,6 +57,6 @@ def test_a_pause_asks_about_its_times_and_resuming_settles_them(
     assert (output.count("The job was paused, and owes"), left) == (1, [])
     assert f"\n{verb} " in output
     # The server warns if a time has passed since its last sweep. Standard error is never wrapped.
-    printed = [line for line in output.splitlines() if not line.startswith("warning: POST")]
+    printed = [line for line in output.splitlines() if not line.startswith("warning: ")]
     assert max(map(len, printed)) <= 80
     wait_until(lambda: not list_periods(shell, "check"), "the times are settled")

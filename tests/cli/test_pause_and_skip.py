@@ -5,6 +5,7 @@ from datetime import UTC, datetime, timedelta
 import pytest
 
 from tests.support.process import KEY, wait_until
+from tocsin.cli.main import run
 from tocsin.client import Client
 
 
@@ -39,3 +40,23 @@ def test_the_client_skips_and_a_node_ends_the_pause(server):
         until = datetime.now(UTC).replace(microsecond=0) + timedelta(seconds=3)
         assert client.jobs.pause("backup", until).paused_until == until
         wait_until(lambda: client.jobs.get("backup").status == "active", "it resumes")
+
+
+@pytest.mark.parametrize(
+    ("track", "options", "says"),
+    [
+        ("every", [], True),
+        ("every", ["--json"], True),
+        ("every", ["--times", "skipped"], False),
+        ("every", ["--until", "1h"], False),
+        ("latest", [], False),
+    ],
+)
+def test_a_pause_in_a_script_says_on_standard_error_that_times_are_owed(
+    shell, capfd, track, options, says
+):
+    shell.run("jobs", "create", "pay", "--every", "30d", "--log", "hi", "--track", track)
+    assert run(["jobs", "pause", "pay", *options]) == 0
+    out, err = capfd.readouterr()
+    assert ("pay owes the scheduled times in this pause" in err) is says
+    assert "owes" not in out

@@ -104,4 +104,4 @@ def test_an_unknown_person_is_an_error_but_only_a_warning_for_sessions_end(shell
     assert "people invite" in shell.run("people", "add", "nobody", "--role=viewer", status=4)
     assert "there is no person" in shell.run("people", "remove", "nobody", status=4)
     shell.run("people", "recover", "nobody", "--database", server.database_url(), status=4)
-    assert "warning: POST /sessions:end: nobody is known" in shell.run("sessions", "end", "nobody")
+    assert "warning: tocsin sessions end: nobody is known" in shell.run("sessions", "end", "nobody")

@@ -28,6 +28,9 @@ def test_a_new_job_says_whether_its_failures_are_listed(shell):
         output = shell.run("jobs", "create", name, "--every=1d", url)
         assert ("undone work: each failed run is listed" in output) is bool(query)
         assert ("undone work: failed runs are not listed" in output) is not bool(query)
+    chosen = shell.run("jobs", "create", "poll", "--every=1d", url, "--preset=latest")
+    assert "failed runs are not listed" in chosen
+    assert "--track" not in chosen
 
 
 def test_the_incident_of_a_slow_target_counts_its_calls(shell):

@@ -61,7 +61,7 @@ def test_a_note_is_sent(api: FakeApi, command: str, path: str) -> None:
         api.on("POST", one, INCIDENT)
     assert api.tocsin(*command.split(), "--note", "Disk swap") == 0
     assert api.asked[-1].path == path
-    assert all(one.body == {"note": "Disk swap"} for one in api.asked)
+    assert all(one.body == {"note": "Disk swap"} for one in api.asked if one.method == "POST")
 
 
 def test_a_paused_job_says_why(api: FakeApi, capsys: pytest.CaptureFixture[str]) -> None:

@@ -419,5 +419,5 @@ def _describe_tracking(server: str, job: Item) -> str:
     if track == "every":
         return "undone work: each failed run is listed until it is repaired or marked"
     if track == "latest":
-        return "undone work: failed runs are not listed; see --track every"
+        return "undone work: failed runs are not listed, since only the latest run matters"
     return "undone work: `tocsin jobs show` says whether failed runs are listed"

@@ -62,13 +62,19 @@ def pause(
         body["until"] = end
     with connect(server) as client:
         choices = dict.fromkeys(jobs, times) if times else {}
-        if not (times or as_json) and is_interactive():
-            choices = _ask_about_times([ref for ref in jobs if _would_owe(client, ref, end)])
+        owing = [] if times else [ref for ref in jobs if _would_owe(client, ref, end)]
+        if owing and not as_json and is_interactive():
+            choices = _ask_about_times(owing)
 
         def pause_job(ref: str) -> None:
             own = body | ({"times": choices[ref]} if ref in choices else {})
             job = client.call("POST", resource_path("jobs", ref, "pause"), body=own or None)
             print_confirmation("paused", job, as_json=as_json)
+            if ref in owing and ref not in choices:
+                print_note(
+                    f"{job['name']} owes the scheduled times in this pause: `tocsin undone` lists "
+                    "them until you run or skip them. If they are not wanted, add --times skipped"
+                )
 
         run_for_each_resource(jobs, pause_job)
 
@@ -84,8 +90,6 @@ def _would_owe(client: "Client", ref: str, end: str | None) -> bool:
 
 
 def _ask_about_times(refs: Sequence[str]) -> dict[str, str]:
-    if not refs:
-        return {}
     console().print(
         f"Every run of {', '.join(refs)} matters. The scheduled times in this pause can be:\n"
         "  owed     listed as undone work, to run or skip when you resume\n"

@@ -10,6 +10,7 @@ from typing import Any, Self
 from urllib.parse import unquote
 
 import httpx
+from typer._click.globals import get_current_context
 
 from tocsin.cli.common.failure import CommandFailed, ExitCode, usage_error
 from tocsin.cli.common.identity import get_identity_option
@@ -71,6 +72,14 @@ class Client(Transport):
 
     def _encode(self, body: Any) -> bytes:
         return json.dumps(body).encode()  # The server reports NaN and invalid Unicode.
+
+    def name_request(self, method: str, path: str) -> str:  # noqa: ARG002
+        """Name the running command, and the resource in the path, since it may act on several."""
+        context = get_current_context(silent=True)
+        command = context.command_path if context else "tocsin"
+        return " ".join(
+            [command, *(unquote(ref.partition(":")[0]) for ref in path.split("/")[2:3])]
+        )
 
     def show_warning(self, message: str) -> None:
         """Print the server's warning about a request."""

@@ -82,10 +82,15 @@ class AsyncTransport:
         if method != "GET" and isinstance(result, dict) and result.get("ignored_fields"):
             names = ", ".join(result["ignored_fields"])
             reason = f": {result['warning']}" if result.get("warning") else ""
-            warn_once(self.server, f"the server ignored {names} in {method} {path}{reason}")
+            request = self.name_request(method, path)
+            self.show_warning(f"the server ignored {names} in {request}{reason}")
         elif warning := response.headers.get("tocsin-warning"):
-            self.show_warning(f"{method} {path}: {warning}")
+            self.show_warning(f"{self.name_request(method, path)}: {warning}")
         return result
+
+    def name_request(self, method: str, path: str) -> str:
+        """Return the words by which a warning refers to a request."""
+        return f"{method} {path}"
 
     def show_warning(self, message: str) -> None:
         """Log the server's warning about a request."""

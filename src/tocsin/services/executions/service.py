@@ -463,7 +463,7 @@ class ExecutionService(AuditedService[_Store]):
             if error.code == "wrong_status":
                 raise
             raise Conflict(
-                f"job {execution.job_name!r} is cancelled; give it a schedule with PATCH to make "
+                f"job {execution.job_name!r} is cancelled; give it a new schedule to make "
                 "it active again",
                 code="wrong_status",
             ) from None
