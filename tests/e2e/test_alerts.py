@@ -1,6 +1,7 @@
 """What people do with alerts: look into an incident, set up a channel, order rules, be silent."""
 
 import re
+from datetime import datetime, timedelta
 from typing import Any
 
 import pytest
@@ -113,6 +114,32 @@ def test_a_silence_takes_two_clicks_and_one_to_undo_it(
     look.navigate("/jobs/breaks?tab=history")
     expect(page.locator("[data-band=silence]").first).to_contain_text("Silenced")
     expect(page.locator("[data-band=pause]")).to_contain_text("Paused by first-admin")
+
+
+def test_a_new_silence_lasts_an_hour_and_covers_everything_only_if_that_is_chosen(
+    visit: VisitFactory, node: Tocsin
+) -> None:
+    page = visit().open("/silences/new")
+    reason = page.get_by_label("Reason")
+    reason.fill("Database maintenance")
+    reason.press("Enter")
+    expect(page.get_by_text("Enter a tag or a name, or choose Everything.").first).to_be_visible()
+    assert node.get("/silences")["items"] == []
+
+    page.get_by_label("Applies to").select_option("Everything")
+    expect(page.get_by_test_id("words")).to_contain_text("silenced for everything, until")
+    reason.press("Enter")
+    expect(page.get_by_role("region", name="Active")).to_contain_text("Everything")
+    (silence,) = node.get("/silences")["items"]
+    start, end = (datetime.fromisoformat(silence[name]) for name in ("created_at", "ends_at"))
+    assert round((end - start) / timedelta(minutes=10)) == 6
+
+    page.get_by_role("link", name="Everything").click()
+    page.get_by_label("Lasts").select_option("No end")
+    reason.press("Enter")
+    expect(page.get_by_role("region", name="Active")).to_contain_text("Indefinitely")
+    page.get_by_role("button", name="End now").click()
+    expect(page.get_by_role("region", name="Ended or disabled")).to_contain_text("Ended")
 
 
 def test_a_second_channel_receives_alerts_or_says_that_it_does_not(

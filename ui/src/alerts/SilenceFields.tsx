@@ -27,7 +27,12 @@ export function SilenceFields({ editor }: { editor: Props }) {
         <Switch label="Enabled" {...editor.toggle("enabled")} />
       </Section>
       <Section title="Scope" description="Incidents are still recorded, but nobody is notified.">
-        <ScopeFields value={form.when} errors={errors} onChange={(when) => set({ when })} />
+        <ScopeFields
+          value={form.when}
+          errors={errors}
+          onChange={(when) => set({ when })}
+          everything={{ chosen: form.everything, onChange: (everything) => set({ everything }) }}
+        />
         <NativeSelect
           label="Exceptions"
           data={[
@@ -77,15 +82,15 @@ export function SilenceFields({ editor }: { editor: Props }) {
 }
 
 /** The start and end, which also limit a recurring silence. */
-function StartEndFields({ form, set, errors }: Props) {
+function StartEndFields({ form, set, errors, input }: Props) {
   const zone = useZone();
-  return (["starts_at", "ends_at"] as const).map((field) => (
+  const once = form.kind === "once";
+  const timeInput = (field: "starts_at" | "ends_at", label: string, description: string) => (
     <TextInput
-      key={field}
-      style={{ gridColumn: "span 6" }}
+      style={{ gridColumn: once ? "span 4" : "span 6" }}
       type="datetime-local"
-      label={field === "starts_at" ? "Starts" : "Ends"}
-      description={field === "starts_at" ? "Leave empty to start now." : "Leave empty for no end."}
+      label={label}
+      description={description}
       value={form[field] ? toWallTime(Date.parse(form[field]), zone).slice(0, 16) : ""}
       error={errorsAt(errors, field)}
       onChange={(event) => {
@@ -93,7 +98,27 @@ function StartEndFields({ form, set, errors }: Props) {
         set({ [field]: Number.isNaN(at) ? "" : new Date(at).toISOString() });
       }}
     />
-  ));
+  );
+  return (
+    <>
+      {timeInput("starts_at", "Starts", "Leave empty to start now.")}
+      {once && (
+        <NativeSelect
+          label="Lasts"
+          description="From its start."
+          data={[
+            { value: "hour", label: "1 hour" },
+            { value: "until", label: "Until a time" },
+            { value: "forever", label: "No end" },
+          ]}
+          {...input("lasts", 4)}
+        />
+      )}
+      {once
+        ? form.lasts === "until" && timeInput("ends_at", "Ends", zone)
+        : timeInput("ends_at", "Ends", "Leave empty for no end.")}
+    </>
+  );
 }
 
 function QuietHoursFields({ form, set, errors }: Props) {

@@ -8,7 +8,9 @@ import {
   describeDayFields,
 } from "../calendars/days";
 import type { Resource } from "../forms";
+import { serverTime } from "../lib/clock";
 import { fromCron, toCron, WEEKDAYS } from "../lib/cron";
+import type { FieldError } from "../lib/fields";
 import { compactTime, dateOf, fromWallTime, LOCAL_ZONE, parseDuration } from "../lib/time";
 import { joinList, MATCH_ALL, scopeFrom } from "./scope";
 
@@ -19,8 +21,12 @@ const EVERY_DAY = [1, 2, 3, 4, 5, 6, 0];
 export interface SilenceForm {
   name: string;
   when: ScopeOut;
+  /** Whether the user has chosen that an empty scope covers everything. */
+  everything: boolean;
   /** `hours` is a daily time range on selected weekdays; `cron` is any other recurring schedule. */
   kind: "once" | "hours" | "cron";
+  /** How a one-time silence ends: an hour after its start, at `ends_at`, or never. */
+  lasts: "hour" | "until" | "forever";
   starts_at: string;
   ends_at: string;
   days: number[];
@@ -41,7 +47,9 @@ export function newSilence(timezone: string): SilenceForm {
   return {
     name: "",
     when: MATCH_ALL,
+    everything: false,
     kind: "once",
+    lasts: "hour",
     starts_at: "",
     ends_at: "",
     days: EVERY_DAY,
@@ -64,6 +72,8 @@ export function silenceFormOf(silence: SilenceOut, zone: string): SilenceForm {
     ...newSilence(recurring?.timezone ?? zone),
     name: silence.name,
     when: silence.when,
+    everything: scopeFrom(silence.when) === null,
+    lasts: silence.ends_at ? "until" : recurring ? "hour" : "forever",
     starts_at: silence.starts_at ?? "",
     ends_at: silence.ends_at ?? "",
     passes: silence.passes ?? "",
@@ -140,13 +150,31 @@ export function silenceDurationMs(form: SilenceForm): number {
   return form.kind === "hours" ? msBetween(form.from, form.to) : parseDuration(form.duration);
 }
 
-export function silenceFrom(form: SilenceForm): SilenceIn {
+/** Whether the form says neither what to silence, nor that it is everything. */
+export function lacksScope({ when, everything }: SilenceForm): boolean {
+  return !everything && scopeFrom(when) === null;
+}
+
+/** The end of the silence if it is saved at `now`. It is empty if there is none. */
+function endOf({ kind, lasts, starts_at, ends_at }: SilenceForm, now: number): string {
+  if (kind !== "once" || lasts === "until") return ends_at;
+  if (lasts === "forever") return "";
+  return new Date(Math.max(now, Date.parse(starts_at) || now) + HOUR).toISOString();
+}
+
+export function silenceFrom(form: SilenceForm, errors: FieldError[] = []): SilenceIn {
   const once = form.kind === "once";
+  if (lacksScope(form)) {
+    errors.push({ field: "when.kinds", message: "enter a tag or a name, or choose Everything" });
+  }
+  if (once && form.lasts === "until" && !form.ends_at) {
+    errors.push({ field: "ends_at", message: "enter a date and time, or choose No end" });
+  }
   return {
     name: form.name.trim(),
     when: scopeFrom(form.when),
     starts_at: form.starts_at || null,
-    ends_at: form.ends_at || null,
+    ends_at: endOf(form, serverTime.now()) || null,
     recurring: recurringOf(form),
     duration: once
       ? null
@@ -172,7 +200,7 @@ export const SILENCE: Resource<SilenceForm, SilenceOut> = {
 /** Describes when a silence applies: `every day from 22:00 to 06:00`, `until Sat 08:00`. */
 export function describeSilenceTimes(form: SilenceForm, zone: string, now: number): string {
   const begins = Date.parse(form.starts_at);
-  const ends = Date.parse(form.ends_at);
+  const ends = Date.parse(endOf(form, now));
   const bounds = (
     ends <= now
       ? [`ended ${compactTime(ends, zone, now)}`]

@@ -1,10 +1,12 @@
 import { expect, it } from "vitest";
 import type { SilenceOut } from "../api/schema";
+import type { FieldError } from "../lib/fields";
 import { MATCH_ALL } from "./scope";
 import {
   describeSilenceTimes,
   newSilence,
   nextMorning,
+  type SilenceForm,
   silenceFormOf,
   silenceFrom,
   silenceName,
@@ -71,8 +73,8 @@ it("preserves a schedule that is not quiet hours", () => {
 
 it("describes when a silence applies", () => {
   const times = (overrides: object) =>
-    describeSilenceTimes({ ...newSilence(ZONE), ...overrides }, ZONE, NOW);
-  expect(times({})).toBe("indefinitely");
+    describeSilenceTimes({ ...newSilence(ZONE), lasts: "until", ...overrides }, ZONE, NOW);
+  expect(times({ lasts: "forever", ends_at: "2026-12-25T07:00:00Z" })).toBe("indefinitely");
   expect(times({ ends_at: "2026-12-25T07:00:00Z" })).toBe("until Fri 08:00");
   expect(times({ ends_at: "2026-12-24T08:30:00Z" })).toBe("ended 09:30");
   expect(times({ starts_at: "2026-12-24T10:00:00Z" })).toBe("starting 11:00");
@@ -86,6 +88,33 @@ it("describes when a silence applies", () => {
   expect(times({ kind: "hours", from: "08:00", to: "08:00", days: [6, 0] })).toBe(
     "Sat and Sun from 08:00 for 24 hours",
   );
+});
+
+it("ends a new silence an hour after its start, unless it recurs", () => {
+  const times = (overrides: object) =>
+    describeSilenceTimes({ ...newSilence(ZONE), ...overrides }, ZONE, NOW);
+  expect(times({})).toBe("until 11:00");
+  expect(times({ starts_at: "2026-12-24T12:00:00Z" })).toBe("starting 13:00, until 14:00");
+  expect(times({ starts_at: "2026-12-24T06:00:00Z" })).toBe("until 11:00");
+  expect(silenceFrom({ ...newSilence(ZONE), kind: "hours" }).ends_at).toBeNull();
+});
+
+it("saves neither everything nor a missing end by default, and keeps both if they are stored", () => {
+  const refused = (form: SilenceForm) => {
+    const errors: FieldError[] = [];
+    silenceFrom(form, errors);
+    return errors.map(({ field }) => field);
+  };
+  const blank = newSilence(ZONE);
+  expect(refused(blank)).toEqual(["when.kinds"]);
+  expect(refused({ ...blank, everything: true })).toEqual([]);
+  expect(refused({ ...blank, everything: true, lasts: "until" })).toEqual(["ends_at"]);
+  const tagged = silenceFormOf(silence({ when: { ...MATCH_ALL, tags: ["db"] } }), ZONE);
+  expect(refused(tagged)).toEqual([]);
+  expect(refused({ ...tagged, when: MATCH_ALL })).toEqual(["when.kinds"]);
+  const stored = silenceFormOf(silence({}), ZONE);
+  expect(refused(stored)).toEqual([]);
+  expect(silenceFrom(stored)).toMatchObject({ when: null, ends_at: null });
 });
 
 it("finds the next morning", () => {

@@ -97,13 +97,18 @@ export function useEditor<F, Out extends Identified>(
     writeDraft(draftKey, edits.length ? draftOf(edits, secrets ?? [], version) : null);
   }, [draftKey, edits, secrets, version]);
 
-  const localErrors: FieldError[] = [];
-  const definition = base
-    ? applyEdits(resource, base.definition, initial, form, localErrors)
-    : bodyOf(resource, form, localErrors);
+  const toDefinition = (errors: FieldError[] = []) =>
+    base
+      ? applyEdits(resource, base.definition, initial, form, errors)
+      : bodyOf(resource, form, errors);
 
-  /** Returns the request body, or throws the client-side validation errors. */
+  /**
+   * Returns the request body, or throws the client-side validation errors. It builds the body anew,
+   * because a body may depend on the time, and the form may have been open for long.
+   */
   function validated(): Definition {
+    const localErrors: FieldError[] = [];
+    const definition = toDefinition(localErrors);
     if (!localErrors.length) return definition;
     throw new ApiError(422, { errors: localErrors.map((error) => ({ ...error, code: "typo" })) });
   }
@@ -180,7 +185,7 @@ export function useEditor<F, Out extends Identified>(
     initial,
     form,
     set,
-    definition,
+    definition: toDefinition(),
     validated,
     dirty,
     restored: dirty || state.restored?.omitted.length ? state.restored : null,

@@ -3,6 +3,7 @@ import { SilenceFields } from "../alerts/SilenceFields";
 import { describeScope } from "../alerts/scope";
 import {
   describeSilenceTimes,
+  lacksScope,
   newSilence,
   recurringOf,
   SILENCE,
@@ -63,7 +64,8 @@ function Summary({ form }: { form: SilenceForm }) {
   return (
     <Panel title="Summary">
       <div role="status" data-testid="words">
-        Alerts are silenced for <strong>{describeScope(form.when)}</strong>,{" "}
+        Alerts are silenced for{" "}
+        <strong>{lacksScope(form) ? "nothing yet" : describeScope(form.when)}</strong>,{" "}
         {describeSilenceTimes(form, zone, now)}.
         {form.passes && (
           <div>

@@ -156,7 +156,7 @@ function SilenceToggle({ silence, form }: { silence: SilenceOut; form: SilenceFo
           onClick={() =>
             change.mutate(
               once
-                ? { ends_at: new Date(serverTime.now()).toISOString() }
+                ? { lasts: "until", ends_at: new Date(serverTime.now()).toISOString() }
                 : { enabled: !silence.enabled },
             )
           }
