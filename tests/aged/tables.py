@@ -39,7 +39,7 @@ NOT_AGED = {
         "unfinished_operations job_batch_sections undone_periods retained_periods undone_warnings"
     ),
     "expired rows are deleted, whatever the retention": (
-        "nodes sessions sign_in_attempts api_keys parent_results hook_refusals"
+        "nodes sessions sign_in_attempts api_keys parent_results hook_refusals intended_pauses"
     ),
     "a row for each credential ever made, read only by its hash": "credential_holders",
     "a fixed set of names": "counters facts",

@@ -12,7 +12,6 @@ from tocsin.channels.on_call import PagerChannel
 from tocsin.channels.port import NotificationError
 from tocsin.channels.registry import all_kinds
 from tocsin.channels.settings import SettingType
-from tocsin.domain.alerts.attention import channel_item
 from tocsin.domain.alerts.daily_summary import SETTING, build_daily_summary, gets_daily_summary
 from tocsin.domain.alerts.incident import AlertType, Closing, Link, Severity, SubjectKind
 from tocsin.domain.alerts.notification import (
@@ -21,6 +20,7 @@ from tocsin.domain.alerts.notification import (
     RunOutput,
     make_test_notification,
 )
+from tocsin.domain.attention.items import channel_item
 from tocsin.services.alerts.report_channels import ON_CALL_KINDS
 
 pytestmark = pytest.mark.filterwarnings("ignore:'imghdr' is deprecated")  # Apprise imports it.

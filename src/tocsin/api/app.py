@@ -17,7 +17,6 @@ from tocsin.api.access import (
     user_sessions,
 )
 from tocsin.api.alerts import (
-    attention,
     channels,
     incidents,
     pause_notes,
@@ -25,6 +24,7 @@ from tocsin.api.alerts import (
     recipients,
 )
 from tocsin.api.alerts import rules_silences_boards as alert_settings
+from tocsin.api.attention import routes as attention
 from tocsin.api.auth.default_key import DefaultKeyMiddleware
 from tocsin.api.auth.rate_limit_middleware import RateLimitMiddleware
 from tocsin.api.backfills import routes as backfills

@@ -28,6 +28,7 @@ from tocsin.services.alerts.quick_silences import QuickSilenceService
 from tocsin.services.alerts.recipients import RecipientService
 from tocsin.services.alerts.stats import AlertStatsService
 from tocsin.services.alerts.unproven_monitors import UnprovenMonitorService
+from tocsin.services.attention.service import AttentionService
 from tocsin.services.backfills.service import BackfillService
 from tocsin.services.common.ids import Uuid7
 from tocsin.services.common.scope import CallerScope
@@ -104,6 +105,7 @@ class Services(ResourceServices):
     schedulers: RegistrationService
     sources: SourceService
     incidents: IncidentService
+    attention: AttentionService
     incident_retries: IncidentRetryService
     incident_timeline: IncidentTimelineService
     unproven_monitors: UnprovenMonitorService
@@ -296,6 +298,7 @@ def make_services(
             new_id=new_id,
         ),
         incidents=incidents,
+        attention=AttentionService(store=store, now=now, new_id=new_id),
         incident_retries=IncidentRetryService(
             store=store, incidents=incidents, scheduler=retry_scheduler
         ),

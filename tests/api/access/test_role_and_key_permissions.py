@@ -166,6 +166,7 @@ NEEDS = {
         )
     },
     ("POST", "/api/v1/incidents/{ref}/acknowledge"): "acknowledge",
+    ("POST", "/api/v1/pauses:confirm"): "acknowledge",
     ("POST", "/api/v1/incidents/{ref}/close"): "acknowledge",
     ("POST", "/api/v1/incidents/{ref}/accept"): "define",
     ("POST", "/api/v1/incidents/{ref}/retry"): "retry",

@@ -6,6 +6,7 @@ const VERBS: Record<string, string> = {
   update: "Updated",
   delete: "Deleted",
   pause: "Paused",
+  confirm_pause: "Confirmed the long pause of",
   resume: "Resumed",
   skip: "Skipped a run of",
   unskip: "Undid a skip of",

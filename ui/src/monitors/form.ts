@@ -17,6 +17,7 @@ const MONITOR_READ_ONLY: Record<Exclude<keyof MonitorOut, keyof MonitorIn>, true
   created_at: true,
   updated_at: true,
   health: true,
+  condition: true,
   since: true,
   reason: true,
   error: true,

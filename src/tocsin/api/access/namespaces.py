@@ -9,6 +9,7 @@ from typing_extensions import TypedDict
 from tocsin.api.access.schemas import NamespacePage
 from tocsin.api.alerts.render import incident_json
 from tocsin.api.alerts.schemas import IncidentOut
+from tocsin.api.attention.schemas import HeadlineOut
 from tocsin.api.auth.authenticator import Caller, get_caller
 from tocsin.api.auth.route_requirements import requires
 from tocsin.api.context import ApiContext
@@ -16,6 +17,7 @@ from tocsin.api.http.openapi import response_docs
 from tocsin.api.http.responses import items_json, json_response
 from tocsin.api.http.schemas import page_schema
 from tocsin.domain.access.permissions import DEFAULT_NAMESPACE, Action
+from tocsin.domain.attention.headline import build_headline
 from tocsin.domain.instant import HOUR
 from tocsin.domain.jobs.health import JobHealth
 from tocsin.domain.jobs.model import JobStatus
@@ -29,6 +31,8 @@ class NamespaceSummaryOut(TypedDict):
     """The current state of a namespace."""
 
     name: str
+    headline: HeadlineOut
+    attention: Annotated[int, Field(description="The troubles that need attention.")]
     active_jobs: int
     jobs_down: int
     jobs_unknown: int
@@ -76,23 +80,25 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
 
     async def summarize(scope: CallerScope) -> dict[str, Any]:
         stats = (await services.stats.with_scope(scope).overview(HOUR, next_fires=0)).stats
-        monitors = await services.monitors.with_scope(scope).count()
+        overview = await services.attention.with_scope(scope).get_overview(limit=0)
         incidents = services.incidents.with_scope(scope)
         newest = (await incidents.list(open=True, limit=LISTED_INCIDENTS)).items
         silences = await services.active_silences.with_scope(scope).list_for_incidents(newest)
-        jobs = await services.jobs.with_scope(scope).count_by_health()
+        jobs, monitors = overview.jobs, overview.monitors
         alerting = await incidents.alerting_status()
         return {
             "name": scope.namespace,
+            "headline": build_headline(overview)._asdict(),
+            "attention": len(overview.troubles),
             "active_jobs": stats.jobs.get(JobStatus.ACTIVE, 0),
             "jobs_down": jobs[JobHealth.DOWN],
             "jobs_unknown": jobs[JobHealth.UNKNOWN],
             "succeeded": stats.totals.succeeded,
             "failed": stats.totals.failed,
             "missed": stats.totals.missed,
-            "monitors": monitors.total,
-            "monitors_down": monitors.healths.get(Health.DOWN, 0),
-            "monitors_unknown": monitors.healths.get(Health.UNKNOWN, 0),
+            "monitors": sum(monitors.values()),
+            "monitors_down": monitors[Health.DOWN],
+            "monitors_unknown": monitors[Health.UNKNOWN],
             "failing_channels": len(alerting.failing_channels),
             "open_incidents": await incidents.count_open() if newest else 0,
             "undeliverable_incidents": len(alerting.undeliverable),

@@ -4,9 +4,11 @@ from collections.abc import Mapping
 from functools import lru_cache
 from typing import Any, cast
 
+from tocsin.api.attention.health_reasons import reason_json
 from tocsin.api.executions.render import summary_json
 from tocsin.api.executions.schemas import ExecutionSummary
 from tocsin.api.jobs.schemas import JobHealthOut, JobOut, JobStatusOut, PreviewOut
+from tocsin.domain.attention.reasons import HealthReason
 from tocsin.domain.executions.model import Execution
 from tocsin.domain.instant import format_instant, format_optional
 from tocsin.domain.jobs.codec import spec_to_json
@@ -47,20 +49,20 @@ def job_json(view: JobView, encoded: Mapping[str, Any] | None = None) -> JobOut:
     return cast("JobOut", data)
 
 
-def health_json(condition: JobCondition) -> JobHealthOut:
+def health_json(condition: JobCondition, reason: HealthReason) -> JobHealthOut:
     """Render a job's health.
 
     It is sent only on request, because released clients send back the fields that they do not know.
     """
-    return {
+    rendered = {
         "state": condition.health,
         "reason": condition.reason,
-        "error": condition.error,
         "since": format_optional(condition.since),
         "missed_since": format_optional(condition.missed_since),
         "execution_id": condition.execution_id,
         "waits_for_parent": condition.waits_for_parent,
     }
+    return cast("JobHealthOut", rendered | reason_json(reason))
 
 
 # The jobs of a batch or a list share times and schedules.

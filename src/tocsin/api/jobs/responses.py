@@ -13,6 +13,9 @@ from tocsin.api.http.responses import JSON, replay_headers
 from tocsin.api.jobs.hidden_parents import concealed_response
 from tocsin.api.jobs.render import health_json, job_json
 from tocsin.api.jobs.schemas import JobOut
+from tocsin.domain.alerts.incident import SubjectKind
+from tocsin.domain.attention.items import Named
+from tocsin.domain.attention.reasons import explain_job
 from tocsin.domain.jobs.health import JobCondition, JobHealth
 from tocsin.pacing import cooperatively
 from tocsin.services.jobs.creation import SavedBatch
@@ -30,11 +33,15 @@ async def render_jobs(
     """Render jobs, and look up their health if it is wanted."""
     rendered = list(map(job_json, views))
     if with_health:
-        jobs = context.services.jobs.with_scope(get_caller_scope(request))
-        conditions = await jobs.get_conditions(views)
+        scope, services = get_caller_scope(request), context.services
+        conditions = await services.jobs.with_scope(scope).get_conditions(views)
+        named = [Named(SubjectKind.JOB, view.job.id, view.job.name) for view in views]
+        warnings = await services.attention.with_scope(scope).list_warnings(named)
         for job in rendered:
             # Retention may have removed the job in the meantime.
-            job["health"] = health_json(conditions.get(job["id"], _ENDED))
+            condition = conditions.get(job["id"], _ENDED)
+            reason = explain_job(condition, job["failures_in_a_row"], warnings.get(job["id"], ()))
+            job["health"] = health_json(condition, reason)
     return rendered
 
 

@@ -5,6 +5,7 @@ from typing import Annotated, Any, Literal, NotRequired, TypeAlias
 from pydantic import Field
 from typing_extensions import TypedDict
 
+from tocsin.api.attention.health_reasons import HealthReasonOut
 from tocsin.api.executions.schemas import ExecutionSummary
 from tocsin.api.http.schemas import DurationText, FieldProblemOut, Instant, LinkOut, page_schema
 from tocsin.domain.jobs.health import JobHealth
@@ -92,14 +93,13 @@ class ParameterOut(TypedDict, total=False):
     path: str
 
 
-class JobHealthOut(TypedDict):
+class JobHealthOut(HealthReasonOut):
     """Whether a job works. The cause is null unless it is `down`, `unknown` or `late`."""
 
     state: JobHealth
     reason: Annotated[
         str | None, Field(description="An incident's `trouble`, such as `failed`, or `undone`.")
     ]
-    error: str | None
     since: Annotated[Instant | None, Field(description="When the problem began.")]
     missed_since: Annotated[
         Instant | None, Field(description="The first run that was missed after the last failure.")

@@ -1,11 +1,13 @@
 """Routes under ``/api/v1/monitors`` that manage monitors and receive their reports."""
 
-from typing import Annotated, Literal, TypeAlias
+from collections.abc import Sequence
+from typing import Annotated, Any, Literal, TypeAlias
 
 from fastapi import FastAPI, Path, Query, Request, Response
 from fastapi.responses import PlainTextResponse
 from pydantic import BaseModel, Field
 
+from tocsin.api.attention.health_reasons import reason_json
 from tocsin.api.auth.authenticator import get_caller, get_caller_scope, scoped_to_caller
 from tocsin.api.auth.route_requirements import requires
 from tocsin.api.context import ApiContext
@@ -49,8 +51,11 @@ from tocsin.api.monitors.schemas import (
 )
 from tocsin.api.resources.documents import DryRunQuery
 from tocsin.domain.access.permissions import Action
+from tocsin.domain.alerts.incident import SubjectKind
+from tocsin.domain.attention.items import Named
+from tocsin.domain.attention.reasons import explain_monitor
 from tocsin.domain.monitors.model import Health
-from tocsin.services.common.pauses import read_pause_end
+from tocsin.services.common.pauses import read_pause_end, warn_of_lost_end
 from tocsin.services.common.validation import validate_input
 from tocsin.services.monitors.schemas import (
     MonitorIn,
@@ -68,7 +73,15 @@ ReportRef: TypeAlias = Annotated[
 ]
 
 
-class MonitorFilter(BaseModel):
+class MonitorExtras(BaseModel):
+    """Query parameters that add fields to a monitor."""
+
+    include: Annotated[
+        Literal["condition"] | None, Field(description="Adds the reason for its health.")
+    ] = None
+
+
+class MonitorFilter(MonitorExtras):
     """Query parameters of the monitor list."""
 
     health: Annotated[list[Health], Field(max_length=6, description="One of these.")] = []
@@ -81,6 +94,7 @@ class MonitorFilter(BaseModel):
 
 
 RunQuery: TypeAlias = Annotated[str | None, Query(max_length=100, description="Only this run.")]
+ExtrasQuery: TypeAlias = Annotated[MonitorExtras, Query()]
 FilterQuery: TypeAlias = Annotated[MonitorFilter, Query()]
 
 
@@ -99,6 +113,21 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         headers = {"Location": f"{PREFIX}/{record.monitor.id}"} if status == 201 else None
         rendered = monitor_json(record, context.now(), ping_base=ping_base_url(request))
         return json_response(rendered, status, headers)
+
+    async def render_all(
+        records: Sequence[MonitorWithState], extras: MonitorExtras, request: Request
+    ) -> list[dict[str, Any]]:
+        now, base = context.now(), ping_base_url(request)
+        rendered = [monitor_json(record, now, ping_base=base) for record in records]
+        if extras.include:
+            attention = context.services.attention.with_scope(get_caller_scope(request))
+            named = [Named(SubjectKind.MONITOR, item["id"], item["name"]) for item in rendered]
+            warnings = await attention.list_warnings(named)
+            for item, record in zip(rendered, records, strict=True):
+                own = warnings.get(item["id"], ())
+                reason = explain_monitor(record.monitor.spec, record.state, own, now)
+                item["condition"] = reason_json(reason)
+        return rendered
 
     @app.post(
         PREFIX,
@@ -133,8 +162,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
                 now=now,
             )
         )
-        base = ping_base_url(request)
-        rendered = (monitor_json(current, now, ping_base=base) for current in page.items)
+        rendered = await render_all(page.items, parameters, request)
         return json_response(items_json(rendered, encode_cursor(page.next, order)))
 
     @app.get(
@@ -152,8 +180,9 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         responses=response_docs(200, MonitorOut, "The monitor", 404),
     )
     @requires(Action.READ)
-    async def get_monitor(ref: MonitorRef, request: Request) -> Response:
-        return monitor_response(await scoped(request).get(ref), request)
+    async def get_monitor(ref: MonitorRef, extras: ExtrasQuery, request: Request) -> Response:
+        (rendered,) = await render_all([await scoped(request).get(ref)], extras, request)
+        return json_response(rendered)
 
     @app.put(
         _ONE,
@@ -223,7 +252,10 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         data = await read_optional_json(request, limits.body)
         fields = validate_input(PauseIn, data)
         until = read_pause_end(fields.get("until"), context.now())
+        before = (await scoped(request).get(ref)).state
         paused = await scoped(request).with_note(fields.get("note")).pause(ref, until=until)
+        if before.health is Health.PAUSED:
+            warn(request, *warn_of_lost_end(paused.monitor.name, before.wait_until, until))
         return monitor_response(paused, request)
 
     @app.post(

@@ -5,6 +5,7 @@ from typing import Annotated, Any, Literal, NotRequired, TypeAlias
 from pydantic import Field
 from typing_extensions import TypedDict
 
+from tocsin.api.attention.health_reasons import HealthReasonOut
 from tocsin.api.http.schemas import Instant, LinkOut, page_schema
 from tocsin.api.jobs.schemas import ScheduleOut
 from tocsin.domain.alerts.incident import AlertType
@@ -105,6 +106,9 @@ class MonitorOut(TypedDict):
     version: int
     created_at: Instant
     updated_at: Instant
+    condition: NotRequired[
+        Annotated[HealthReasonOut, Field(description="Only with `include=condition`.")]
+    ]
     ignored_fields: NotRequired[IgnoredFields]
     warning: NotRequired[
         Annotated[str, Field(description="After a report: why its definition or name was refused.")]

@@ -45,6 +45,7 @@ READ_ONLY_FIELDS = {
         "entry",
         "last_report_at",
         "last_duration_ms",
+        "condition",
         "runs",
         "ping_url",
     ),

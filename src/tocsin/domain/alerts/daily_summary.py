@@ -8,12 +8,15 @@ from collections.abc import Callable, Mapping, Sequence
 from datetime import date, datetime, time, timedelta
 from typing import Any, assert_never
 
-from tocsin.domain.alerts.attention import AttentionItem, AttentionKind
 from tocsin.domain.alerts.incident import AlertType
 from tocsin.domain.alerts.notification import ReportSummary
 from tocsin.domain.alerts.wording import add_missed_runs, label_alert_type, localize_times
+from tocsin.domain.attention.codec import item_json
+from tocsin.domain.attention.headline import format_item_title, join_names
+from tocsin.domain.attention.items import MAX_NAMES, AttentionItem, AttentionKind
+from tocsin.domain.attention.merging import merge_items
 from tocsin.domain.components.problem import WORK_DROPPED
-from tocsin.domain.instant import DAY, SECOND, Millis, format_instant, format_optional
+from tocsin.domain.instant import DAY, SECOND, Millis
 from tocsin.domain.reliability.period import Day
 from tocsin.domain.schedule.zones import to_local_datetime
 
@@ -36,6 +39,10 @@ MAX_ITEMS = 100
 _MAX_ERROR = 200
 _EPOCH = date(1970, 1, 1)
 _IN_A_ROW = frozenset({AlertType.FAILED, AlertType.MISSED})
+_ADVICE = {
+    AttentionKind.UNDONE: "`tocsin undone` lists the undone work, and how to rerun or dismiss it.",
+    AttentionKind.PAUSED: "`tocsin paused` lists the pauses, and how to mark them as intended.",
+}
 
 
 def gets_daily_summary(channel: Mapping[str, Any]) -> bool:
@@ -97,7 +104,9 @@ def select_items(
 
     # An alert or an acknowledgement also stands for the undone work of the incident's jobs, and
     # for the failing channels that the alert has named.
-    known = {key for item in own if is_known(item) for key in (item.id, *item.covers)}
+    known = {
+        key for item in own if is_known(item) for key in (item.id, *item.covers, *item.unreached)
+    }
     return [
         item
         for item in own
@@ -108,65 +117,34 @@ def select_items(
 
 def build_daily_summary(items: Sequence[AttentionItem], timezone: str) -> ReportSummary:
     """Build the message for a channel's items, which are in order and not empty."""
-    entries = _merge_undone_work(items)
-    zones = {_choose_zone(item, timezone) for item, _ in entries[:MAX_LINES]}
+    troubles = merge_items(items)
+    zones = {_choose_zone(item, timezone) for item in troubles[:MAX_LINES]}
     common = zones.pop() if len(zones) == 1 else timezone
-    lines = [f"• {_describe(*entry, timezone, common)}" for entry in entries[:MAX_LINES]]
-    if len(entries) > MAX_LINES:
-        lines.append(f"and {len(entries) - MAX_LINES:,} more")
-    if any(item.kind is AttentionKind.UNDONE for item, _ in entries):
-        lines.append("`tocsin undone` lists the undone work, and how to rerun or dismiss it.")
-    names = {name for item, _ in entries for name in item.names}
-    others = len(names) + sum(item.more for item in items) - 1
+    # The item about pauses comes last, and is always shown.
+    kinds = {item.kind for item in troubles}
+    shown = troubles[:MAX_LINES]
+    if AttentionKind.PAUSED in kinds:
+        shown[-1] = troubles[-1]
+    lines = [f"• {_describe(item, timezone, common)}" for item in shown]
+    if len(troubles) > MAX_LINES:
+        lines.append(f"and {len(troubles) - MAX_LINES:,} more")
+    lines += [advice for kind, advice in _ADVICE.items() if kind in kinds]
+    title = f"Daily summary: {_format_title(troubles[0])}"
+    if others := sum(map(_count_subjects, troubles)) - 1:
+        title += f", and {others:,} more"
     return ReportSummary(
-        title=f"Daily summary: {_format_title(entries[0][0])}"
-        + f", and {others:,} more" * (others > 0),
+        title=title,
         lines=tuple(lines),
         path="/incidents" if all(item.incident for item in items) else "/",
         data={"total": len(items), "items": [item_json(item) for item in items[:MAX_ITEMS]]},
         event="attention.summary",
-        severity=items[0].severity,
+        severity=troubles[0].severity,
         timezone=common,
     )
 
 
-def item_json(item: AttentionItem) -> dict[str, Any]:
-    """Render an item for the API and for webhooks."""
-    return {
-        "kind": item.kind.value,
-        "severity": item.severity.value,
-        "incident": item.incident,
-        "names": list(item.names),
-        "titles": list(item.titles),
-        "more": item.more,
-        "problem": item.problem,
-        "count": item.count,
-        "error": item.error,
-        "waits_for_parent": item.waits_for_parent,
-        "since": format_instant(item.since),
-        "missed_since": format_optional(item.missed_since),
-        "acknowledged": item.acknowledged,
-        "silenced": item.silenced,
-        "muted": item.muted,
-    }
-
-
-def _merge_undone_work(items: Sequence[AttentionItem]) -> list[tuple[AttentionItem, int]]:
-    """Pair each item with the number of undone runs that it stands for, to list a failure once."""
-    undone = {item.id: item for item in items if item.kind is AttentionKind.UNDONE}
-    warnings = {f"{WORK_DROPPED.component}/{item.names[0]}" for item in undone.values()}
-    counts = {
-        item.id: sum(undone.pop(job).count for job in item.covers & undone.keys())
-        for item in items
-        if item.kind is AttentionKind.INCIDENT
-    }
-
-    def is_repeated(item: AttentionItem) -> bool:
-        if item.kind is AttentionKind.UNDONE:
-            return item.id not in undone
-        return bool(item.titles) and not item.more and warnings.issuperset(item.names)
-
-    return [(item, counts.get(item.id, 0)) for item in items if not is_repeated(item)]
+def _count_subjects(item: AttentionItem) -> int:
+    return 1 if item.kind is AttentionKind.PAUSED else max(1, len(item.subjects) + item.more)
 
 
 def _choose_zone(item: AttentionItem, default: str) -> str:
@@ -180,17 +158,17 @@ def _choose_zone(item: AttentionItem, default: str) -> str:
 def _format_title(item: AttentionItem) -> str:
     name = "".join(item.names[:1])
     match item.kind:
-        case AttentionKind.INCIDENT:
+        case AttentionKind.INCIDENT | AttentionKind.DOWN:
             problem = AlertType.MISSED if item.missed_since else item.problem
             return item.titles[0] if item.titles else f"{name} ({label_alert_type(problem)})"
         case AttentionKind.UNDONE:
             return WORK_DROPPED.title.format(name)
-        case AttentionKind.CHANNEL:
-            return f"Cannot notify the channel {name}"
+        case AttentionKind.CHANNEL | AttentionKind.PAUSED:
+            return format_item_title(item)
     assert_never(item.kind)
 
 
-def _describe(item: AttentionItem, undone: int, default_zone: str, common_zone: str) -> str:
+def _describe(item: AttentionItem, default_zone: str, common_zone: str) -> str:
     zone = _choose_zone(item, default_zone)
 
     def format_time(instant: Millis) -> str:
@@ -202,30 +180,38 @@ def _describe(item: AttentionItem, undone: int, default_zone: str, common_zone: 
         error = localize_times(error, format_time)
     if len(error) > _MAX_ERROR:
         error = f"{error[: _MAX_ERROR - 1]}…"
-    return ". ".join(filter(None, (_describe_state(item, undone, format_time), error)))
+    return ". ".join(filter(None, (_describe_state(item, format_time), error)))
 
 
-def _describe_state(item: AttentionItem, undone: int, format_time: Callable[[Millis], str]) -> str:
-    names, since = _join_names(item.titles or item.names, item.more), format_time(item.since)
+def _describe_state(item: AttentionItem, format_time: Callable[[Millis], str]) -> str:
+    names, since = join_names(item.titles or item.names, item.more), format_time(item.since)
     match item.kind:
-        case AttentionKind.INCIDENT:
-            repeated = item.count > 1 and item.problem in _IN_A_ROW and len(item.names) == 1
-            state = label_alert_type(item.problem) + f" {item.count:,} runs in a row" * repeated
+        case AttentionKind.INCIDENT | AttentionKind.DOWN:
+            state = label_alert_type(item.problem)
+            if item.count > 1 and item.problem in _IN_A_ROW and len(item.names) == 1:
+                state += f" {item.count:,} runs in a row"
             if item.missed_since:
                 state = add_missed_runs(state, format_time(item.missed_since))
             what = f"{names}," if item.titles else f"{names}: {state}"
-            left = f"; {_count_undone(undone)}" if undone else ""
-            return f"{what} since {since}{left} (incident {item.incident})"
+            left = f"; {_count_undone(item.undone)}" if item.undone else ""
+            incident = f" (incident {item.incident})" if item.incident else ""
+            return f"{what} since {since}{left}{_describe_waiting(item)}{incident}"
         case AttentionKind.UNDONE:
-            return f"{names}: {_count_undone(item.count)} since {since}"
+            return f"{names}: {_count_undone(item.undone)} since {since}{_describe_waiting(item)}"
         case AttentionKind.CHANNEL:
             return f"The channel {names} could not be notified on {since}"
+        case AttentionKind.PAUSED:
+            return format_item_title(item)
     assert_never(item.kind)
+
+
+def _describe_waiting(item: AttentionItem) -> str:
+    names = [job.name for job in item.waiting]
+    if not names:
+        return ""
+    verb = "waits" if len(names) == 1 else "wait"
+    return f"; {join_names(names[:MAX_NAMES], len(names[MAX_NAMES:]))} {verb} for it"
 
 
 def _count_undone(count: int) -> str:
     return f"{count:,} run{'s' * (count > 1)} listed as undone work"
-
-
-def _join_names(names: Sequence[str], more: int) -> str:
-    return ", ".join(names) + f" and {more:,} more" * (more > 0)

@@ -12,7 +12,7 @@ class JobHealth(StrEnum):
     DOWN = "down"
     """Its last run failed, or it is in an incident for a failed, missed or hanging run."""
     UNKNOWN = "unknown"
-    """It has an open warning, or its last run was skipped or cancelled and left work undone."""
+    """It lacks a proven success or fails too often, or its last run was skipped or cancelled."""
     LATE = "late"
     """A run is overdue or blocked, or started later than a rule allows, or work is still undone."""
     NEW = "new"
@@ -44,3 +44,5 @@ class JobCondition:
     execution_id: str | None = None
     waits_for_parent: bool = False
     """Whether ``error`` names the parents that hold the job up."""
+    undone: int = 0
+    """If the reason is ``UNDONE``, the number of such runs."""

@@ -86,7 +86,7 @@ def apply_classified_report(monitor: Monitor, state: MonitorState, report: Repor
             return update_state_only(monitor, state, record_obstacle(state, report))
         return MonitorUpdate(state=state)
     if paused and not monitor.spec.resume_on_report:
-        return MonitorUpdate(state=state, report=replace(report, ignored=True))
+        return _ignore_in_pause(state, report)
     if is_duplicate(monitor.spec, state, report):
         return MonitorUpdate(state=state)
     if paused:
@@ -100,6 +100,15 @@ def apply_classified_report(monitor: Monitor, state: MonitorState, report: Repor
         return apply_end_without_result(monitor, state, report)
     handle = _apply_start if report.status is ReportStatus.STARTED else _apply_heartbeat
     return handle(monitor, record_last_seen(state, report), report)
+
+
+def _ignore_in_pause(state: MonitorState, report: Report) -> MonitorUpdate:
+    """Keep only whether the last result is a failure, so that the monitor's row can show it."""
+    if report.status is ReportStatus.FAILED:
+        state = replace(state, failure_in_pause=describe_failure(report)[0] or "")
+    elif report.status is ReportStatus.SUCCEEDED:
+        state = replace(state, failure_in_pause=None)
+    return MonitorUpdate(state=state, report=replace(report, ignored=True))
 
 
 def _apply_start(monitor: Monitor, state: MonitorState, report: Report) -> MonitorUpdate:

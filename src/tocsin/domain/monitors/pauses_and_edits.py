@@ -44,6 +44,8 @@ def pause(
     after = replace(
         state, wait_until=until, due_at=None, runs=(), alerting=False, unproven=None, failed_runs=0
     )
+    if state.health is not Health.PAUSED:
+        after = replace(after, failure_in_pause=(state.error or "") if state.failures else None)
     set_aside = (build_signal(monitor, SignalKind.SET_ASIDE, now),)
     signals = set_aside if state.alerting else ()
     detail = PAUSED_BY + by if by else None
@@ -61,6 +63,7 @@ def resume(monitor: Monitor, state: MonitorState, now: Millis) -> MonitorUpdate:
         failed_at=None,
         error=None,
         output=None,
+        failure_in_pause=None,
         alerting=False,
     )
     return set_health(monitor, state, after, Health.UNKNOWN, now, detail="resumed")

@@ -319,6 +319,8 @@ class MonitorState(Value, frozen=True, kw_only=True, omit_defaults=True, rename=
     """The last outage of Tocsin in which a report may have been lost."""
     restarted_at: Millis | None = None
     """When the monitor's source last restarted while the run of an interval was awaited."""
+    failure_in_pause: str | None = None
+    """While it is paused, the error of its last result if that is a failure. It may be empty."""
 
     @property
     def has_warned(self) -> bool:

@@ -15,6 +15,8 @@ from tocsin.domain.alerts.daily_summary import (
     starts_week,
     summary_time,
 )
+from tocsin.domain.attention.items import AttentionKind
+from tocsin.domain.attention.pauses import paused_item
 from tocsin.domain.errors import StoreUnavailable
 from tocsin.domain.instant import MINUTE, Millis
 from tocsin.store.port import AttentionStore, DocumentStore
@@ -76,5 +78,8 @@ async def _queue_for_namespace(
         weekly = starts_week(day, None if before is None or before.unsent else before.day)
         alerted = await store.list_alert_times(namespace, channel.name) if items else {}
         own = select_items(items, channel.name, alerted, now, weekly=weekly)
+        if weekly and any(item.kind is AttentionKind.PAUSED for item in items):
+            pauses = await store.list_long_pauses(namespace, now=now, channel=channel.name)
+            own += [paused_item(pauses)] if pauses else []
         summary = build_daily_summary(own, timezone) if own else None
         await store.queue_daily_summary(channel, summary, day=day, now=now)

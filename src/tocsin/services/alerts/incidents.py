@@ -6,7 +6,6 @@ from functools import partial
 from typing import Protocol
 
 from tocsin.domain.access.audit import AuditEntry, AuditSubject
-from tocsin.domain.alerts.attention import AttentionList
 from tocsin.domain.alerts.incident import Severity, Subject, SubjectKind
 from tocsin.domain.alerts.incident_lifecycle import acknowledge_incident, close_manually
 from tocsin.domain.alerts.incident_state import IncidentState
@@ -17,7 +16,6 @@ from tocsin.domain.instant import Millis
 from tocsin.services.common.scope import AuditedService, CallerScope
 from tocsin.store.port import (
     AlertStore,
-    AttentionStore,
     AuditStore,
     ComponentStore,
     DocumentStore,
@@ -29,11 +27,11 @@ from tocsin.store.port import (
 )
 from tocsin.store.port.alerts import Delivery, IncidentQuery, IncidentView
 from tocsin.store.port.documents import DocumentKind
+from tocsin.store.port.shared_reads import gather_reads
 
 
 class _Store(
     AlertStore,
-    AttentionStore,
     AuditStore,
     ComponentStore,
     DocumentStore,
@@ -100,10 +98,18 @@ class IncidentService(AuditedService[_Store]):
 
     async def get(self, ref: str) -> IncidentView:
         """Return an incident by id or number; raises ``NotFound`` if the caller cannot see one."""
-        found = await self._store.find_incident(self._scope.namespace, ref.lower())
-        if found is None or (visible := await self._filter_to_scope(found)) is None:
+        if (visible := await self._find(ref)) is None:
             raise NotFound(f"there is no incident {ref[:100]!r}")
         return visible
+
+    async def find_all(self, numbers: Sequence[int]) -> Sequence[IncidentView]:
+        """Return those of the incidents that exist and that the caller may see."""
+        found = await gather_reads(self._find(str(number)) for number in numbers)
+        return [view for view in found if view is not None]
+
+    async def _find(self, ref: str) -> IncidentView | None:
+        found = await self._store.find_incident(self._scope.namespace, ref.lower())
+        return None if found is None else await self._filter_to_scope(found)
 
     async def get_with_all_subjects(self, ref: str) -> tuple[IncidentState, Sequence[Subject]]:
         """Return an incident with every job and monitor that the caller may see."""
@@ -140,12 +146,6 @@ class IncidentService(AuditedService[_Store]):
                     updated_at=monitor.monitor.updated_at,
                 )
         return found
-
-    async def list_attention(self, limit: int) -> AttentionList:
-        """List the most urgent of what needs attention, as far as the caller may see it."""
-        return await self._store.list_attention(
-            self._scope.namespace, now=self._now(), any_tags=self._scope.any_tags, limit=limit
-        )
 
     async def count_open(self) -> int:
         """Count all open incidents of the namespace, regardless of the caller's tags."""

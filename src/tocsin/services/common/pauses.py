@@ -7,7 +7,7 @@ from pydantic import Field, SkipValidation, WithJsonSchema
 
 from tocsin.domain.duration import parse_duration
 from tocsin.domain.errors import InvalidInput
-from tocsin.domain.instant import Millis, parse_instant
+from tocsin.domain.instant import Millis, format_instant, parse_instant
 from tocsin.services.common.schemas import INSTANT_SCHEMA
 
 _DURATION_SCHEMA = {"type": "string", "maxLength": 64, "examples": ["2h"]}
@@ -38,3 +38,10 @@ def read_pause_end(value: object, now: Millis) -> Millis | None:
             "2026-12-24T18:00:00Z; leave it out to pause without an end",
         )
     return end
+
+
+def warn_of_lost_end(name: str, before: Millis | None, until: Millis | None) -> tuple[str, ...]:
+    """Return a warning if a second pause has removed the end of the first."""
+    if before is None or until is not None:
+        return ()
+    return (f"{name} was to resume at {format_instant(before)}, and now stays paused",)

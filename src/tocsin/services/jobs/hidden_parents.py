@@ -29,7 +29,7 @@ _PARENT = r"(the monitor )?([a-z0-9][a-z0-9._-]{0,100})"
 _PARENTS = rf"(?!its (?:parents|turn)\b){_PARENT}(?:(?:, | and ){_PARENT})*"
 _NAMED_PARENT = re.compile(rf"(?:^|(?<=, )|(?<= and )){_PARENT}")
 _NEEDED = re.compile(rf"(?<=[Ii]t needs ){_PARENTS}(?= first\.| to do that period first|$)")
-_AWAITED = re.compile(rf"(?:(?<=waiting for )|(?<=waits for )){_PARENTS}")
+_AWAITED = re.compile(rf"(?:(?<=[Ww]aiting for )|(?<=waits for )){_PARENTS}")
 """Only in texts about a wait for parents: other errors wait for a pool, a worker or a reply."""
 _FIRST_PARENT = re.compile(r"\A(After|Standby for) [^:]+")
 
@@ -105,8 +105,9 @@ def _conceal(value: Any, parents: _Parents) -> Any:
         record["description"] = _conceal_text(text, _AWAITED, parents)
     elif record.get("caused_by") and record["kind"] == JOB and record["error"]:  # In an incident.
         record["error"] = _conceal_text(value["error"], _AWAITED, parents)
-    elif record.get("waits_for_parent") and record["error"]:  # In what needs attention.
-        record["error"] = _conceal_text(record["error"], _AWAITED, parents)
+    elif record.get("waits_for_parent") and record["error"]:  # In an item, or a job's health.
+        for name in filter(record.get, ("error", "label", "summary")):
+            record[name] = _conceal_text(record[name], _AWAITED, parents)
     elif INHERITED_SCHEDULE in record and record["after"][0] != value["after"][0]:
         schedule = record["schedule"]
         if "description" in schedule:

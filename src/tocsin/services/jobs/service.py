@@ -3,6 +3,8 @@
 from collections.abc import Awaitable, Callable, Sequence
 from typing import Any, Protocol, Self, TypeAlias
 
+from msgspec import structs
+
 from tocsin.cluster.bus import Bus, ExecutionsChanged
 from tocsin.domain.access.audit import AuditEntry
 from tocsin.domain.alerts.grouping import pausing_rule
@@ -20,6 +22,7 @@ from tocsin.services.calendars.lookup import with_calendar
 from tocsin.services.common.ids import looks_like_uuid
 from tocsin.services.common.if_match import VersionCondition
 from tocsin.services.common.nesting import nesting_depth
+from tocsin.services.common.pauses import warn_of_lost_end
 from tocsin.services.common.scope import CallerScope
 from tocsin.services.common.validation import require_object
 from tocsin.services.jobs.creation import (
@@ -250,9 +253,11 @@ class JobService(JobLookup[_Store]):
 
         A tracked job owes the scheduled times in its pause, unless ``owed`` is false.
         """
-        by_rule = pausing_rule(self._scope.actor) is not None
+        by_rule, former_end = pausing_rule(self._scope.actor) is not None, None
 
         async def decide(view: JobView, now: Millis) -> JobChange | None:
+            nonlocal former_end
+            former_end = view.job.paused_until
             if by_rule and view.job.status is JobStatus.PAUSED:
                 return None  # A rule must not prolong a user's pause.
             return lifecycle.plan_pause(view, now=now, until=until, owed=owed)
@@ -260,7 +265,8 @@ class JobService(JobLookup[_Store]):
         paused = await self._change_with_retry(ref, match, decide, "job.pause")
         if not by_rule:  # A rule may have paused the job before.
             await self._store.set_job_aside(paused.job.id, now=self._now())
-        return paused
+        lost = warn_of_lost_end(paused.job.name, former_end, paused.job.paused_until)
+        return structs.replace(paused, warnings=(*paused.warnings, *lost))
 
     async def resume(
         self, ref: str, *, match: VersionCondition | None = None, if_pause_ended: bool = False

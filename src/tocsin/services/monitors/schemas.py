@@ -352,6 +352,7 @@ READ_ONLY: Final = frozenset(
         "deadline_at",
         "last_report_at",
         "last_duration_ms",
+        "condition",
         "runs",
         "ping_url",
         "created_at",

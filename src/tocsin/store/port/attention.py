@@ -3,8 +3,12 @@
 from collections.abc import Mapping, Sequence
 from typing import NamedTuple, Protocol
 
-from tocsin.domain.alerts.attention import AttentionList
+from tocsin.domain.access.audit import AuditEntry
 from tocsin.domain.alerts.notification import ReportSummary
+from tocsin.domain.attention.headline import Overview
+from tocsin.domain.attention.items import AttentionList, Named
+from tocsin.domain.attention.pauses import Pause
+from tocsin.domain.attention.reasons import OpenWarning
 from tocsin.domain.instant import Millis
 from tocsin.domain.reliability.period import Day
 from tocsin.store.port.documents import Document
@@ -30,8 +34,45 @@ class AttentionStore(Protocol):
     ) -> AttentionList:
         """Return a namespace's ``limit`` most urgent items, or all, from one snapshot.
 
-        With ``any_tags``, only the subjects and jobs that have one of them count, and no channel.
+        With ``any_tags``, only the subjects and jobs that have one of them count, and no channel
+        or silence.
         """
+
+    async def get_overview(
+        self, namespace: str, *, now: Millis, any_tags: tuple[str, ...] | None = None, limit: int
+    ) -> Overview:
+        """Return the same list with one item for each trouble, and what its headline needs.
+
+        Only the first ``limit`` items are sure to have their error.
+        """
+
+    async def list_warnings(
+        self, namespace: str, subjects: Sequence[Named]
+    ) -> Mapping[str, Sequence[OpenWarning]]:
+        """Return the open warnings of jobs or monitors, oldest first, by id."""
+
+    async def list_long_pauses(
+        self,
+        namespace: str,
+        *,
+        now: Millis,
+        any_tags: Sequence[str] | None = None,
+        channel: str | None = None,
+    ) -> Sequence[Pause]:
+        """Return the long pauses that are not confirmed, oldest first.
+
+        With ``channel``, only those of the work whose alerts that channel gets.
+        """
+
+    async def confirm_pauses(
+        self,
+        namespace: str,
+        pauses: Sequence[Pause],
+        *,
+        now: Millis,
+        audit: Sequence[AuditEntry] = (),
+    ) -> None:
+        """Record that pauses are intended. A later pause of the same subject is listed again."""
 
     async def list_alert_times(self, namespace: str, channel: str) -> Mapping[str, Millis]:
         """Return, by id, when a channel last got an alert or reminder of each open incident."""

@@ -11,6 +11,7 @@ written row.
 
 import tocsin.store.sql.access.tables
 import tocsin.store.sql.alerts.tables
+import tocsin.store.sql.attention.tables
 import tocsin.store.sql.backfills.tables
 import tocsin.store.sql.common.tables
 import tocsin.store.sql.components.tables

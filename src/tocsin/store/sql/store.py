@@ -15,9 +15,9 @@ from tocsin.store.port.jobs import UnfinishedBatch
 from tocsin.store.sql.access.people import SqlPeople
 from tocsin.store.sql.access.sign_in_attempts import SqlSignInAttempts
 from tocsin.store.sql.access.store import SqlAccess
-from tocsin.store.sql.alerts.attention import SqlAttention
 from tocsin.store.sql.alerts.outbox import SqlOutbox
 from tocsin.store.sql.alerts.store import SqlAlerts
+from tocsin.store.sql.attention.store import SqlAttention
 from tocsin.store.sql.backfills.store import SqlBackfills
 from tocsin.store.sql.claims.store import SqlClaims
 from tocsin.store.sql.common.base import Database, WriteKind

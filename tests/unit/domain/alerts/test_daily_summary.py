@@ -5,11 +5,11 @@ from dataclasses import replace
 import pytest
 
 from tests.support.alerts import NOW, subject
-from tocsin.domain.alerts.attention import AttentionItem, AttentionKind, add_subjects
 from tocsin.domain.alerts.daily_summary import is_summarized, select_items, summary_time
 from tocsin.domain.alerts.incident import AlertType, Severity
 from tocsin.domain.alerts.rules_and_silences import AlertPolicy, Silence
 from tocsin.domain.alerts.selectors import SubjectSelector
+from tocsin.domain.attention.items import AttentionItem, AttentionKind, add_subjects
 from tocsin.domain.instant import DAY, parse_instant
 
 INCIDENT = AttentionItem(

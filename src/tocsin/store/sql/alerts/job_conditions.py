@@ -68,7 +68,7 @@ def _describe_alert(state: JobHealth, subject: Subject) -> JobCondition:
 def _describe(state: JobHealth, row: Any, run: Execution | None) -> JobCondition:
     """Describe an unhealthy job that is in no incident."""
     if state is JobHealth.LATE and row.undone_since is not None:
-        return JobCondition(health=state, reason=UNDONE, since=row.undone_since)
+        return JobCondition(health=state, reason=UNDONE, since=row.undone_since, undone=row.undone)
     if state is JobHealth.LATE or (run is None and state is JobHealth.UNKNOWN):
         return JobCondition(health=state, reason=AlertType.LATE, since=row.due)
     if run is not None and state is JobHealth.UNKNOWN:

@@ -87,7 +87,7 @@ _OF_ALERT = _of_job(
 )
 """The health of a job that is in an incident, and null for others."""
 
-_HAS_RESULT = _of_job(_result.since, _result.job_id).is_not(None)
+HAS_RESULT = _of_job(_result.since, _result.job_id).is_not(None)
 _DUE_AT = _of_job(_timer.due_at, _timer.job_id)
 _IS_SCHEDULED = _is_in(_run.trigger, TriggerKind.SCHEDULE)
 _UNFINISHED_SINCE = _of_job(_run.due, _run.job_id, text(LIVE), _IS_SCHEDULED, order=_run.id)
@@ -117,7 +117,7 @@ _GIVEN_UP_RUN = _of_job(
 _DOWN, _LATE, _ENDED = map(_rank, (JobHealth.DOWN, JobHealth.LATE, JobHealth.ENDED))
 _STATUS: ColumnElement[str] = literal_column(EFFECTIVE_STATUS)
 
-HAS_NO_PROOF = or_(_is_in(jobs.c.kind, At.name), ~_HAS_RESULT)
+HAS_NO_PROOF = or_(_is_in(jobs.c.kind, At.name), ~HAS_RESULT)
 """True for every new job. It is much cheaper than ``build_rank``."""
 
 _OTHERWISE = case(
@@ -173,5 +173,6 @@ CAUSES = select(
     case((_FAILING_SINCE.is_(None), _GIVEN_UP_RUN), else_=_last_failure).label("execution_id"),
     func.coalesce(_UNFINISHED_SINCE, _DUE_AT).label("due"),
     _UNDONE_SINCE.label("undone_since"),
+    _of_job(func.count(), _entry.job_id).label("undone"),
 ).where(jobs.c.id.in_(bindparam("ids", expanding=True)))
 """What explains the health of jobs that are in no incident."""

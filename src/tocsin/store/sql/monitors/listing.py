@@ -1,9 +1,9 @@
 """Paginated monitor queries and counts by health."""
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from typing import Any
 
-from sqlalchemy import ColumnElement, Connection, Select, case, exists, func, or_, select
+from sqlalchemy import ColumnElement, Connection, Select, case, exists, func, or_, select, text
 
 from tocsin.domain.errors import InvalidInput
 from tocsin.domain.instant import Millis
@@ -16,7 +16,7 @@ from tocsin.store.sql.common.json_fields import json_equals
 from tocsin.store.sql.common.rows import sanitize_text
 from tocsin.store.sql.common.scans import contains_text
 from tocsin.store.sql.monitors.rows import try_decode_monitor
-from tocsin.store.sql.monitors.tables import monitor_tags, monitors, watches
+from tocsin.store.sql.monitors.tables import NOT_UP, monitor_tags, monitors, watches
 
 ORDER = (Health.DOWN, Health.UNKNOWN, Health.LATE, Health.NEW, Health.PAUSED, Health.UP)
 """Health values, most urgent first."""
@@ -79,15 +79,21 @@ def _decode_rows(rows: Iterable[Any]) -> list[MonitorWithState]:
 
 
 def count_monitors(
-    conn: Connection, namespace: str | None, now: Millis, tag: str | None = None
+    conn: Connection,
+    namespace: str | None,
+    now: Millis,
+    tag: str | None = None,
+    *,
+    any_tags: Sequence[str] | None = None,
 ) -> HealthCount:
     """Count the monitors in each health status, treating overdue "up" monitors as late."""
     seen = case(
         (_health_condition(Health.LATE, now), Health.LATE.value), else_=watches.c.health
     ).label("seen")
     counted = select(seen, func.count(), func.count().filter(_SILENT)).group_by(seen)
-    if tag is not None:
-        tagged = select(monitor_tags.c.monitor_id).where(monitor_tags.c.tag == sanitize_text(tag))
+    if (tags := any_tags if tag is None else [tag]) is not None:
+        has_tag = monitor_tags.c.tag.in_([sanitize_text(name) for name in tags])
+        tagged = select(monitor_tags.c.monitor_id).where(has_tag)
         counted = counted.where(watches.c.monitor_id.in_(tagged))
     if namespace is not None:
         counted = counted.join_from(watches, monitors, watches.c.monitor_id == monitors.c.id)
@@ -97,6 +103,14 @@ def count_monitors(
         healths={Health(name): count for name, count, _ in rows},
         silent=sum(silent for _, _, silent in rows),
     )
+
+
+def select_with_health(
+    conn: Connection, namespace: str, health: Health, *, any_tags: tuple[str, ...] | None
+) -> Select[Any]:
+    """Select the rows of the monitors that are down, unknown, new or paused."""
+    query = _page_query(conn, MonitorQuery(namespace=namespace, any_tags=any_tags, now=0))
+    return query.where(text(NOT_UP), watches.c.health == health.value)
 
 
 def _page_query(conn: Connection, query: MonitorQuery) -> Select[Any]:

@@ -1,14 +1,11 @@
-"""The list of what needs attention: open incidents, undone work, and channels that fail.
+"""The items of the list of what needs attention, and their order."""
 
-The API, ``tocsin status`` and the daily summary all show this list, in the order of ``urgency``.
-"""
-
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, replace
 from enum import StrEnum
 from typing import NamedTuple
 
-from tocsin.domain.alerts.incident import AlertType, Severity, SubjectKind
+from tocsin.domain.alerts.incident import AlertType, Severity, Subject, SubjectKind
 from tocsin.domain.alerts.incident_lifecycle import ACKNOWLEDGED_FOR
 from tocsin.domain.alerts.incident_state import IncidentState
 from tocsin.domain.alerts.rules_and_silences import SEVERITY_RANK, Alert, AlertPolicy
@@ -30,28 +27,44 @@ class AttentionKind(StrEnum):
 
     CHANNEL = "channel"
     INCIDENT = "incident"
+    DOWN = "down"
+    """A job or monitor that is down, and in no incident."""
     UNDONE = "undone"
+    PAUSED = "paused"
+    """Everything that has been switched off for over a week."""
 
 
 _KIND_RANK = {kind: rank for rank, kind in enumerate(AttentionKind)}
 
 
+class Named(NamedTuple):
+    """A job, monitor, component, channel or silence that an item names."""
+
+    kind: str
+    id: str
+    name: str
+    title: str = ""
+    """A monitor's display name, or what is wrong with a component."""
+
+
 @dataclass(frozen=True, kw_only=True, slots=True)
 class AttentionItem:
-    """An open incident, the undone work of one job, or a channel whose last message failed."""
+    """One thing that needs attention."""
 
     kind: AttentionKind
     id: str
-    """The id of the incident or job, or the name of the channel."""
+    """The id of the incident, job or monitor, or the name of the channel."""
     severity: Severity
-    names: tuple[str, ...] = ()
-    """The first jobs, monitors or components that it concerns, or the channel."""
-    titles: tuple[str, ...] = ()
-    """For an incident about components, what is wrong with each of those in ``names``."""
+    subjects: tuple[Named, ...] = ()
+    """The first things that it concerns, without the jobs that only wait for them."""
     more: int = 0
     """How many others it concerns."""
+    waiting: tuple[Named, ...] = ()
+    """The jobs that wait for it."""
+    undone: int = 0
+    """The undone runs that it stands for."""
     problem: str = ""
-    """An ``AlertType`` for an incident, ``undone`` for undone work, ``failing`` for a channel."""
+    """An ``AlertType``, or else ``undone``, ``paused`` or, for a channel, ``failing``."""
     count: int = 1
     """The first subject's failures in a row, or the job's entries on the list of undone work."""
     error: str | None = None
@@ -75,13 +88,33 @@ class AttentionItem:
     channels: tuple[str, ...] = ()
     """The channels to which it is routed; empty for a failing channel."""
     covers: frozenset[str] = frozenset()
-    """The ids of the jobs, and the names of the failing channels, that its alerts mention."""
+    """The ids of all jobs, monitors and components that it is about."""
+    causes: frozenset[str] = frozenset()
+    """If it is only about jobs that wait, the ids of their parents."""
+    unreached: tuple[str, ...] = ()
+    """The failing channels that its alerts mention."""
 
     @property
-    def urgency(self) -> tuple[bool, int, int, int, str]:
-        """The sort key: what nobody has dealt with first, then by severity, kind and newest."""
+    def names(self) -> tuple[str, ...]:
+        """The names of ``subjects``."""
+        return tuple(subject.name for subject in self.subjects)
+
+    @property
+    def titles(self) -> tuple[str, ...]:
+        """For an incident about components, what is wrong with each of ``subjects``."""
+        return tuple(named.title for named in self.subjects if named.kind == SubjectKind.COMPONENT)
+
+    @property
+    def is_handled(self) -> bool:
+        """Whether somebody has acknowledged, silenced or muted it."""
+        return self.acknowledged or self.silenced or self.muted
+
+    @property
+    def urgency(self) -> tuple[bool, bool, int, int, int, str]:
+        """The sort key: what nobody has handled first, then by severity, kind and newest."""
         return (
-            self.acknowledged or self.silenced or self.muted,
+            self.kind is AttentionKind.PAUSED,
+            self.is_handled,
             -SEVERITY_RANK[self.severity],
             _KIND_RANK[self.kind],
             -(self.incident or self.since),
@@ -96,8 +129,13 @@ class AttentionList(NamedTuple):
     total: int
 
 
+def sort_by_urgency(items: Iterable[AttentionItem]) -> list[AttentionItem]:
+    """Put items in the order of the list."""
+    return sorted(items, key=lambda item: item.urgency)
+
+
 def incident_item(state: IncidentState, now: Millis) -> AttentionItem:
-    """Build the item of an open incident, without its subjects. That suffices to sort it."""
+    """Build the item of an open incident, without its subjects."""
     acknowledged_at = state.acknowledged_at
     return AttentionItem(
         kind=AttentionKind.INCIDENT,
@@ -109,8 +147,26 @@ def incident_item(state: IncidentState, now: Millis) -> AttentionItem:
         silenced=state.silenced,
         muted=state.muted,
         channels=state.channels,
-        covers=frozenset(name for name, _ in state.unreached),
+        unreached=tuple(name for name, _ in state.unreached),
     )
+
+
+def down_item(alert: Alert, edited_at: Millis | None) -> AttentionItem:
+    """Build the item of a job or monitor that is down without an incident.
+
+    Its last edit counts as a change, because that is usually the resume which put it on the list.
+    """
+    item = AttentionItem(
+        kind=AttentionKind.DOWN,
+        id=alert.subject.id,
+        severity=alert.severity,
+        since=alert.subject.since,
+        silenced=alert.silenced,
+        muted=alert.muted,
+        channels=alert.channels,
+    )
+    item = add_subjects(item, [alert], 1)
+    return replace(item, changed_at=max(item.changed_at, edited_at or 0))
 
 
 def add_subjects(item: AttentionItem, alerts: Sequence[Alert], down: int) -> AttentionItem:
@@ -122,7 +178,11 @@ def add_subjects(item: AttentionItem, alerts: Sequence[Alert], down: int) -> Att
         return item
     audible = [alert for alert in alerts if not (alert.silenced or alert.muted)] or alerts
     subjects = [alert.subject for alert in audible]
-    first, named = subjects[0], subjects[:MAX_NAMES]
+    ids, first = {subject.id for subject in subjects}, subjects[0]
+    waiting = [subject for subject in subjects[1:] if ids & _find_awaited(subject)]
+    causes = [subject for subject in subjects if subject not in waiting]
+    awaited = [_find_awaited(subject) for subject in causes]
+    named = causes[:MAX_NAMES]
     changes = (
         subject.missed_at or subject.last_at
         for subject in subjects
@@ -130,19 +190,28 @@ def add_subjects(item: AttentionItem, alerts: Sequence[Alert], down: int) -> Att
     )
     return replace(
         item,
-        names=tuple(subject.name for subject in named),
-        titles=tuple(map(format_title, named)) if first.kind is SubjectKind.COMPONENT else (),
-        more=max(0, down - (len(alerts) - len(audible)) - len(named)),
+        subjects=tuple(map(_name, named)),
+        more=max(0, down - (len(alerts) - len(audible)) - len(named) - len(waiting)),
+        waiting=tuple(map(_name, waiting)),
         problem=first.trouble.value,
         count=first.count,
         error=one_line_cause(first.error),
-        waits_for_parent=first.kind is SubjectKind.JOB and bool(first.caused_by),
+        waits_for_parent=bool(awaited[0]),
         since=min(subject.since for subject in subjects),
         missed_since=first.missed_since,
         timezone=choose_timezone(alert.subject.timezone for alert in alerts),
         changed_at=max(changes, default=0),
-        covers=item.covers.union(subject.id for subject in subjects),
+        covers=item.covers.union(alert.subject.id for alert in alerts),
+        causes=frozenset[str]().union(*awaited) if all(awaited) else frozenset(),
     )
+
+
+def _find_awaited(subject: Subject) -> set[str]:
+    return set(subject.caused_by) if subject.kind is SubjectKind.JOB else set()
+
+
+def _name(subject: Subject) -> Named:
+    return Named(subject.kind, subject.id, subject.name, format_title(subject))
 
 
 def undone_item(
@@ -157,7 +226,9 @@ def undone_item(
         kind=AttentionKind.UNDONE,
         id=job.id,
         severity=alert.severity,
-        names=(job.name,),
+        subjects=(Named(SubjectKind.JOB, job.id, job.name),),
+        covers=frozenset({job.id}),
+        undone=count,
         problem="undone",
         count=count,
         since=listed[0],
@@ -180,6 +251,7 @@ def add_latest_period(
         item,
         error=one_line_cause(describe_period(period)),
         waits_for_parent=bool(period.needs),
+        causes=frozenset(need.id for need in period.needs if not need.met),
     )
 
 
@@ -189,7 +261,7 @@ def channel_item(name: str, error: str, failed_at: Millis) -> AttentionItem:
         kind=AttentionKind.CHANNEL,
         id=name,
         severity=Severity.CRITICAL,
-        names=(name,),
+        subjects=(Named("channel", name, name),),
         problem="failing",
         error=one_line_cause(error),
         since=failed_at,

@@ -1,0 +1,1 @@
+"""The routes of the list of what needs attention."""

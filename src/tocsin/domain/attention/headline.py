@@ -1,0 +1,172 @@
+"""The titles of the items that need attention, and the headline above them."""
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+from enum import StrEnum
+from typing import NamedTuple, assert_never
+
+from tocsin.domain.alerts.incident import AlertType, Severity, SubjectKind
+from tocsin.domain.attention.items import AttentionItem, AttentionKind
+from tocsin.domain.attention.pauses import SILENCE
+
+_PREDICATES: Mapping[str, str] = {
+    AlertType.FAILED: "{be} failing",
+    AlertType.MISSED: "missed a run",
+    AlertType.LATE: "{be} late",
+    AlertType.OVERRUN: "{be} running too long",
+    AlertType.STALE: "stopped sending heartbeats",
+    AlertType.NEVER_REPORTED: "never reported",
+    AlertType.SILENT: "{have} not reported since an outage",
+    AlertType.UNPROVEN: "{have} no proven success",
+    AlertType.DEGRADED: "{be} failing too often",
+}
+
+_UNLISTED = {
+    "down": ("{be} down", "Its incident was closed, or a rule tolerates the failure."),
+    "unknown": ("{have} an unknown result", "The next run will show whether it works."),
+    "late": ("{be} late", "A run is overdue."),
+}
+"""By health: what the headline says about what is not on the list, and why it is not."""
+
+
+class Level(StrEnum):
+    """How a namespace is doing."""
+
+    CRITICAL = "critical"
+    WARNING = "warning"
+    OK = "ok"
+    QUIET = "quiet"
+    """Nothing is wrong, but nothing is active either."""
+
+
+class Headline(NamedTuple):
+    """The state of a namespace in one line, and a sentence more."""
+
+    level: Level
+    title: str
+    detail: str
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class Overview:
+    """All that is wrong in a namespace, as far as one key may see it."""
+
+    items: Sequence[AttentionItem]
+    """One for each trouble, most urgent first."""
+    unlisted: Mapping[str, Sequence[str]]
+    """By health, the names of the unhealthy jobs and monitors that no item is about."""
+    jobs: Mapping[str, int]
+    monitors: Mapping[str, int]
+    """How many have each health."""
+    is_limited: bool = False
+    """Whether the key sees only some tags."""
+
+    @property
+    def troubles(self) -> list[AttentionItem]:
+        """The items, without the quiet one about pauses."""
+        return [item for item in self.items if item.kind is not AttentionKind.PAUSED]
+
+
+def count_noun(count: int, noun: str) -> str:
+    """Return a number with its noun, such as ``2 runs``."""
+    return f"{count:,} {noun}" if count == 1 else f"{count:,} {noun}s"
+
+
+def join_names(names: Sequence[str], more: int) -> str:
+    """List names, and say how many are left out."""
+    return f"{', '.join(names)} and {more:,} more" if more else ", ".join(names)
+
+
+def format_item_title(item: AttentionItem) -> str:
+    """Say what an item is about, without times."""
+    name = "".join(named.title or named.name for named in item.subjects[:1])
+    others = max(0, len(item.subjects) - 1) + item.more
+    match item.kind:
+        case AttentionKind.CHANNEL:
+            return f"Cannot notify the channel {name}"
+        case AttentionKind.INCIDENT | AttentionKind.DOWN:
+            if not item.subjects:
+                return f"Incident {item.incident}"
+            if item.subjects[0].kind == SubjectKind.COMPONENT:
+                return f"{name}, and {others:,} more" if others else name
+            predicate = _PREDICATES.get(item.problem, "{be} down")
+            return _say(name, others, "{have} stopped running" if item.missed_since else predicate)
+        case AttentionKind.UNDONE:
+            return f"{name} has {count_noun(item.count, 'run')} undone"
+        case AttentionKind.PAUSED:
+            names = [
+                f"the silence {named.name}" if named.kind == SILENCE else named.name
+                for named in item.subjects
+            ]
+            return f"{item.count:,} paused for over a week: {join_names(names, item.more)}"
+    assert_never(item.kind)
+
+
+def build_headline(overview: Overview) -> Headline:
+    """Sum up a namespace. It is green only if nothing is listed, down, unknown or overdue."""
+    troubles = overview.troubles
+    unlisted = [
+        (health, names) for health in _UNLISTED if (names := overview.unlisted.get(health, ()))
+    ]
+    if troubles:
+        is_critical = any(
+            item.severity is Severity.CRITICAL and not item.is_handled for item in troubles
+        )
+        level = Level.CRITICAL if is_critical else Level.WARNING
+        title = f"{len(troubles):,} problems need attention"
+        if len(troubles) == 1:
+            title = format_item_title(troubles[0])
+        detail = _describe_acknowledgements(troubles)
+    elif unlisted:
+        health, names = unlisted.pop(0)
+        predicate, detail = _UNLISTED[health]
+        level, title = Level.WARNING, _say(names[0], len(names) - 1, predicate)
+    else:
+        return _describe_healthy(overview)
+    if unlisted:
+        counts = ", ".join(f"{len(names):,} {health}" for health, names in unlisted)
+        detail = f"{detail} Not listed: {counts}.".lstrip()
+    return Headline(level, title, detail)
+
+
+def _say(name: str, others: int, predicate: str) -> str:
+    verbs = {"be": "are", "have": "have"} if others else {"be": "is", "have": "has"}
+    return f"{join_names([name], others)} {predicate.format_map(verbs)}"
+
+
+def _describe_acknowledgements(troubles: Sequence[AttentionItem]) -> str:
+    incidents = [item for item in troubles if item.incident is not None]
+    acknowledged = sum(item.acknowledged for item in incidents)
+    if not incidents:
+        return ""
+    if acknowledged == len(troubles):
+        return "Acknowledged."
+    if not acknowledged:
+        return "Not acknowledged yet."
+    return f"{acknowledged:,} of {len(troubles):,} acknowledged."
+
+
+def _describe_healthy(overview: Overview) -> Headline:
+    kinds = {"job": overview.jobs, "monitor": overview.monitors}
+    active = [
+        count_noun(count, f"active {noun}")
+        for noun, counts in kinds.items()
+        if (count := sum(counts.values()) - counts.get("paused", 0) - counts.get("ended", 0))
+    ]
+    paused = [
+        count_noun(count, noun)
+        for noun, counts in kinds.items()
+        if (count := counts.get("paused", 0))
+    ]
+    sentences = [f"{' and '.join(active)}."] if active else []
+    if paused:
+        sentences.append(f"{' and '.join(paused)} paused.")
+    if overview.is_limited:
+        sentences.append("This key sees only jobs and monitors with its tags.")
+    detail = " ".join(sentences)
+    if active:
+        title = "Nothing is down" if overview.is_limited else "All systems operational"
+        return Headline(Level.OK, title, detail)
+    if detail or overview.jobs.get("ended"):
+        return Headline(Level.QUIET, "Nothing is active", detail or "All jobs have ended.")
+    return Headline(Level.QUIET, "No jobs or monitors yet", "")

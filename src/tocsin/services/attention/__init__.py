@@ -1,0 +1,1 @@
+"""Serves the list of what needs attention."""

@@ -1,0 +1,1 @@
+"""Loads the list of what needs attention."""

@@ -1,0 +1,123 @@
+"""Finds the unhealthy jobs and monitors that are in no incident."""
+
+from collections.abc import Collection, Iterator, Sequence
+from dataclasses import replace
+from typing import NamedTuple
+
+from sqlalchemy import Connection, select, text
+
+from tocsin.domain.alerts.incident import AlertType, Closing, SubjectKind
+from tocsin.domain.alerts.rules_and_silences import FOREVER
+from tocsin.domain.alerts.signal import Signal, SignalKind
+from tocsin.domain.instant import Millis
+from tocsin.domain.jobs.health import UNHEALTHY, JobHealth
+from tocsin.domain.monitors.model import Health
+from tocsin.domain.monitors.transitions import build_signal
+from tocsin.store.port import JobQuery
+from tocsin.store.port.monitors import MonitorWithState
+from tocsin.store.sql.alerts.incidents import load_incidents
+from tocsin.store.sql.alerts.job_conditions import load_conditions
+from tocsin.store.sql.alerts.sweep import last_incident_end
+from tocsin.store.sql.alerts.tables import NOT_RECOVERED, incident_subjects
+from tocsin.store.sql.common.ids import sorted_chunks
+from tocsin.store.sql.jobs.health import RANKS, build_rank, select_troubled
+from tocsin.store.sql.jobs.scans import merge_ids, select_if_matching
+from tocsin.store.sql.jobs.tables import health, jobs
+from tocsin.store.sql.jobs.tag_filters import required_tag_sets, tag_conditions
+from tocsin.store.sql.monitors.listing import select_with_health
+from tocsin.store.sql.monitors.rows import try_decode_monitor
+from tocsin.store.sql.monitors.tables import monitors
+
+_HEALTH_OF_RANK = {RANKS[state]: state for state in UNHEALTHY}
+
+
+class Unhealthy(NamedTuple):
+    """A job or monitor that is down, unknown or late, and in no incident."""
+
+    id: str
+    name: str
+    health: str
+    failure: Signal | None = None
+    """Why it is down."""
+
+
+def list_unhealthy(
+    conn: Connection, namespace: str, now: Millis, any_tags: Sequence[str] | None
+) -> list[Unhealthy]:
+    """Return them by name. A late monitor is within its grace, and is left out."""
+    tags = None if any_tags is None else tuple(any_tags)
+    found = [*_find_jobs(conn, namespace, now, tags), *_find_monitors(conn, namespace, now, tags)]
+    return sorted(found, key=lambda subject: subject.name)
+
+
+def omit_closed_by_hand(conn: Connection, failures: Collection[Signal]) -> list[Signal]:
+    """Leave out the failures whose incident a person has closed."""
+    member, since = incident_subjects.c, {signal.id: signal.since or 0 for signal in failures}
+    ends = select(member.subject_id, member.incident_id, member.recovered_at, text(NOT_RECOVERED))
+    last: dict[str, str | None] = {}
+    for part in sorted_chunks(since):
+        query = ends.where(member.subject_id.in_(part)).order_by(member.recovered_at)
+        for subject_id, incident_id, ended_at, was_down in conn.execute(query):
+            last[subject_id] = incident_id if was_down and ended_at >= since[subject_id] else None
+    states = load_incidents(conn, set(filter(None, last.values())))
+    closed = {state.id for state in states if state.closing is Closing.BY_HAND}
+    return [signal for signal in failures if last.get(signal.id) not in closed]
+
+
+def add_job_errors(conn: Connection, failures: Collection[Signal], now: Millis) -> list[Signal]:
+    """Complete the failures of jobs with the error of their last run."""
+    ids = [signal.id for signal in failures if signal.kind is SubjectKind.JOB]
+    conditions = load_conditions(conn, ids, now=now)
+    return [
+        replace(signal, error=conditions[signal.id].error) if signal.id in conditions else signal
+        for signal in failures
+    ]
+
+
+def _find_jobs(
+    conn: Connection, namespace: str, now: Millis, tags: tuple[str, ...] | None
+) -> Iterator[Unhealthy]:
+    job_id = merge_ids(select_troubled(now))
+    rank = select_if_matching(
+        build_rank(now),
+        job_id,
+        jobs.c.namespace == namespace,
+        last_incident_end(jobs.c.id) < FOREVER,
+        *tag_conditions(required_tag_sets(JobQuery(any_tags=tags)), jobs.c.id),
+    )
+    ranks = conn.execute(select(job_id, rank.scalar_subquery())).all()
+    healths = {key: _HEALTH_OF_RANK[rank] for key, rank in ranks if rank in _HEALTH_OF_RANK}
+    results = select(jobs.c.id, jobs.c.name, health.c.since, health.c.failures).outerjoin_from(
+        jobs, health, health.c.job_id == jobs.c.id
+    )
+    for part in sorted_chunks(healths):
+        for key, name, since, failures in conn.execute(results.where(jobs.c.id.in_(part))).all():
+            failure = None
+            if healths[key] is JobHealth.DOWN:
+                failure = Signal(
+                    kind=SubjectKind.JOB,
+                    id=key,
+                    sign=SignalKind.DOWN,
+                    at=since,
+                    since=since,
+                    trouble=AlertType.FAILED,
+                    count=max(1, failures),
+                )
+            yield Unhealthy(key, name, healths[key], failure)
+
+
+def _find_monitors(
+    conn: Connection, namespace: str, now: Millis, tags: tuple[str, ...] | None
+) -> Iterator[Unhealthy]:
+    has_no_incident = last_incident_end(monitors.c.id) < FOREVER
+    down = select_with_health(conn, namespace, Health.DOWN, any_tags=tags).where(has_no_incident)
+    for current in map(try_decode_monitor, conn.execute(down).all()):
+        if isinstance(current, MonitorWithState):
+            monitor, state = current.monitor, current.state
+            at = min(now, max(state.since, state.failed_at or 0, state.missed_at or 0))
+            failure = build_signal(monitor, SignalKind.DOWN, at, state)
+            yield Unhealthy(monitor.id, monitor.name, Health.DOWN, failure)
+    unknown = select_with_health(conn, namespace, Health.UNKNOWN, any_tags=tags)
+    names = unknown.with_only_columns(monitors.c.id, monitors.c.name).where(has_no_incident)
+    for monitor_id, name in conn.execute(names).all():
+        yield Unhealthy(monitor_id, name, Health.UNKNOWN)
