@@ -8,6 +8,7 @@ from collections.abc import Iterable
 from dataclasses import dataclass, replace
 
 from tocsin.domain.alerts.job_signals import is_miss
+from tocsin.domain.deferred.attempts import DeferredAttempt
 from tocsin.domain.executions.model import Execution, Reason, State, TriggerKind
 from tocsin.domain.instant import MINUTE, SECOND, Millis
 from tocsin.domain.jobs.model import JobSpec, Overlap
@@ -84,11 +85,15 @@ class TimeBudget:
         # gets the rule's `longest_run` if that is longer.
         return max(total, self.longest_run or 0) if running else total
 
-    def run_deadline(self, run: Execution) -> Millis:
-        """Return the deadline of an unfinished run, whatever it waits for."""
+    def run_deadline(self, run: Execution, attempt: DeferredAttempt | None = None) -> Millis:
+        """Return the deadline of an unfinished run. ``attempt`` is the one that a worker has."""
         running = run.state is State.CLAIMED
         has_begun = running or run.queued or run.attempts
         start = max(run.due, self.queue_moved_at)
+        if running and self.spec and (allowed := _find_untimed_allowance(self.spec)):
+            # No timeout ends this attempt if it hangs, so no further one gets its turn.
+            start = max(start, attempt.started_at if attempt else 0)
+            return start + self.wait + max(allowed, self.longest_run or 0)
         return start + self.wait + (self.run_time(running=running) if has_begun else 0)
 
     def loss_deadline(self, lost: LostPeriods, *, running: bool) -> Millis:
@@ -101,6 +106,11 @@ class TimeBudget:
             if following is not None:
                 allowed = min(allowed, following + spec.schedule.jitter - lost.ended_at)
         return lost.ended_at + allowed + GRACE
+
+
+def _find_untimed_allowance(spec: JobSpec) -> Millis | None:
+    """Return how long one attempt may take, if the job's target has no timeout."""
+    return spec.target.expected_duration if spec.target.time_limit is None else None
 
 
 def next_fire_time(schedule: Schedule, after: Millis) -> Millis | None:

@@ -220,7 +220,10 @@ def _loss_problems(activity: JobActivity, lost: LostPeriods) -> Iterator[Signal]
 
 
 def _deadline_problems(activity: JobActivity, now: Millis) -> Iterator[Signal]:
-    deadlines = [(run, activity.time_budget.run_deadline(run)) for run in activity.unfinished]
+    deadlines = [
+        (run, activity.time_budget.run_deadline(run, activity.attempts.get(run.id)))
+        for run in activity.unfinished
+    ]
     overdue = max(1, sum(at <= now for _, at in deadlines))
     for run, at in deadlines:
         if (failure := _last_failed_attempt(run, run.due)) is None:
@@ -317,7 +320,7 @@ def _last_failed_attempt(run: Execution, since: Millis) -> Signal | None:
 def _run_problem(activity: JobActivity, run: Execution, trouble: AlertType, at: Millis) -> Signal:
     problem = _problem(activity, trouble, at, since=run.due, error=_describe_wait(activity, run))
     cause = f"pool:{_pool(activity)}" if run.waits_for_pool else problem.cause
-    return replace(problem, execution_id=run.id, cause=cause)
+    return replace(problem, execution_id=run.id, cause=cause, unfinished=1)
 
 
 def _problem(
