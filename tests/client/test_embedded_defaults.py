@@ -51,7 +51,7 @@ async def test_a_later_run_gets_its_arguments_with_their_types(database):
     calls = asyncio.Queue()
     extra = {"urgent": False, "note": None, "items": [1.0, "2", {"a": "{{ secret.X }}"}]}
 
-    @scheduled(on_demand=True, tags=["mail"])
+    @scheduled(on_demand=True, tags=["mail"], track="latest")
     async def remind(call, user_id, **more):
         calls.put_nowait((call.job, user_id, more))
 
@@ -59,6 +59,7 @@ async def test_a_later_run_gets_its_arguments_with_their_types(database):
         job = run_later(remind, timedelta(), args=[6], kwargs=extra)
         assert repr(await asyncio.wait_for(calls.get(), 60)) == repr((job.name, 6, extra))
         assert (job.data["delivery"], job.data["tags"]) == ("at_most_once", ["mail"])
+        assert job.data["track"] == "latest"
         run_later(remind, datetime(2100, 1, 1, tzinfo=UTC), args=[7], name="remind-7")
         with pytest.raises(Conflict):
             run_later(remind, timedelta(), args=[7], name="remind-7")

@@ -65,6 +65,7 @@ def node(home, empty_database, define):
     failing = [define(name, **NIGHTLY, **ONCE) for name in ("bill", "dun", "hours", "fees")]
     others = [define("backup", "all", **NIGHTLY), define("pay", after=["hours"], **ONCE)]
     paid = [define("wages", schedule=THIS_MORNING), define("slips", after=["wages"])]
+    paid += [define(name, schedule=THIS_MORNING, **ONCE) for name in ("rent", "bonus")]
     create_in_the_past(node.database, DAY, [*failing, *others, *paid])
     chain = [define("load", **NIGHTLY), define("report", after=["load"])]
     create_in_the_past(node.database, 3 * DAY, [*chain, define("tax", **NIGHTLY)])
@@ -277,6 +278,34 @@ def test_the_editor_skips_a_repeat_for_the_whole_chain(look, node, done):
     expect(page.get_by_test_id("skipped-run")).to_be_visible()
     assert node.get("/jobs/slips")["skipped_fire_at"] == node.get("/jobs/wages")["skipped_fire_at"]
     expect(page.get_by_role("alert").filter(has_text="Warning")).to_have_count(0)
+
+
+@pytest.mark.parametrize(("job", "skips"), [("rent", True), ("bonus", False)])
+def test_the_editor_decides_about_a_repeat_that_would_be_held_back(look, node, done, job, skips):
+    wait_until(lambda: done.get(job), "today's work is done")
+    page = look.open(f"/jobs/{job}/edit")
+    page.get_by_text("Cron", exact=True).tap()
+    page.get_by_label("Cron expression").fill("0 22 * * *")
+    page.get_by_role("button", name="Save changes").tap()
+    page.get_by_label("Skip the run at").set_checked(skips)
+    expect(page.get_by_role("dialog")).to_contain_text("must never repeat a call")
+    assert_plain_dialog(look)
+    submit(page, "Save")
+    page.wait_for_url(f"**/jobs/{job}")
+    assert bool(node.get(f"/jobs/{job}").get("skipped_fire_at")) is skips
+    expect(page.get_by_test_id("skipped-run")).to_have_count(int(skips))
+    # Once it is marked as skipped, the run will not be listed.
+    assert (node.get(f"/jobs/{job}/periods:summary")["repeated_time"] is None) is skips
+
+
+def test_the_page_and_the_editor_say_whether_a_one_off_job_is_listed(look, node, define):
+    for name, fields, words in (
+        ("refund", ONCE, "If its run fails or is missed, it stays under"),
+        ("remind", {}, "you get an alert, but it is not listed"),
+    ):
+        node.post("/jobs", define(name, schedule={"at": "2099-01-01T00:00:00Z"}, **fields))
+        for path in (f"/jobs/{name}?tab=definition", f"/jobs/{name}/edit"):
+            expect(look.open(path).get_by_text(words)).to_be_visible()
 
 
 @pytest.mark.exhaustive  # The warning comes a minute after the outage.

@@ -44,9 +44,8 @@ async def test_an_ordinary_success_writes_no_further_row(api):
 async def test_the_list_has_pages_and_loses_a_deleted_job(api):
     for name in "ab":
         await api.create(name=name, **HOURLY)
-    await api.create(
-        name="reminder", **HOURLY | {"schedule": {"at": format_instant(api.clock.now + HOUR)}}
-    )
+    once = {"schedule": {"at": format_instant(api.clock.now + HOUR)}, "track": None}
+    await api.create(name="reminder", **HOURLY | once)
     await run(api, 2)
     first = await api.get(UNDONE, limit=3)
     items = first["items"] + (await api.get(UNDONE, cursor=first["next_cursor"]))["items"]

@@ -48,18 +48,22 @@ export function policySummary(form: JobForm): string {
   return `Overlap: ${overlapOf(form)} · after an outage: ${misfire.policy || "latest"} · ${guarantee}`;
 }
 
-const IMPORTANCE: Record<Importance, { label: string; help: string }> = {
+/** `helpOnce` is for a one-off job. */
+const IMPORTANCE: Record<Importance, { label: string; help: string; helpOnce: string }> = {
   latest: {
     label: "Only the latest run matters",
     help: "The next success makes up for a failure, as for a poll or a backup. Failed runs are not listed as undone work.",
+    helpOnce: `${POLICY_HELP.trackOnce.latest} Choose this for a reminder.`,
   },
   every: {
     label: "Every run matters",
     help: "Runs wait for each other, and each one that is not done is listed until you repair or mark it. An error or a crash can repeat a call.",
+    helpOnce: `${POLICY_HELP.trackOnce.every} An error or a crash can repeat the call.`,
   },
   once: {
     label: "Every run matters, and none may happen twice",
     help: "Runs wait for each other, and each one that is not done is listed. A call that may have arrived is never repeated. Choose this for payments and mailings.",
+    helpOnce: `${POLICY_HELP.trackOnce.every} A call that may have arrived is never repeated. Choose this for a refund.`,
   },
 };
 
@@ -71,13 +75,16 @@ export function ImportanceField({
 }: Omit<Props, "errors"> & { stored: JobOut | null }) {
   const implied = useQuery(trackQuery(stored)).data?.default_track;
   const answer = importanceOf(form, implied);
-  const listing = POLICY_HELP.track[(trackOf(form) || implied) as "every"] ?? "";
+  const isOnce = form.schedule.kind === "at";
+  const help = isOnce ? POLICY_HELP.trackOnce : POLICY_HELP.track;
+  const listing = help[(trackOf(form) || implied) as "every"] ?? "";
+  const describe = (chosen: Importance) => IMPORTANCE[chosen][isOnce ? "helpOnce" : "help"];
   const custom = `The settings for retries and concurrency below apply. ${listing}`;
   return (
     <NativeSelect
       style={{ gridColumn: "span 12" }}
       label="Which runs matter?"
-      description={answer === "custom" ? custom : IMPORTANCE[answer].help}
+      description={answer === "custom" ? custom : describe(answer)}
       data={[
         ...ANSWERS.map((value) => ({ value, label: IMPORTANCE[value].label })),
         ...(answer === "custom" ? [{ value: answer, label: "Custom" }] : []),

@@ -3,6 +3,7 @@ import { modals } from "@mantine/modals";
 import { notifications } from "@mantine/notifications";
 import { api, RETRY_429, unwrap } from "../api/client";
 import { ApiError, messageOf } from "../api/problem";
+import { jobMutations } from "../api/queries";
 import type { JobIn, JobOut } from "../api/schema";
 import { closeWarnings } from "../components/Toasts";
 import type { Review } from "../forms/resource";
@@ -60,8 +61,13 @@ export const reviewEdit: Review<JobOut> = async (job, body, { refusal }) => {
         </div>
       ),
       labels: { confirm: "Save", cancel: "Keep editing" },
-      onConfirm: () =>
-        resolve(time && skips ? { afterSave: (saved) => skipRepeat(saved, time, name) } : {}),
+      onConfirm: () => {
+        const decide = skips ? skipRepeat : allowRepeat;
+        // Somebody who could not choose has not chosen to run it.
+        resolve(
+          time && refused === null ? { afterSave: (saved) => decide(saved, time, name) } : {},
+        );
+      },
       onClose: () => resolve(null),
     });
   });
@@ -79,6 +85,22 @@ async function skipRepeat(job: JobOut, time: string, name: string): Promise<void
       autoClose: false,
       title: `${job.name} will still run at ${name}`,
       message: `The change is saved, but the run was not skipped. Choose Mark on the job's page. ${capitalize(messageOf(error))}`,
+    });
+  }
+}
+
+/** The server holds back the repeat of a job that must never repeat a call. */
+async function allowRepeat(job: JobOut, time: string, name: string): Promise<void> {
+  if (job.skipped_fire_at !== time) return;
+  try {
+    await jobMutations.unskip(job.id);
+    closeWarnings(); // The response to the edit has said that it will not run.
+  } catch (error) {
+    notifications.show({
+      color: "red",
+      autoClose: false,
+      title: `${job.name} will not run at ${name}`,
+      message: `The change is saved, but the run is held back. Choose Do not skip on the job's page. ${capitalize(messageOf(error))}`,
     });
   }
 }

@@ -208,7 +208,7 @@ function Tracking({ job }: { job: Job }) {
       <>
         <dt>Tracking</dt>
         <dd>
-          {POLICY_HELP.track[track]}{" "}
+          {POLICY_HELP[job.schedule.at ? "trackOnce" : "track"][track]}{" "}
           <span className="dim mono">
             {track}
             {!job.track && " (automatic)"}

@@ -344,6 +344,11 @@ export const POLICY_HELP = {
       "Each run that fails or is lost stays under “Undone work” until it is repaired or marked.",
     latest: "The next success makes up for earlier failures, as for a backup or a poll.",
   },
+  trackOnce: {
+    every:
+      "If its run fails or is missed, it stays under “Undone work” until it is repaired or marked.",
+    latest: "If its run fails, you get an alert, but it is not listed under “Undone work”.",
+  },
   delivery: {
     at_least_once: "Retry if delivery is uncertain. Duplicates are possible.",
     at_most_once: "Never resend a call. A call may be lost.",

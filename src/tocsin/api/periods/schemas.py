@@ -113,7 +113,10 @@ class EditPreviewOut(TypedDict):
     warnings: list[str]
     repeated_time: Annotated[
         str | None,
-        Field(description="The run that repeats work. Mark it as skipped after saving."),
+        Field(
+            description="The run that repeats work. Mark it as skipped after saving. If the saved "
+            "job has it as `skipped_fire_at`, it starts only if you undo that skip."
+        ),
     ]
 
 
@@ -128,6 +131,10 @@ class WorkSummaryOut(TypedDict):
     latest: JobPeriodOut | None
     lacks_parent: Annotated[bool, Field(description="Whether that needs a repair of a parent.")]
     undone: Annotated[int, Field(description="Its entries on the list of undone work.")]
+    repeated_time: Annotated[
+        str | None,
+        Field(description="Its next time, if an edit of the schedule has made that repeat work."),
+    ]
     timezone: str
 
 
@@ -242,6 +249,7 @@ def summary_json(summary: WorkSummary) -> WorkSummaryOut:
         "latest": None if latest is None else period_json(job, latest),
         "lacks_parent": summary.lacks_parent,
         "undone": summary.entries,
+        "repeated_time": format_optional(summary.repeated_time),
         "timezone": job.spec.schedule.timezone,
     }
 

@@ -8,6 +8,7 @@ import typer
 from tocsin.cli.common.failure import ExitCode, combine_exit_codes, usage_error
 from tocsin.cli.common.parameters import DEFAULT_SERVER, AsJson, Server
 from tocsin.cli.display.output import print_json_lines, print_note
+from tocsin.cli.jobs.moved_time import offer_to_skip_repeats
 from tocsin.cli.remote.api import connect
 
 
@@ -83,6 +84,10 @@ def apply(
             steps = apply_plan(client, request, plan)["steps"]
             if not as_json:
                 print_results(plan["steps"], steps)
+            if not (yes or as_json):
+                warned = (step for step in steps if step["kind"] == "job" and step.get("warning"))
+                updated = (step["name"] for step in warned if step.get("result") == "updated")
+                offer_to_skip_repeats(client, updated)
     if as_json:
         print_json_lines(map(step_json, steps))
     if codes := {error.exit_code for step in steps if (error := step_error(step))}:

@@ -12,6 +12,7 @@ from tocsin.cli.apply.results import ApplyOutcome, ApplyResult, format_totals
 from tocsin.cli.common.failure import combine_exit_codes
 from tocsin.cli.common.parameters import DEFAULT_SERVER, AsJson, Server
 from tocsin.cli.display.output import console, error_console, print_json_lines
+from tocsin.cli.jobs.moved_time import offer_to_skip_repeats
 from tocsin.cli.remote.api import connect
 
 PROGRESS_THRESHOLD = 10
@@ -61,21 +62,21 @@ def apply_file(file: str, *, default_kind: str, dry_run: bool, server: str, as_j
 
     ``default_kind`` is the kind assumed for definitions outside a ``jobs`` or ``monitors`` section.
     """
-    from tocsin.cli.apply.jobs import apply_jobs
+    from tocsin.cli.apply.jobs import apply_jobs, list_rescheduled
     from tocsin.cli.apply.monitors import apply_monitors
     from tocsin.cli.files.definitions import JOBS, MONITORS, read_definitions
 
     found = read_definitions(file, default_kind=default_kind)
     count = sum(map(len, found.values()))
     results: list[ApplyResult] = []
-    with (
-        connect(server, timeout=APPLY_TIMEOUT) as client,
-        progress_bar(count, quiet=as_json) as advance,
-    ):
-        if jobs := found[JOBS]:
-            results += apply_jobs(client, jobs, advance, dry_run=dry_run)
-        if monitors := found[MONITORS]:
-            results += apply_monitors(client, monitors, advance, dry_run=dry_run)
+    with connect(server, timeout=APPLY_TIMEOUT) as client:
+        with progress_bar(count, quiet=as_json) as advance:
+            if jobs := found[JOBS]:
+                results += apply_jobs(client, jobs, advance, dry_run=dry_run)
+            if monitors := found[MONITORS]:
+                results += apply_monitors(client, monitors, advance, dry_run=dry_run)
+        if not (dry_run or as_json):
+            offer_to_skip_repeats(client, list_rescheduled(results))
     report_results(results, dry_run=dry_run, as_json=as_json)
 
 

@@ -35,6 +35,15 @@ def apply_jobs(
     return [results[job["name"]] for job in jobs]
 
 
+def list_rescheduled(results: Sequence[ApplyResult]) -> list[str]:
+    """Return the names of the jobs that got another schedule."""
+    return [
+        result.name
+        for result in results
+        if result.kind == "job" and any(field.startswith("schedule") for field in result.changes)
+    ]
+
+
 def _send_in_batches(
     client: Client, method: str, path: str, jobs: Sequence[Definition]
 ) -> Iterator[ApplyResult]:

@@ -409,8 +409,6 @@ def create(
 
 def _describe_tracking(server: str, job: Item) -> str:
     """Say whether a job's failures will be listed, which its definition may only imply."""
-    if job["schedule"].get("at"):
-        return "undone work: a one-off job is never listed"
     track = job.get("track")
     # The job exists now, so a key that may not read it must not make the command fail.
     with suppress(CommandFailed):

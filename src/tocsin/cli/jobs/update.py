@@ -10,6 +10,7 @@ from tocsin.cli.common.signatures import keyword_parameter, with_parameters
 from tocsin.cli.jobs.create import create
 from tocsin.cli.jobs.definition import build_job_definition
 from tocsin.cli.jobs.details import print_confirmation
+from tocsin.cli.jobs.moved_time import offer_to_skip_repeats
 from tocsin.cli.jobs.parameters import OptionalJobRef
 from tocsin.cli.jobs.patch import patch_job
 from tocsin.cli.jobs.presets import apply_preset, parse_preset
@@ -54,7 +55,9 @@ def _update(
         if preset:
             change = apply_preset(preset, change, client.get(path))
         saved = patch_job(client, path, change)
-    print_confirmation("updated", saved, as_json=as_json)
+        print_confirmation("updated", saved, as_json=as_json)
+        if "schedule" in change and not (yes or as_json):
+            offer_to_skip_repeats(client, [saved["name"]])
 
 
 _BULK_PANEL = "Several jobs"

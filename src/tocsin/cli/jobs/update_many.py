@@ -10,6 +10,7 @@ from tocsin.cli.apply.file import progress_bar
 from tocsin.cli.apply.results import ApplyOutcome, ApplyResult
 from tocsin.cli.common.failure import CommandFailed, ExitCode
 from tocsin.cli.display.output import print_line, print_note
+from tocsin.cli.jobs.moved_time import offer_to_skip_repeats
 from tocsin.cli.jobs.patch import patch_job
 from tocsin.cli.jobs.presets import apply_preset
 
@@ -58,6 +59,9 @@ def update_tagged_jobs(
                 _update_job(client, job, apply_preset(preset, change, job) if preset else change)
             )
             advance()
+    if "schedule" in change and not (yes or as_json):
+        updated = (result.name for result in results if result.outcome is ApplyOutcome.UPDATED)
+        offer_to_skip_repeats(client, updated)
     report_results(results, dry_run=False, as_json=as_json)
 
 

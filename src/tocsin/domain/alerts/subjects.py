@@ -105,12 +105,21 @@ class SubjectInfo:
             output=signal.output,
             from_worker=signal.from_worker,
             target=self.target,
-            hint=signal.hint,
+            hint=self._build_hint(signal, trouble),
             execution_id=signal.execution_id,
             changed=self.changed,
             caused_by=signal.blocked_by if self.parent is None else (self.parent,),
         )
         return self.refresh_subject(subject)
+
+    def _build_hint(self, signal: Signal, trouble: AlertType) -> str | None:
+        """Add how to run a one-off job again, because no later run makes up for it."""
+        has_ended = signal.execution_id is not None and not signal.unfinished
+        is_lost = has_ended and trouble in {AlertType.FAILED, AlertType.MISSED}
+        if not (self.one_off and self.kind is SubjectKind.JOB and is_lost):
+            return signal.hint
+        retry = f"To run this one-off job again: `tocsin executions retry {signal.execution_id}`"
+        return f"{signal.hint} {retry}" if signal.hint else retry
 
     def refresh_subject(self, subject: Subject) -> Subject:
         """Update a job's or monitor's entry in an incident with its name, tags and contacts."""

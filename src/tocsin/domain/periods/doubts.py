@@ -24,8 +24,10 @@ from tocsin.domain.periods.identity import PeriodKey, find_trigger_id
 from tocsin.domain.periods.marks import MarkKind
 from tocsin.domain.periods.reader import PeriodReader
 from tocsin.domain.periods.spans import list_twins
+from tocsin.domain.periods.starts import was_scheduled
 from tocsin.domain.periods.state import Cause, Doubt, DoubtKind, Period, PeriodState, Status
 from tocsin.domain.periods.tracking import find_track, is_dated, tracks_schedule
+from tocsin.domain.schedule.zones import format_local_time
 
 _NOT_DONE = frozenset({PeriodState.OPEN, PeriodState.DROPPED})
 
@@ -106,7 +108,7 @@ def add_doubts(
     """Return a job's periods, each with its doubt if it has one."""
     found = dict(periods)
     undone = [period for period in periods.values() if period.state in _NOT_DONE]
-    if undone and not (job.spec.schedule.is_once or job.status is JobStatus.CANCELLED):
+    if undone and _may_have_doubts(reader, job):
         history = _History(reader, job, undone)
         found |= {
             period.key: replace(period, doubt=doubt)
@@ -114,6 +116,14 @@ def add_doubts(
             if (doubt := find_doubt(history, period))
         }
     return found
+
+
+def _may_have_doubts(reader: PeriodReader, job: Job) -> bool:
+    if job.status is JobStatus.CANCELLED:
+        return False
+    if not job.spec.schedule.is_once:
+        return True
+    return find_track(reader, job) is Track.EVERY or bool(reader.list_entries(job))
 
 
 def find_doubt(history: _History, period: Period) -> Doubt | None:
@@ -236,6 +246,17 @@ def _find_twins(history: _History, period: Period) -> Iterator[Doubt]:
             yield Doubt(DoubtKind.TWIN, max(times), format_period(job, twin))
 
 
+def _find_new_time(history: _History, period: Period) -> Iterator[Doubt]:
+    """Find the time that an edit has given a one-off job in place of the period's."""
+    job, key = history.job, period.key
+    if (at := job.spec.schedule.at) is None or not (key.is_regular and period.is_undone):
+        return
+    if not was_scheduled(job, history.reader.list_past_schedules(job), key.time):
+        with suppress(ValueError):  # An unknown time zone must not fail the transaction.
+            twin = format_local_time(at, job.spec.schedule.timezone)
+            yield Doubt(DoubtKind.TWIN, job.updated_at, twin)
+
+
 def _identify_inputs(job: Job, run: Execution | None) -> object:
     """Return a value that runs with the same parameters and body share; ``None`` is a usual run."""
     params = with_defaults(job.spec.params, run.context.params if run and run.context else None)
@@ -253,4 +274,5 @@ _FINDERS: Sequence[Callable[[_History, Period], Iterator[Doubt]]] = (
     _find_earlier_success,
     _find_runs_by_hand,
     _find_twins,
+    _find_new_time,
 )

@@ -4,15 +4,21 @@ from collections.abc import Sequence
 from contextlib import suppress
 from typing import NamedTuple
 
+from msgspec.structs import replace
+
+from tocsin.domain.executions.after_attempt import was_rescheduled
 from tocsin.domain.executions.job_changes import plan_revision, revise_waiting
 from tocsin.domain.executions.model import Execution
 from tocsin.domain.instant import DAY, Millis
-from tocsin.domain.jobs.model import Job, JobStatus
+from tocsin.domain.jobs.model import DeliveryMode, Job, JobStatus, Track
+from tocsin.domain.periods.doubts import can_have_worked
+from tocsin.domain.periods.identity import PeriodKey
 from tocsin.domain.periods.listing import find_unsettled, list_scheduled_keys
+from tocsin.domain.periods.marking import find_next_time
 from tocsin.domain.periods.reader import PeriodReader
-from tocsin.domain.periods.spans import MAX_RUNS, Span, find_date, find_span
-from tocsin.domain.periods.starts import find_timezone_of
-from tocsin.domain.periods.state import Cause, Status
+from tocsin.domain.periods.spans import MAX_RUNS, Span, find_date, find_span, list_twins
+from tocsin.domain.periods.starts import find_timezone_of, was_scheduled
+from tocsin.domain.periods.state import Cause, DoubtKind, Period, PeriodState, Status
 from tocsin.domain.periods.tracking import MAX_ENTRIES
 
 _SCHEDULED = frozenset({JobStatus.ACTIVE, JobStatus.PAUSED})
@@ -25,6 +31,8 @@ class Effect(NamedTuple):
     """Over what the schedules were compared: "today", "this week" or "this month"."""
     repeat: tuple[Millis, Millis] | None = None
     """A time that was due, and the time at which the new schedule does its work again."""
+    held: Sequence[Millis] = ()
+    """The repeating times that do not start, because the job must never repeat a call."""
     lost: Sequence[Millis] = ()
     """The times, already past, to which the new schedule moves runs that had not happened yet."""
     restored: Sequence[Millis] = ()
@@ -34,21 +42,57 @@ class Effect(NamedTuple):
 
 
 def may_have_effect(old: Job, new: Job) -> bool:
-    """Whether a change reschedules, resumes or deletes a job, and the job was not a one-off.
+    """Whether a change moves a recurring job, or resumes or deletes one that may be tracked.
 
     This reads nothing, so callers use it to avoid the reads of ``find_effect``.
     """
-    is_rescheduled = old.spec.schedule != new.spec.schedule
-    return not old.spec.schedule.is_once and (is_rescheduled or _meets_entries(old, new))
+    spec = old.spec
+    if spec.schedule.is_once:
+        may_be_tracked = spec.track is Track.EVERY or spec.delivery is DeliveryMode.AT_MOST_ONCE
+        return may_be_tracked and _meets_entries(old, new)
+    return spec.schedule != new.spec.schedule or _meets_entries(old, new)
 
 
 def find_effect(reader: PeriodReader, old: Job, new: Job) -> Effect:
     """Return the work that is repeated, lost or left undone if ``new`` replaces ``old`` now."""
     effect = Effect()
-    if old.spec.schedule != new.spec.schedule and {old.status, new.status} <= _SCHEDULED:
+    is_moved = old.spec.schedule != new.spec.schedule and not old.spec.schedule.is_once
+    if is_moved and {old.status, new.status} <= _SCHEDULED:
         with suppress(ValueError):  # An unknown time zone must not fail the change.
             effect = _compare_schedules(reader, old, new)
     return effect._replace(entries=len(reader.list_entries(old)) if _meets_entries(old, new) else 0)
+
+
+def may_hold_repeats(job: Job) -> bool:
+    """Whether an edit must not give a job's day, week or month a second run that starts.
+
+    The windows of a job with ``{{ since }}`` do not overlap, so it repeats nothing.
+    """
+    return job.spec.delivery is DeliveryMode.AT_MOST_ONCE and not job.spec.target.uses_since
+
+
+def skip_first_held(job: Job, effect: Effect) -> Job:
+    """Make an edited job skip the first time that is held, unless it already skips another."""
+    if effect.held and job.skipped_fire_at is None:
+        return replace(job, skipped_fire_at=effect.held[0])
+    return job
+
+
+def find_next_repeat(reader: PeriodReader, job: Job) -> Millis | None:
+    """Return a job's next time if an edit has made it a repeat, and nobody has skipped it."""
+    past = reader.list_past_schedules(job)
+    if not past or (time := find_next_time(reader, job)) is None:
+        return None
+    keys = [PeriodKey(time)]
+    with suppress(ValueError):  # An unknown time zone must not fail the request.
+        keys += (
+            PeriodKey(twin)
+            for twin in list_twins(job, past, time)
+            if twin <= reader.now and was_scheduled(job, past, twin)
+        )
+    own, *twins = reader.load_periods(job, keys).values()
+    has_twin = own.is_held or any(twin.status is not Status.SKIPPED for twin in twins)
+    return time if has_twin and not own.is_marked and own.state is not PeriodState.WAIVED else None
 
 
 def predict_ended(reader: PeriodReader, old: Job, new: Job) -> list[Execution]:
@@ -95,14 +139,31 @@ def _compare_in_span(reader: PeriodReader, old: Job, new: Job, span: Span) -> Ef
     inside = [
         key for key in keys if span.includes(key.time, find_timezone_of(old, former, key.time))
     ]
-    periods = reader.load_periods(old, sorted(inside)).values()
+    found = reader.load_periods(old, sorted(inside)).values()
+    periods = [period for period in found if not period.is_held]
     due = [period.key.time for period in periods if period.status is not Status.SKIPPED]
     past = [time for time in becomes if time <= now]
     coming = [time for time in becomes[len(past) :] if time != new.skipped_fire_at]
     if coming and (surplus := len(due) + len(coming) - len(becomes)) > 0:
         if moved := [period.key.time for period in periods if period.reason is Cause.MOVED]:
             return Effect(span.name, restored=moved[-surplus:])
-        return Effect(span.name, repeat=(due[-1], coming[0]))
+        effect = Effect(span.name, repeat=(due[-1], coming[0]))
+        if was == becomes or not may_hold_repeats(new):
+            return effect
+        worked = sum(_may_do_work(period, new) for period in periods)
+        return effect._replace(held=coming[: max(0, worked + len(coming) - len(becomes))])
     expected = sum(now < time != old.skipped_fire_at for time in was)
     missing = min(expected - len(coming), len(past) - len(due))
     return Effect(span.name, lost=past[len(past) - missing :])
+
+
+def _may_do_work(period: Period, edited: Job) -> bool:
+    """Whether a period may have done its work, or has a run that goes on after an edit."""
+    if period.state in {PeriodState.DONE, PeriodState.UNCERTAIN, PeriodState.UNKNOWN}:
+        return True
+    if period.doubt is not None and period.doubt.kind is not DoubtKind.TWIN:
+        return True
+    return any(
+        can_have_worked(run) or (run.live and (run.owner or not was_rescheduled(run, edited)))
+        for run in period.runs
+    )

@@ -16,7 +16,7 @@ class MarkKind(StrEnum):
     """An extra run succeeded while this period was the job's latest and was not done."""
     BACKFILL_CANCELLED = "backfill_cancelled"
     MOVED = "moved"
-    """An edit moved a run that was still to come to this time, which had passed."""
+    """An edit moved a run to this time: one still to come into the past, or see ``Mark.holds``."""
     RESTORED = "restored"
     """The database was restored from a backup, after which the work may have been done."""
 
@@ -33,6 +33,13 @@ class Mark(Value, frozen=True, kw_only=True):
     def settles(self) -> bool:
         """Whether a person marked the period as done or skipped. Tocsin records the other kinds."""
         return self.kind in {MarkKind.DONE, MarkKind.SKIPPED}
+
+    def holds(self, time: Millis) -> bool:
+        """Whether an edit moved a run that may have done its work to ``time``, then in the future.
+
+        The job skips that time, because it must never repeat a call.
+        """
+        return self.kind is MarkKind.MOVED and self.at < time
 
 
 class Pause(NamedTuple):

@@ -56,6 +56,8 @@ def find_exclusion_reason(period: Period, consent: Consent) -> ExclusionReason |
             return ExclusionReason.SETTLED
         case PeriodState.UNCERTAIN if is_newer or not consent.uncertain:
             return ExclusionReason.UNCERTAIN
+        case PeriodState.DROPPED if period.is_held and not consent.uncertain:
+            return ExclusionReason.UNCERTAIN
         case PeriodState.UNKNOWN if not consent.unknown:
             return ExclusionReason.UNKNOWN
         case PeriodState.OPEN | PeriodState.DROPPED if period.is_in_doubt and not consent.in_doubt:

@@ -176,6 +176,11 @@ class Period(Value, frozen=True, kw_only=True):
         return self.reason is Cause.MARKED
 
     @property
+    def is_held(self) -> bool:
+        """Whether Tocsin keeps it from running, because an edit made it repeat another's work."""
+        return self.mark is not None and self.mark.holds(self.key.time)
+
+    @property
     def is_covered(self) -> bool:
         """Whether it is done, marked or uncertain, so that no new window may include it."""
         return self.is_marked or self.state in {PeriodState.DONE, PeriodState.UNCERTAIN}
@@ -259,8 +264,7 @@ def derive_period(job: Job, key: PeriodKey, evidence: Evidence) -> Period:
     runs = sorted(evidence.runs, key=creation_order, reverse=True)
     state, reason, run = _find_state(job, key, runs, evidence)
     period = Period(key=key, state=state, reason=reason, runs=runs, decided_by=run)
-    is_exempt = job.spec.schedule.is_once or not evidence.is_after_upgrade(key.time)
-    if state is PeriodState.DROPPED and not is_exempt:
+    if state is PeriodState.DROPPED and evidence.is_after_upgrade(key.time):
         period = _judge_drop(job, period, evidence)
     if (
         (mark := evidence.mark) is None
@@ -276,7 +280,11 @@ def derive_period(job: Job, key: PeriodKey, evidence: Evidence) -> Period:
         return period if reason is Cause.EXPECTED else apply_mark(period, mark)
     if mark.kind is MarkKind.RESTORED:
         return replace(period, state=PeriodState.UNCERTAIN, reason=Reason.RESTORED, mark=mark)
-    if period.status is Status.NOT_DONE:
+    if mark.holds(key.time):
+        if state is not PeriodState.WAIVED:
+            return period
+        state = PeriodState.DROPPED  # It is recorded as a skip, but no person chose that.
+    elif period.status is Status.NOT_DONE:
         state = PeriodState.OPEN
     elif runs or mark.kind is not MarkKind.MOVED:
         return period

@@ -48,7 +48,8 @@ def find_track(reader: PeriodReader, job: Job) -> Track:
     """Return whether every period of a job matters, or only the latest.
 
     The job's own ``track`` decides if it is set. Otherwise every period matters if the job's
-    definition implies that, or if it is so for a parent job.
+    definition implies that, or if it is so for a parent job. A one-off job follows its parents only
+    if it has its time from them.
     """
     return _find_track(reader, job, reader.has_trigger_url)
 
@@ -74,6 +75,8 @@ def _find_track(reader: PeriodReader, job: Job, has_url: Callable[[Job], bool]) 
             continue
         if member.spec.track is Track.EVERY or _needs_every_period(reader, member, has_url):
             return Track.EVERY
+        if member.spec.schedule.is_once and not member.spec.inherits_schedule:
+            continue
         for parent in reader.list_parents(member):
             if isinstance(parent.subject, Job) and parent.id not in seen:
                 seen.add(parent.id)
@@ -90,7 +93,7 @@ def is_dated(job: Job) -> bool:
 def _needs_every_period(reader: PeriodReader, job: Job, has_url: Callable[[Job], bool]) -> bool:
     spec = job.spec
     if spec.schedule.is_once:
-        return False
+        return spec.delivery is DeliveryMode.AT_MOST_ONCE
     gap = spec.schedule.shortest_gap() or 0
     if spec.misfire.policy is MisfirePolicy.ALL or spec.target.uses_since or gap >= _MONTH:
         return True
@@ -107,7 +110,7 @@ def _needs_every_period(reader: PeriodReader, job: Job, has_url: Callable[[Job],
 def may_have_entries(reader: PeriodReader, job: Job) -> bool:
     """Whether any period of a job can get on the list now."""
     spec = job.spec
-    if spec.schedule.is_once or job.status in {JobStatus.DELETED, JobStatus.CANCELLED}:
+    if job.status in {JobStatus.DELETED, JobStatus.CANCELLED}:
         return False
     may_be_uncertain = spec.schedule.is_on_demand and spec.delivery is DeliveryMode.AT_MOST_ONCE
     return may_be_uncertain or find_track(reader, job) is Track.EVERY
@@ -117,13 +120,17 @@ def select_entries(reader: PeriodReader, job: Job, periods: Sequence[Period]) ->
     """Of a job's periods that have just changed, return those to put on the list of undone work."""
     tracked = {period.key for period in _select_tracked(reader, job, periods)}
     return [
-        period for period in periods if period.key in tracked or period.reason is Reason.RESTORED
+        period
+        for period in periods
+        if period.key in tracked or period.reason is Reason.RESTORED or period.is_held
     ]
 
 
 def _select_tracked(reader: PeriodReader, job: Job, periods: Sequence[Period]) -> list[Period]:
     undone = [
-        period for period in periods if period.is_undone and not is_extra(reader, job, period)
+        period
+        for period in periods
+        if period.is_undone and not (is_extra(reader, job, period) or _was_moved_early(job, period))
     ]
     if not undone or not may_have_entries(reader, job):
         # An edit that ends the tracking of a paused job lists the times that it owes so far.
@@ -132,6 +139,16 @@ def _select_tracked(reader: PeriodReader, job: Job, periods: Sequence[Period]) -
         has_schedule = tracks_schedule(reader, job)
         return [period for period in undone if has_schedule or not period.key.is_regular]
     return [period for period in undone if _has_unconfirmed_call(period)]
+
+
+def _was_moved_early(job: Job, period: Period) -> bool:
+    """Whether a one-off job got a new time after a node had created its run, but before it was due.
+
+    Nodes create runs a few seconds ahead, and end such a run only when its time comes.
+    """
+    run = period.decided_by
+    is_removed = job.spec.schedule.is_once and period.reason is Reason.CHANGED
+    return is_removed and run is not None and not run.attempts and job.updated_at < run.due
 
 
 def _has_unconfirmed_call(period: Period) -> bool:

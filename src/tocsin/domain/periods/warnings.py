@@ -92,7 +92,8 @@ def warn_of_change(
         if dropped and job.status is not JobStatus.CANCELLED:
             found.append(f"this drops {_name(job, dropped)}, which had not run yet")
         skipped, last = job.skipped_fire_at, before.last_execution
-        if skipped and skipped != before.job.skipped_fire_at and last is not None and last.live:
+        is_new_skip = skipped != before.job.skipped_fire_at and skipped not in effect.held
+        if skipped and is_new_skip and last is not None and last.live:
             found.append(
                 f"this skips {_name(job, [skipped])}, but not the unfinished run for "
                 f"{_format(job, last.logical_time)}, which you can cancel"
@@ -124,9 +125,14 @@ def _describe_effect(old: Job, job: Job, effect: Effect) -> Iterator[str]:
     if effect.repeat:
         # Each time is shown in its schedule's zone, where it has the date that the job sends.
         was, again = _format(old, effect.repeat[0]), _format(job, effect.repeat[1])
+        outcome, choice = f"and runs again at {again}", ""
+        if effect.held:
+            held = " or ".join(_format(job, time) for time in effect.held)
+            outcome = f"and must never repeat a call, so it will not run at {held} by itself"
+            choice = f"; to let it start, use `tocsin jobs unskip {job.name}`"
         yield (
-            f"the job was due {effect.span} at {was}, and runs again at {again}; to skip that run "
-            f"after this change, use `tocsin jobs mark {job.name} skipped {again} --downstream`"
+            f"the job was due {effect.span} at {was}, {outcome}; to skip that run after this "
+            f"change, use `tocsin jobs mark {job.name} skipped {again} --downstream`{choice}"
         )
     for lost in (_format(job, time) for time in effect.lost):
         yield f"the job loses a run {effect.span}, because {lost} has passed" + (

@@ -16,7 +16,7 @@ from tocsin.node.embedded.declared import declared
 
 _INHERITED = (
     *("retry", "delivery", "pool", "tags", "description", "owner", "links", "notify_output"),
-    *("retention", "success_retention", "expect"),
+    *("retention", "success_retention", "expect", "track"),
 )
 """Not ``misfire``: no later run would make up for this one."""
 

@@ -313,7 +313,8 @@ class JobIn(TypedDict, total=False):
         Literal["every", "latest"] | None,
         Field(
             description="With `every`, each period that is not done stays on the list of undone "
-            "work. By default, that follows from the schedule, the target and the job's parents."
+            "work. By default, that follows from the schedule, the target and the job's parents. "
+            "A one-off job is tracked by default if its `delivery` is `at_most_once`."
         ),
     ]
     success_retention: Annotated[

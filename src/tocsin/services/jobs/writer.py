@@ -2,6 +2,7 @@
 
 from collections.abc import AsyncIterator, Callable, Sequence
 from contextlib import suppress
+from dataclasses import replace
 from functools import partial
 from typing import Any, Protocol
 
@@ -16,7 +17,13 @@ from tocsin.domain.jobs import lifecycle
 from tocsin.domain.jobs.codec import spec_to_json
 from tocsin.domain.jobs.lifecycle import JobChange
 from tocsin.domain.jobs.model import Job, JobStatus, Json
-from tocsin.domain.periods.effects import Effect, find_effect, may_have_effect, predict_ended
+from tocsin.domain.periods.effects import (
+    Effect,
+    find_effect,
+    may_have_effect,
+    predict_ended,
+    skip_first_held,
+)
 from tocsin.domain.periods.warnings import find_dropped, warn_of_change
 from tocsin.services.common.masking import masked_definition, masked_diff
 from tocsin.services.common.scope import AuditedService
@@ -88,6 +95,7 @@ class JobWriter(AuditedService[WriterStore]):
         )
         if ended is None or stored is None:
             return None
+        stored = replace(stored, job=skip_first_held(stored.job, effect))  # As the store has.
         self._publish_change(stored, ended)
         after = lifecycle.view_after_change(view, stored, ended)
         dropped = find_dropped(ended, now)

@@ -18,6 +18,7 @@ from tocsin.domain.executions.model import Execution, Reason
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.codec import spec_from_json
 from tocsin.domain.jobs.model import DeliveryMode, Job, JobSpec, JobStatus
+from tocsin.domain.periods.effects import skip_first_held
 from tocsin.domain.schedule.kinds import OnDemand
 from tocsin.store.port import StorageLimits
 from tocsin.store.port.jobs import Rebase, name_taken_problem
@@ -32,6 +33,7 @@ from tocsin.store.sql.alerts.sweep import is_job_failing, report_pause_by_rule
 from tocsin.store.sql.calendars.stale_copies import require_current_calendar
 from tocsin.store.sql.changes.bookkeeping import SIZE, capacity_error, update_required_capability
 from tocsin.store.sql.changes.job_changes import begin_revision
+from tocsin.store.sql.changes.moved_times import find_held_times, hold_times, note_lost_times
 from tocsin.store.sql.common.ids import is_id
 from tocsin.store.sql.common.rows import (
     UNREADABLE,
@@ -52,7 +54,6 @@ from tocsin.store.sql.jobs.views import last_planned_fire
 from tocsin.store.sql.periods.since_windows import revise_windows
 from tocsin.store.sql.results.finished_runs import record_outcomes
 from tocsin.store.sql.results.paused_times import begin_pause, continue_pause, finish_pause
-from tocsin.store.sql.results.undone_work import note_moved_times
 from tocsin.store.sql.stats import counters
 
 NO_STORAGE_LIMITS = StorageLimits(max_jobs=2**62, max_bytes=2**62)
@@ -109,9 +110,15 @@ def change_job(
     if job.name != old.name or job.status is JobStatus.DELETED:
         require_no_unfinished_batch(tx, job.namespace)
     require_current_calendar(conn, job.namespace, job.spec.schedule, old.spec)
-    row = job_row(job)
     had_timer = old.status == JobStatus.ACTIVE and old.kind != OnDemand.name
     status = JobStatus.COMPLETED if had_timer and fire_at is None else JobStatus(old.status)
+    old_spec = _parse_spec(old.spec)
+    before = replace(
+        job, spec=old_spec or job.spec, status=status, skipped_fire_at=old.skipped_fire_at
+    )
+    effect = find_held_times(tx, before, job, now)
+    job = skip_first_held(job, effect)
+    row = job_row(job)
     changes = counters.compute_deltas(
         [(status, old.size, job.namespace)],
         [(job.status, row[SIZE], job.namespace)],
@@ -130,7 +137,6 @@ def change_job(
     conn.execute(_DELETE_TIMER, {"job_id": job.id})
     if timer is not None:
         tx.statements.insert_timers(conn, [timer_row(timer)])
-    old_spec = _parse_spec(old.spec)
     ended = begin_revision(tx, job, plan_revision(old_spec, job, cancel_waiting), now)
     if closing:
         existed = tx.statements.insert_executions(conn, closing)
@@ -141,8 +147,8 @@ def change_job(
     record_outcomes(tx, ended)
     if old_spec is not None:
         revise_windows(conn, job, old_spec, now)
-        before = replace(job, spec=old_spec, status=status, skipped_fire_at=old.skipped_fire_at)
-        note_moved_times(tx, before, job, now)
+    note_lost_times(tx, before, job, now)
+    hold_times(tx, before, job, effect, now)
     if job.status is JobStatus.PAUSED and status is JobStatus.PAUSED:
         continue_pause(tx, job, now, owed=owed)
     elif job.status is JobStatus.PAUSED:

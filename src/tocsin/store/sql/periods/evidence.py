@@ -8,7 +8,7 @@ from contextlib import suppress
 from msgspec.structs import replace
 from sqlalchemy import Connection, bindparam, select
 
-from tocsin.domain.executions.model import Execution, Reason
+from tocsin.domain.executions.model import Execution, Reason, State
 from tocsin.domain.executions.run_context import NO_CONTEXT
 from tocsin.domain.executions.since_windows import period_start, window_includes
 from tocsin.domain.instant import HOUR, MAX_INSTANT, SECOND, Millis
@@ -87,6 +87,8 @@ def load_periods(
         evidence[key] = replace(evidence[key], mark=marks.get(key), upgraded_at=upgraded_at())
     if job.spec.target.uses_since or conn.scalar(_HAD_WINDOWS, {"of": job.id}):
         _add_windows(conn, job, evidence, [key for key in undecided if periods[key].is_usual])
+    if job.spec.schedule.is_once:
+        _omit_records_of_pauses(conn, job, evidence, undecided)
     if orphans := [key for key in undecided if not _has_first_run(evidence[key])]:
         _add_causes_of_missing_runs(conn, job, evidence, orphans, now)
         for key in set(list_unstarted(job)).intersection(orphans):
@@ -99,6 +101,22 @@ def load_periods(
             period = replace(period, check_at=max(now, due) + UNPLANNED_RECHECK)
         periods[key] = period
     return periods
+
+
+def _omit_records_of_pauses(
+    conn: Connection, job: Job, evidence: dict[PeriodKey, Evidence], keys: Sequence[PeriodKey]
+) -> None:
+    """Let a pause that is owed or skipped decide about a one-off job's time, as for any other job.
+
+    Resuming a one-off job records its time as a skipped run, which does not say what was chosen.
+    """
+    for key in keys:
+        runs = evidence[key].runs
+        others = [r for r in runs if (r.state, r.reason) != (State.SKIPPED, Reason.PAUSED)]
+        if key.is_regular and len(others) < len(runs):
+            pauses = load_pauses(conn, job.id, key.time, key.time)
+            if any(pause.owed is not None for pause in pauses):
+                evidence[key] = replace(evidence[key], runs=others)
 
 
 def _add_causes_of_drops(

@@ -10,7 +10,7 @@ been imported, and its old scheduler still does the work.
 
 from contextlib import suppress
 
-from sqlalchemy import and_, bindparam, func, select, text
+from sqlalchemy import and_, bindparam, func, or_, select, text
 
 from tocsin.domain.instant import DAY, MAX_INSTANT, SECOND, Millis
 from tocsin.domain.jobs.model import Job, JobStatus
@@ -35,7 +35,9 @@ _DUE = (
     select(jobs.c.id)
     .outerjoin(past_pauses, and_(_pause.subject_id == jobs.c.id, _pause.ended_at.is_(None)))
     .where(text(PAUSED_OR_CANCELLED), jobs.c.status == JobStatus.PAUSED.value)
-    .where(jobs.c.kind != "at", func.coalesce(_pause.review_at, 0) <= bindparam("until"))
+    # There may be millions of one-off jobs, so only those whose time is owed are reviewed.
+    .where(or_(jobs.c.kind != "at", _pause.owed))
+    .where(func.coalesce(_pause.review_at, 0) <= bindparam("until"))
     .with_hint(jobs, "INDEXED BY jobs_set_aside", "sqlite")
     .limit(REVIEWED_PER_TRANSACTION)
     .with_for_update(of=jobs, skip_locked=True)

@@ -1,0 +1,52 @@
+"""The runs that an edit of a schedule moves into the past, or would make a job repeat."""
+
+from tocsin.domain.claims.misfire_and_overlap import skipped_execution
+from tocsin.domain.executions.model import Reason
+from tocsin.domain.instant import Millis
+from tocsin.domain.jobs.model import Job
+from tocsin.domain.periods.effects import Effect, find_effect, may_hold_repeats
+from tocsin.domain.periods.identity import PeriodKey
+from tocsin.domain.periods.marks import Mark, MarkKind
+from tocsin.store.sql.common.transaction import Transaction
+from tocsin.store.sql.periods.marks import delete_mark, save_marks
+from tocsin.store.sql.periods.reader import read_periods_in
+
+
+def find_held_times(tx: Transaction, old: Job, new: Job, now: Millis) -> Effect:
+    """Return the effect of an edit that is not stored yet, if it may hold back runs."""
+    if old.spec.schedule == new.spec.schedule or not may_hold_repeats(new):
+        return Effect()
+    return find_effect(read_periods_in(tx, now), old, new)
+
+
+def hold_times(tx: Transaction, old: Job, new: Job, effect: Effect, now: Millis) -> None:
+    """Mark the times that an edit holds back, and release one that the job no longer skips.
+
+    The mark gives the skipped time the status Check. A job can skip only one future time, so any
+    further ones are recorded as skipped at once.
+    """
+    released = old.skipped_fire_at
+    if released and now < released != new.skipped_fire_at:
+        delete_mark(tx.conn, new.id, PeriodKey(released), MarkKind.MOVED)
+    if effect.held:
+        save_marks(tx.conn, new.id, map(PeriodKey, effect.held), Mark(kind=MarkKind.MOVED, at=now))
+    if further := [time for time in effect.held if time != new.skipped_fire_at]:
+        records = [skipped_execution(new, [time], time, Reason.REQUESTED, now) for time in further]
+        tx.statements.insert_executions(tx.conn, records)
+        tx.periods.note(new.id, map(PeriodKey, further), now)
+
+
+def note_lost_times(tx: Transaction, old: Job, new: Job, now: Millis) -> None:
+    """Give the status Check to the runs that an edit of the schedule has moved into the past.
+
+    A job with ``{{ since }}`` needs no check, because its next window includes their time.
+    """
+    if old.spec.schedule == new.spec.schedule or new.spec.target.uses_since:
+        return
+    effect = find_effect(read_periods_in(tx, now), old, new)
+    lost = [time for time in effect.lost if time > new.created_at]
+    moved_again = Mark(kind=MarkKind.SKIPPED, at=now, by="Tocsin", note="An edit moved the run.")
+    for times, mark in ((lost, Mark(kind=MarkKind.MOVED, at=now)), (effect.restored, moved_again)):
+        if keys := list(map(PeriodKey, times)):
+            save_marks(tx.conn, new.id, keys, mark)
+            tx.periods.note(new.id, keys, now)

@@ -1,0 +1,147 @@
+"""A refund that fails stays listed until somebody settles it, and reminders make no noise."""
+
+import asyncio
+
+import pytest
+
+from tests.simulation.periods.nights import ONCE
+from tests.simulation.periods.site import story
+from tests.simulation.periods.world import at, rfc3339
+
+DUE, LATER, MONDAY = "01-12T10:00", "01-13T10:00", "01-15T09:00"
+EVERY = {"track": "every"}
+NOT_DONE, CHECK = ([("refund", "01-12", status)] for status in ("not_done", "check"))
+
+
+def once_at(time):
+    return {"at": rfc3339(at(time))}
+
+
+async def fail_refund(site, status=500, **fields):
+    await site.add_job("refund", schedule=once_at(DUE), **fields)
+    site.failures["refund"], site.error_status = 1, status
+    await site.visit(DUE)
+
+
+@pytest.mark.parametrize("fields", [EVERY, ONCE], ids=["every", "never-twice"])
+@story
+async def test_a_failed_refund_outlasts_its_incident_and_is_repaired_once(site, fields):
+    await fail_refund(site, **fields)
+    await site.visit(MONDAY)
+    assert [bool(incident["closed_at"]) for incident in await site.incidents()] == [True]
+    assert await site.undone() == NOT_DONE
+    for _ in range(2):
+        await site.repair("refund")
+    assert (site.successes("refund"), await site.undone()) == ([DUE], [])
+
+
+@pytest.mark.parametrize("fields", [EVERY, ONCE], ids=["every", "never-twice"])
+@story
+async def test_a_refund_without_a_result_needs_a_check(site, fields):
+    await fail_refund(site, 502, **fields)
+    await site.repair("refund")
+    await site.press_repair("refund")
+    assert (site.called(), await site.undone()) == (["refund"], CHECK)
+    await site.mark("refund", "done", "latest")
+    assert await site.undone() == []
+
+
+@story
+async def test_a_refund_that_an_outage_has_missed_needs_a_check(site):
+    await site.add_job("refund", schedule=once_at(DUE), misfire={"policy": "skip"}, **EVERY)
+    await site.visit("01-12T00:01")
+    await site.world.kill()
+    await site.go(LATER)
+    await site.world.restart()
+    assert (site.called(), await site.undone()) == ([], CHECK)
+    await site.select("refund", DUE)
+    assert (site.successes("refund"), await site.undone()) == ([DUE], [])
+
+
+@pytest.mark.parametrize("times", ["owed", "skipped"])
+@story
+async def test_a_refund_whose_time_falls_into_a_pause_is_listed_if_it_is_owed(site, times):
+    await site.add_job("refund", schedule=once_at(DUE), **EVERY)
+    await site.act("/jobs/refund/pause", {"times": times})
+    await site.visit(LATER)
+    await site.world.review_pauses()
+    expected = CHECK if times == "owed" else []
+    assert await site.undone() == expected
+    await site.act("/jobs/refund/resume")
+    assert (site.called(), await site.undone()) == ([], expected)
+
+
+@story
+async def test_a_later_run_turns_the_entry_into_a_check(site):
+    await fail_refund(site, **EVERY)
+    await site.trigger("refund")
+    await site.repair("refund")
+    assert (site.days("refund"), await site.undone()) == ([12], CHECK)
+
+
+@pytest.mark.parametrize("track", ["every", "latest"])
+@story
+async def test_a_new_time_turns_the_entry_into_a_check_and_runs(site, track):
+    await fail_refund(site, **EVERY, **ONCE)
+    await site.edit("refund", schedule=once_at("01-12T15:00"), track=track)
+    assert await site.undone() == CHECK
+    await site.press_repair("refund")
+    await site.visit("01-12T15:00")
+    (left,) = (await site.repair("refund"))["remaining"]
+    assert "2027-01-12T15:00" in left["advice"]
+    assert (site.successes("refund"), await site.undone()) == (["01-12T15:00"], CHECK)
+
+
+@pytest.mark.parametrize("seconds_before", [3_600, 0.05])
+@pytest.mark.parametrize("change", ["move", "cancel", "delete"])
+@story
+async def test_moving_or_cancelling_a_refund_before_it_is_due_lists_nothing(
+    site, change, seconds_before
+):
+    await site.add_job("refund", schedule=once_at(DUE), **EVERY, **ONCE)
+    await site.world.go(at(DUE) - seconds_before)
+    if change == "move":
+        await site.edit("refund", schedule=once_at(LATER))
+    elif change == "cancel":
+        await site.act("/jobs/refund/cancel")
+    else:
+        await site.act("/jobs/refund", method="DELETE")
+    await site.visit("01-12T10:01", LATER)
+    assert site.successes("refund") == [LATER] * (change == "move")
+    assert (await site.undone(), await site.incidents()) == ([], [])
+
+
+@story
+async def test_deleting_a_failed_refund_says_what_is_forgotten(site):
+    await fail_refund(site, **ONCE)
+    await site.act("/jobs/refund", method="DELETE")
+    assert (site.warning, await site.undone()) == ("this forgets 1 undone period", [])
+
+
+@pytest.mark.parametrize(
+    "fields",
+    [{}, {"track": "latest", **ONCE}, {"after": ["bill"]}],
+    ids=["plain", "latest", "child"],
+)
+@story
+async def test_another_one_off_job_is_not_listed_and_its_alert_says_how_to_run_it(site, fields):
+    await site.add_job("bill", "0 2 * * *", **EVERY)
+    await site.visit("01-12T02:00")
+    await fail_refund(site, **fields)
+    await asyncio.sleep(60)
+    ((subject,),) = (incident["subjects"] for incident in await site.incidents())
+    assert await site.undone() == []
+    command, _, run = subject["hint"].split("`")[1].rpartition(" ")
+    assert command == "tocsin executions retry"
+    await site.act(f"/executions/{run}/retry")
+    assert site.successes("refund") == [DUE]
+
+
+@story
+async def test_a_failure_from_before_the_tracking_is_not_listed(site):
+    """That is how an earlier version has left the failures of tracked one-off jobs."""
+    await fail_refund(site)
+    await site.edit("refund", **EVERY)
+    await site.world.review_pauses()
+    await site.edit("refund", schedule=once_at(LATER))
+    assert await site.undone() == []
