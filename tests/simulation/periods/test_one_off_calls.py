@@ -98,8 +98,9 @@ async def test_a_new_time_turns_the_entry_into_a_check_and_runs(site, track):
 async def test_moving_or_cancelling_a_refund_before_it_is_due_lists_nothing(
     site, change, seconds_before
 ):
-    await site.add_job("refund", schedule=once_at(DUE), **EVERY, **ONCE)
+    await site.add_job("refund", schedule=once_at(DUE), **EVERY)
     await site.world.go(at(DUE) - seconds_before)
+    assert len(await site.executions()) == (seconds_before < 1), "runs are created a little ahead"
     if change == "move":
         await site.edit("refund", schedule=once_at(LATER))
     elif change == "cancel":
