@@ -1,6 +1,7 @@
 """What ``tocsin database restore`` does with files, and what it refuses."""
 
 import gzip
+import re
 import sqlite3
 from contextlib import closing
 from pathlib import Path
@@ -113,3 +114,19 @@ def test_a_release_names_each_namespace_that_has_work_to_check(tocsin, backup):
     tocsin("restore", "backup.db")
     output = tocsin("release", "--yes", "--database", "sqlite:///tocsin.db")
     assert "tocsin undone --namespace pay" in output
+
+
+def test_the_preview_says_what_is_lost_and_what_runs_next(tocsin, backup):
+    with closing(sqlite3.connect(backup)) as conn, conn:
+        conn.execute("UPDATE jobs SET spec = json_set(spec, '$.delivery', 'at_most_once')")
+    tocsin("restore", "backup.db")
+    output = tocsin("release", "--dry-run", "--database", "sqlite:///tocsin.db")
+    assert "skips and marks since the backup are lost" in output
+    assert "passwords and second factors" in output
+    assert re.search(r"next 24 hours\. Stop any that you had cancelled: \S+ \d{4}-", output)
+
+
+def test_going_back_says_which_jobs_may_run_again(tocsin, backup):
+    backup.write_bytes(read("0030", "sqlite.db"))
+    output = tocsin("restore", "backup.db", "--keep-format")
+    assert "Tracked and one-off jobs may run again" in output

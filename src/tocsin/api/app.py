@@ -49,6 +49,7 @@ from tocsin.api.monitors import routes as monitors
 from tocsin.api.monitors.healthchecks_auth import HealthchecksAuthMiddleware
 from tocsin.api.monitors.ping_urls import PingMiddleware
 from tocsin.api.numbers import routes as numbers
+from tocsin.api.periods import bulk as bulk_work
 from tocsin.api.periods import chains, marks, undone
 from tocsin.api.periods import routes as periods
 from tocsin.api.pools import routes as pools
@@ -102,6 +103,7 @@ RESOURCES = {
     marks: "executions",
     chains: "jobs",
     undone: "executions",
+    bulk_work: "executions",
     backfills: "executions",
     executions: "executions",
     deferred_reports: "executions",

@@ -45,6 +45,7 @@ from tocsin.services.monitors.ping_urls import PingKeyLookup, PingService
 from tocsin.services.monitors.report_batching import ReportIngester
 from tocsin.services.monitors.self_registration import RegistrationService
 from tocsin.services.numbers.service import NumberService
+from tocsin.services.periods.bulk import BulkWorkService
 from tocsin.services.periods.chains import ChainService
 from tocsin.services.periods.marks import MarkService
 from tocsin.services.periods.service import PeriodService
@@ -86,6 +87,7 @@ class Services(ResourceServices):
     backfills: BackfillService
     periods: PeriodService
     marks: MarkService
+    bulk_work: BulkWorkService
     trials: TrialService
     stats: StatsService
     insights: JobHistoryService
@@ -218,6 +220,8 @@ def make_services(
     passwords = PasswordService(
         directory=directory, sessions=sign_in, codes=codes, now=now, new_id=new_id
     )
+    backfills = BackfillService(store=store, bus=bus, executions=executions, now=now, new_id=new_id)
+    marks = MarkService(store=store, bus=bus, now=now, new_id=new_id)
     return Services(
         **vars(stored),
         executions=executions,
@@ -231,11 +235,10 @@ def make_services(
         retries=RetryService(
             store=store, executions=executions, jobs=jobs, scheduler=retry_scheduler
         ),
-        backfills=BackfillService(
-            store=store, bus=bus, executions=executions, now=now, new_id=new_id
-        ),
+        backfills=backfills,
         periods=PeriodService(store=store, executions=executions, now=now, new_id=new_id),
-        marks=MarkService(store=store, bus=bus, now=now, new_id=new_id),
+        marks=marks,
+        bulk_work=BulkWorkService(store=store, marks=marks, backfills=backfills, now=now),
         trials=TrialService(
             call=call,
             render=render,

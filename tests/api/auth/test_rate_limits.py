@@ -212,7 +212,7 @@ async def test_reads_have_a_limit_of_their_own(door: Door) -> None:
     answer = await door.ask("GET")
     assert answer.status_code == 200
     assert answer.headers["ratelimit-policy"] == '"reads";q=100;w=86400'
-    for path in ("schedules:preview", "jobs:compare", "jobs:rehearse"):
+    for path in ("schedules:preview", "jobs:compare", "jobs:rehearse", "undone/marks:preview"):
         answer = await door.ask(path=f"/api/v1/{path}")
         assert answer.headers["ratelimit-policy"].startswith('"reads"')
 

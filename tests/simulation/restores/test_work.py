@@ -217,3 +217,36 @@ async def test_a_backup_that_is_put_in_place_by_hand_protects_only_never_repeat_
     about_restore = [m for m in site.messages if "database_restored" in str(m)]
     assert sum(message["type"] == "incident.opened" for message in about_restore) == 1
     assert not [name for name in await site.down() if name.startswith("database/")]
+
+
+@pytest.mark.parametrize("store", ON_STORES)
+@story
+async def test_the_preview_lists_the_runs_that_may_have_been_cancelled(site, store):
+    soon, later = ({"at": rfc3339(at(time))} for time in ("01-14T13:00", "01-15T12:30"))
+    await site.add_job("reminder", schedule=soon)
+    await site.add_job("warm-cache", schedule=soon, track="latest")
+    await site.add_job("refund", schedule={"at": rfc3339(at("01-15T11:00"))}, **ONCE)
+    await site.add_job("later", schedule=later, **ONCE)
+    await site.add_job("pay", "0 1,7 * * *", **TRACKED)
+    await site.add_job("poll", NIGHTLY)
+    for name in ("paused", "resumes"):
+        await site.add_job(name, "0 2 * * *", **ONCE)
+    await site.act("/jobs/paused/pause")
+    await site.act("/jobs/resumes/pause", {"until": rfc3339(at("01-14T18:00"))})
+    await site.restore("01-14T12:00")
+    preview = await site.require("GET", "/restore/release")
+    assert [(job["name"], job["first"][5:16], job["runs"]) for job in preview["upcoming"]] == [
+        ("pay", "01-15T01:00", 2),
+        ("resumes", "01-15T02:00", 1),
+        ("refund", "01-15T11:00", 1),
+        ("reminder", "01-14T13:00", 1),
+    ]
+    for lost in ("Cancellations", "skips", "marks", "passwords", "second factors"):
+        assert lost in preview["notice"]
+
+    await site.act("/jobs/refund/cancel")
+    preview = await site.require("GET", "/restore/release")
+    assert "refund" not in [job["name"] for job in preview["upcoming"]]
+    await site.release()
+    await site.visit("01-15T11:00")
+    assert "refund" not in site.called()

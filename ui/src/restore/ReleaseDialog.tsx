@@ -9,6 +9,7 @@ import { DEFAULT_NAMESPACE } from "../lib/namespace";
 
 const PATH = "/api/v1/restore/release";
 const MAX_SHOWN = 50;
+const MAX_UPCOMING = 20;
 
 const KINDS: Record<CredentialKind, string> = {
   person: "People",
@@ -58,7 +59,8 @@ export default function ReleaseDialog({ onClose }: { onClose: () => void }) {
   );
 }
 
-function Preview({ preview: { restore, jobs, credentials } }: { preview: ReleaseOut }) {
+function Preview({ preview }: { preview: ReleaseOut }) {
+  const { restore, jobs, credentials, notice, upcoming } = preview;
   const ofKind = (kind: string) => credentials.filter((found) => found.kind === kind).map(nameOf);
   return (
     <>
@@ -66,6 +68,8 @@ function Preview({ preview: { restore, jobs, credentials } }: { preview: Release
         Everything from <ClockTime at={restore.backup_at ?? ""} /> to{" "}
         <ClockTime at={restore.restored_at ?? ""} /> is lost.
       </div>
+      {notice && <div className="note warn">{notice}</div>}
+      {upcoming?.length > 0 && <Upcoming jobs={upcoming} />}
       <Section
         title="This work may have been done. It will not run, and is listed as Check"
         names={jobs
@@ -102,6 +106,29 @@ function Preview({ preview: { restore, jobs, credentials } }: { preview: Release
           : "Make sure that the original has stopped, or both will run the jobs."}
       </div>
     </>
+  );
+}
+
+function Upcoming({ jobs }: { jobs: ReleaseOut["upcoming"] }) {
+  return (
+    <div>
+      <b>These runs are due in the next 24 hours. Stop any that you had cancelled</b>
+      {jobs.slice(0, MAX_UPCOMING).map((job) => (
+        <div key={nameOf(job)} className="wrap">
+          {nameOf(job)}{" "}
+          <span className="dim">
+            <ClockTime at={job.first} />
+            {job.runs > 1 && `, and ${(job.runs - 1).toLocaleString("en")} more`}
+          </span>
+        </div>
+      ))}
+      {jobs.length > MAX_UPCOMING && (
+        <div className="dim">
+          and {(jobs.length - MAX_UPCOMING).toLocaleString("en")} more, which “tocsin database
+          release --json” lists
+        </div>
+      )}
+    </div>
   );
 }
 

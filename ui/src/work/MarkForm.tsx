@@ -1,4 +1,4 @@
-import { Button, Checkbox, NativeSelect, Radio, TextInput } from "@mantine/core";
+import { Button, Checkbox, NativeSelect, TextInput } from "@mantine/core";
 import { useDebouncedValue } from "@mantine/hooks";
 import { notifications } from "@mantine/notifications";
 import { keepPreviousData, useMutation, useQuery, useQueryClient } from "@tanstack/react-query";
@@ -6,13 +6,13 @@ import { useId, useState } from "react";
 import { abbreviateList } from "../alerts/scope";
 import { inputMessageOf } from "../api/problem";
 import type { MarkIn } from "../api/schema";
-import { MAX_NOTE } from "../components/askForNote";
 import { ErrorNote } from "../components/ErrorNote";
 import { SkeletonLines } from "../components/Panel";
 import { count } from "../lib/text";
 import { CHECK_HELP } from "../periods/states";
 import { Checklist } from "./Checklist";
 import type { MarkRequest } from "./dialog";
+import { MarkNote, MarkStatus } from "./MarkFields";
 import { loadMarkChoices, type MarkChoices } from "./markChoices";
 import { previewMark, READ_ONCE, refreshWork, type Subject, saveMark } from "./requests";
 
@@ -120,16 +120,7 @@ function SubjectForm({ subject, choices: { offered, preselected }, initial, onSa
           onChange={(event) => setTyped(event.currentTarget.value)}
         />
       </details>
-      <Radio.Group
-        label="Mark as"
-        value={status}
-        onChange={(value) => setStatus(value as MarkIn["status"])}
-      >
-        <div className="work-options">
-          <Radio value="done" label="Done" description="The work was done, for example by hand." />
-          <Radio value="skipped" label="Skipped" description="The work is not wanted." />
-        </div>
-      </Radio.Group>
+      <MarkStatus status={status} onStatus={setStatus} />
       {isDone && starts.length + givenUp.length > 0 && (
         <div className="note warn wrap" role="status">
           {starts.length > 0 && `This counts as a success, and lets ${starts.join(", ")} start. `}
@@ -145,14 +136,7 @@ function SubjectForm({ subject, choices: { offered, preselected }, initial, onSa
           onChange={(event) => setDownstream(event.currentTarget.checked)}
         />
       )}
-      <TextInput
-        label="Note"
-        description="Why? Shown with your name."
-        maxLength={MAX_NOTE}
-        autoComplete="off"
-        value={note}
-        onChange={(event) => setNote(event.currentTarget.value)}
-      />
+      <MarkNote note={note} onNote={setNote} />
       {error && <ErrorNote error={inputMessageOf(error)} />}
       <div className="work-submit">
         <Button

@@ -6,6 +6,7 @@ import { SkeletonLines } from "../components/Panel";
 import { capitalize, count } from "../lib/text";
 import { randomUuid } from "../lib/uuid";
 import { CHECK_HELP } from "../periods/states";
+import BulkForm from "./BulkForm";
 import { Checklist } from "./Checklist";
 import type { RepairRequest } from "./dialog";
 import { distinct, type Entry, entriesOf, groupEntries, jobOf, without } from "./entries";
@@ -29,18 +30,13 @@ export default function RepairForm({ request, onClose }: Props) {
   });
   if (error) return <ErrorNote error={error} />;
   if (!data) return <SkeletonLines count={4} />;
-  const { offered, earlier, errors, unsearched } = data;
+  if ("many" in data) return <BulkForm action="repair" jobs={data.many} onClose={onClose} />;
+  const { offered, earlier, errors } = data;
   const [firstError] = errors;
   return (
     <div className="grid">
       {firstError && (
         <ErrorNote error={`${count(errors.length, "job")} left out. ${capitalize(firstError)}`} />
-      )}
-      {unsearched > 0 && (
-        <div className="note warn">
-          One repair cannot take all these jobs. Repair again afterwards for the remaining{" "}
-          {count(unsearched, "job")}.
-        </div>
       )}
       {offered.length + earlier.length > 0 ? (
         <SelectionForm request={request} choices={data} onClose={onClose} />

@@ -16,7 +16,7 @@ import { PERIODS, POLL_INTERVAL_MS } from "../periods/queries";
 import { CHECK_HELP } from "../periods/states";
 import { EntryText } from "./EntryText";
 import { type Entry, groupEntries, jobOf } from "./entries";
-import { dismissExpired, listUndone, MAX_ENTRIES } from "./requests";
+import { dismissExpired, listUndone } from "./requests";
 import { WorkButton } from "./WorkButton";
 
 const FIRST_JOBS = 5;
@@ -59,12 +59,19 @@ export function UndoneWork({ job }: { job?: string }) {
               Repair runs this work. Mark records that it was done elsewhere, or is not wanted.{" "}
               {entries.some(({ period }) => period.status === "check") && CHECK_HELP}
             </div>
-            {groups.length > 1 && (
-              <WorkButton
-                action="repair"
-                label={`Repair ${list.hasNextPage ? "all jobs" : count(groups.length, "job")}…`}
-                jobs={list.hasNextPage ? listAllJobs : groups.map(([first]) => jobOf(first))}
-              />
+            {job === undefined && (groups.length > 1 || list.hasNextPage) && (
+              <div className="work-actions">
+                {list.hasNextPage || groups.length > FIRST_JOBS ? (
+                  <WorkButton action="repair" label="Repair many…" many />
+                ) : (
+                  <WorkButton
+                    action="repair"
+                    label={`Repair ${count(groups.length, "job")}…`}
+                    jobs={groups.map(([first]) => jobOf(first))}
+                  />
+                )}
+                <WorkButton action="mark" label="Mark many…" many />
+              </div>
             )}
           </div>
         )}
@@ -101,18 +108,6 @@ export function UndoneWork({ job }: { job?: string }) {
       </Panel>
     </div>
   );
-}
-
-/** The jobs of all pages of the list, of which the panel may have loaded only the first. */
-async function listAllJobs() {
-  const entries: Entry[] = [];
-  let cursor: string | undefined;
-  do {
-    const page = await listUndone({ ranges: true, limit: MAX_ENTRIES, cursor });
-    entries.push(...page.items);
-    cursor = page.next_cursor ?? undefined;
-  } while (cursor);
-  return groupEntries(entries).map(([first]) => jobOf(first));
 }
 
 function JobEntries({ entries }: { entries: [Entry, ...Entry[]] }) {

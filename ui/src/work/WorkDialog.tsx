@@ -9,8 +9,10 @@ import { focusPage, handleWorkRequests, type WorkRequest } from "./dialog";
 const RunForm = lazy(() => import("./RunForm"));
 const RepairForm = lazy(() => import("./RepairForm"));
 const MarkForm = lazy(() => import("./MarkForm"));
+const BulkForm = lazy(() => import("./BulkForm"));
 
 function titleOf(request: WorkRequest): string {
+  if ("many" in request) return `${request.action === "mark" ? "Mark" : "Repair"} undone work`;
   if (request.action === "run") return `Run ${request.job.name}`;
   if (request.action === "mark") {
     return `Mark runs of ${describeSelection(request.subjects, "job")}`;
@@ -42,10 +44,15 @@ export function WorkDialog() {
   return (
     <Modal opened={opened} onClose={close} title={request && titleOf(request)} size={560}>
       <Suspense key={shown?.key} fallback={<SkeletonLines count={4} />}>
-        {request?.action === "run" && <RunForm request={request} onClose={close} />}
-        {request?.action === "repair" && <RepairForm request={request} onClose={close} />}
-        {request?.action === "mark" && <MarkForm request={request} onClose={close} />}
+        {request && <WorkForm request={request} onClose={close} />}
       </Suspense>
     </Modal>
   );
+}
+
+function WorkForm({ request, onClose }: { request: WorkRequest; onClose: () => void }) {
+  if ("many" in request) return <BulkForm action={request.action} onClose={onClose} />;
+  if (request.action === "run") return <RunForm request={request} onClose={onClose} />;
+  if (request.action === "mark") return <MarkForm request={request} onClose={onClose} />;
+  return <RepairForm request={request} onClose={onClose} />;
 }

@@ -38,7 +38,9 @@ export interface MarkRequest {
 export type WorkRequest =
   | ({ action: "run" } & RunRequest)
   | ({ action: "repair" } & RepairRequest)
-  | ({ action: "mark" } & MarkRequest);
+  | ({ action: "mark" } & MarkRequest)
+  // The undone work of many jobs, which the dialog selects by tag, name and time.
+  | { action: "repair" | "mark"; many: true };
 
 let show: (request: WorkRequest) => void = () => {};
 

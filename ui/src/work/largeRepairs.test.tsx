@@ -17,8 +17,8 @@ const jobs = (length: number) => Array.from({ length }, (_, n) => ({ id: `${n}`,
 afterEach(() => vi.restoreAllMocks());
 
 describe("the choices of a large repair", () => {
-  it("count as remaining only the jobs that are not offered", async () => {
-    // Each of the first 30 jobs has a failed child among the last 30.
+  it("go to a repair in batches with their children, if one request cannot take them", async () => {
+    // Each job has a failed child.
     const preview = async (_: string, { params }: { params: { path: { ref: string } } }) => {
       const choices = [params.path.ref, `${Number(params.path.ref) + 30}`].map((job_id) => ({
         job_id,
@@ -28,8 +28,9 @@ describe("the choices of a large repair", () => {
       return { data: { choices, steps: [], remaining: [] }, response: new Response() };
     };
     vi.spyOn(api, "POST").mockImplementation(preview as never);
-    const found = await loadRepairChoices({ jobs: jobs(60) });
-    expect([found.preselected.length, found.unsearched]).toEqual([40, 20]);
+    const found = await loadRepairChoices({ jobs: jobs(30) });
+    expect("many" in found && new Set(found.many.map(({ id }) => id)).size).toBe(60);
+    expect(await loadRepairChoices({ jobs: jobs(17) })).toHaveProperty("preselected.length", 34);
   });
 });
 

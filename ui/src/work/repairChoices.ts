@@ -3,7 +3,7 @@ import type { RepairChoiceOut } from "../api/schema";
 import { fetchSummary, listPeriods } from "../periods/queries";
 import { needsAttention } from "../periods/states";
 import type { RepairRequest } from "./dialog";
-import { distinct, type Entry, entriesOf, groupEntries, without } from "./entries";
+import { distinct, type Entry, entriesOf, groupEntries, jobOf, without } from "./entries";
 import { type Named, previewRepair } from "./requests";
 
 export interface RepairChoices {
@@ -13,21 +13,24 @@ export interface RepairChoices {
   earlier: Entry[];
   /** Why jobs are left out. */
   errors: string[];
-  /** The number of jobs that were not searched, because one repair cannot take more. */
-  unsearched: number;
 }
 
-/** The search ends at this many jobs with work. A repair takes 51, including their relatives. */
+/** The most jobs whose periods get checkboxes. One request repairs 51, with their relatives. */
 const MAX_JOBS = 35;
 const CONCURRENCY = 5;
 
-export async function loadRepairChoices(request: RepairRequest): Promise<RepairChoices> {
+/** Returns the periods to choose from, or only the jobs, if these must be repaired in batches. */
+export async function loadRepairChoices(
+  request: RepairRequest,
+): Promise<RepairChoices | { many: readonly Named[] }> {
   const { jobs, also = [], picked, owed = false } = request;
-  const queue = [...(typeof jobs === "function" ? await jobs() : jobs)];
+  const named = typeof jobs === "function" ? await jobs() : jobs;
+  if (named.length > MAX_JOBS) return { many: named };
+  const queue = [...named];
   const choices: RepairChoiceOut[] = [];
   const open: Entry[] = [];
   const errors: string[] = [];
-  while (queue.length > 0 && groupEntries(preselect(choices)).length < MAX_JOBS) {
+  while (queue.length > 0) {
     for (const result of await Promise.allSettled(queue.splice(0, CONCURRENCY).map(searchChain))) {
       if (result.status === "rejected") errors.push(messageOf(result.reason));
       else {
@@ -36,6 +39,8 @@ export async function loadRepairChoices(request: RepairRequest): Promise<RepairC
       }
     }
   }
+  if (named.length > 1 && groupEntries(preselect(choices)).length > MAX_JOBS)
+    return { many: [...named, ...groupEntries(choices).map(([first]) => jobOf(first))] };
   const offered = distinct([...choices, ...also, ...(picked ? [picked] : [])]);
   return {
     offered,
@@ -45,7 +50,6 @@ export async function loadRepairChoices(request: RepairRequest): Promise<RepairC
     ]),
     earlier: without(distinct(open), offered),
     errors,
-    unsearched: queue.filter(({ id }) => !offered.some((entry) => entry.job_id === id)).length,
   };
 }
 

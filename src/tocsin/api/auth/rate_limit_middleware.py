@@ -26,7 +26,8 @@ from tocsin.domain.errors import StoreError
 from tocsin.services.access.authentication import SignInService
 
 _READING_POSTS = re.compile(
-    r"/api/v1/(plan|schedules:preview|jobs:compare|jobs:rehearse|calendars/[^/]+/rehearse)"
+    r"/api/v1/(plan|schedules:preview|jobs:compare|jobs:rehearse|calendars/[^/]+/rehearse"
+    r"|undone/(?:marks|repairs):preview)"
 )
 _EXEMPT_PATHS = ("/healthz", "/readyz", "/metrics", "/api/v1/demo/", "/api/v1/runner/")
 """Probes, metrics, demo endpoints and the runners' own requests are not rate limited."""

@@ -27,6 +27,7 @@ from tocsin.cli.remote.errors import requiring_version
 from tocsin.domain.access.permissions import ALL_NAMESPACES, DEFAULT_NAMESPACE
 
 MAX_SHOWN = 50
+MAX_UPCOMING = 20
 
 TIMEOUT = 900.0
 """Seconds for a request, which reads every job."""
@@ -89,6 +90,9 @@ def _print_preview(preview: Item) -> None:
     table.add("Lost from", format_timestamp(restore["backup_at"], now))
     table.add("Lost until", format_timestamp(restore["restored_at"], now))
     table.print()
+    if notice := preview.get("notice"):  # 0.6.0 sends neither it nor the upcoming runs.
+        console().print(f"\n{notice}", markup=False)
+    _print_upcoming(preview.get("upcoming", []), now)
     credentials = defaultdict(list)
     for credential in preview["credentials"]:
         credentials[credential["kind"]].append(_name(credential))
@@ -118,6 +122,19 @@ def _print_preview(preview: Item) -> None:
         table.print()
     if not restore["drill"]:
         console().print("\nMake sure that the original has stopped, or both will run the jobs.")
+
+
+def _print_upcoming(jobs: Sequence[Item], now: int) -> None:
+    if not jobs:
+        return
+    console().print("\nThese runs are due in the next 24 hours. Stop any that you had cancelled:")
+    table = DetailView()
+    for job in jobs[:MAX_UPCOMING]:
+        later = f", and {job['runs'] - 1:,} more" if job["runs"] > 1 else ""
+        table.add(f"  {_name(job)}", f"{format_timestamp(job['first'], now)}{later}")
+    table.print()
+    if (more := len(jobs) - MAX_UPCOMING) > 0:
+        print_line(f"  and {more:,} more, which --json lists")
 
 
 def _print_section(title: str, names: Sequence[str]) -> None:

@@ -20,7 +20,11 @@ Drill: TypeAlias = Annotated[
 ]
 KeepFormat: TypeAlias = Annotated[
     bool,
-    typer.Option("--keep-format", help="For going back to 0.5.0: pause never-repeat jobs instead."),
+    typer.Option(
+        "--keep-format",
+        help="For going back to 0.5.0: pause never-repeat jobs instead. Tracked and one-off jobs "
+        "may run again.",
+    ),
 ]
 
 
@@ -75,6 +79,7 @@ def _print_next_steps(settings: "Settings", restored: "Restored") -> None:
         say(
             "\nThe database is not held. Start 0.5.0, and not this version, which would upgrade it."
         )
+        say("Tracked and one-off jobs may run again for times after the backup.")
         if restored.paused:
             say("These never-repeat jobs are paused. Before you resume or repair one, check what")
             say("it did after the backup, even if its work is shown as not done:")

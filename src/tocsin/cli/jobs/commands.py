@@ -44,7 +44,7 @@ from tocsin.cli.jobs.definition import (
     without_none,
 )
 from tocsin.cli.jobs.details import print_confirmation, print_execution, print_job
-from tocsin.cli.jobs.marks import build_mark_command
+from tocsin.cli.jobs.marks import mark_jobs
 from tocsin.cli.jobs.ndjson_import import import_jobs
 from tocsin.cli.jobs.parameters import JobRef, JobRefs
 from tocsin.cli.jobs.parents import format_job_schedule
@@ -286,7 +286,7 @@ def trigger(
 
 app.command(rich_help_panel=CONTROL_PANEL)(backfill)
 app.command(rich_help_panel=CONTROL_PANEL)(repair)
-app.command(rich_help_panel=CONTROL_PANEL)(build_mark_command("job"))
+app.command("mark", rich_help_panel=CONTROL_PANEL)(mark_jobs)
 app.command("trigger-url", rich_help_panel=CONTROL_PANEL)(trigger_url)
 
 

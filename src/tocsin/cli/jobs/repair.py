@@ -18,7 +18,15 @@ from tocsin.cli.display.output import (
     single_line,
 )
 from tocsin.cli.jobs.backfill import add_failure_rows, format_result, wait_for_backfill
-from tocsin.cli.jobs.parameters import JobRef
+from tocsin.cli.jobs.bulk import (
+    MANY_JOBS_PANEL,
+    BulkAction,
+    Confirmed,
+    NameSelector,
+    TagSelector,
+    settle_many,
+)
+from tocsin.cli.jobs.parameters import OptionalJobRef
 from tocsin.cli.jobs.periods import (
     MARKS_VERSION,
     PERIODS_VERSION,
@@ -43,7 +51,7 @@ _LEFT_OVER = ("remaining", "remaining_total", "other_entries", "other_entries_to
 
 def repair(
     *,
-    job: JobRef,
+    job: OptionalJobRef = None,
     start: RangeStart = None,
     end: RangeEnd = None,
     period: Annotated[
@@ -66,10 +74,54 @@ def repair(
         bool,
         typer.Option("--wait", "-w", help="Wait for the end, and fail if a period remains undone."),
     ] = False,
+    tags: TagSelector = None,
+    name: NameSelector = None,
+    repeat_uncertain: Annotated[
+        bool,
+        typer.Option(
+            "--repeat-uncertain",
+            help="Also run the work in the state Check, which may be done.",
+            rich_help_panel=MANY_JOBS_PANEL,
+        ),
+    ] = False,
+    interval: Annotated[
+        str | None,
+        typer.Option(
+            metavar="DURATION",
+            help="The time between two runs, up to 1m; by default 1s.",
+            rich_help_panel=MANY_JOBS_PANEL,
+        ),
+    ] = None,
+    yes: Confirmed = False,
     server: Server = DEFAULT_SERVER,
     as_json: AsJson = False,
 ) -> None:
-    """Run the failed periods of a job and its descendants, parents first."""
+    """Run the failed periods of a job and its descendants, parents first.
+
+    tocsin jobs repair bill --wait
+
+    tocsin jobs repair --name 'refund-*' --from 2026-12-01
+    """
+    selection = {"tags": tags, "name": name, "from": start, "to": end}
+    if job is None:
+        if all(value is None for value in selection.values()):
+            raise usage_error("give JOB, or select undone work with --tag, --name, --from or --to")
+        if period or wait:
+            raise usage_error("--period and --wait: need JOB")
+        action = BulkAction(
+            path="/undone/repairs",
+            preview=f"would repair {{}}, one run every {interval or '1s'}",
+            question="Repair?",
+            result="repairing {}; 'tocsin undone' lists what remains",
+        )
+        body = {**selection, "repeat_uncertain": repeat_uncertain, "interval": interval}
+        settle_many(action, body, dry_run=dry_run, yes=yes, server=server, as_json=as_json)
+        return
+    if tags or name is not None or repeat_uncertain or interval:
+        raise usage_error(
+            "--tag, --name, --repeat-uncertain and --interval: cannot be combined with JOB; "
+            f"for its undone work, write --name {job}"
+        )
     if dry_run and wait:
         raise usage_error("--wait: cannot be combined with --dry-run")
     if (period or undone) and (start or end):
@@ -96,8 +148,8 @@ def repair(
         _print_remaining(found, dry_run=dry_run)
         _print_other_entries(found)
         if (steps := found["steps"]) and not (dry_run or wait):
-            name = steps[0]["job_name"] if len(steps) == 1 else "JOB"
-            print_note(f"'tocsin jobs backfill {name}' shows a job's progress")
+            only = steps[0]["job_name"] if len(steps) == 1 else "JOB"
+            print_note(f"'tocsin jobs backfill {only}' shows a job's progress")
     if wait and not _is_complete(found):
         raise typer.Exit(int(ExitCode.FAILED))
 

@@ -23,6 +23,8 @@ from tocsin.cli.remote.api import connect
 from tocsin.cli.remote.errors import ApiError, requiring_version
 from tocsin.cli.remote.operations import NEWEST_NOTE
 
+MANY_JOBS = 5
+
 
 def undone(
     *,
@@ -84,7 +86,7 @@ def print_entries(entries: Iterable[Item]) -> None:
 def print_remedies(entries: Sequence[Item]) -> None:
     """Print the commands that settle listed periods."""
     names = {entry["job_name"] for entry in entries}
-    job = names.pop() if len(names) == 1 else "JOB"
+    job = min(names) if len(names) == 1 else "JOB"
     namespace = get_identity_option("namespace")
     option = f" --namespace {namespace}" if namespace else ""
 
@@ -98,3 +100,6 @@ def print_remedies(entries: Sequence[Item]) -> None:
         suggest("To run a range:", f"repair {job} --period DATE..DATE")
     suggest("To run one:", f"repair {job} --period DATE|ID")
     suggest("If it is done or not wanted:", f"mark {job} done|skipped DATE|ID")
+    if len(names) >= MANY_JOBS:
+        suggest("To run those of many jobs:", "repair --tag TAG|--name PATTERN")
+        suggest("To mark those of many jobs:", "mark done|skipped --tag TAG")

@@ -31,7 +31,7 @@ from tocsin.cli.display.output import (
     print_json,
 )
 from tocsin.cli.jobs.definition import parse_pause_end
-from tocsin.cli.jobs.marks import build_mark_command
+from tocsin.cli.jobs.marks import mark_monitor
 from tocsin.cli.jobs.preview import print_preview
 from tocsin.cli.monitors.create import create, update
 from tocsin.cli.monitors.details import print_confirmation, print_monitor
@@ -151,7 +151,7 @@ app.command("update", rich_help_panel=WRITE_PANEL)(update)
 app.command("apply", rich_help_panel=WRITE_PANEL)(apply_monitors_command)
 app.command("import", rich_help_panel=WRITE_PANEL)(import_monitors)
 app.command("import-healthchecks", rich_help_panel=WRITE_PANEL)(import_healthchecks)
-app.command(rich_help_panel=CONTROL_PANEL)(build_mark_command("monitor"))
+app.command("mark", rich_help_panel=CONTROL_PANEL)(mark_monitor)
 
 
 @app.command(rich_help_panel=CONTROL_PANEL)

@@ -130,6 +130,10 @@ class Backfill(Value, frozen=True, kw_only=True, omit_defaults=True):
     """For how long after ``progress_at`` the backfill does not count as stalled."""
     check_at: Millis | None
     """When to try to start the next run; ``None`` once the backfill has ended."""
+    interval: Millis = 0
+    """The least time between the starts of two runs, up to a minute."""
+    not_before: Millis | None = None
+    """The earliest start of the next run, at most a minute ahead."""
     finished_at: Millis | None = None
     dismissed: bool = False
     """Whether a user has given up the failed periods."""

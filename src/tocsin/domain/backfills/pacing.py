@@ -130,6 +130,8 @@ def advance(
         return replace(backfill, waiting_for=Wait.RESTORE), []
     if is_held(backfill, job):
         return replace(backfill, waiting_for=Wait.PAUSED, progress_at=now), []
+    if backfill.not_before and not is_check_due(backfill.not_before, now):
+        return replace(backfill, check_at=backfill.not_before), []
     records: list[Execution] = []
     for _ in range(MAX_PASSED):
         turn = take_turn(reader, backfill, job, around.parents)
@@ -151,6 +153,8 @@ def _wait_or_start(
         return replace(backfill, waiting_for=wait, check_at=now + RECHECK), None
     if around.job.spec.delivery is DeliveryMode.AT_MOST_ONCE:
         backfill = replace(backfill, last_chance=run.logical_time)
+    if backfill.interval:
+        backfill = replace(backfill, not_before=now + backfill.interval)
     started = {"waiting_for": None, "progress_at": now, "check_at": now + IDLE_RECHECK}
     return replace(backfill, execution_id=run.id, **started), run
 

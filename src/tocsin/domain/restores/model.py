@@ -5,10 +5,17 @@ from enum import StrEnum
 from typing import NamedTuple
 
 from tocsin.domain.access.credentials import Credential
-from tocsin.domain.instant import Millis, format_instant
+from tocsin.domain.instant import DAY, Millis, format_instant
 from tocsin.domain.value import Value
 
 HELD = "this installation was restored from a backup, and starts no work until an admin releases it"
+LOST_CHANGES = (
+    "Cancellations, deletions, pauses, skips and marks since the backup are lost, so the work that "
+    "they stopped will run unless you repeat them. New passwords and second factors are lost too."
+)
+LOOK_AHEAD: Millis = DAY
+"""How far ahead the preview of a release lists runs."""
+
 _HOW_TO_RELEASE = "Release it in the web UI, or with `tocsin database release`."
 _END_OF_DRILL = (
     "This is a drill, which cannot be released. To use this copy in place of the original, stop "
@@ -72,9 +79,23 @@ class AffectedJob(NamedTuple):
     has_backfill: bool
 
 
+class UpcomingJob(NamedTuple):
+    """A protected job's runs that are due soon, and that may have been cancelled after the backup.
+
+    They sort by time, with ordinary one-off jobs last, so that reminders do not hide a payment.
+    """
+
+    is_ordinary: bool
+    first: Millis
+    namespace: str
+    name: str
+    runs: int
+
+
 class ReleasePreview(NamedTuple):
     """What a release would do, and what a person has to review."""
 
     restore: Restore | None
     jobs: Sequence[AffectedJob]
     credentials: Sequence[Credential]
+    upcoming: Sequence[UpcomingJob] = ()

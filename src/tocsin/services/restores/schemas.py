@@ -7,7 +7,7 @@ from typing_extensions import TypedDict
 
 from tocsin.domain.access.credentials import CredentialKind
 from tocsin.domain.instant import format_instant, format_optional
-from tocsin.domain.restores.model import ReleasePreview, Restore, RestoreKind
+from tocsin.domain.restores.model import LOST_CHANGES, ReleasePreview, Restore, RestoreKind
 
 
 class RestoreOut(TypedDict):
@@ -35,6 +35,15 @@ class AffectedJobOut(TypedDict):
     backfill: Annotated[bool, Field(description="Whether its backfill waits to be resumed.")]
 
 
+class UpcomingJobOut(TypedDict):
+    """A protected or one-off job that will run in the next 24 hours."""
+
+    namespace: str
+    name: str
+    first: Annotated[str, Field(description="The scheduled time of its next run.")]
+    runs: int
+
+
 class RestoredCredentialOut(TypedDict):
     """A credential that is valid again, even if it was removed or replaced after the backup."""
 
@@ -51,6 +60,11 @@ class ReleaseOut(TypedDict):
     restore: RestoreOut
     jobs: list[AffectedJobOut]
     credentials: list[RestoredCredentialOut]
+    notice: Annotated[str | None, Field(description="What no backup knows. Null unless held.")]
+    upcoming: Annotated[
+        list[UpcomingJobOut],
+        Field(description="Stop again those that were cancelled or skipped after the backup."),
+    ]
 
 
 def restore_json(restore: Restore | None) -> RestoreOut:
@@ -75,5 +89,10 @@ def release_json(preview: ReleasePreview) -> ReleaseOut:
         "credentials": [
             {"kind": kind, "namespace": namespace, "name": name}
             for kind, namespace, name, *_ in preview.credentials
+        ],
+        "notice": LOST_CHANGES if preview.restore and preview.restore.is_held else None,
+        "upcoming": [
+            {"namespace": namespace, "name": name, "first": format_instant(first), "runs": runs}
+            for _, first, namespace, name, runs in preview.upcoming
         ],
     }

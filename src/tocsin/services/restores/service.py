@@ -1,15 +1,18 @@
 """Holding a restored database, and releasing it."""
 
-from collections.abc import Sequence
-from typing import Protocol
+from collections.abc import Awaitable, Callable, Sequence
+from functools import partial
+from typing import Protocol, TypeVar
 
 from tocsin.domain.access.audit import AuditEntry, AuditSubject
 from tocsin.domain.access.permissions import ALL_NAMESPACES
 from tocsin.domain.errors import Conflict
-from tocsin.domain.restores.model import AffectedJob, ReleasePreview, Restore, RestoreKind
+from tocsin.domain.restores.model import ReleasePreview, Restore, RestoreKind
 from tocsin.services.common.scope import AuditedService
 from tocsin.store.port import AuditStore, RestoreStore
 from tocsin.store.port.operations import OperationKind, OperationStore
+
+T = TypeVar("T")
 
 _CHANGE_RUNS = {OperationKind.JOB_BATCH, OperationKind.JOB_CHANGE, OperationKind.FOLLOWER_START}
 """The operations that create or end runs, which a review must see."""
@@ -49,12 +52,10 @@ class RestoreService(AuditedService[_Store]):
         restore, now = await self.get(), self._now()
         if restore is None or not restore.is_held:
             return ReleasePreview(restore, (), ())
-        jobs: list[AffectedJob] = []
-        after: str | None = ""
-        while after is not None:
-            page, after = await self._store.list_affected_jobs(restore, after=after, now=now)
-            jobs += page
-        return ReleasePreview(restore, sorted(jobs), await self._store.list_credentials(now))
+        jobs = await _read_all(partial(self._store.list_affected_jobs, restore, now=now))
+        upcoming = await _read_all(partial(self._store.list_upcoming_jobs, restore, now=now))
+        credentials = await self._store.list_credentials(now)
+        return ReleasePreview(restore, sorted(jobs), credentials, sorted(upcoming))
 
     async def release(self) -> Restore | None:
         """End the hold, if there is one, and return the restore; raises ``Conflict`` in a drill."""
@@ -70,3 +71,14 @@ class RestoreService(AuditedService[_Store]):
     def _entry(self, action: str, how: str) -> AuditEntry:
         subject = AuditSubject(type="database")
         return self._new_audit_entry(action, subject, None, {"how": how}, namespace=ALL_NAMESPACES)
+
+
+async def _read_all(
+    read_page: Callable[..., Awaitable[tuple[Sequence[T], str | None]]],
+) -> list[T]:
+    found: list[T] = []
+    after: str | None = ""
+    while after is not None:
+        page, after = await read_page(after=after)
+        found += page
+    return found

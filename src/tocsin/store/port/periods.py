@@ -95,6 +95,11 @@ class PeriodStore(PeriodReaderStore, Protocol):
     async def list_undone(self, query: UndoneQuery, *, now: Millis) -> UndonePage:
         """Return a page of the list. A period stays on it while a run repeats it."""
 
+    async def list_undone_jobs(
+        self, query: UndoneQuery, *, after: str | None
+    ) -> Sequence[tuple[str, str]]:
+        """Return the ids and names of the next ``limit`` jobs that have entries, by id."""
+
     async def count_undone(self, query: UndoneQuery) -> UndoneCount:
         """Count the entries of all pages."""
 

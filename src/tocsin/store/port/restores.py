@@ -6,7 +6,7 @@ from typing import Protocol
 from tocsin.domain.access.audit import AuditEntry
 from tocsin.domain.access.credentials import Credential
 from tocsin.domain.instant import Millis
-from tocsin.domain.restores.model import AffectedJob, Restore, RestoreKind
+from tocsin.domain.restores.model import AffectedJob, Restore, RestoreKind, UpcomingJob
 
 
 class RestoreStore(Protocol):
@@ -38,6 +38,11 @@ class RestoreStore(Protocol):
         self, restore: Restore, *, after: str, now: Millis
     ) -> tuple[Sequence[AffectedJob], str | None]:
         """Return some of the jobs that a release would affect, and the ``after`` of the next."""
+
+    async def list_upcoming_jobs(
+        self, restore: Restore, *, after: str, now: Millis
+    ) -> tuple[Sequence[UpcomingJob], str | None]:
+        """Like ``list_affected_jobs``, for the protected and one-off runs within ``LOOK_AHEAD``."""
 
     async def list_credentials(self, now: Millis) -> Sequence[Credential]:
         """List the valid credentials of all namespaces, except the kinds that a restore ends."""

@@ -24,7 +24,7 @@ from tocsin.domain.periods.state import Period
 from tocsin.domain.periods.tracking import MAX_ENTRIES, OwedRange
 from tocsin.store.port.periods import UndoneCount, UndoneQuery
 from tocsin.store.sql.common.id_lists import in_ids
-from tocsin.store.sql.common.ids import sorted_chunks
+from tocsin.store.sql.common.ids import FIRST_ID, sorted_chunks
 from tocsin.store.sql.common.rows import sanitize_text
 from tocsin.store.sql.common.upsert import insert_new_rows
 from tocsin.store.sql.jobs.tables import jobs
@@ -184,6 +184,17 @@ def list_page(conn: Connection, query: UndoneQuery) -> Sequence[Any]:
         page = page.where(tuple_(*_POSITION) < query.before)
     page = page.order_by(*(part.desc() for part in _POSITION)).limit(query.limit + 1)
     return conn.execute(page).all()
+
+
+def list_jobs(
+    conn: Connection, query: UndoneQuery, *, after: str | None
+) -> Sequence[tuple[str, str]]:
+    """Implement ``PeriodStore.list_undone_jobs``."""
+    name = select(jobs.c.name).where(jobs.c.id == entry.job_id).scalar_subquery()
+    page = select(entry.job_id, name).where(*_match(undone_periods, query))
+    page = page.where(entry.job_id > (after or FIRST_ID)).group_by(entry.job_id)
+    rows = conn.execute(page.order_by(entry.job_id).limit(query.limit))
+    return [(job_id, name or "") for job_id, name in rows]
 
 
 def _match(table: Table, query: UndoneQuery) -> list[ColumnElement[bool]]:

@@ -46,6 +46,7 @@ class SqlPeriods(StoreBase, PeriodStore):
 
     mark_periods = write_method(mark_periods)
     review_undone = write_method(review_list)
+    list_undone_jobs = read_method(entries.list_jobs)
     count_undone = read_method(entries.count_entries)
     count_undone_by_namespace = read_method(entries.count_by_namespace)
 

@@ -2,14 +2,15 @@
 
 from collections import defaultdict
 from collections.abc import Sequence
+from contextlib import suppress
 from typing import Any
 
 from sqlalchemy import Connection, Select, func, or_, select, text
 
 from tocsin.domain.executions.model import TriggerKind
 from tocsin.domain.instant import Millis
-from tocsin.domain.jobs.model import Job, JobStatus
-from tocsin.domain.restores.model import AffectedJob, Restore
+from tocsin.domain.jobs.model import Job, JobStatus, Track
+from tocsin.domain.restores.model import LOOK_AHEAD, AffectedJob, Restore, UpcomingJob
 from tocsin.domain.restores.review import find_protection
 from tocsin.store.sql.backfills.rows import BACKFILL, OPEN_BACKFILLS
 from tocsin.store.sql.backfills.tables import RUNNING, backfills
@@ -77,6 +78,38 @@ def list_affected_jobs(
             periods = sum(count for count, is_protected in counts if is_protected)
             found.append(AffectedJob(job.namespace, job.name, periods, job.id in waiting))
     return found, ids[-1] if ids else None
+
+
+def list_upcoming_jobs(
+    conn: Connection, cache: JobCache, restore: Restore, after: str, now: Millis
+) -> tuple[list[UpcomingJob], str | None]:
+    """Implement ``RestoreStore.list_upcoming_jobs``."""
+    until, reader = now + LOOK_AHEAD, SqlPeriodReader(conn, cache, now)
+    ids, found = list_candidates(conn, restore, after, until), []
+    reader.preload_trigger_urls(ids)
+    for job in load_jobs(conn, cache, ids).values():
+        is_protected = find_protection(reader, restore, job).scheduled
+        # A one-off job is protected only once it is due, but is the likeliest to be cancelled.
+        if is_protected or (job.spec.schedule.is_once and job.spec.track is not Track.LATEST):
+            with suppress(ValueError):  # An unknown time zone must not fail the preview.
+                first, runs = _count_upcoming_times(conn, job, now, until)
+                if first and runs:
+                    found.append(
+                        UpcomingJob(not is_protected, first, job.namespace, job.name, runs)
+                    )
+    return found, ids[-1] if ids else None
+
+
+def _count_upcoming_times(
+    conn: Connection, job: Job, now: Millis, until: Millis
+) -> tuple[Millis | None, int]:
+    """Return a job's next scheduled time that will run, and how many do up to ``until``."""
+    schedule, first = job.spec.schedule, find_first_lost_time(conn, job, until)
+    if first and first <= now:
+        first = schedule.next_after(now)
+    if first and first == job.skipped_fire_at:
+        first = schedule.next_after(first)
+    return first, schedule.count(first, until + 1) if first and first <= until else 0
 
 
 def _count_lost_times(conn: Connection, job: Job, now: Millis) -> int:

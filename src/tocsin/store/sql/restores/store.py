@@ -11,7 +11,7 @@ from tocsin.domain.access.audit import AuditEntry
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.lifecycle import JobView, plan_new_pause
 from tocsin.domain.jobs.model import DeliveryMode, Job, JobStatus
-from tocsin.domain.restores.model import AffectedJob, Restore, RestoreKind
+from tocsin.domain.restores.model import AffectedJob, Restore, RestoreKind, UpcomingJob
 from tocsin.store.port.monitors import LAST_AVAILABLE_AT
 from tocsin.store.port.restores import RestoreStore
 from tocsin.store.sql.access.audit import write_audit
@@ -33,7 +33,7 @@ from tocsin.store.sql.nodes.formats import raise_format
 from tocsin.store.sql.nodes.lost_nodes import list_lost_nodes, update_lost_nodes
 from tocsin.store.sql.nodes.tables import nodes
 from tocsin.store.sql.periods.evidence import load_first_unplanned
-from tocsin.store.sql.restores.affected_jobs import list_affected_jobs
+from tocsin.store.sql.restores.affected_jobs import list_affected_jobs, list_upcoming_jobs
 from tocsin.store.sql.restores.credentials import end_sessions_and_links, list_credentials
 from tocsin.store.sql.restores.record import BACKUP_MARK, load_mark, load_restore, save_restore
 from tocsin.store.sql.restores.review import review_next_jobs
@@ -108,6 +108,13 @@ class SqlRestores(StoreBase, RestoreStore):
         self, conn: Connection, restore: Restore, *, after: str, now: Millis
     ) -> tuple[Sequence[AffectedJob], str | None]:
         return list_affected_jobs(conn, self._cache, restore, after, now)
+
+    @override
+    @read_transaction
+    def list_upcoming_jobs(
+        self, conn: Connection, restore: Restore, *, after: str, now: Millis
+    ) -> tuple[Sequence[UpcomingJob], str | None]:
+        return list_upcoming_jobs(conn, self._cache, restore, after, now)
 
     @override
     async def prepare_downgrade(
