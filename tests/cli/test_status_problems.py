@@ -4,7 +4,7 @@ import pytest
 
 from tocsin.cli.alerts.status import add_problem_rows, print_attention
 from tocsin.cli.display.output import DetailView
-from tocsin.domain.alerts.daily_summary import item_json
+from tocsin.domain.attention.codec import item_json
 from tocsin.domain.attention.items import channel_item
 from tocsin.domain.components.saturation import Usage, describe_saturation
 

@@ -71,6 +71,7 @@ COMMANDS = {
     "reliability": CommandEntry("reliability.command:reliability"),
     "status": CommandEntry("cluster.status:status"),
     "undone": CommandEntry("jobs.undone:undone"),
+    "paused": CommandEntry("alerts.paused:paused"),
     "namespaces": CommandEntry("access.namespaces:namespaces"),
     "audit": CommandEntry("access.audit:audit"),
     "login": CommandEntry("access.login:login", identity=False),

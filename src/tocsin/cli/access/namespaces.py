@@ -1,12 +1,15 @@
 """The ``tocsin namespaces`` command."""
 
+import sys
+from collections.abc import Sequence
 from typing import Annotated, Literal
 
 import typer
 from rich.text import Text
 
+from tocsin.cli.alerts.status import LEVEL_STYLES
 from tocsin.cli.common.parameters import DEFAULT_SERVER, AsJson, Server
-from tocsin.cli.display.output import ListTable, print_json_lines
+from tocsin.cli.display.output import Item, ListTable, print_json_lines, single_line
 from tocsin.cli.remote.api import connect
 from tocsin.cli.remote.errors import ApiError
 
@@ -39,10 +42,22 @@ def namespaces(
     if as_json:
         print_json_lines(items)
         return
+    # A person gets the headline of each namespace, and a script the counts.
+    if sys.stdout.isatty() and all("headline" in namespace for namespace in items):
+        _print_headlines(items)
+        return
     table = ListTable("NAME", *counts, flexible=("NAME",), right=tuple(counts))
     for namespace in items:
         namespace["down"] = namespace.get("jobs_down", 0) + namespace.get("monitors_down", 0)
-        has_trouble = namespace["down"] or namespace.get("open_incidents")
-        name = Text(namespace["name"], style="bold red" if has_trouble else "bold")
-        table.add(name, *(f"{namespace[field]:,}" for field in counts.values()))
+        table.add(namespace["name"], *(f"{namespace[field]:,}" for field in counts.values()))
+    table.print()
+
+
+def _print_headlines(namespaces: Sequence[Item]) -> None:
+    counts = "ACTIVE JOBS", "MONITORS"
+    table = ListTable("NAME", *counts, "STATE", flexible=("STATE", "NAME"), right=counts)
+    for namespace in namespaces:
+        headline = namespace["headline"]
+        state = Text(single_line(headline["title"]), style=LEVEL_STYLES.get(headline["level"], ""))
+        table.add(namespace["name"], *(f"{namespace[_COUNTS[name]]:,}" for name in counts), state)
     table.print()

@@ -1,4 +1,4 @@
-"""Descriptions of the problems that ``GET /alerting`` and ``GET /attention`` report."""
+"""The problems that ``tocsin status`` prints."""
 
 from collections.abc import Mapping
 from itertools import groupby
@@ -7,13 +7,31 @@ from typing import Any
 from rich.text import Text
 
 from tocsin.cli.common.times import format_relative_time, now_ms
-from tocsin.cli.display.output import DetailView, ListTable, console, print_note, single_line
+from tocsin.cli.display.output import (
+    DetailView,
+    ListTable,
+    console,
+    print_line,
+    print_note,
+    single_line,
+)
 from tocsin.domain.alerts.wording import label_alert_type
+from tocsin.domain.attention.headline import count_noun, describe_waiting
+from tocsin.domain.components.problem import owner_of_component
 
 LISTED_PER_KIND = 3
 LISTED_ITEMS = 20
 
-_STYLES = {"critical": "red", "warning": "yellow"}
+LEVEL_STYLES = {"critical": "red", "warning": "yellow", "ok": "green"}
+"""By an item's severity, or a headline's level."""
+
+
+def add_headline_rows(table: DetailView, headline: Mapping[str, Any]) -> None:
+    """Add the headline of a namespace."""
+    style = f"bold {LEVEL_STYLES.get(headline['level'], '')}".strip()
+    table.add("State", Text(single_line(headline["title"]), style=style))
+    if headline["detail"]:
+        table.add("", headline["detail"])
 
 
 def describe_delivery_problems(alerting: Mapping[str, Any]) -> list[str]:
@@ -39,9 +57,14 @@ def _remedy_group(problem: Mapping[str, Any]) -> tuple[str, bool, bool]:
 
 
 def add_problem_rows(table: DetailView, alerting: Mapping[str, Any]) -> None:
-    """Add the first problems of components of each kind, and the remedy for the last of them."""
-    label, shown = "Problems", 0
-    for _, group in groupby(alerting.get("problems", ()), _remedy_group):
+    """Add the first problems of components of each kind, and the remedy for the last of them.
+
+    The warnings about a job or monitor are left to the list of what needs attention.
+    """
+    problems = alerting.get("problems", ())
+    own = [item for item in problems if not owner_of_component(f"{item['component']}/")]
+    label, shown = "Problems", len(problems) - len(own)
+    for _, group in groupby(own, _remedy_group):
         listed = list(group)[:LISTED_PER_KIND]
         for problem in listed:
             line = single_line(f"{problem['component']} {problem['name']}: {problem['cause']}")
@@ -54,32 +77,47 @@ def add_problem_rows(table: DetailView, alerting: Mapping[str, Any]) -> None:
 
 
 def print_attention(attention: Mapping[str, Any]) -> None:
-    """Print the items of a ``GET /attention`` response, if it has any."""
+    """Print the items of a response about what needs attention, if it has any."""
     if not (items := attention.get("items")):
         return
     columns = "NEEDS ATTENTION", "PROBLEM", "SINCE", "INCIDENT", "ERROR"
     table = ListTable(*columns, flexible=columns[:1], right=("INCIDENT",), below="ERROR")
     now = now_ms()
-    for item in items:
+    for item in filter(lambda item: item["kind"] != "paused", items):
         others = len(item["names"]) + item["more"] - 1
         name = "channel " * (item["kind"] == "channel") + "".join(item["names"][:1])
         problem = label_alert_type(item["problem"])
-        if item["kind"] == "undone" or (item["count"] > 1 and not others):
+        if item["kind"] == "undone":
+            problem += f" ({item.get('undone') or item['count']:,})"
+        elif item["count"] > 1 and not others:
             problem += f" ({item['count']:,})"
         if item.get("missed_since"):
             problem = f"missed, before that {problem}"
         if item["kind"] == "incident" and (titles := item.get("titles")):
             name, problem = titles[0], item["severity"]
         handled = [state for state in ("acknowledged", "silenced", "muted") if item[state]]
-        style = "dim" if handled else _STYLES.get(item["severity"], "")
+        style = "dim" if handled else LEVEL_STYLES.get(item["severity"], "")
         table.add(
             single_line(name + f" and {others:,} more" * (others > 0)),
             Text(", ".join([problem, *handled[:1]]), style=style),
             format_relative_time(item["since"], now),
             str(item["incident"] or ""),
-            single_line(item["error"] or ""),
+            single_line("; ".join(filter(None, [*_describe_effects(item), item["error"]]))),
         )
     console().print()
-    table.print()
+    if items[0]["kind"] != "paused":
+        table.print()
+    if items[-1]["kind"] == "paused":
+        print_line(f"{single_line(items[-1]['title'])}; see `tocsin paused`")
     if more := attention["total"] - len(items):
         print_note(f"and {more:,} more; see `tocsin incidents list` and `tocsin undone`")
+    elif any(item.get("undone") for item in items):
+        print_line("`tocsin undone` lists the undone work.")
+
+
+def _describe_effects(item: Mapping[str, Any]) -> list[str]:
+    """Say what a trouble leaves undone, and which jobs wait for it."""
+    effects = [describe_waiting(item.get("waiting", ()), item.get("more_waiting", 0))]
+    if item.get("undone") and item["kind"] != "undone":
+        effects.insert(0, f"{count_noun(item['undone'], 'run')} undone")
+    return effects

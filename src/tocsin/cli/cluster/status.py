@@ -1,10 +1,13 @@
 """The ``tocsin status`` command, which summarizes a server's readiness, jobs and alerts."""
 
+from typing import TYPE_CHECKING
+
 import typer
 from rich.text import Text
 
 from tocsin.cli.alerts.status import (
     LISTED_ITEMS,
+    add_headline_rows,
     add_problem_rows,
     describe_delivery_problems,
     print_attention,
@@ -21,8 +24,10 @@ from tocsin.cli.display.output import (
     print_json,
     single_line,
 )
-from tocsin.cli.jobs.periods import format_undone
 from tocsin.cli.remote.api import connect
+
+if TYPE_CHECKING:
+    from tocsin.cli.remote.client import Client
 
 
 def status(server: Server = DEFAULT_SERVER, as_json: AsJson = False) -> None:
@@ -41,14 +46,11 @@ def status(server: Server = DEFAULT_SERVER, as_json: AsJson = False) -> None:
             # An old server has none of these routes.
             "cluster": client.get_optional("/cluster") or {},
             "alerting": client.get_optional("/alerting") or {},
-            "undone": (client.get_optional("/undone", limit=1) or {}).get("total"),
-            "attention": client.get_optional("/attention", limit=LISTED_ITEMS) or {},
             "restore": client.get_optional("/restore") or {},
-            "down": {
-                kind: (client.get_optional(f"/{kind}:count") or {}).get("down", 0)
-                for kind in ("jobs", "monitors")
-            },
+            "summary": client.get_optional("/attention:summary", limit=LISTED_ITEMS) or {},
         }
+        if as_json or not report["summary"]:
+            report |= _fetch_plain_list(client)
         if not as_json:
             client.note_other_namespaces()
     if as_json:
@@ -57,6 +59,18 @@ def status(server: Server = DEFAULT_SERVER, as_json: AsJson = False) -> None:
         _print_status(report)
     if not response.is_success:
         raise typer.Exit(int(ExitCode.FAILED))
+
+
+def _fetch_plain_list(client: "Client") -> Item:
+    """Fetch the fields that scripts read, and that an older server has instead of a summary."""
+    return {
+        "undone": (client.get_optional("/undone", limit=1) or {}).get("total"),
+        "attention": client.get_optional("/attention", limit=LISTED_ITEMS) or {},
+        "down": {
+            kind: (client.get_optional(f"/{kind}:count") or {}).get("down", 0)
+            for kind in ("jobs", "monitors")
+        },
+    }
 
 
 def _print_status(report: Item) -> None:
@@ -75,21 +89,19 @@ def _print_status(report: Item) -> None:
         table.add("Hold", Text(held, style="bold red"))
         release = "An admin ends this with `tocsin database release`."
         table.add("", "This is a drill." if report["restore"]["drill"] else release)
-    if leases := (report["cluster"].get("totals") or {}).get("leases"):
+    leases = (report["cluster"].get("totals") or {}).get("leases") or {}
+    is_working = report["ready"] and not (report["restore"].get("held") or leases.get("lapsed"))
+    # A green headline would be false while Tocsin itself has a problem.
+    if (headline := report["summary"].get("headline")) and (
+        is_working or headline["level"] != "ok"
+    ):
+        add_headline_rows(table, headline)
+    if leases:
         table.add("Nodes", _format_counts(leases))
     for index, problem in enumerate(describe_delivery_problems(alerting) if alerting else ()):
         table.add("" if index else "Alerts", Text(single_line(problem), style="red"))
     add_problem_rows(table, alerting)
     table.add("Jobs", _format_counts(stats.get("jobs") or {}))
-    # What is down may have no incident, for example because somebody has closed it.
-    down = [(kind, count) for kind, count in report.get("down", {}).items() if count]
-    for index, (kind, count) in enumerate(down):
-        text = (
-            f"{count:,} {kind if count > 1 else kind[:-1]}; see `tocsin {kind} list --health down`"
-        )
-        table.add("" if index else "Down", Text(text, style="red"))
-    if report.get("undone"):
-        table.add("Undone", format_undone(report["undone"]))
     executions = dict(stats.get("executions") or {})
     live = {name: executions.pop(name) for name in ("pending", "claimed") if name in executions}
     if waiting := stats.get("waiting_for_runner"):
@@ -109,7 +121,7 @@ def _print_status(report: Item) -> None:
         style = "green" if ratio == 1 else "yellow"
         table.add("Success", Text(f"{100 * ratio:.4g} %", style=style))
     table.print()
-    print_attention(report["attention"])
+    print_attention(report["summary"] or report["attention"])
     fires = stats.get("next_fires") or []
     if fires:
         now = now_ms()
@@ -121,7 +133,6 @@ def _print_status(report: Item) -> None:
 
 
 def _format_counts(counts: Item) -> Text:
-
     text = Text()
     for name, count in counts.items():
         if not isinstance(count, int):

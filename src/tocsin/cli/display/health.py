@@ -6,7 +6,7 @@ from tocsin.cli.common.times import now_ms
 from tocsin.cli.display.output import Item
 from tocsin.domain.instant import parse_instant
 
-_STYLES = {
+HEALTH_STYLES = {
     "new": "cyan",
     "up": "green",
     "late": "yellow",
@@ -30,4 +30,4 @@ def format_health(subject: Item) -> Text:
     reason = str(subject.get("reason") or "").replace("_", " ")
     if subject.get("missed_since") or find_missed_since(subject):
         reason = f"missed, before that {reason}"
-    return Text(f"{name} {reason}".rstrip(), style=_STYLES.get(name, ""))
+    return Text(f"{name} {reason}".rstrip(), style=HEALTH_STYLES.get(name, ""))

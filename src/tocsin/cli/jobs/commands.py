@@ -4,6 +4,7 @@ import time
 from typing import TYPE_CHECKING, Annotated, Any
 
 import typer
+from rich.text import Text
 
 from tocsin.cli.apply.file import apply
 from tocsin.cli.common.failure import ExitCode
@@ -56,6 +57,7 @@ from tocsin.cli.jobs.stop import confirm_end_of_schedules, stop
 from tocsin.cli.jobs.trigger_url import trigger_url
 from tocsin.cli.jobs.update import update
 from tocsin.cli.remote.api import connect, resource_path
+from tocsin.cli.remote.conditions import CellFormatter, list_by_health
 from tocsin.cli.remote.errors import errors_with_option_names
 from tocsin.cli.remote.operations import (
     FIRST_NOTE,
@@ -74,6 +76,17 @@ if TYPE_CHECKING:
 HEALTHS = tuple(health.value for health in JobHealth)
 
 app = create_command_group("Create, inspect and change jobs.")
+
+
+def _format_last(job: Item, now: int) -> Text | str:
+    return format_outcome(job["last_execution"], now) if job.get("last_execution") else ""
+
+
+_TERMINAL_COLUMNS: dict[str, CellFormatter] = {
+    "SCHEDULE": lambda job, _: format_job_schedule(job),
+    "NEXT": lambda job, now: format_relative_time(job.get("next_fire_at"), now),
+    "LAST": _format_last,
+}
 
 
 def _format_health_row(job: Item, now: int) -> Cells:
@@ -159,6 +172,10 @@ def list_jobs(
         "sort": sort,
     }
 
+    most = None if everything else limit
+    if not as_json and list_by_health(server, "jobs", params, _TERMINAL_COLUMNS, limit=most):
+        return
+
     def format_row(job: Item, now: int) -> Cells:
         return (
             job["name"],
@@ -166,7 +183,7 @@ def list_jobs(
             format_job_schedule(job),
             format_target(job["target"]),
             format_relative_time(job.get("next_fire_at"), now),
-            format_outcome(job["last_execution"], now) if job.get("last_execution") else "",
+            _format_last(job, now),
         )
 
     table = ListTable(
@@ -180,14 +197,14 @@ def list_jobs(
         )  # fmt: skip
     list_items(
         server, "/jobs", params, table, _format_health_row if shows_health else format_row,
-        limit=None if everything else limit, as_json=as_json,
+        limit=most, as_json=as_json,
         empty_message="there are no such jobs", limit_note=FIRST_NOTE,
     )  # fmt: skip
 
 
 @app.command(rich_help_panel=READ_PANEL)
 def show(job: JobRef, server: Server = DEFAULT_SERVER, as_json: AsJson = False) -> None:
-    """Show a job with its schedule, policies and last result."""
+    """Show a job's health, schedule, policies and last result."""
     path = resource_path("jobs", job)
     show_with_pause(server, path, print_job, as_json=as_json, is_job=True)
 

@@ -13,6 +13,7 @@ from tocsin.cli.common.times import (
     load_zone,
     now_ms,
 )
+from tocsin.cli.display.condition import add_condition_rows, format_heading, read_condition
 from tocsin.cli.display.output import (
     DetailView,
     Item,
@@ -89,12 +90,18 @@ def print_job(job: Item) -> None:
     """Print a job with its policies."""
     now = now_ms()
     out = console()
-    title = Text(str(job.get("name")), style="bold").append("  ")
-    out.print(title.append_text(format_state(str(job.get("status")))))
+    name, status = str(job.get("name")), format_state(str(job.get("status")))
+    table = DetailView()
+    if condition := read_condition(job):
+        out.print(format_heading(name, condition, now), soft_wrap=True)
+        add_condition_rows(table, job, condition, now)
+        if job["status"] not in {"active", "paused"}:
+            table.add("Status", status)
+    else:
+        out.print(Text(name, style="bold").append("  ").append_text(status))
     if description := job.get("description"):
         out.print(description, markup=False)
     out.print()
-    table = DetailView()
     table.add_pause(job, now)
     schedule = job.get("schedule") or {}
     table.add("Schedule", schedule.get("description") or format_schedule(schedule))

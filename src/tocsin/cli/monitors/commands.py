@@ -40,6 +40,7 @@ from tocsin.cli.monitors.ndjson_import import import_monitors
 from tocsin.cli.monitors.parameters import MonitorRef, MonitorRefs
 from tocsin.cli.monitors.reports import output, reports, transitions
 from tocsin.cli.remote.api import connect, resource_path
+from tocsin.cli.remote.conditions import CellFormatter, list_by_health
 from tocsin.cli.remote.errors import errors_with_option_names
 from tocsin.cli.remote.operations import (
     FIRST_NOTE,
@@ -50,6 +51,12 @@ from tocsin.cli.remote.operations import (
 )
 
 HEALTHS = ("new", "up", "late", "down", "unknown", "paused")
+
+_COLUMNS: dict[str, CellFormatter] = {
+    "SCHEDULE": lambda item, _: format_schedule(item["schedule"]) if item["schedule"] else "",
+    "DUE": lambda item, now: format_relative_time(item.get("due_at"), now),
+    "LAST REPORT": lambda item, now: format_relative_time(item.get("last_report_at"), now),
+}
 
 app = create_command_group("Monitor jobs that run elsewhere.")
 
@@ -86,25 +93,21 @@ def list_monitors(
 ) -> None:
     """List monitors."""
     params = {"text": text, "health": health, "tag": tag, "sort": sort}
+    most = None if everything else limit
+    if not as_json and list_by_health(server, "monitors", params, _COLUMNS, limit=most):
+        return
 
     def format_row(monitor: Item, now: int) -> Cells:
-        schedule = monitor.get("schedule")
-        return (
-            monitor["name"],
-            format_health(monitor),
-            format_age(monitor.get("since"), now),
-            format_schedule(schedule) if schedule else "",
-            format_relative_time(monitor.get("due_at"), now),
-            format_relative_time(monitor.get("last_report_at"), now),
-        )
+        cells = (format_cell(monitor, now) for format_cell in _COLUMNS.values())
+        return monitor["name"], format_health(monitor), format_age(monitor["since"], now), *cells
 
     table = ListTable(
-        "NAME", "HEALTH", "FOR", "SCHEDULE", "DUE", "LAST REPORT",
+        "NAME", "HEALTH", "FOR", *_COLUMNS,
         flexible=("SCHEDULE", "NAME"), spare=("LAST REPORT", "SCHEDULE"),
     )  # fmt: skip
     list_items(
         server, "/monitors", params, table, format_row,
-        limit=None if everything else limit, as_json=as_json,
+        limit=most, as_json=as_json,
         empty_message="there are no such monitors", limit_note=FIRST_NOTE,
     )  # fmt: skip
 

@@ -6,6 +6,7 @@ from rich.text import Text
 
 from tocsin.cli.common.number_options import add_number_rows
 from tocsin.cli.common.times import format_elapsed, format_relative_time, now_ms
+from tocsin.cli.display.condition import add_condition_rows, format_heading, read_condition
 from tocsin.cli.display.health import find_missed_since, format_health
 from tocsin.cli.display.output import (
     DetailView,
@@ -57,27 +58,18 @@ def print_monitor(monitor: Item) -> None:
     """Print a monitor's state and settings."""
     now = now_ms()
     out = console()
-    title = (
-        Text(str(monitor.get("name")), style="bold")
-        .append("  ")
-        .append_text(format_health(monitor))
-    )
-    if monitor.get("since"):
-        title.append(f"  since {format_timestamp(monitor['since'], now)}", style="dim")
-    out.print(title, soft_wrap=True)
+    table = DetailView()
+    if condition := read_condition(monitor):
+        out.print(format_heading(monitor["name"], condition, now), soft_wrap=True)
+        add_condition_rows(table, monitor, condition, now)
+        table.add_pause(monitor, now)
+    else:
+        out.print(_format_plain_heading(monitor, now), soft_wrap=True)
+        table.add_pause(monitor, now)
+        _add_failure_rows(table, monitor, now)
     for text in filter(None, (monitor.get("title"), monitor.get("description"))):
         out.print(str(text), markup=False)
     out.print()
-    table = DetailView()
-    table.add_pause(monitor, now)
-    if reason := monitor.get("no_result"):
-        table.add("No result", Text(str(reason), style="yellow"))
-    if missed := find_missed_since(monitor):
-        table.add("Missed", Text(f"every run since {format_timestamp(missed, now)}", style="red"))
-    if error := monitor.get("error"):
-        table.add("Error", Text(str(error), style="red"))
-    if (failures := monitor.get("failures_in_a_row") or 0) > 1:
-        table.add("Failures", f"{failures} in a row")
     schedule = monitor.get("schedule")
     if schedule:
         table.add("Schedule", schedule.get("description") or format_schedule(schedule))
@@ -110,6 +102,25 @@ def print_monitor(monitor: Item) -> None:
         table.add("Ping URL", str(address))
     table.add_identity(monitor, now)
     table.print()
+
+
+def _format_plain_heading(monitor: Item, now: int) -> Text:
+    title = Text(str(monitor.get("name")), style="bold").append("  ")
+    title.append_text(format_health(monitor))
+    if monitor.get("since"):
+        title.append(f"  since {format_timestamp(monitor['since'], now)}", style="dim")
+    return title
+
+
+def _add_failure_rows(table: DetailView, monitor: Item, now: int) -> None:
+    if reason := monitor.get("no_result"):
+        table.add("No result", Text(str(reason), style="yellow"))
+    if missed := find_missed_since(monitor):
+        table.add("Missed", Text(f"every run since {format_timestamp(missed, now)}", style="red"))
+    if error := monitor.get("error"):
+        table.add("Error", Text(str(error), style="red"))
+    if (failures := monitor.get("failures_in_a_row") or 0) > 1:
+        table.add("Failures", f"{failures} in a row")
 
 
 def _add_limit_rows(table: DetailView, monitor: Item) -> None:

@@ -19,6 +19,7 @@ from tocsin.cli.display.output import (
     print_note,
 )
 from tocsin.cli.remote.api import call_api, connect, resource_path
+from tocsin.cli.remote.conditions import get_with_condition
 from tocsin.cli.remote.errors import ApiError
 
 FIRST_NOTE = "the first {}; --all shows all"
@@ -71,8 +72,8 @@ def show_with_pause(
 ) -> None:
     """Show a job or monitor like ``show_item``; its details say why it is paused."""
     with connect(server) as client:
-        item = client.get(path)
-        if not as_json and "paused" in {item.get("status"), item.get("health")}:
+        item = client.get(path) if as_json else get_with_condition(client, path)
+        if not as_json and item.get("status") == "paused":
             with suppress(ApiError):  # Older servers lack the route.
                 item |= client.get(f"{path}/pause")
         if not as_json and (item.get("expect") or item.get("usual")):

@@ -12,8 +12,13 @@ from tocsin.domain.alerts.incident import AlertType
 from tocsin.domain.alerts.notification import ReportSummary
 from tocsin.domain.alerts.wording import add_missed_runs, label_alert_type, localize_times
 from tocsin.domain.attention.codec import item_json
-from tocsin.domain.attention.headline import format_item_title, join_names
-from tocsin.domain.attention.items import MAX_NAMES, AttentionItem, AttentionKind
+from tocsin.domain.attention.headline import (
+    count_noun,
+    describe_waiting,
+    format_item_title,
+    join_names,
+)
+from tocsin.domain.attention.items import AttentionItem, AttentionKind
 from tocsin.domain.attention.merging import merge_items
 from tocsin.domain.components.problem import WORK_DROPPED
 from tocsin.domain.instant import DAY, SECOND, Millis
@@ -206,12 +211,8 @@ def _describe_state(item: AttentionItem, format_time: Callable[[Millis], str]) -
 
 
 def _describe_waiting(item: AttentionItem) -> str:
-    names = [job.name for job in item.waiting]
-    if not names:
-        return ""
-    verb = "waits" if len(names) == 1 else "wait"
-    return f"; {join_names(names[:MAX_NAMES], len(names[MAX_NAMES:]))} {verb} for it"
+    return f"; {describe_waiting([job.name for job in item.waiting])}" if item.waiting else ""
 
 
 def _count_undone(count: int) -> str:
-    return f"{count:,} run{'s' * (count > 1)} listed as undone work"
+    return f"{count_noun(count, 'run')} listed as undone work"

@@ -6,7 +6,7 @@ from enum import StrEnum
 from typing import NamedTuple, assert_never
 
 from tocsin.domain.alerts.incident import AlertType, Severity, SubjectKind
-from tocsin.domain.attention.items import AttentionItem, AttentionKind
+from tocsin.domain.attention.items import MAX_NAMES, AttentionItem, AttentionKind
 from tocsin.domain.attention.pauses import SILENCE
 
 _PREDICATES: Mapping[str, str] = {
@@ -75,6 +75,13 @@ def count_noun(count: int, noun: str) -> str:
 def join_names(names: Sequence[str], more: int) -> str:
     """List names, and say how many are left out."""
     return f"{', '.join(names)} and {more:,} more" if more else ", ".join(names)
+
+
+def describe_waiting(names: Sequence[str], more: int = 0) -> str:
+    """Say which jobs wait for a trouble; empty if none does."""
+    verb = "wait" if more or len(names) > 1 else "waits"
+    shown = join_names(names[:MAX_NAMES], more + len(names[MAX_NAMES:]))
+    return f"{shown} {verb} for it" if names else ""
 
 
 def format_item_title(item: AttentionItem) -> str:

@@ -96,7 +96,7 @@ def explain_monitor(
     health, summary, error = state.health_at(now), None, None
     if health is Health.PAUSED:
         if state.failure_in_pause is not None:
-            summary, error = "Reported a failure", state.failure_in_pause or None
+            summary, error = "Reported a failure", state.failure_in_pause
     elif state.trouble is not None:
         has_stopped = (
             state.trouble is AlertType.FAILED
@@ -109,7 +109,8 @@ def explain_monitor(
     elif health is Health.LATE:
         summary = "Running" if state.runs else "Report due"
     elif health is Health.UNKNOWN and not warnings:
-        summary = _capitalize((state.no_result or "waiting for the next report").partition(":")[0])
+        reason, _, error = (state.no_result or "waiting for the next report").partition(": ")
+        summary = _capitalize(reason)
     elif state.failures:
         summary, error = "The last run failed", state.error
     return _explain(health, summary, error, warnings, is_label=health is Health.LATE)
@@ -128,7 +129,7 @@ def _explain(
         label = summary = warnings[0].title
     elif warnings and summary is None:
         summary = warnings[0].title
-    return HealthReason(label=label, summary=summary, error=error, warnings=warnings)
+    return HealthReason(label=label, summary=summary, error=error or None, warnings=warnings)
 
 
 def _describe_alert(trouble: str, failures: int, has_stopped: bool) -> str:
