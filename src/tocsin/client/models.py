@@ -347,10 +347,10 @@ class Incident:
 
 @dataclass(frozen=True, kw_only=True)
 class AttentionItem:
-    """An open incident, the undone work of one job, or a channel that fails."""
+    """One thing that needs attention, such as an open incident or the undone work of a job."""
 
     kind: str
-    """``incident``, ``undone`` or ``channel``."""
+    """``channel``, ``incident``, ``down`` (without an incident), ``undone`` or ``paused``."""
     severity: str
     incident: int | None
     """The incident's number."""

@@ -28,6 +28,7 @@ EXEMPTIONS = {
     "Workers send it, not users: see targets.py.": ["POST /runs/*"],
     "It concerns monitors or the delivery of messages: see the alert simulation.": [
         "* /monitors*",
+        "POST /pauses:confirm",
         "POST /incidents/{ref}/accept",
         "* /schedulers/*",
         "* /sources/*",
