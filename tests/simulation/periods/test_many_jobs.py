@@ -201,3 +201,42 @@ async def test_named_jobs_are_repaired_even_if_they_are_not_tracked(site):
     await send_batches(site, "repairs", jobs=["poll"])
     await asyncio.sleep(STEP)
     assert (site.called(), site.days("poll")) == (["poll"], [13])
+
+
+@pytest.mark.parametrize("status", [500, 504])
+@story
+async def test_a_day_whose_time_was_moved_is_billed_once(site, status):
+    await site.add_job("bill", NIGHTLY, **ONCE)
+    site.error_status = status
+    await fail_nights(site, 12)
+    await site.edit("bill", schedule={"cron": "0 5 * * *"})
+    await site.visit("01-12T05:00")
+    for _ in range(2):
+        await send_batches(site, "repairs", name="*", repeat_uncertain=True)
+        await asyncio.sleep(STEP)
+    assert site.days("bill") == [12]
+
+
+@story
+async def test_a_restored_refund_whose_repair_timed_out_is_not_repeated(site):
+    await lose_refunds(site, 1)
+    site.error_status, site.failures["refund-00"] = 504, 1
+    for _ in range(2):
+        await send_batches(site, "repairs", name="*", repeat_uncertain=True)
+        await asyncio.sleep(STEP)
+    assert site.called() == ["refund-00"]
+
+
+@story
+async def test_a_run_that_was_held_during_a_call_that_then_failed_is_not_run_too(site):
+    await site.add_job("bill", NIGHTLY, **ONCE)
+    site.slow.add("bill")
+    site.failures["bill"] = 1
+    await site.visit("01-12T01:00")
+    await site.edit("bill", schedule={"cron": "0 5 * * *"})
+    site.hurry.set()
+    await asyncio.sleep(STEP)
+    await site.visit("01-12T05:00")
+    await send_batches(site, "repairs", name="*", repeat_uncertain=True)
+    await asyncio.sleep(30)
+    assert site.days("bill") == [12]

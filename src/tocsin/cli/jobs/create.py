@@ -417,5 +417,6 @@ def _describe_tracking(server: str, job: Item) -> str:
     if track == "every":
         return "undone work: each failed run is listed until it is repaired or marked"
     if track == "latest":
-        return "undone work: failed runs are not listed, since only the latest run matters"
+        hint = "" if job.get("track") else "; see --track every"  # Not if the user has chosen.
+        return f"undone work: failed runs are not listed{hint}"
     return "undone work: `tocsin jobs show` says whether failed runs are listed"

@@ -29,7 +29,8 @@ def find_objection(
         return None
     if _may_be_repaired(period):
         return _REPAIR_MAY_HAVE_WORKED
-    if period.may_be_done and period.doubt and period.doubt.kind is not DoubtKind.CALL:
+    doubt = period.doubt if period.may_be_done else None
+    if doubt and doubt.kind is not DoubtKind.CALL:
         return _OTHER_RUN_MAY_HAVE_WORKED
     return None if repeat_uncertain else NEEDS_CHECK
 
