@@ -158,6 +158,17 @@ async def a_tracked_job_fails_once_and_then_succeeds(site):
     await site.go(1, 2, stay=30)
 
 
+@story(
+    "warning",
+    "refund has 1 run undone",
+    labels={"jobs/refund": ("ended", "1 run undone", "1 run undone")},
+    summary=[["refund: 1 run listed as undone work"]],
+)
+async def a_refund_fails(site):
+    await run_job(site, "refund", schedule={"at": to_rfc3339(2 * 3_600)}, track="every")
+    await site.go(2, 2)
+
+
 async def run_chain(site):
     await site.add_job("extract", MONTHLY, track="every")
     await site.add_job("load", MONTHLY, after=["extract"], track="every")

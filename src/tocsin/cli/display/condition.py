@@ -26,12 +26,12 @@ class Condition(NamedTuple):
 
     @property
     def is_troubled(self) -> bool:
-        """Whether it is unhealthy, or has a warning or a failure to show."""
-        return self.health in UNHEALTHY or bool(self.warnings or self.error)
+        """Whether it is unhealthy, or has a warning, a failure or undone work to show."""
+        return self.health in UNHEALTHY or self.summary is not None
 
     def format_label(self) -> Text:
         """Return the health, or the reason that stands for it, in its colour."""
-        is_warned = self.warnings and self.health not in UNHEALTHY
+        is_warned = self.label == self.summary and self.health not in UNHEALTHY
         style = "yellow" if is_warned else HEALTH_STYLES.get(self.health, "")
         return Text(single_line(self.label), style=style)
 

@@ -49,7 +49,7 @@ class HealthReason:
     """What people see of the health of a job or monitor."""
 
     label: str
-    """The health, or else the reason if "Late" or "Up" would mislead."""
+    """The health, or else the reason if "Late", "Up" or "Ended" would mislead."""
     summary: str | None
     """A short reason without times."""
     error: str | None
@@ -76,7 +76,7 @@ def explain_job(
 ) -> HealthReason:
     """Explain the health of a job, whose last ``failures`` runs have failed."""
     summary = None
-    if condition.reason == UNDONE:
+    if condition.undone and condition.reason in {UNDONE, None}:
         summary = f"{count_noun(condition.undone, 'run')} undone"
     elif condition.reason == AlertType.LATE:
         is_waiting = condition.waits_for_parent and condition.error
@@ -85,8 +85,9 @@ def explain_job(
         summary = _describe_alert(condition.reason, failures, bool(condition.missed_since))
     elif failures:
         summary = "The last run failed"
-    is_late = condition.health is JobHealth.LATE
-    return _explain(condition.health, summary, condition.error, warnings, is_label=is_late)
+    has_work_left = condition.health is JobHealth.ENDED and condition.undone > 0
+    is_label = has_work_left or condition.health is JobHealth.LATE
+    return _explain(condition.health, summary, condition.error, warnings, is_label=is_label)
 
 
 def explain_monitor(

@@ -45,4 +45,4 @@ class JobCondition:
     waits_for_parent: bool = False
     """Whether ``error`` names the parents that hold the job up."""
     undone: int = 0
-    """If the reason is ``UNDONE``, the number of such runs."""
+    """Its entries on the list of undone work, whatever its health."""

@@ -1,11 +1,13 @@
 """Loading of the health of jobs, with the cause from their incident or their runs."""
 
 from collections.abc import Collection
+from dataclasses import replace
 from typing import Any
 
 from sqlalchemy import (
     Connection,
     bindparam,
+    func,
     select,
 )
 
@@ -21,8 +23,14 @@ from tocsin.store.sql.common.rows import try_decode_execution
 from tocsin.store.sql.executions.tables import executions
 from tocsin.store.sql.jobs.health import CAUSES, build_rank
 from tocsin.store.sql.jobs.tables import jobs
+from tocsin.store.sql.periods.tables import undone_periods
 
 _RUNS = select(executions).where(executions.c.id.in_(bindparam("ids", expanding=True)))
+_UNDONE = (
+    select(undone_periods.c.job_id, func.count())
+    .where(undone_periods.c.job_id.in_(bindparam("ids", expanding=True)))
+    .group_by(undone_periods.c.job_id)
+)
 
 
 def load_conditions(
@@ -36,6 +44,9 @@ def load_conditions(
         found |= {job_id: JobCondition(health=state) for job_id, state in healths.items()}
         if unhealthy := {key: state for key, state in healths.items() if state in UNHEALTHY}:
             found |= _load_causes(conn, unhealthy)
+        for job_id, count in conn.execute(_UNDONE, {"ids": part}):
+            if job_id in found:
+                found[job_id] = replace(found[job_id], undone=count)
     return found
 
 
@@ -68,7 +79,7 @@ def _describe_alert(state: JobHealth, subject: Subject) -> JobCondition:
 def _describe(state: JobHealth, row: Any, run: Execution | None) -> JobCondition:
     """Describe an unhealthy job that is in no incident."""
     if state is JobHealth.LATE and row.undone_since is not None:
-        return JobCondition(health=state, reason=UNDONE, since=row.undone_since, undone=row.undone)
+        return JobCondition(health=state, reason=UNDONE, since=row.undone_since)
     if state is JobHealth.LATE or (run is None and state is JobHealth.UNKNOWN):
         return JobCondition(health=state, reason=AlertType.LATE, since=row.due)
     if run is not None and state is JobHealth.UNKNOWN:

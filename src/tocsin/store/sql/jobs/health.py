@@ -173,6 +173,5 @@ CAUSES = select(
     case((_FAILING_SINCE.is_(None), _GIVEN_UP_RUN), else_=_last_failure).label("execution_id"),
     func.coalesce(_UNFINISHED_SINCE, _DUE_AT).label("due"),
     _UNDONE_SINCE.label("undone_since"),
-    _of_job(func.count(), _entry.job_id).label("undone"),
 ).where(jobs.c.id.in_(bindparam("ids", expanding=True)))
 """What explains the health of jobs that are in no incident."""
