@@ -74,6 +74,8 @@ async def test_a_blocked_job_is_late_and_its_health_names_no_hidden_parent(site,
     for client, parent in ((site.admin, "vault"), (editor, "a hidden parent")):
         (child,) = (await client.get(f"{JOBS}?health=late&include=health")).json()["items"]
         assert child["health"]["error"] == f"waiting for {parent}"
+        member = (await client.get(f"{JOBS}/child/chain")).json()["members"][-1]
+        assert member["condition"]["label"] == f"Waiting for {parent}"
     counts = (await editor.get(f"{JOBS}:count")).json()
     assert {state: count for state, count in counts.items() if count} == {"late": 1}
 

@@ -37,6 +37,8 @@ async def test_each_member_has_its_parents_and_its_own_state(site):
         chain = await site.api.get(f"{path}/chain")
         assert list(describe(chain).items()) == list(expected.items())
         assert chain["omitted"] == 0
+        labels = [member["condition"]["label"] for member in chain["members"]]
+        assert labels == ["Up", "Down", "Waiting for load"]
 
 
 async def test_the_nearest_fifty_are_listed_and_the_rest_is_counted(local, monkeypatch):

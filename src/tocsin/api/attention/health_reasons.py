@@ -16,6 +16,7 @@ class WarningOut(TypedDict):
     kind: str
     title: str
     cause: str | None
+    remedy: str | None
     since: Instant
     incident: Annotated[int, Field(description="The incident's number.")]
 
@@ -36,6 +37,7 @@ def reason_json(reason: HealthReason) -> dict[str, Any]:
             "kind": warning.kind,
             "title": warning.title,
             "cause": warning.cause,
+            "remedy": warning.remedy,
             "since": format_instant(warning.since),
             "incident": warning.incident,
         }

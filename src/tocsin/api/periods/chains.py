@@ -1,11 +1,12 @@
 """Routes for the graph of a job's or monitor's chain."""
 
-from typing import Annotated, Literal
+from typing import Annotated, Literal, cast
 
 from fastapi import FastAPI, Request, Response
 from pydantic import Field
 from typing_extensions import TypedDict
 
+from tocsin.api.attention.health_reasons import HealthReasonOut, reason_json
 from tocsin.api.auth.authenticator import scoped_to_caller
 from tocsin.api.auth.route_requirements import requires
 from tocsin.api.context import ApiContext
@@ -21,6 +22,12 @@ from tocsin.domain.periods.chain_graph import MAX_COUNTED, MAX_SHOWN, Member
 from tocsin.services.periods.chains import Chain
 
 
+class MemberConditionOut(HealthReasonOut):
+    """The reason for the health of a member of a chain."""
+
+    waits_for_parent: Annotated[bool, Field(description="Whether the texts may name a parent.")]
+
+
 class ChainMemberOut(TypedDict):
     """A job or monitor of a chain."""
 
@@ -31,6 +38,7 @@ class ChainMemberOut(TypedDict):
     status: Annotated[JobStatus | None, Field(description="Of a job.")]
     latest: Annotated[JobPeriodOut | None, Field(description="A job's latest period.")]
     health: Annotated[JobHealth | Health | None, Field(description="null: it was just deleted.")]
+    condition: MemberConditionOut | None
 
 
 class ChainOut(TypedDict):
@@ -79,7 +87,9 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
 
 
 def _member_json(member: Member, chain: Chain) -> ChainMemberOut:
-    subject = member.subject
+    subject, condition = member.subject, None
+    if found := chain.health.get(subject.id):
+        condition = reason_json(found.reason) | {"waits_for_parent": found.waits_for_parent}
     return {
         "kind": "job" if isinstance(subject, Job) else "monitor",
         "id": subject.id,
@@ -87,5 +97,6 @@ def _member_json(member: Member, chain: Chain) -> ChainMemberOut:
         "parent_ids": list(member.parent_ids),
         "status": subject.status if isinstance(subject, Job) else None,
         "latest": None if member.latest is None else period_json(subject, member.latest),
-        "health": chain.health.get(subject.id),
+        "health": found.health if found else None,
+        "condition": cast("MemberConditionOut | None", condition),
     }

@@ -40,6 +40,7 @@ class OpenWarning:
     """An ``AlertType``, or the name of a ``ProblemKind``."""
     title: str
     cause: str | None
+    remedy: str | None
     since: Millis
     incident: int
 
@@ -67,7 +68,12 @@ def as_warning(subject: Subject, incident: int) -> OpenWarning | None:
     else:
         return None
     return OpenWarning(
-        kind=kind, title=title, cause=subject.error, since=subject.since, incident=incident
+        kind=kind,
+        title=title,
+        cause=subject.error,
+        remedy=subject.hint,
+        since=subject.since,
+        incident=incident,
     )
 
 

@@ -3,6 +3,9 @@
 from collections.abc import Callable, Mapping
 from typing import NamedTuple, Protocol
 
+from tocsin.domain.alerts.incident import SubjectKind
+from tocsin.domain.attention.items import Named
+from tocsin.domain.attention.reasons import HealthReason, explain_job, explain_monitor
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.health import JobHealth
 from tocsin.domain.jobs.model import Job
@@ -10,16 +13,25 @@ from tocsin.domain.monitors.model import Health, Monitor
 from tocsin.domain.periods.chain_graph import ChainGraph, build_chain_graph
 from tocsin.services.common.scope import ScopedService
 from tocsin.store.port import JobStore, MonitorDefinitionStore, PeriodStore
+from tocsin.store.port.attention import AttentionStore
 
 
-class _Store(JobStore, MonitorDefinitionStore, PeriodStore, Protocol): ...
+class _Store(AttentionStore, JobStore, MonitorDefinitionStore, PeriodStore, Protocol): ...
+
+
+class MemberHealth(NamedTuple):
+    """The health of a member of a chain, with its reason."""
+
+    health: JobHealth | Health
+    reason: HealthReason
+    waits_for_parent: bool = False
 
 
 class Chain(NamedTuple):
     """The graph of a chain, and the health of its members by id."""
 
     graph: ChainGraph
-    health: Mapping[str, JobHealth | Health]
+    health: Mapping[str, MemberHealth]
 
 
 class ChainService(ScopedService):
@@ -41,12 +53,25 @@ class ChainService(ScopedService):
         subjects = [member.subject for member in graph.members]
         job_ids = [subject.id for subject in subjects if isinstance(subject, Job)]
         conditions = await self._store.get_job_conditions(job_ids, now=now)
-        health: dict[str, JobHealth | Health] = {
-            job_id: condition.health for job_id, condition in conditions.items()
+        warnings = await self._store.list_warnings(start.namespace, list(map(_name, subjects)))
+        health = {
+            job_id: MemberHealth(
+                condition.health,
+                explain_job(condition, 0, warnings.get(job_id, ())),
+                condition.waits_for_parent,
+            )
+            for job_id, condition in conditions.items()
         }
         for subject in subjects:
             if isinstance(subject, Monitor) and (
                 found := await self._store.find_monitor(subject.namespace, subject.id)
             ):
-                health[subject.id] = found.state.health_at(now)
+                own = warnings.get(subject.id, ())
+                reason = explain_monitor(subject.spec, found.state, own, now)
+                health[subject.id] = MemberHealth(found.state.health_at(now), reason)
         return Chain(graph, health)
+
+
+def _name(subject: Job | Monitor) -> Named:
+    kind = SubjectKind.JOB if isinstance(subject, Job) else SubjectKind.MONITOR
+    return Named(kind, subject.id, subject.name)
