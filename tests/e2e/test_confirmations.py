@@ -105,7 +105,7 @@ def test_all_that_fail_are_those_that_the_headline_counts(
     page = visit().open("/")
     # The other one failed too, and was cancelled since.
     expect(page.get_by_test_id("verdict")).to_have_text("payout is failing")
-    down = page.get_by_role("list", name="Current problems").get_by_role("listitem")
+    down = page.get_by_role("list", name="Needs attention").get_by_role("listitem")
     expect(down).to_have_count(1)
     page.keyboard.press("Control+k")
     page.get_by_role("option", name="Show failing jobs").click()

@@ -17,7 +17,7 @@ SCREENS = {
 }
 
 SECTIONS = {
-    "Overview": ["Overview", "Timeline", "Reliability"],
+    "Overview": ["Overview", "Timeline", "Reliability", "Undone work"],
     "Incidents": [],
     "Jobs": ["Jobs", "Calendars", "Pools", "Runners"],
     "Executions": [],

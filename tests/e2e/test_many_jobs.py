@@ -28,7 +28,7 @@ def test_many_jobs_are_marked_and_repaired_after_a_preview(visit, node):
             node.create([{"name": name, "target": target, "tags": tags, **job}])
             node.post(f"/jobs/{name}/trigger", expect=202)
         wait_until(lambda: node.get("/undone")["total"] == len(names), "all have failed")
-        page = visit().open("/")
+        page = visit().open("/undone")
         dialog = page.get_by_role("dialog")
 
         page.get_by_role("button", name="Mark many…").click()

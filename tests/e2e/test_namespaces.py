@@ -113,7 +113,7 @@ def test_each_overview_has_its_own_figures_and_one_spans_all(visit: VisitFactory
     page = look.open("/ns/default")
     expect(page.get_by_test_id("verdict")).to_have_text("All systems operational")
     page.get_by_role("navigation").get_by_role("link", name="All namespaces").click()
-    expect(page.get_by_role("region", name="storage")).to_contain_text("No open incidents")
+    expect(page.get_by_role("region", name="storage")).to_contain_text("All systems operational")
     payments = page.get_by_role("region", name="payments")
     expect(payments).to_contain_text("1 of 1 failed")
     assert look.violations() == []

@@ -58,13 +58,18 @@ def test_a_warning_shows_in_the_list_and_on_the_page(
     node.post("/monitors", {"name": "load", "usual": ["bytes"]})
     node.post("/monitors/load/reports", {"status": "succeeded", "message": "bytes=4M"}, expect=202)
     wait_until(lambda: len(node.get("/alerting")["problems"]) == 2, "both have a warning")
+    remedies = {found["component"]: found["remedy"] for found in node.get("/alerting")["problems"]}
     look = visit()
     for kind, cause in (("job", "rows is missing"), ("monitor", 'bytes is "4M"')):
         page = look.open(f"/{kind}s")
         expect(page.locator(f"[data-{kind}=load]")).to_contain_text(cause)
+        badge = page.locator("[data-health=up].tone-warn")
+        expect(badge).to_have_text("Unusual result")
         look.open(f"/{kind}s/load")
+        expect(badge).to_have_text("Unusual result")
         panel = page.get_by_role("region", name="Current problem")
         expect(panel).to_contain_text(cause)
+        expect(panel).to_contain_text(remedies[kind])
         expect(panel.get_by_role("link", name="Incident")).to_be_visible()
     # A failure takes over the one panel, and the warning stays in it.
     node.post("/monitors/load/reports", {"status": "failed"}, expect=202)

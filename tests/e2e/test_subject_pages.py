@@ -67,7 +67,7 @@ def test_a_failed_job_shows_its_response_one_repair_and_the_jobs_that_wait(visit
 
     boxes.last.click()
     expect(page.get_by_test_id("condition")).to_have_text("Waiting for transform")
-    expect(page.locator("h1")).to_have_text("loadWaiting")
+    expect(page.locator("h1")).to_have_text("loadWaiting for transform")
 
 
 def test_a_failed_monitor_shows_its_output_and_the_jobs_that_wait(visit, node, service):

@@ -18,8 +18,10 @@ def test_the_overview_and_the_incident_warn_until_the_channel_works(visit, node,
     wait_until(lambda: node.get("/alerting")["undeliverable_count"], "the alert has failed")
 
     page = visit().open("/")
+    expect(page.locator("[data-attention=channel]")).to_contain_text("the webhook returned 410")
+    expect(page.locator("[data-incident='1']")).to_contain_text("No working channel")
     warning = page.get_by_test_id("delivery-warning")
-    expect(warning).to_contain_text("No working channel for 1 open incident")
+    expect(warning).to_have_count(0)  # It would repeat these rows.
     page.locator("[data-incident='1']").get_by_role("link", name="backup").click()
     expect(warning).to_contain_text("This incident has no working channel")
     expect(warning).to_contain_text("ops: the webhook returned 410")

@@ -9,7 +9,7 @@ from playwright.sync_api import expect
 from tests.support.process import KEY, clean_environment, run_tocsin
 
 
-def test_the_api_the_command_and_the_overview_name_the_upgrade(node, visit):
+def test_the_api_the_command_and_the_web_ui_name_the_upgrade(node, visit):
     job = {"schedule": {"cron": "0 0 29 2 *"}, "target": {"url": "https://example.com/job"}}
     node.post("/jobs", {"name": "bill", **job})
     assert node.get("/undone")["complete_since"] is None
@@ -23,4 +23,5 @@ def test_the_api_the_command_and_the_overview_name_the_upgrade(node, visit):
     assert done.stdout.startswith("undone work: none\nthe list is complete since the upgrade at ")
 
     page = visit().open("/")
+    page.get_by_role("link", name="Undone work").click()
     expect(page.locator(".undone-work")).to_contain_text("complete since the upgrade 2")

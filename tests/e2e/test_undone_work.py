@@ -181,6 +181,7 @@ def test_a_cancelled_payroll_is_not_paid_by_its_parents_repair(look, node, done)
 
 def test_the_nights_of_an_outage_run_only_if_they_are_selected(look, node, done):
     page = look.open("/")
+    page.get_by_role("link", name=re.compile(r"Undone work: \d+ runs")).tap()
     page.get_by_role("region", name="Undone work").wait_for()
     page.get_by_role("button", name="Load more").evaluate_all("([more]) => more?.click()")
     page.get_by_role("button", name="Repair runs of load").tap()
@@ -319,6 +320,7 @@ def test_the_warning_of_an_outage_leads_to_the_list_and_its_expired_count(look, 
         database.execute(
             "INSERT INTO expired_undone_periods SELECT namespace, id, 7 FROM jobs WHERE name='tax'"
         )
+    expect(look.open("/").get_by_role("link", name="7 older runs left the list")).to_be_visible()
     page = look.open(f"/incidents/{incident['number']}")
     undone = page.get_by_role("region", name="Undone work")
     expect(undone).to_contain_text(re.compile("Check.*7 older runs left this list"))

@@ -42,13 +42,10 @@
     prefetch("/readyz");
     prefetch("/api/v1/incidents?open=true&limit=50");
     prefetch("/api/v1/alerting");
-    prefetch("/api/v1/undone?ranges=true");
-    prefetch("/api/v1/monitors:count");
+    prefetch("/api/v1/attention:summary?limit=10");
+    prefetch("/api/v1/undone?ranges=true&limit=1");
     prefetch("/api/v1/cluster");
     prefetch("/api/v1/restore");
-    prefetch("/api/v1/jobs:count");
-    prefetch("/api/v1/jobs?health=down&include=health&limit=10");
-    prefetch("/api/v1/monitors?health=down&limit=10");
   };
   if (!session) prefetchOverview();
   else {

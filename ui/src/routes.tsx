@@ -28,6 +28,7 @@ export const routes: RouteObject[] = [
           { index: true, element: <Overview /> },
           { path: "start/:start?/:step?", lazy: lazyPage(() => import("./pages/Start")) },
           { path: "namespaces", lazy: lazyPage(() => import("./pages/Namespaces")) },
+          { path: "undone", lazy: lazyPage(() => import("./pages/Undone")) },
           { path: "timeline", lazy: lazyPage(() => import("./pages/Timeline")) },
           { path: "jobs", lazy: lazyPage(() => import("./pages/Jobs")) },
           { path: "jobs/new", lazy: lazyPage(() => import("./pages/Editor")) },

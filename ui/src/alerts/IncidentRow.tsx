@@ -45,7 +45,7 @@ export function IncidentRow({ incident, current }: { incident: IncidentOut; curr
   );
 }
 
-function IncidentCondition({ incident }: { incident: IncidentOut }) {
+export function IncidentCondition({ incident }: { incident: IncidentOut }) {
   const zone = useZone();
   const first = incident.subjects[0];
   const condition = useTicking(() =>
@@ -64,42 +64,52 @@ function IncidentCondition({ incident }: { incident: IncidentOut }) {
       <div>{capitalize(condition)}</div>
       {first?.error && <div className="dim cut">{first.error}</div>}
       {incident.undeliverable && <div className="tone-warn">No working channel</div>}
-      {incident.muted && (
-        <div className="tone-warn">Nobody is alerted: it is set to notify no channel</div>
-      )}
+      {incident.muted && <MutedNote />}
       {first && <Links links={first.links} />}
     </>
   );
 }
 
+export function MutedNote() {
+  return <div className="tone-warn">Nobody is alerted: it is set to notify no channel</div>;
+}
+
 /** The Repair and Acknowledge buttons of an open incident. */
 function IncidentActions({ incident }: { incident: IncidentOut }) {
-  const { refusal } = useSession();
-  const { acknowledge } = useIncident(incident);
   const jobs = jobsToRepair(incident);
   return (
     <div className="entry-actions">
       {jobs.length > 0 && (
         <WorkButton action="repair" jobs={jobs} of={describeSelection(jobs, "job")} />
       )}
-      {incident.acknowledged_at ? (
-        <span className="dim">
-          Acknowledged by {incident.acknowledged_by} <RelTime at={incident.acknowledged_at} />
-        </span>
-      ) : (
-        <Guarded reason={refusal("acknowledge")}>
-          {(disabled) => (
-            <Button
-              disabled={disabled}
-              loading={acknowledge.isPending}
-              aria-label={`Acknowledge ${incidentTitle(incident)}`}
-              onClick={() => acknowledge.mutate()}
-            >
-              Acknowledge
-            </Button>
-          )}
-        </Guarded>
-      )}
+      <Acknowledge incident={incident} />
     </div>
+  );
+}
+
+/** The button that acknowledges an open incident, or who has done so. */
+export function Acknowledge({ incident }: { incident: IncidentOut }) {
+  const { refusal } = useSession();
+  const { acknowledge } = useIncident(incident);
+  if (incident.acknowledged_at) {
+    return (
+      <span className="dim">
+        Acknowledged by {incident.acknowledged_by} <RelTime at={incident.acknowledged_at} />
+      </span>
+    );
+  }
+  return (
+    <Guarded reason={refusal("acknowledge")}>
+      {(disabled) => (
+        <Button
+          disabled={disabled}
+          loading={acknowledge.isPending}
+          aria-label={`Acknowledge ${incidentTitle(incident)}`}
+          onClick={() => acknowledge.mutate()}
+        >
+          Acknowledge
+        </Button>
+      )}
+    </Guarded>
   );
 }

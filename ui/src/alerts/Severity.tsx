@@ -23,18 +23,22 @@ export function SeverityBadge({ severity }: { severity: string }) {
   );
 }
 
+/** Shows a severity as a coloured icon, at the start of a row. */
+export function SeverityMark({ severity }: { severity: string }) {
+  const { label, tone } = severityDisplay(severity);
+  return (
+    <span className={`state tone-${tone}`} role="img" aria-label={label} data-tip={label}>
+      {ICONS[severity] ?? <IconInfoCircle {...size} />}
+    </span>
+  );
+}
+
 /** The severity icon of an open incident, or a tick for a closed one. */
 export function IncidentMark({ incident }: { incident: IncidentOut }) {
-  const open = incident.closed_at === null;
-  const { label, tone } = severityDisplay(incident.severity);
+  if (incident.closed_at === null) return <SeverityMark severity={incident.severity} />;
   return (
-    <span
-      className={`state tone-${open ? tone : "quiet"}`}
-      role="img"
-      aria-label={open ? label : "Closed"}
-      data-tip={open ? label : "Closed"}
-    >
-      {open ? (ICONS[incident.severity] ?? <IconInfoCircle {...size} />) : <IconCheck {...size} />}
+    <span className="state tone-quiet" role="img" aria-label="Closed" data-tip="Closed">
+      <IconCheck {...size} />
     </span>
   );
 }

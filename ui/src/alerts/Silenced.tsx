@@ -32,10 +32,14 @@ function Mark({ silence }: { silence: ActiveSilenceOut }) {
     silence.reason,
     describeExceptions(silence),
   ];
+  return <SilencedBadge tip={tip.filter(Boolean).join("\n")} partly={silence.passes !== null} />;
+}
+
+export function SilencedBadge({ tip, partly }: { tip?: string; partly?: boolean }) {
   return (
-    <span className="state tone-warn silenced" data-tip={tip.filter(Boolean).join("\n")}>
+    <span className="state tone-warn silenced" data-tip={tip}>
       <IconBellOff size={13} stroke={2} aria-hidden="true" />
-      {silence.passes ? "Partly silenced" : "Silenced"}
+      {partly ? "Partly silenced" : "Silenced"}
     </span>
   );
 }

@@ -134,12 +134,12 @@ export function notificationTypeLabel(notificationType: string): string {
 
 const COMPONENT_PAGES: Record<string, string> = {
   runner: "/runners",
-  undone: "/",
+  undone: "/undone",
   secret: "/secrets",
 };
 
-/** The page of a job or a monitor, or the list that has a component; `null` if there is none. */
-export function subjectPath(subject: Pick<SubjectOut, "kind" | "name">): string | null {
+/** The page of a resource, or the list that has a component; `null` if there is none. */
+export function subjectPath(subject: { kind: string; name: string }): string | null {
   if (subject.kind === "component") {
     const [component = "", name = ""] = subject.name.split("/");
     if (["backfill", "schedule", "dependency"].includes(component))

@@ -13,7 +13,7 @@ const pollUnlessMissing = ({ state }: { state: { error: unknown } }) =>
 
 export type IncidentQuery = NonNullable<operations["listIncidents"]["parameters"]["query"]>;
 
-/** The overview and the sidebar share this request. `early.js` starts it before they load. */
+/** The sidebar and the tab's icon share this request. `early.js` starts it before they load. */
 export const openIncidentsQuery = () => incidentsQuery({ open: true, limit: 50 });
 
 export function incidentsQuery(query: IncidentQuery) {

@@ -1,4 +1,5 @@
 import {
+  IconAlertTriangle,
   IconCheck,
   IconCircleDashed,
   IconClockExclamation,
@@ -7,6 +8,7 @@ import {
   IconQuestionMark,
   IconX,
 } from "@tabler/icons-react";
+import type { WarningOut as Warning } from "../api/schema";
 import { healthDisplay } from "../monitors/labels";
 
 // Each health has its own icon, so that colour is never the only cue.
@@ -25,13 +27,39 @@ export function HealthIcon({ health, size = 14 }: { health: string; size?: numbe
   return <Icon size={size} stroke={2.25} aria-hidden="true" />;
 }
 
-/** The health of a job or monitor, as a coloured icon and a label. */
-export function HealthBadge({ health }: { health: string }) {
-  const { label, tone } = healthDisplay(health);
+/** What the server says about the health of one job or monitor. */
+export interface Condition {
+  label: string;
+  summary?: string | null;
+  warnings?: readonly Warning[];
+}
+
+/**
+ * A health as a coloured icon and a label. With the `condition` of a job or monitor, the label is
+ * the server's, which may be the reason. What has an open warning is never green.
+ */
+export function HealthBadge({
+  health,
+  condition,
+}: {
+  health: string;
+  condition?: Condition | null;
+}) {
+  const plain = healthDisplay(health);
+  const isWarned = Boolean(condition?.warnings?.length) && ["good", "busy"].includes(plain.tone);
+  const label = condition?.label ?? plain.label;
   return (
-    <span className={`state tone-${tone}`} data-health={health}>
-      <HealthIcon health={health} />
-      {label}
+    <span
+      className={`state health-badge tone-${isWarned ? "warn" : plain.tone}`}
+      data-health={health}
+      data-tip={condition?.summary ?? undefined}
+    >
+      {isWarned ? (
+        <IconAlertTriangle size={14} stroke={2.25} aria-hidden="true" />
+      ) : (
+        <HealthIcon health={health} />
+      )}
+      <span className="cut">{label}</span>
     </span>
   );
 }

@@ -82,24 +82,27 @@ export default function ChainGraph({ members, current, undone }: Props) {
 }
 
 function MemberState({ member, undone }: { member: ChainMemberOut; undone: number }) {
-  const { kind, health, status, latest } = member;
+  const { kind, health, condition, status, latest } = member;
   const shown = latest && shownStatus(latest);
   const isRunning = latest?.executions.some(({ state }) => state === "claimed");
+  const namesUndone = shown !== "waiting" && condition?.label.endsWith(" undone");
   const badge =
     health === "ended" && status ? (
       <StatusBadge status={status} />
     ) : shown === "waiting" && health !== "down" && health !== "paused" ? (
       <PeriodBadge status="waiting" />
-    ) : isRunning && (health === "up" || health === "new") ? (
+    ) : isRunning && (health === "up" || health === "new") && !condition?.warnings.length ? (
       <StateBadge state="claimed" />
     ) : (
-      health && <HealthBadge health={health} />
+      health && <HealthBadge health={health} condition={condition} />
     );
   return (
     <>
       {badge}
       {kind === "monitor" && <span className="dim">monitor</span>}
-      {undone > Number(health === "down") && <span className="tone-bad cut">{undone} undone</span>}
+      {undone > Number(health === "down") && !namesUndone && (
+        <span className="tone-bad cut">{undone} undone</span>
+      )}
     </>
   );
 }

@@ -228,13 +228,13 @@ export function JobHeader({
 }
 
 function JobBadge({ job, waiting }: { job: Job; waiting: boolean }) {
-  const health = job.health?.state;
-  if (!health || health === "ended" || job.status === "paused")
+  const { health } = job;
+  if (!health || health.state === "ended" || job.status === "paused")
     return <StatusBadge status={job.status} />;
-  return waiting && health !== "down" ? (
+  return waiting && health.summary === null ? (
     <StateBadge state="pending" />
   ) : (
-    <HealthBadge health={health} />
+    <HealthBadge health={health.state} condition={health} />
   );
 }
 

@@ -4,7 +4,7 @@ import { describeCondition } from "../alerts/format";
 import { abbreviateList } from "../alerts/scope";
 import { messageOf } from "../api/problem";
 import { executionQuery } from "../api/queries";
-import type { ComponentProblemOut, JobOut, UndoneOut } from "../api/schema";
+import type { JobOut, UndoneOut, WarningOut } from "../api/schema";
 import { useTicking } from "../components/Time";
 import { ParentResults, WaitDeadline } from "../dependencies/ParentWait";
 import { unmetNames } from "../dependencies/parents";
@@ -29,7 +29,7 @@ export function JobProblemPanel({
   job,
   problem,
   warnings,
-}: Props & { warnings: readonly ComponentProblemOut[] }) {
+}: Props & { warnings: readonly WarningOut[] }) {
   const zone = useZone();
   const { condition, entry, waiting, onlyWaits, undone } = problem;
   const runId = onlyWaits ? null : problem.run;
@@ -84,7 +84,7 @@ export function JobProblemPanel({
         </section>
       )}
       <Undone job={job} problem={problem} />
-      <WarningLines warnings={warnings} />
+      <WarningLines warnings={warnings} besides={condition?.trouble} />
     </ProblemPanel>
   );
 }
@@ -121,7 +121,7 @@ function Undone({ job, problem: { undone, undoneError, toRepair, run, waiting } 
       `Also undone: ${count(later.length, "run")} of ${abbreviateList([...new Set(later.map(({ job_name }) => job_name))])}.`,
     entries.some(({ period }) => period.status === "check") && CHECK_HELP,
     undone?.expired &&
-      `${count(undone.expired, "older run")} left the list without being done or marked; dismiss that on the overview.`,
+      `${count(undone.expired, "older run")} left the list without being done or marked; dismiss that under “Undone work” on the overview.`,
   ].filter(Boolean);
   return (
     <section className="problem-undone" aria-label="Undone work">

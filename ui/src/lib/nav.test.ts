@@ -5,7 +5,15 @@ const all = () => null;
 
 it("shows only what the server has", () => {
   const labels = navFor(new Set(), all).map((item) => item.label);
-  expect(labels).toEqual(["Overview", "Timeline", "Reliability", "Jobs", "Executions", "Cluster"]);
+  expect(labels).toEqual([
+    "Overview",
+    "Timeline",
+    "Reliability",
+    "Undone work",
+    "Jobs",
+    "Executions",
+    "Cluster",
+  ]);
 });
 
 it("opens a section at the first page that the user may see", () => {

@@ -38,6 +38,7 @@ export const NAV: readonly NavItem[] = [
     key: "y",
     includes: "/digests",
   },
+  { path: "/undone", label: "Undone work", section: "Overview", key: "n", keywords: "repair mark" },
   { path: "/incidents", label: "Incidents", section: "Incidents", key: "i", feature: "incidents" },
   { path: "/jobs", label: "Jobs", section: "Jobs", key: "j" },
   { path: "/calendars", label: "Calendars", section: "Jobs", key: "b", feature: "calendars" },

@@ -10,7 +10,9 @@ export function capitalize(text: string): string {
 /** A warning of the server, without its shell commands, and with times as the pages show them. */
 export function formatWarning(text: string): string {
   const words = text.replace(/; to [^;`]*, use `tocsin [^`]*`/g, "");
-  return capitalize(words).replace(/(\d)T(\d\d:\d\d)(?::00|(:\d\d))[+-]\d\d:\d\d/g, "$1 $2$3");
+  return capitalize(words)
+    .replace(/(\d)T(\d\d:\d\d)(?::00|(:\d\d))[+-]\d\d:\d\d/g, "$1 $2$3")
+    .replace(/(\d)T(\d\d:\d\d):[\d.]{2,6}Z/g, "$1 $2 UTC");
 }
 
 /** Formats a ratio, such as `99.2%`. Only exactly 0 and 1 are shown as `0%` and `100%`. */

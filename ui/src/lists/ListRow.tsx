@@ -2,7 +2,7 @@ import { IconDots } from "@tabler/icons-react";
 import { memo, type ReactNode, type RefObject } from "react";
 import { SilenceMark } from "../alerts/Silenced";
 import type { ActiveSilenceOut } from "../api/schema";
-import { HealthBadge } from "../components/HealthBadge";
+import { type Condition, HealthBadge } from "../components/HealthBadge";
 import { NameLink } from "../components/NameLink";
 import { RowCheckbox } from "../components/RowCheckbox";
 import { RelTime, useTicking } from "../components/Time";
@@ -25,6 +25,7 @@ export interface RowContent {
   title: string;
   path: string;
   health: string;
+  condition: Condition | null | undefined;
   /** Says in words why it is not simply up. Otherwise it is empty, and `note` is shown. */
   cause: (zone: string, now: number) => string;
   error?: string | null;
@@ -45,8 +46,6 @@ interface Props<T> extends RowPosition {
   describe: (item: T) => RowContent;
   recent: Recent | undefined;
   silence: ActiveSilenceOut | undefined;
-  /** A warning that leaves the health as it is, such as an unusual number. */
-  warning: string | undefined;
   selected: boolean;
   current: boolean;
   phone: boolean;
@@ -77,7 +76,7 @@ function Row<T extends Listed>(props: Props<T>) {
         />
       </span>
       <span role="cell" className="list-health">
-        <HealthBadge health={health} />
+        <HealthBadge health={health} condition={content.condition} />
       </span>
       <div role="cell" className="list-name">
         <div className="name-line">
@@ -100,7 +99,7 @@ function Row<T extends Listed>(props: Props<T>) {
             </span>
           )}
         </div>
-        <Cause content={content} warning={props.warning} />
+        <Cause content={content} />
       </div>
       <span role="cell" className="num list-success">
         {phone && recent?.lastSuccessAt && "Last success "}
@@ -137,12 +136,15 @@ function Row<T extends Listed>(props: Props<T>) {
 
 export const ListRow = memo(Row) as typeof Row;
 
-function Cause({ content, warning }: { content: RowContent; warning: string | undefined }) {
-  const { health, error, note } = content;
+function Cause({ content }: { content: RowContent }) {
+  const { health, condition, error, note } = content;
   const zone = useZone();
   const cause = useTicking(() => content.cause(zone, serverTime.now()));
-  const { tone } = healthDisplay(health);
+  const hasFailedInPause = health === "paused" && Boolean(condition?.summary);
+  const tone = hasFailedInPause ? "warn" : healthDisplay(health).tone;
   const isTrouble = tone === "bad" || tone === "warn";
+  const [first] = condition?.warnings ?? [];
+  const warning = first && (first.cause ?? first.title);
   if (warning && !isTrouble) {
     return (
       <div className="list-cause tone-warn" data-tip={warning}>

@@ -10,7 +10,6 @@ import { useWindowRows } from "../components/useWindowRows";
 import { WindowRows } from "../components/WindowRows";
 import { capitalize } from "../lib/text";
 import { useUrlState } from "../lib/useUrlState";
-import { useWarnings } from "../subject/useWarnings";
 import type { ListKind, ListQuery } from "./kind";
 import { type Listed, ListRow, type RowContent, type RowHandlers } from "./ListRow";
 import { type Recent, useRecent } from "./useRecent";
@@ -50,7 +49,6 @@ export function ListTable<T extends Listed>({
     noun,
     viewport.rows.map(({ index }) => list.at(index)?.id),
   );
-  const warnings = useWarnings(noun);
   const atRow = (act: (item: T) => void) => (index: number) => {
     const item = list.at(index);
     if (item) act(item);
@@ -124,7 +122,6 @@ export function ListTable<T extends Listed>({
             {...{ noun, item, describe, handlers, ...position }}
             recent={recent.get(item.id)}
             silence={silences.find((silence) => silence.subject_ids.includes(item.id))}
-            warning={warnings.find((problem) => problem.name === item.name)?.cause}
             selected={selection.has(item)}
             current={position.index === current}
             phone={viewport.phone}

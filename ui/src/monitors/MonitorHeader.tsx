@@ -53,7 +53,7 @@ export function MonitorHeader({ monitor }: { monitor: MonitorOut }) {
         kind="monitor"
         subject={monitor}
         title={monitor.title || monitor.name}
-        badge={<HealthBadge health={monitor.health} />}
+        badge={<HealthBadge health={monitor.health} condition={monitor.condition} />}
         about={[
           monitor.title && monitor.name,
           monitor.description,

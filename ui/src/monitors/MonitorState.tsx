@@ -9,7 +9,6 @@ import { formatDuration } from "../lib/time";
 import { ProblemPanel } from "../subject/ProblemPanel";
 import { Fact } from "../subject/SubjectHeader";
 import { useOpenIncident } from "../subject/useOpenIncident";
-import { useWarningsAbout } from "../subject/useWarnings";
 import { WarningLines, WarningPanel } from "../subject/Warnings";
 import { AcceptUnproven } from "./AcceptUnproven";
 import { describeHealth } from "./labels";
@@ -33,7 +32,9 @@ function useCondition(monitor: MonitorOut) {
       ? capitalize(describeCondition(entry, zone, serverTime.now()))
       : describeHealth(monitor, zone, serverTime.now()),
   );
-  return { text, incident, entry, waiver, isProblem: Boolean(isUnhealthy || entry || waiver) };
+  const hasFailedInPause = monitor.health === "paused" && monitor.condition?.summary;
+  const isProblem = Boolean(isUnhealthy || hasFailedInPause || entry || waiver);
+  return { text, incident, entry, waiver, isProblem };
 }
 
 /** The times in the header of a monitor's page. */
@@ -92,9 +93,9 @@ export function MonitorProblem({
     ...outputQuery(monitor.id, report ?? ""),
     enabled: Boolean(report),
   }).data;
-  const warnings = useWarningsAbout("monitor", monitor.name);
+  const warnings = monitor.condition?.warnings ?? [];
   if (!isProblem) return <WarningPanel warnings={warnings} />;
-  const cause = (isDown && monitor.error) || entry?.error;
+  const cause = monitor.condition?.error || entry?.error;
   const output = body?.slice(-OUTPUT_SHOWN) ?? entry?.output;
   return (
     <ProblemPanel
@@ -115,7 +116,7 @@ export function MonitorProblem({
       }
     >
       <NoResult monitor={monitor} />
-      <WarningLines warnings={warnings} />
+      <WarningLines warnings={warnings} besides={entry?.trouble} />
     </ProblemPanel>
   );
 }

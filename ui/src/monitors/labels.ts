@@ -29,7 +29,7 @@ type HealthFields = Pick<
   | "paused_until"
   | "last_report_at"
 > &
-  Partial<Pick<MonitorOut, "entry" | "error" | "no_result" | "runs">>;
+  Partial<Pick<MonitorOut, "condition" | "entry" | "error" | "no_result" | "runs">>;
 
 /** Describes a monitor's health, such as `Up since Thu 01:30`. */
 export function describeHealth(monitor: HealthFields, zone: string, now: number): string {
@@ -58,10 +58,13 @@ export function describeHealth(monitor: HealthFields, zone: string, now: number)
     },
     paused: () => {
       const entry = monitor.entry?.status ?? "enabled";
-      if (entry !== "enabled") return `Paused since ${since}: ${entry} in its scheduler`;
-      return monitor.paused_until
-        ? `Paused until ${when(monitor.paused_until)}`
-        : `Paused since ${since}`;
+      const pause =
+        entry !== "enabled"
+          ? `Paused since ${since}: ${entry} in its scheduler`
+          : monitor.paused_until
+            ? `Paused until ${when(monitor.paused_until)}`
+            : `Paused since ${since}`;
+      return [pause, monitor.condition?.summary].filter(Boolean).join(" · ");
     },
     up: () => {
       const failures = monitor.failures_in_a_row;

@@ -20,7 +20,14 @@ export function monitorChunks(query: MonitorQuery): ChunkSource<MonitorOut> {
     read: (cursor, signal) =>
       unwrap(
         api.GET("/api/v1/monitors", {
-          params: { query: { ...query, limit: PAGE_SIZE, cursor: cursor ?? undefined } },
+          params: {
+            query: {
+              ...query,
+              include: "condition",
+              limit: PAGE_SIZE,
+              cursor: cursor ?? undefined,
+            },
+          },
           signal,
         }),
       ),
@@ -69,7 +76,12 @@ export function monitorQuery(ref: string) {
   return queryOptions({
     queryKey: [MONITORS, "one", ref],
     queryFn: ({ signal }) =>
-      unwrap(api.GET("/api/v1/monitors/{ref}", { params: { path: { ref } }, signal })),
+      unwrap(
+        api.GET("/api/v1/monitors/{ref}", {
+          params: { path: { ref }, query: { include: "condition" } },
+          signal,
+        }),
+      ),
     refetchInterval: POLL_INTERVAL_MS,
   });
 }

@@ -4,9 +4,15 @@ import { HealthBadge } from "../components/HealthBadge";
 import { Panel, SkeletonLines } from "../components/Panel";
 import { count } from "../lib/text";
 import { HEALTHS, healthDisplay } from "../monitors/labels";
-import type { HealthCounts } from "./problems";
 
-/** The health of jobs and monitors. A kind without any, or without a count, is left out. */
+/** How many jobs or monitors have each health. */
+type HealthCounts = Partial<Record<string, number>>;
+
+export function countAll(counts: HealthCounts): number {
+  return Object.values(counts).reduce<number>((sum, number) => sum + (number ?? 0), 0);
+}
+
+/** The health of jobs and monitors. A kind without any is left out. */
 export function Health({ counts }: { counts: Record<string, HealthCounts> | undefined }) {
   return (
     <Panel title="Health" flush aside={<SilenceCount />}>

@@ -2,7 +2,8 @@ import { useQuery } from "@tanstack/react-query";
 import { Link } from "react-router";
 import { useSession } from "../api/session";
 import { count } from "../lib/text";
-import { countTrouble, namespaceSummaryQuery } from "./namespaceSummary";
+import { namespaceSummaryQuery } from "./queries";
+import { isTroubled } from "./statusSummary";
 
 /** Rarely, because the server reads every namespace for it. */
 const POLL_INTERVAL_MS = 60_000;
@@ -21,7 +22,7 @@ export function OtherNamespaces({ isEmpty }: { isEmpty: boolean }) {
     refetchInterval: POLL_INTERVAL_MS,
   });
   const others = data?.items.filter(({ name }) => name !== namespace) ?? [];
-  const troubled = others.filter(countTrouble).length;
+  const troubled = others.filter(({ headline }) => isTroubled(headline)).length;
   if (!hasOthers || !(troubled || isEmpty)) return null;
   return (
     <div className={troubled ? "note warn" : "note"}>

@@ -24,7 +24,6 @@ import { oneOf, useUrlState } from "../lib/useUrlState";
 import { PeriodGrid } from "../periods/PeriodGrid";
 import { POLL_INTERVAL_MS, trackQuery } from "../periods/queries";
 import { useLiveGrid } from "../periods/useLiveGrid";
-import { useWarningsAbout } from "../subject/useWarnings";
 import { WarningPanel } from "../subject/Warnings";
 import { NotFound } from "./NotFound";
 
@@ -57,7 +56,7 @@ function JobView({ job }: { job: JobRead }) {
   useLiveGrid(job.id);
   const tab = oneOf(params.get("tab"), TABS);
   const problem = useJobProblem(job);
-  const warnings = useWarningsAbout("job", job.name);
+  const warnings = job.health?.warnings ?? [];
   const isTracked = useQuery(trackQuery(job)).data?.track === "every";
   const isInChain = (useQuery(chainQuery("job", job.id)).data?.members.length ?? 0) > 1;
   return (

@@ -91,6 +91,7 @@ function describe(job: JobOut): RowContent {
     title: jobTitle(job),
     path: jobPath(job),
     health: job.health?.state ?? "unknown",
+    condition: job.health,
     cause: (zone, now) => describeJobHealth(job, zone, now),
     error: job.health?.error,
     note: job.description,

@@ -85,14 +85,15 @@ function limitToSource(query: MonitorQuery, source: string): MonitorQuery {
 }
 
 function describe(monitor: MonitorOut): RowContent {
-  const { health, name, title, runs } = monitor;
+  const { health, name, title, runs, condition } = monitor;
   return {
     title: title || name,
     path: monitorPath(monitor),
     health,
+    condition,
     cause: (zone, now) =>
       health === "up" && !monitor.failures_in_a_row ? "" : describeHealth(monitor, zone, now),
-    error: health === "down" ? monitor.error : null,
+    error: condition?.error,
     note: runs[0] ? (
       <span className="tone-busy">
         Running, started <RelTime at={runs[0].started_at} />

@@ -1,4 +1,3 @@
-import { IconCheck } from "@tabler/icons-react";
 import { useQuery } from "@tanstack/react-query";
 import { NewNamespace } from "../access/NewNamespace";
 import { byUrgency, describeCondition, incidentTitle } from "../alerts/format";
@@ -13,9 +12,14 @@ import { hrefOf } from "../lib/namespace";
 import { useZone } from "../lib/prefs";
 import { capitalize, count, percent } from "../lib/text";
 import { useTitle } from "../lib/useTitle";
-import { countTrouble, namespaceSummaryQuery } from "../overview/namespaceSummary";
+import { namespaceSummaryQuery } from "../overview/queries";
+import { StatusIcon } from "../overview/StatusIcon";
+import { isTroubled, toneOf } from "../overview/statusSummary";
 
-/** The state of every namespace that the key can access, those with incidents first. */
+const TONE_ORDER = ["bad", "warn", "good", "quiet"];
+const rankOf = ({ headline }: NamespaceSummaryOut) => TONE_ORDER.indexOf(toneOf(headline));
+
+/** The state of every namespace that the key can access, those that need attention first. */
 export default function Namespaces() {
   useTitle("All namespaces");
   const summary = useQuery({
@@ -23,16 +27,17 @@ export default function Namespaces() {
     refetchInterval: 15_000,
   });
   const items = summary.data?.items.toSorted(
-    (a, b) => b.open_incidents - a.open_incidents || countTrouble(b) - countTrouble(a),
+    (a, b) => rankOf(a) - rankOf(b) || b.attention - a.attention,
   );
-  const open = items?.reduce((sum, namespace) => sum + namespace.open_incidents, 0) ?? 0;
+  const troubled = items?.filter(({ headline }) => isTroubled(headline)).length ?? 0;
   return (
     <>
       <div className="page-head">
         <div>
           <h1>All namespaces</h1>
           <div className="dim" role="status">
-            {items && `${count(items.length, "namespace")}, ${count(open, "open incident")}`}
+            {items &&
+              `${count(items.length, "namespace")}, ${count(troubled, "needs", "need")} attention`}
           </div>
         </div>
         <div className="actions">
@@ -51,9 +56,10 @@ export default function Namespaces() {
 }
 
 function Summary({ summary }: { summary: NamespaceSummaryOut }) {
-  const { name, succeeded, failed, missed, incidents } = summary;
+  const { name, succeeded, failed, missed, incidents, headline, attention } = summary;
   const runs = succeeded + failed + missed;
-  const more = summary.open_incidents - incidents.length;
+  const more = attention - incidents.length;
+  const tone = toneOf(headline);
   const number = (n: number) => n.toLocaleString("en");
   return (
     <section className="panel" aria-label={name}>
@@ -63,22 +69,18 @@ function Summary({ summary }: { summary: NamespaceSummaryOut }) {
             {name}
           </a>
         </h2>
-        {summary.failing_channels > 0 && (
-          <a className="aside link tone-warn" href={hrefOf("/channels", name)}>
-            {count(summary.failing_channels, "channel is", "channels are")} failing
-          </a>
-        )}
-        {countTrouble(summary) === 0 && (
-          <div className="aside state tone-good">
-            <IconCheck size={14} stroke={2.25} aria-hidden="true" /> No open incidents
-          </div>
-        )}
+        <div className="aside namespace-headline" data-tip={headline.detail || undefined}>
+          <span className={`state tone-${tone}`}>
+            <StatusIcon tone={tone} size={14} />
+            <span className="cut">{headline.title}</span>
+          </span>
+        </div>
       </div>
       <div className="figures">
         <Figure
-          label="Open incidents"
-          value={number(summary.open_incidents)}
-          {...(incidents.length > 0 && { tone: "bad" })}
+          label="Needs attention"
+          value={number(attention)}
+          {...(attention > 0 && { tone })}
           {...(summary.undeliverable_incidents > 0 && {
             note: `${number(summary.undeliverable_incidents)} without a working channel`,
           })}
@@ -121,8 +123,8 @@ function Summary({ summary }: { summary: NamespaceSummaryOut }) {
         </ul>
       )}
       {more > 0 && (
-        <a className="link more-down" href={hrefOf("/incidents", name)}>
-          {count(more, "more incident")}
+        <a className="link more-down" href={hrefOf("/", name)}>
+          {incidents.length > 0 ? `${number(more)} more` : "See what needs attention"}
         </a>
       )}
     </section>

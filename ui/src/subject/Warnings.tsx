@@ -1,24 +1,25 @@
+import { useQuery } from "@tanstack/react-query";
 import { Link } from "react-router";
-import type { ComponentProblemOut } from "../api/schema";
+import { incidentQuery } from "../alerts/queries";
+import type { WarningOut } from "../api/schema";
 import { ProblemPanel } from "./ProblemPanel";
-import { useOpenIncident } from "./useOpenIncident";
 
 interface Props {
   /** The warnings about one job or monitor, such as an unusual number. */
-  warnings: readonly ComponentProblemOut[];
+  warnings: readonly WarningOut[];
 }
 
 /** The panel of a job or monitor that has no other problem than its warnings. */
 export function WarningPanel({ warnings: [first, ...others] }: Props) {
-  return first && <LeadingWarning key={first.id} warning={first} warnings={others} />;
+  return first && <LeadingWarning key={first.incident} warning={first} warnings={others} />;
 }
 
-function LeadingWarning({ warning, warnings }: Props & { warning: ComponentProblemOut }) {
-  const { incident } = useOpenIncident(warning.id);
+function LeadingWarning({ warning, warnings }: Props & { warning: WarningOut }) {
+  const incident = useQuery(incidentQuery(String(warning.incident))).data;
   return (
     <ProblemPanel
       tone="warn"
-      headline={warning.cause}
+      headline={warning.cause ?? warning.title}
       cause={warning.remedy}
       incident={incident}
       since={warning.since}
@@ -28,23 +29,16 @@ function LeadingWarning({ warning, warnings }: Props & { warning: ComponentProbl
   );
 }
 
-/** Warnings inside the panel about another problem. Their incidents have the remedies. */
-export function WarningLines({ warnings }: Props) {
-  return warnings.map((warning) => <WarningLine key={warning.id} warning={warning} />);
-}
-
-function WarningLine({ warning }: { warning: ComponentProblemOut }) {
-  const { incident } = useOpenIncident(warning.id);
-  return (
-    <div>
-      <strong className="tone-warn">Warning:</strong> {warning.cause}{" "}
-      {incident ? (
-        <Link className="link nowrap" to={`/incidents/${incident.number}`}>
-          Incident {incident.number}
+/** Warnings inside the panel about the problem `besides`. Their incidents have the remedies. */
+export function WarningLines({ warnings, besides }: Props & { besides?: string }) {
+  return warnings
+    .filter(({ kind }) => kind !== besides)
+    .map(({ kind, title, cause, incident }) => (
+      <div key={`${kind}/${incident}`}>
+        <strong className="tone-warn">Warning:</strong> {cause ?? title}{" "}
+        <Link className="link nowrap" to={`/incidents/${incident}`}>
+          Incident {incident}
         </Link>
-      ) : (
-        <span className="dim">{warning.remedy}</span>
-      )}
-    </div>
-  );
+      </div>
+    ));
 }

@@ -21,6 +21,7 @@ from tocsin.api.server.base_path import base_path
 PAGES = (
     "ns",
     "sign-in",
+    "undone",
     "timeline",
     "jobs",
     "executions",
