@@ -187,7 +187,7 @@ def test_status_counts_what_is_down_without_an_incident(shell):
     shell.run("monitors", "trigger", "closed", "--status", "failed")
     for incident in listed(shell, "incidents", "list"):
         shell.run("incidents", "close", str(incident["number"]))
-    assert "1 monitor; see `tocsin monitors list --health down`" in shell.run("status")
+    assert "closed is down" in shell.run("status")
     assert "closed" in shell.run("monitors", "list", "--health", "down")
     row = rf"\n{os.environ['TOCSIN_NAMESPACE']} +0 +0 +1 +1 +0\n"
     assert re.search(row, shell.run("namespaces"))
