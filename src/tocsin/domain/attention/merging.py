@@ -1,10 +1,14 @@
 """Folds the items of one trouble into one, with its undone work and the jobs that wait for it."""
 
+from collections import defaultdict
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
+from typing import TypeAlias
 
 from tocsin.domain.alerts.rules_and_silences import SEVERITY_RANK
 from tocsin.domain.attention.items import AttentionItem, AttentionKind, sort_by_urgency
+
+_Key: TypeAlias = tuple[AttentionKind, str]
 
 
 def merge_items(items: Sequence[AttentionItem]) -> list[AttentionItem]:
@@ -17,13 +21,20 @@ def merge_items(items: Sequence[AttentionItem]) -> list[AttentionItem]:
     for item in sorted(items, key=_precedence):
         for key in item.covers:
             leaders.setdefault(key, item)
-    merged = {(item.kind, item.id): item for item in items}
+    hosts = {_key(item): _find_host(item, leaders) for item in items}
+    guests = defaultdict(list)
+    roots = []
     for item in items:
-        host = _find_root(item, leaders)
-        if host is not item:
-            del merged[item.kind, item.id]
-            merged[host.kind, host.id] = _fold(item, merged[host.kind, host.id])
-    return sort_by_urgency(merged.values())
+        root = _find_root(item, hosts)
+        if root is item:
+            roots.append(item)
+        else:
+            guests[_key(root)].append(item)
+    return sort_by_urgency(_fold(root, guests[_key(root)]) for root in roots)
+
+
+def _key(item: AttentionItem) -> _Key:
+    return item.kind, item.id
 
 
 def _precedence(item: AttentionItem) -> tuple[bool, bool]:
@@ -31,10 +42,10 @@ def _precedence(item: AttentionItem) -> tuple[bool, bool]:
     return bool(item.titles), item.kind is AttentionKind.UNDONE
 
 
-def _find_root(item: AttentionItem, leaders: Mapping[str, AttentionItem]) -> AttentionItem:
+def _find_root(item: AttentionItem, hosts: Mapping[_Key, AttentionItem | None]) -> AttentionItem:
     """Follow an item to the one that it is shown in. Items that wait for each other stay apart."""
     path = [item]
-    while (host := _find_host(path[-1], leaders)) is not None:
+    while (host := hosts[_key(path[-1])]) is not None:
         if any(host is visited for visited in path):
             return item
         path.append(host)
@@ -51,14 +62,21 @@ def _find_host(item: AttentionItem, leaders: Mapping[str, AttentionItem]) -> Att
     return None
 
 
-def _fold(item: AttentionItem, host: AttentionItem) -> AttentionItem:
-    known = host.covers | {job.id for job in host.waiting}
-    jobs = [*(item.subjects if item.causes else ()), *item.waiting]
-    if host.incident is None:
-        host = replace(host, incident=item.incident, acknowledged=item.acknowledged)
+def _fold(host: AttentionItem, guests: Sequence[AttentionItem]) -> AttentionItem:
+    if not guests:
+        return host
+    parts = [host, *guests]
+    waiting = {job.id: job for part in parts for job in part.waiting}
+    for guest in guests:
+        if guest.causes:
+            waiting |= {job.id: job for job in guest.subjects if job.id not in host.covers}
+    # The first incident is the one that the item offers to acknowledge.
+    first = next((part for part in parts if part.incident is not None), host)
     return replace(
         host,
-        severity=max(host.severity, item.severity, key=SEVERITY_RANK.__getitem__),
-        undone=host.undone + item.undone,
-        waiting=(*host.waiting, *(job for job in jobs if job.id not in known)),
+        severity=max((part.severity for part in parts), key=SEVERITY_RANK.__getitem__),
+        undone=sum(part.undone for part in parts),
+        waiting=tuple(waiting.values()),
+        incident=first.incident,
+        acknowledged=first.acknowledged,
     )
