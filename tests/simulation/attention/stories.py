@@ -285,10 +285,10 @@ async def the_incident_of_a_one_off_monitor_expires(site):
 
 
 @story(
-    "warning",
-    "backup has an unknown result",
-    rows=[],
-    labels={"monitors/backup": ("unknown", "Unknown", "Waiting for the next report")},
+    "critical",
+    "backup is failing",
+    labels={"monitors/backup": ("unknown", "Unknown", "The last run failed")},
+    summary=[["backup: failed since Tue 12 Jan 02:00", "disk full"]],
 )
 async def a_failed_monitor_is_paused_and_resumed(site):
     await run_monitor(site)
@@ -330,3 +330,35 @@ async def a_monitor_reports_an_unusual_number(site):
         await site.go(day, 2, stay=1)
         await report(site, "succeeded", message=f"rows={0 if day == 10 else 300 + day % 3}")
     await asyncio.sleep(40)
+
+
+@story(
+    "warning",
+    "backup has an unknown result",
+    rows=[],
+    labels={"monitors/backup": ("unknown", "Unknown", "Waiting for the next report")},
+)
+async def a_failed_monitor_succeeds_during_its_pause(site):
+    await run_monitor(site)
+    await site.api("POST", "/monitors/backup/pause")
+    await report(site, "succeeded")
+    await site.api("POST", "/monitors/backup/resume")
+
+
+@story(
+    "warning",
+    "backup has an unknown result",
+    rows=[],
+    labels={"monitors/backup": ("unknown", "Unknown", "The last run failed")},
+)
+async def a_monitor_whose_incident_was_closed_is_paused_and_resumed(site):
+    await run_monitor(site)
+    await site.api("POST", "/incidents/1/close")
+    await pause_and_resume(site, "/monitors/backup")
+
+
+@story("ok", GREEN, labels={"monitors/backup": ("up", "Up", None)})
+async def a_failed_monitor_is_paused_and_resumed_and_succeeds(site):
+    await run_monitor(site)
+    await pause_and_resume(site, "/monitors/backup")
+    await report(site, "succeeded")

@@ -103,6 +103,8 @@ def test_a_reason_does_not_name_a_parent_that_the_key_cannot_see():
         assert job["health"]["label"] == "Waiting for a hidden parent"
         shown = await site.api("GET", "/attention:summary", key=key)
         assert shown["headline"]["title"] == "load is late"
-        assert "extract" not in json.dumps([job, shown])
+        status = await run_command(site, "status", key=key)
+        assert status.splitlines()[1].split(maxsplit=1) == ["State", "load is late"]
+        assert "extract" not in json.dumps([job, shown, status])
 
     run_with_keys(story)

@@ -25,6 +25,7 @@ from tocsin.cli.display.output import (
     single_line,
 )
 from tocsin.cli.remote.api import connect
+from tocsin.cli.remote.errors import ApiError
 
 if TYPE_CHECKING:
     from tocsin.cli.remote.client import Client
@@ -42,13 +43,15 @@ def status(server: Server = DEFAULT_SERVER, as_json: AsJson = False) -> None:
             "server": client.server,
             "ready": response.is_success,
             "readiness": readiness,
-            "stats": client.get("/stats"),
-            # An old server has none of these routes.
-            "cluster": client.get_optional("/cluster") or {},
-            "alerting": client.get_optional("/alerting") or {},
-            "restore": client.get_optional("/restore") or {},
+            # An old server has no summary.
             "summary": client.get_optional("/attention:summary", limit=LISTED_ITEMS) or {},
         }
+        if report["summary"]:
+            report["stats"] = _get_if_allowed(client, "/stats")
+        else:
+            report["stats"] = client.get("/stats")
+        for name in ("cluster", "alerting", "restore"):
+            report[name] = _get_if_allowed(client, f"/{name}")
         if as_json or not report["summary"]:
             report |= _fetch_plain_list(client)
         if not as_json:
@@ -61,13 +64,23 @@ def status(server: Server = DEFAULT_SERVER, as_json: AsJson = False) -> None:
         raise typer.Exit(int(ExitCode.FAILED))
 
 
+def _get_if_allowed(client: "Client", path: str) -> Item:
+    """Return nothing if the server is too old for a route, or the key is limited to tags."""
+    try:
+        return client.get_optional(path) or {}
+    except ApiError as error:
+        if error.status != 403:
+            raise
+        return {}
+
+
 def _fetch_plain_list(client: "Client") -> Item:
     """Fetch the fields that scripts read, and that an older server has instead of a summary."""
     return {
         "undone": (client.get_optional("/undone", limit=1) or {}).get("total"),
         "attention": client.get_optional("/attention", limit=LISTED_ITEMS) or {},
         "down": {
-            kind: (client.get_optional(f"/{kind}:count") or {}).get("down", 0)
+            kind: _get_if_allowed(client, f"/{kind}:count").get("down", 0)
             for kind in ("jobs", "monitors")
         },
     }
@@ -101,6 +114,21 @@ def _print_status(report: Item) -> None:
     for index, problem in enumerate(describe_delivery_problems(alerting) if alerting else ()):
         table.add("" if index else "Alerts", Text(single_line(problem), style="red"))
     add_problem_rows(table, alerting)
+    if stats:
+        _add_figure_rows(table, stats)
+    table.print()
+    print_attention(report["summary"] or report["attention"])
+    fires = stats.get("next_fires") or []
+    if fires:
+        now = now_ms()
+        out.print()
+        upcoming = ListTable("NEXT RUNS", "JOB", flexible=("JOB",))
+        for fire in fires:
+            upcoming.add(format_relative_time(fire.get("due"), now), str(fire.get("job_name")))
+        upcoming.print()
+
+
+def _add_figure_rows(table: DetailView, stats: Item) -> None:
     table.add("Jobs", _format_counts(stats.get("jobs") or {}))
     executions = dict(stats.get("executions") or {})
     live = {name: executions.pop(name) for name in ("pending", "claimed") if name in executions}
@@ -120,16 +148,6 @@ def _print_status(report: Item) -> None:
     if (ratio := stats.get("success_ratio")) is not None:
         style = "green" if ratio == 1 else "yellow"
         table.add("Success", Text(f"{100 * ratio:.4g} %", style=style))
-    table.print()
-    print_attention(report["summary"] or report["attention"])
-    fires = stats.get("next_fires") or []
-    if fires:
-        now = now_ms()
-        out.print()
-        upcoming = ListTable("NEXT RUNS", "JOB", flexible=("JOB",))
-        for fire in fires:
-            upcoming.add(format_relative_time(fire.get("due"), now), str(fire.get("job_name")))
-        upcoming.print()
 
 
 def _format_counts(counts: Item) -> Text:

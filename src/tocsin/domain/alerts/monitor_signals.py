@@ -47,6 +47,19 @@ def rebuild_down_signal(
     return build_signal(monitor, SignalKind.DOWN, report_deadline(spec, due), state)
 
 
+def find_failure(monitor: Monitor, state: MonitorState) -> Signal | None:
+    """Return why a monitor is down, or would be had a pause not made its health unknown."""
+    if (earlier := state.unresolved) is None:
+        at = max(state.since, state.failed_at or 0, state.missed_at or 0)
+        return build_signal(monitor, SignalKind.DOWN, at, state)
+    if earlier.trouble is AlertType.FAILED and earlier.count < monitor.spec.failures:
+        return None
+    counts = {"failures": earlier.count, "misses": earlier.count}
+    errors = {"error": earlier.error, "obstacle": earlier.error}
+    down = replace(state, trouble=earlier.trouble, since=earlier.since, **counts, **errors)
+    return build_signal(monitor, SignalKind.DOWN, state.since, down)
+
+
 def dismiss_closed_warning(
     monitor: Monitor, state: MonitorState, left_at: Millis
 ) -> MonitorState | None:

@@ -88,7 +88,9 @@ def explain_job(
         is_waiting = condition.waits_for_parent and condition.error
         summary = _capitalize(condition.error or "") if is_waiting else "Run overdue"
     elif condition.reason is not None:
-        summary = _describe_alert(condition.reason, failures, bool(condition.missed_since))
+        summary = _describe_alert(
+            condition.reason, failures, has_stopped=bool(condition.missed_since)
+        )
     elif failures:
         summary = "The last run failed"
     has_work_left = condition.health is JobHealth.ENDED and condition.undone > 0
@@ -101,9 +103,10 @@ def explain_monitor(
 ) -> HealthReason:
     """Explain the health of a monitor."""
     health, summary, error = state.health_at(now), None, None
-    if health is Health.PAUSED:
-        if state.failure_in_pause is not None:
-            summary, error = "Reported a failure", state.failure_in_pause
+    if (earlier := state.unresolved) is not None:
+        summary, error = _describe_alert(earlier.trouble, earlier.count), earlier.error
+        if health is Health.PAUSED and earlier.trouble is AlertType.FAILED:
+            summary = "Reported a failure"
     elif state.trouble is not None:
         has_stopped = (
             state.trouble is AlertType.FAILED
@@ -111,14 +114,14 @@ def explain_monitor(
             and state.due_at is not None
             and report_deadline(spec, state.due_at) < now
         )
-        summary = _describe_alert(state.trouble, state.failures, has_stopped)
+        summary = _describe_alert(state.trouble, state.failures, has_stopped=has_stopped)
         error = state.obstacle if state.trouble is AlertType.MISSED else state.error
     elif health is Health.LATE:
         summary = "Running" if state.runs else "Report due"
     elif health is Health.UNKNOWN and not warnings:
         reason, _, error = (state.no_result or "waiting for the next report").partition(": ")
         summary = _capitalize(reason)
-    elif state.failures:
+    elif state.failures and health is not Health.PAUSED:
         summary, error = "The last run failed", state.error
     return _explain(health, summary, error, warnings, is_label=health is Health.LATE)
 
@@ -139,7 +142,7 @@ def _explain(
     return HealthReason(label=label, summary=summary, error=error or None, warnings=warnings)
 
 
-def _describe_alert(trouble: str, failures: int, has_stopped: bool) -> str:
+def _describe_alert(trouble: str, failures: int, *, has_stopped: bool = False) -> str:
     if has_stopped:
         return "Failed, then stopped running"
     if trouble == AlertType.FAILED:

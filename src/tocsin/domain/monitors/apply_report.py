@@ -47,6 +47,7 @@ from tocsin.domain.monitors.state import (
     MonitorUpdate,
     Report,
     ReportStatus,
+    Unresolved,
 )
 from tocsin.domain.monitors.transitions import (
     build_signal,
@@ -103,11 +104,16 @@ def apply_classified_report(monitor: Monitor, state: MonitorState, report: Repor
 
 
 def _ignore_in_pause(state: MonitorState, report: Report) -> MonitorUpdate:
-    """Keep only whether the last result is a failure, so that the monitor's row can show it."""
+    """Keep only whether the last result is a failure, so that it is not forgotten."""
     if report.status is ReportStatus.FAILED:
-        state = replace(state, failure_in_pause=describe_failure(report)[0] or "")
+        before = state.unresolved
+        count = before.count + 1 if before and before.trouble is AlertType.FAILED else 1
+        since = before.since if before and count > 1 else report.happened_at
+        error, _ = describe_failure(report)
+        failure = Unresolved(trouble=AlertType.FAILED, since=since, count=count, error=error)
+        state = replace(state, unresolved=failure)
     elif report.status is ReportStatus.SUCCEEDED:
-        state = replace(state, failure_in_pause=None)
+        state = replace(state, unresolved=None)
     return MonitorUpdate(state=state, report=replace(report, ignored=True))
 
 

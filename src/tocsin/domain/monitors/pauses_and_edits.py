@@ -18,7 +18,7 @@ from tocsin.domain.monitors.due_times import (
 from tocsin.domain.monitors.model import Health, Monitor, MonitorSpec
 from tocsin.domain.monitors.proof import end_warning, find_waiver
 from tocsin.domain.monitors.start_end_pairing import record_run_ends
-from tocsin.domain.monitors.state import MonitorState, MonitorUpdate, RunEnd, Transition
+from tocsin.domain.monitors.state import MonitorState, MonitorUpdate, RunEnd, Transition, Unresolved
 from tocsin.domain.monitors.transitions import (
     build_signal,
     mark_down,
@@ -44,13 +44,30 @@ def pause(
     after = replace(
         state, wait_until=until, due_at=None, runs=(), alerting=False, unproven=None, failed_runs=0
     )
-    if state.health is not Health.PAUSED:
-        after = replace(after, failure_in_pause=(state.error or "") if state.failures else None)
+    after = replace(after, unresolved=_find_unresolved(state))
     set_aside = (build_signal(monitor, SignalKind.SET_ASIDE, now),)
     signals = set_aside if state.alerting else ()
     detail = PAUSED_BY + by if by else None
     update = set_health(monitor, state, after, Health.PAUSED, now, detail=detail, signals=signals)
     return replace(update, warnings=set_aside) if state.has_warned or state.failed_runs else update
+
+
+def _find_unresolved(state: MonitorState) -> Unresolved | None:
+    """Return what a pause would otherwise make everybody forget."""
+    if state.health is Health.PAUSED:
+        return state.unresolved
+    if state.health is Health.DOWN and state.trouble is not None:
+        is_missed = state.trouble is AlertType.MISSED
+        count, error = (
+            (state.misses, state.obstacle) if is_missed else (state.failures, state.error)
+        )
+        return Unresolved(trouble=state.trouble, since=state.since, count=count, error=error)
+    if state.failures:
+        since = state.failed_at or state.since
+        return Unresolved(
+            trouble=AlertType.FAILED, since=since, count=state.failures, error=state.error
+        )
+    return state.unresolved
 
 
 def resume(monitor: Monitor, state: MonitorState, now: Millis) -> MonitorUpdate:
@@ -63,7 +80,6 @@ def resume(monitor: Monitor, state: MonitorState, now: Millis) -> MonitorUpdate:
         failed_at=None,
         error=None,
         output=None,
-        failure_in_pause=None,
         alerting=False,
     )
     return set_health(monitor, state, after, Health.UNKNOWN, now, detail="resumed")

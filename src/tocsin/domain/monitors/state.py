@@ -202,6 +202,15 @@ class Unproven(Value, frozen=True, kw_only=True, omit_defaults=True):
     """Whether an outage of Tocsin has postponed the warning."""
 
 
+class Unresolved(Value, frozen=True, kw_only=True, omit_defaults=True):
+    """A problem from before or during a pause, which is kept until the monitor is up or down."""
+
+    trouble: AlertType
+    since: Millis
+    count: int
+    error: str | None = None
+
+
 class Durations(Value, frozen=True, kw_only=True, array_like=True):
     """The longest successes of a month and of the month before, as ``usual_duration`` counts."""
 
@@ -319,8 +328,7 @@ class MonitorState(Value, frozen=True, kw_only=True, omit_defaults=True, rename=
     """The last outage of Tocsin in which a report may have been lost."""
     restarted_at: Millis | None = None
     """When the monitor's source last restarted while the run of an interval was awaited."""
-    failure_in_pause: str | None = None
-    """While it is paused, the error of its last result if that is a failure. It may be empty."""
+    unresolved: Unresolved | None = None
 
     @property
     def has_warned(self) -> bool:

@@ -67,6 +67,8 @@ def set_health(
         )
     since = at if transitions else before.since
     after = replace(after, health=health, since=since, trouble=trouble)
+    if after.unresolved is not None and health in {Health.UP, Health.DOWN}:
+        after = replace(after, unresolved=None)
     return MonitorUpdate(
         state=replace(after, check_at=next_check(monitor.spec, after)),
         transitions=tuple(transitions),

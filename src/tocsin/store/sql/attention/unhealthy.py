@@ -2,17 +2,17 @@
 
 from collections.abc import Collection, Iterator, Sequence
 from dataclasses import replace
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
-from sqlalchemy import Connection, select, text
+from sqlalchemy import Connection, Select, select, text
 
 from tocsin.domain.alerts.incident import AlertType, Closing, SubjectKind
+from tocsin.domain.alerts.monitor_signals import find_failure
 from tocsin.domain.alerts.rules_and_silences import FOREVER
 from tocsin.domain.alerts.signal import Signal, SignalKind
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.health import UNHEALTHY, JobHealth
 from tocsin.domain.monitors.model import Health
-from tocsin.domain.monitors.transitions import build_signal
 from tocsin.store.port import JobQuery
 from tocsin.store.port.monitors import MonitorWithState
 from tocsin.store.sql.alerts.incidents import load_incidents
@@ -20,13 +20,14 @@ from tocsin.store.sql.alerts.job_conditions import load_conditions
 from tocsin.store.sql.alerts.sweep import last_incident_end
 from tocsin.store.sql.alerts.tables import NOT_RECOVERED, incident_subjects
 from tocsin.store.sql.common.ids import sorted_chunks
+from tocsin.store.sql.common.json_fields import json_has_field
 from tocsin.store.sql.jobs.health import RANKS, build_rank, select_troubled
 from tocsin.store.sql.jobs.scans import merge_ids, select_if_matching
 from tocsin.store.sql.jobs.tables import health, jobs
 from tocsin.store.sql.jobs.tag_filters import required_tag_sets, tag_conditions
 from tocsin.store.sql.monitors.listing import select_with_health
 from tocsin.store.sql.monitors.rows import try_decode_monitor
-from tocsin.store.sql.monitors.tables import monitors
+from tocsin.store.sql.monitors.tables import monitors, watches
 
 _HEALTH_OF_RANK = {RANKS[state]: state for state in UNHEALTHY}
 
@@ -38,7 +39,7 @@ class Unhealthy(NamedTuple):
     name: str
     health: str
     failure: Signal | None = None
-    """Why it is down."""
+    """Why it is down, or was before a pause."""
 
 
 def list_unhealthy(
@@ -46,7 +47,7 @@ def list_unhealthy(
 ) -> list[Unhealthy]:
     """Return them by name. A late monitor is within its grace, and is left out."""
     tags = None if any_tags is None else tuple(any_tags)
-    found = [*_find_jobs(conn, namespace, now, tags), *_find_monitors(conn, namespace, now, tags)]
+    found = [*_find_jobs(conn, namespace, now, tags), *_find_monitors(conn, namespace, tags)]
     return sorted(found, key=lambda subject: subject.name)
 
 
@@ -107,17 +108,19 @@ def _find_jobs(
 
 
 def _find_monitors(
-    conn: Connection, namespace: str, now: Millis, tags: tuple[str, ...] | None
+    conn: Connection, namespace: str, tags: tuple[str, ...] | None
 ) -> Iterator[Unhealthy]:
-    has_no_incident = last_incident_end(monitors.c.id) < FOREVER
-    down = select_with_health(conn, namespace, Health.DOWN, any_tags=tags).where(has_no_incident)
-    for current in map(try_decode_monitor, conn.execute(down).all()):
+    def select_alone(state: Health) -> Select[Any]:
+        query = select_with_health(conn, namespace, state, any_tags=tags)
+        return query.where(last_incident_end(monitors.c.id) < FOREVER)
+
+    was_resumed = json_has_field(watches.c.data, "unresolved")
+    unknown = select_alone(Health.UNKNOWN)
+    rows = [*conn.execute(select_alone(Health.DOWN)), *conn.execute(unknown.where(was_resumed))]
+    for current in map(try_decode_monitor, rows):
         if isinstance(current, MonitorWithState):
             monitor, state = current.monitor, current.state
-            at = min(now, max(state.since, state.failed_at or 0, state.missed_at or 0))
-            failure = build_signal(monitor, SignalKind.DOWN, at, state)
-            yield Unhealthy(monitor.id, monitor.name, Health.DOWN, failure)
-    unknown = select_with_health(conn, namespace, Health.UNKNOWN, any_tags=tags)
-    names = unknown.with_only_columns(monitors.c.id, monitors.c.name).where(has_no_incident)
+            yield Unhealthy(monitor.id, monitor.name, state.health, find_failure(monitor, state))
+    names = unknown.with_only_columns(monitors.c.id, monitors.c.name).where(~was_resumed)
     for monitor_id, name in conn.execute(names).all():
         yield Unhealthy(monitor_id, name, Health.UNKNOWN)
