@@ -301,7 +301,7 @@ def test_the_overview_fetches_little_and_in_parallel(visit: VisitFactory, node: 
         script.append(route)
 
     page.route(re.compile(r"/assets/first-.*\.js"), hold)
-    of_data = "session|stats|cluster|jobs|incidents|alerting|monitors|undone|restore"
+    of_data = "session|stats|cluster|attention|jobs|incidents|alerting|monitors|undone|restore"
     wanted = re.compile(rf"/api/v1/({of_data})|/healthz|/readyz")
 
     def answered() -> set[str]:
