@@ -6,6 +6,8 @@ from datetime import UTC, datetime
 import pytest
 
 from tests.cli.terminal import run_at_terminal
+from tests.support.process import wait_until
+from tocsin.cli.main import run
 
 ZONE = f"Etc/GMT{datetime.now(UTC).hour - 12:+}"
 """A zone where it is about noon."""
@@ -75,3 +77,13 @@ def test_a_script_is_warned_and_only_a_job_that_must_not_repeat_is_held(
 )
 def test_creating_a_one_off_job_says_whether_its_failure_is_listed(shell, options, words):
     assert words in shell.run("jobs", "create", "refund", "--at=in 1d", f"--url={URL}", *options)
+
+
+def test_the_commands_for_doing_a_refund_now(shell, capfd):
+    for name in ("r1", "r2"):
+        shell.run("jobs", "create", name, "--at=in 20m", "--log=paid", "--delivery=at-most-once")
+    assert run(["jobs", "trigger", "r1"]) == 0
+    assert "`tocsin jobs mark r1 skipped next`" in " ".join(capfd.readouterr().err.split())
+    shell.run("jobs", "mark", "r1", "skipped", "next")
+    shell.run("jobs", "update", "r2", "--at=now")
+    wait_until(lambda: "completed" in shell.run("jobs", "show", "r2"), "it has run")

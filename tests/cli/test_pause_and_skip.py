@@ -60,3 +60,24 @@ def test_a_pause_in_a_script_says_on_standard_error_that_times_are_owed(
     out, err = capfd.readouterr()
     assert ("pay owes the scheduled times in this pause" in err) is says
     assert "owes" not in out
+
+
+@pytest.mark.parametrize(
+    ("first", "longer", "says"),
+    [
+        ([], ["--until", "70d"], True),
+        ([], [], True),
+        ([], ["--until", "2h"], False),
+        ([], ["--until", "70d", "--times", "skipped"], False),
+        (["--times", "skipped"], ["--until", "70d"], False),
+    ],
+)
+def test_a_longer_pause_says_on_standard_error_that_it_makes_times_owed(
+    shell, capfd, first, longer, says
+):
+    shell.run("jobs", "create", "pay", "--every", "30d", "--log", "hi", "--track", "every")
+    shell.run("jobs", "pause", "pay", "--until", "1h", *first)
+    assert run(["jobs", "pause", "pay", *longer]) == 0
+    out, err = capfd.readouterr()
+    assert ("pay owes the scheduled times" in err) is says
+    assert "owes" not in out

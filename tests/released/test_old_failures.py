@@ -4,6 +4,9 @@
 was triggered twice, and its child ``announce`` failed the second time.
 """
 
+import sqlite3
+from contextlib import closing
+
 import pytest
 
 from tests.api.harness import JOBS, serving
@@ -37,3 +40,26 @@ async def test_the_grid_shows_them_and_a_plain_repair_takes_them(api, parent, st
     assert shown == [["done"] * len(statuses), statuses]
     plan = (await api.ask("POST", f"{JOBS}/{parent}/repairs", status=202)).json()
     assert plan["total"] == statuses.count("not_done")
+
+
+@pytest.mark.parametrize("setting", [("$.track", "every"), ("$.delivery", "at_most_once")])
+async def test_a_one_off_job_that_failed_under_format_7_is_not_listed(tmp_path, setting):
+    """0.6.0 has recorded the failure of ``fails``, and listed no one-off job whatever it set."""
+    path = tmp_path / "tocsin.db"
+    path.write_bytes(read("0042", "sqlite.db"))
+    with closing(sqlite3.connect(path)) as conn, conn:
+        conn.execute("UPDATE jobs SET spec = json_set(spec, ?, ?) WHERE name = 'fails'", setting)
+        (failed_at,) = conn.execute("SELECT max(finished_at) FROM executions").fetchone()
+    migrate(str(path))
+    store = SqliteStore(path)
+    await store.open()
+    async with serving(store) as api:
+        api.clock.now = failed_at + DAY
+        summary = await api.get(f"{JOBS}/fails/periods:summary")
+        assert (summary["track"], summary["latest"]["state"]) == ("every", "open")
+        await api.ask("PATCH", f"{JOBS}/fails", json={"schedule": {"at": "2099-01-01T00:00:00Z"}})
+        await store.review_undone(now=api.clock.now)
+        listed = (await api.get("/api/v1/undone"))["items"]
+        assert "fails" not in [entry["job_name"] for entry in listed]
+        assert not await store.list_undone_warnings()
+    await store.close()

@@ -6,17 +6,11 @@ from itertools import pairwise
 
 import pytest
 
-from tests.simulation.alerts.deployment import STORES
 from tests.simulation.periods.world import STEP, at, rfc3339
-from tests.simulation.restores.stories import NIGHTLY, ONCE, TRACKED, story
+from tests.simulation.restores.stories import NIGHTLY, ON_STORES, ONCE, TRACKED, story
 from tocsin.services.periods import bulk
 
 pytestmark = pytest.mark.slow(except_for=["sqlite"])
-
-ON_STORES = [
-    pytest.param(store, marks=[pytest.mark.needs("postgres")] * (store == "postgres"))
-    for store in STORES
-]
 
 
 async def send_batches(site, action, *, batches=100, **body):
@@ -240,3 +234,63 @@ async def test_a_run_that_was_held_during_a_call_that_then_failed_is_not_run_too
     await send_batches(site, "repairs", name="*", repeat_uncertain=True)
     await asyncio.sleep(30)
     assert site.days("bill") == [12]
+
+
+@pytest.mark.parametrize("is_expired", [False, True])
+@pytest.mark.parametrize("other_run", ["held", "trigger", "repair"])
+@story
+async def test_a_restore_keeps_out_a_day_that_another_run_may_have_billed(
+    site, other_run, is_expired
+):
+    await site.add_job("bill", NIGHTLY, **ONCE)
+    if other_run == "held":
+        await site.visit("01-12T01:00")
+        await site.edit("bill", schedule={"cron": "0 5 * * *"})
+        await site.visit("01-12T05:00")
+    else:
+        await fail_nights(site, 12)
+        site.error_status, site.failures["bill"] = 504, int(other_run == "repair")
+        await (site.trigger if other_run == "trigger" else site.repair)("bill")
+    await site.act("/jobs/bill/pause", {"times": "skipped"})
+    if is_expired:
+        await site.go("03-12T00:00")
+        await site.expire_history()
+    await site.restore("03-12T12:00")
+    await site.release()
+    await site.act("/jobs/bill/resume")
+    taken, _ = await send_batches(site, "repairs", name="bill*", repeat_uncertain=True)
+    await asyncio.sleep(STEP)
+    assert (taken, site.called(), await site.checks("bill")) == ({}, [], [12])
+
+
+@story
+async def test_a_restore_does_not_make_both_times_of_a_moved_day_run(site):
+    await site.add_job("bill", NIGHTLY, **ONCE)
+    await fail_nights(site, 12)
+    await site.edit("bill", schedule={"cron": "0 5 * * *"})
+    await site.restore("01-12T12:00")
+    await site.release()
+    _, left_out = await send_batches(site, "repairs", name="*", repeat_uncertain=True)
+    await asyncio.sleep(30)
+    assert (site.called(), [advice[:11] for _, advice in left_out]) == ([], ["Another run"])
+
+
+@pytest.mark.parametrize("loss", ["timeout", "restore"])
+@pytest.mark.parametrize("recovery", ["trigger", "move"])
+@story
+async def test_an_uncertain_refund_that_was_paid_since_is_not_repeated(site, loss, recovery):
+    await site.add_job("refund", schedule={"at": rfc3339(at("01-12T09:00"))}, **ONCE)
+    if loss == "timeout":
+        site.error_status, site.failures["refund"] = 504, 1
+        await site.visit("01-12T09:00")
+    else:
+        await site.restore("01-12T10:00")
+        await site.release()
+    if recovery == "trigger":
+        await site.trigger("refund")
+    else:
+        await site.edit("refund", schedule={"at": rfc3339(at("01-12T11:00"))})
+    await site.visit("01-12T11:00")
+    await send_batches(site, "repairs", name="*", repeat_uncertain=True)
+    await asyncio.sleep(STEP)
+    assert site.days("refund") == [12]

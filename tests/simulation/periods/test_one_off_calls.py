@@ -6,7 +6,7 @@ import pytest
 
 from tests.simulation.periods.nights import ONCE
 from tests.simulation.periods.site import story
-from tests.simulation.periods.world import at, rfc3339
+from tests.simulation.periods.world import STEP, at, rfc3339
 
 DUE, LATER, MONDAY = "01-12T10:00", "01-13T10:00", "01-15T09:00"
 EVERY = {"track": "every"}
@@ -146,3 +146,69 @@ async def test_a_failure_from_before_the_tracking_is_not_listed(site):
     await site.world.review_pauses()
     await site.edit("refund", schedule=once_at(LATER))
     assert await site.undone() == []
+
+
+@pytest.mark.parametrize("status", [500, 504])
+@pytest.mark.parametrize("recovery", ["trigger", "move"])
+@story
+async def test_the_retry_of_an_incident_treats_a_refund_like_a_recurring_job(
+    site, status, recovery
+):
+    await site.add_job("refund", schedule=once_at(DUE), **ONCE)
+    await site.add_job("bill", "0 10 * * *", **ONCE)
+    site.failures.update(refund=1, bill=1)
+    site.error_status = status
+    await site.visit(DUE)
+    await asyncio.sleep(60)
+    for name, schedule in (("refund", once_at("01-12T11:00")), ("bill", {"cron": "0 11 * * *"})):
+        await (site.trigger(name) if recovery == "trigger" else site.edit(name, schedule=schedule))
+    if (status, recovery) == (504, "move"):
+        await site.act("/jobs/bill/unskip")
+    await site.visit("01-12T11:00")
+    assert site.days("refund") == site.days("bill") == [12]
+    for incident in await site.incidents():
+        await site.act(f"/incidents/{incident['id']}/retry", {})
+        assert ("which may be done" if status == 500 else "leaves out") in site.warning
+    await asyncio.sleep(STEP)
+    assert site.days("refund") == site.days("bill") == [12] * (2 if status == 500 else 1)
+
+
+@pytest.mark.parametrize(
+    ("change", "revives"),
+    [("put", False), ("put-body", True), ("batch", True), ("patch-time", True), ("patch", False)],
+)
+@story
+async def test_a_change_that_revives_a_cancelled_refund_warns(site, change, revives):
+    await site.add_job("refund", schedule=once_at(DUE), **ONCE)
+    job = site.definition("refund", schedule=once_at(DUE), **ONCE)
+    await site.act("/jobs/refund/cancel")
+    if change.startswith("patch"):
+        await site.edit("refund", **({"schedule": once_at(DUE)} if revives else {"tags": ["a"]}))
+    elif change == "batch":
+        await site.act("/jobs:batch", {"jobs": [job | {"tags": ["a"]}]}, "PUT")
+    else:
+        await site.act("/jobs/refund", job | ({} if change == "put" else {"tags": ["a"]}), "PUT")
+    warns = "was cancelled, and now runs at 2027-01-12T10:00" in (site.warning or "")
+    await site.visit(DUE)
+    assert (len(site.received), warns) == (revives, revives)
+
+
+@story
+async def test_a_batch_gives_three_warnings_and_names_the_other_jobs(site):
+    jobs = [site.definition(name, schedule=once_at(DUE), tags=["new"]) for name in "abcd"]
+    for name in "abcd":
+        await site.add_job(name, schedule=once_at(DUE))
+        await site.act(f"/jobs/{name}/cancel")
+    await site.act("/jobs:batch", {"jobs": jobs}, "PUT")
+    assert site.warning.count("the job was cancelled") == 3
+    assert site.warning.endswith('there are also warnings for "d"')
+
+
+@story
+async def test_moving_a_refund_between_its_retries_says_that_it_was_attempted(site):
+    await fail_refund(site, 503, retry={"max_attempts": 3, "initial": "1h", "max": "1h"}, **EVERY)
+    await site.edit("refund", schedule=once_at(LATER))
+    assert site.warning == (
+        "this drops the remaining retries of the period 2027-01-12T10:00:00+00:00, which had "
+        "already been attempted"
+    )

@@ -8,6 +8,9 @@ import asyncio
 import functools
 import inspect
 
+import pytest
+
+from tests.simulation.alerts.deployment import STORES
 from tests.simulation.periods.site import Site
 from tests.simulation.periods.world import STEP, World, at
 from tocsin.domain.restores.model import RestoreKind
@@ -19,6 +22,10 @@ from tocsin.store.sql.restores.record import BACKUP_MARK, BackupMark
 NIGHTLY = "0 1 * * *"
 ONCE = {"delivery": "at_most_once"}
 TRACKED = {"track": "every"}
+ON_STORES = [
+    pytest.param(store, marks=[pytest.mark.needs("postgres")] * (store == "postgres"))
+    for store in STORES
+]
 
 
 class RestoredSite(Site):

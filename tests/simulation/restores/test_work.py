@@ -241,8 +241,9 @@ async def test_the_preview_lists_the_runs_that_may_have_been_cancelled(site, sto
         ("refund", "01-15T11:00", 1),
         ("reminder", "01-14T13:00", 1),
     ]
-    for lost in ("Cancellations", "skips", "marks", "passwords", "second factors"):
+    for lost in ("Cancellations", "moves", "skips", "marks", "passwords", "second factors"):
         assert lost in preview["notice"]
+    assert "Cancel a one-off job that you moved to an earlier time" in preview["notice"]
 
     await site.act("/jobs/refund/cancel")
     preview = await site.require("GET", "/restore/release")

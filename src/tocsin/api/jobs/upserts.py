@@ -1,5 +1,7 @@
 """Routes that upsert and compare jobs in bulk."""
 
+from collections.abc import Sequence
+
 from fastapi import FastAPI, Request, Response
 
 from tocsin.api.auth.authenticator import get_caller_scope
@@ -7,6 +9,7 @@ from tocsin.api.auth.route_requirements import requires
 from tocsin.api.context import ApiContext
 from tocsin.api.http.body import parse_json
 from tocsin.api.http.openapi import request_docs, response_docs
+from tocsin.api.http.warnings import quote_names, warn
 from tocsin.api.http.workers import read_batch, respond_from_worker
 from tocsin.api.jobs.examples import BATCH, BATCH_PUT
 from tocsin.api.jobs.routes import PREFIX
@@ -14,10 +17,11 @@ from tocsin.api.jobs.upsert_responses import EXAMPLE, JobPutsOut, bulk_upsert_re
 from tocsin.domain.access.permissions import Action
 from tocsin.domain.errors import CapacityExceeded
 from tocsin.services.jobs.schemas import BatchIn
-from tocsin.services.jobs.upserts import BatchPutIn, JobUpserter
+from tocsin.services.jobs.upserts import BatchPutIn, JobUpserter, UpsertedJob
 from tocsin.services.workers.workspace import Workspace
 
 COMPARE = f"{PREFIX}:compare"
+_MAX_WARNED = 3
 _PUT = (
     "Creates or replaces each job independently, like a `PUT` to its name. A rejected job does "
     "not affect the others, and an unchanged job is not written. The response is 200, with a "
@@ -52,6 +56,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         for outcome in outcomes:
             if isinstance(outcome, CapacityExceeded):
                 context.metrics.count_rejection(outcome.limit)
+        _warn_of_changes(request, [saved for saved in outcomes if isinstance(saved, UpsertedJob)])
         return await bulk_upsert_response(items, outcomes, stored=True)
 
     @app.post(
@@ -66,6 +71,15 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     @requires(Action.READ)
     async def compare_jobs(request: Request) -> Response:
         return await respond_from_worker(context, request, _compare, limit=limit)
+
+
+def _warn_of_changes(request: Request, jobs: Sequence[UpsertedJob]) -> None:
+    """Pass on the warnings of the first few jobs that have any, because a header must be short."""
+    warned = [saved for saved in jobs if saved.warnings]
+    for saved in warned[:_MAX_WARNED]:
+        warn(request, f"{saved.job.name}: {'; '.join(saved.warnings)}")
+    if others := [saved.job.name for saved in warned[_MAX_WARNED:]]:
+        warn(request, f"there are also warnings for {quote_names(others)}")
 
 
 async def _compare(workspace: Workspace) -> Response:

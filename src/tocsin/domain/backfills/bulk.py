@@ -3,6 +3,7 @@
 from tocsin.domain.backfills.selection import MAX_DOWNSTREAM
 from tocsin.domain.executions.model import Reason
 from tocsin.domain.jobs.model import Job
+from tocsin.domain.periods.doubts import has_other_run
 from tocsin.domain.periods.reader import PeriodReader
 from tocsin.domain.periods.state import DoubtKind, Period, Status
 
@@ -27,17 +28,29 @@ def find_objection(
         return IN_PROGRESS
     if period.status is not Status.CHECK:
         return None
+    if known := find_known_objection(period):
+        return known
+    if not repeat_uncertain:
+        return NEEDS_CHECK
+    return _OTHER_RUN_MAY_HAVE_WORKED if has_other_run(reader, job, period) else None
+
+
+def find_known_objection(period: Period) -> str | None:
+    """Return what a period itself shows of another run that may have done its work.
+
+    A restore replaces the period's reason and its mark, so it keeps this as its own mark's note.
+    """
+    if period.reason is Reason.RESTORED:  # The user's check is about the time after the backup.
+        return period.mark.note if period.mark else None
     if _may_be_repaired(period):
         return _REPAIR_MAY_HAVE_WORKED
     doubt = period.doubt if period.may_be_done else None
-    if doubt and doubt.kind is not DoubtKind.CALL:
+    if period.is_held or (doubt and doubt.kind is not DoubtKind.CALL):
         return _OTHER_RUN_MAY_HAVE_WORKED
-    return None if repeat_uncertain else NEEDS_CHECK
+    return None
 
 
 def _may_be_repaired(period: Period) -> bool:
-    if period.reason is Reason.RESTORED:  # The user's check is about the time after the backup.
-        return False
     if call := period.uncertain_call:
         return call.is_repair
     doubt = period.doubt if period.may_be_done else None

@@ -46,7 +46,7 @@ _DOUBTS: Mapping[DoubtKind, str] = {
     DoubtKind.REPEATABLE_CALL: "A call may have worked, but the job's policy allows a repeat.",
     DoubtKind.LATER_WINDOW: "A later call, whose window included it, may have worked.",
     DoubtKind.EARLIER_SUCCESS: "It was done before that run.",
-    DoubtKind.RUN_BY_HAND: "A later trigger with the same inputs may have done this work.",
+    DoubtKind.RUN_BY_HAND: "A trigger with the same inputs may have done this work.",
     DoubtKind.TWIN: "The schedule was edited, and the run for {twin} stands for the same work.",
 }
 

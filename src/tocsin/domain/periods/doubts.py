@@ -12,7 +12,7 @@ from functools import cached_property
 import msgspec
 from msgspec.structs import replace
 
-from tocsin.domain.executions.model import ErrorKind, Execution, State
+from tocsin.domain.executions.model import ErrorKind, Execution, Reason, State
 from tocsin.domain.executions.run_context import NO_CONTEXT
 from tocsin.domain.executions.since_windows import find_window, window_includes
 from tocsin.domain.executions.unknown_outcomes import may_have_worked, was_aborted
@@ -44,6 +44,11 @@ class _History:
             return True
         return self._tracks_schedule if period.key.is_regular else self._tracks_triggers
 
+    def find_start_of_search(self, period: Period) -> Millis:
+        """Return after when a run by hand may do a period's work, which is early for a one-off."""
+        is_only_run = self.job.spec.schedule.is_once and period.key.is_regular
+        return min(self.job.created_at - 1, period.key.time) if is_only_run else period.key.time
+
     def find_end_of_search(self, period: Period) -> Millis:
         """Return until when a run by hand sends what a period's run sends.
 
@@ -63,7 +68,7 @@ class _History:
     @cached_property
     def triggered(self) -> Mapping[object, Sequence[Execution]]:
         """The triggered runs since the first period that have not clearly failed, by inputs."""
-        first = min(period.key.time for period in self._periods)
+        first = min(map(self.find_start_of_search, self._periods))
         last = max(map(self.find_end_of_search, self._periods))
         by_inputs: dict[object, list[Execution]] = {}
         for run in self.reader.list_triggered_runs(self.job, first, last):
@@ -139,6 +144,18 @@ def find_doubt(history: _History, period: Period) -> Doubt | None:
         key=lambda doubt: (doubt.kind is not DoubtKind.REPEATABLE_CALL, doubt.at),
         default=None,
     )
+
+
+def has_other_run(reader: PeriodReader, job: Job, period: Period) -> bool:
+    """Whether a run besides its own failed calls may have done the work of an undone period.
+
+    Unlike ``Period.doubt``, this also judges an uncertain period, and no newer call hides that run.
+    """
+    if (since := reader.upgraded_at()) is None:
+        return False
+    history = _History(reader, job, [period])
+    finders = (find for find in _FINDERS if find is not _find_own_calls)
+    return any(doubt.at >= since for find in finders for doubt in find(history, period))
 
 
 def can_have_worked(run: Execution) -> bool:
@@ -221,12 +238,12 @@ def _find_runs_by_hand(history: _History, period: Period) -> Iterator[Doubt]:
     first = None if key.is_regular else next(reversed(period.runs), None)
     if first is not None and first.input is not None:
         first = history.reader.load_inputs(first)
-    end = history.find_end_of_search(period)
+    start, end = history.find_start_of_search(period), history.find_end_of_search(period)
     for run in history.triggered.get(_identify_inputs(job, first), ()):
         # Deliveries without parameters all look alike, although each stands for another event.
         is_other_event = (run.context or NO_CONTEXT).delivered and not run.is_custom
         is_own = find_trigger_id(run) == key.trigger_id
-        if key.time < run.fire_time < end and not (is_own or is_other_event):
+        if start < run.fire_time < end and not (is_own or is_other_event):
             yield Doubt(DoubtKind.RUN_BY_HAND, run.fire_time)
 
 
@@ -240,8 +257,10 @@ def _find_twins(history: _History, period: Period) -> Iterator[Doubt]:
         times = [run.finished_at or min(run.fire_time, history.reader.now) for run in runs]
         if twin.reason is Cause.EXPECTED:
             times.append(history.reader.list_past_schedules(job)[-1].until)
-        elif twin.mark and twin.mark.kind is MarkKind.DONE:
+        elif twin.mark and twin.mark.kind in {MarkKind.DONE, MarkKind.RESTORED}:
             times.append(twin.mark.at)
+        elif twin.reason is Reason.RESTORED and twin.decided_by:
+            times.append(twin.decided_by.finished_at or 0)
         if times:
             yield Doubt(DoubtKind.TWIN, max(times), format_period(job, twin))
 

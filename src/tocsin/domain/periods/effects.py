@@ -78,6 +78,21 @@ def skip_first_held(job: Job, effect: Effect) -> Job:
     return job
 
 
+def overtakes_schedule(job: Job, run: Execution) -> bool:
+    """Whether a trigger does the work of a one-off job, whose own run must then be held back."""
+    is_plain = bool(run.context and run.context.extra)
+    return is_plain and job.spec.schedule.is_once and may_hold_repeats(job)
+
+
+def find_pending_time(reader: PeriodReader, job: Job) -> Millis | None:
+    """Return a one-off job's time if its run has yet to be created, and is not skipped."""
+    time = reader.first_unplanned(job)
+    if job.is_paused:  # It has no timer.
+        with suppress(ValueError):  # An unknown time zone must not fail the request.
+            time = job.spec.schedule.next_after(reader.now)
+    return None if time == job.skipped_fire_at else time
+
+
 def find_next_repeat(reader: PeriodReader, job: Job) -> Millis | None:
     """Return a job's next time if an edit has made it a repeat, and nobody has skipped it."""
     past = reader.list_past_schedules(job)

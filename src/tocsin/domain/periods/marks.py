@@ -35,9 +35,10 @@ class Mark(Value, frozen=True, kw_only=True):
         return self.kind in {MarkKind.DONE, MarkKind.SKIPPED}
 
     def holds(self, time: Millis) -> bool:
-        """Whether an edit moved a run that may have done its work to ``time``, then in the future.
+        """Whether another run may have done the work of ``time``, which was then in the future.
 
-        The job skips that time, because it must never repeat a call.
+        An edit has moved a run that was due, or somebody has triggered a one-off job early. The job
+        skips that time, because it must never repeat a call.
         """
         return self.kind is MarkKind.MOVED and self.at < time
 

@@ -177,7 +177,7 @@ class Period(Value, frozen=True, kw_only=True):
 
     @property
     def is_held(self) -> bool:
-        """Whether Tocsin keeps it from running, because an edit made it repeat another's work."""
+        """Whether Tocsin keeps it from running, because it would repeat another run's work."""
         return self.mark is not None and self.mark.holds(self.key.time)
 
     @property

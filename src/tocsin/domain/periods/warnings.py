@@ -2,14 +2,15 @@
 
 from collections.abc import Collection, Iterator, Sequence
 from contextlib import suppress
+from typing import NamedTuple
 
 from tocsin.domain.errors import Conflict
 from tocsin.domain.executions.model import Execution
-from tocsin.domain.instant import Millis
+from tocsin.domain.instant import MAX_INSTANT, Millis
 from tocsin.domain.jobs.lifecycle import JobView
 from tocsin.domain.jobs.model import Job, JobStatus, Track
 from tocsin.domain.periods.descriptions import format_period
-from tocsin.domain.periods.effects import Effect
+from tocsin.domain.periods.effects import Effect, find_pending_time, overtakes_schedule
 from tocsin.domain.periods.identity import period_key
 from tocsin.domain.periods.reader import PeriodReader
 from tocsin.domain.periods.state import Cause, Period, PeriodState
@@ -18,6 +19,13 @@ from tocsin.domain.schedule.zones import format_local_time
 
 REPEATS_WORK = "repeats_work"
 """The code of the error for a request with ``refuse_repeat`` that may do work twice."""
+
+
+class DroppedRun(NamedTuple):
+    """The period time of a waiting run that a change has ended."""
+
+    time: Millis
+    was_attempted: bool
 
 
 def warn_of_repeats(
@@ -60,9 +68,11 @@ def warn_of_trigger(
     if run.original_fire_time is not None:
         (period,) = reader.load_periods(job, [period_key(job.spec, run)]).values()
         return warn_of_repeats([Entry(job, period)], refuse=refuse_repeat, is_single=True)
-    if run.is_custom:
-        return []
     if job.spec.schedule.is_on_demand or job.spec.target.uses_since:
+        return []
+    if job.spec.schedule.is_once and (time := find_pending_time(reader, job)):
+        return _warn_of_early_trigger(reader, job, run, time)
+    if run.is_custom:
         return []
     latest = find_latest_period(reader, job)
     if latest is None or not (latest.is_undone or latest.awaits_parents):
@@ -75,22 +85,44 @@ def warn_of_trigger(
     ]
 
 
-def find_dropped(ended: Sequence[Execution], now: Millis) -> set[Millis]:
-    """Return the period times of the runs that a change has ``ended``, leaving out future runs."""
-    return {run.logical_time for run in ended if run.fire_time <= now}
+def _warn_of_early_trigger(
+    reader: PeriodReader, job: Job, run: Execution, time: Millis
+) -> list[str]:
+    skip = f"`tocsin jobs mark {job.name} skipped next`"
+    if overtakes_schedule(job, run):
+        return [
+            f"the job must never repeat a call, so it will not run at {_format(job, time)} by "
+            f"itself, and will then be listed as Check; if this run does the work, use {skip}; to "
+            f"let it start, use `tocsin jobs unskip {job.name}`"
+        ]
+    if find_track(reader, job) is Track.LATEST:
+        return []
+    return [f"the job runs again at {_format(job, time)}; to skip that run, use {skip}"]
+
+
+def find_dropped(ended: Sequence[Execution], now: Millis) -> set[DroppedRun]:
+    """Return the runs that a change has ``ended``, leaving out future ones."""
+    due = (run for run in ended if run.fire_time <= now)
+    return {DroppedRun(run.logical_time, bool(run.attempts)) for run in due}
 
 
 def warn_of_change(
-    before: JobView, job: Job, effect: Effect, dropped: Collection[Millis]
+    before: JobView, job: Job, effect: Effect, dropped: Collection[DroppedRun]
 ) -> list[str]:
     """Warn about the runs that a change of a job drops, skips, repeats or leaves undone.
 
     ``effect`` comes from ``find_effect``, and ``dropped`` from ``find_dropped``.
     """
-    found = []
+    found: list[str] = []
     with suppress(ValueError):  # An unknown time zone must not fail a stored change.
-        if dropped and job.status is not JobStatus.CANCELLED:
-            found.append(f"this drops {_name(job, dropped)}, which had not run yet")
+        if job.status is not JobStatus.CANCELLED:
+            found += _warn_of_dropped(job, dropped)
+        is_revived = (before.job.status, job.status) == (JobStatus.CANCELLED, JobStatus.ACTIVE)
+        if is_revived and (at := job.spec.schedule.at):
+            found.append(
+                f"the job was cancelled, and now runs at {_format(job, at)}; to cancel it again, "
+                f"use `tocsin jobs cancel {job.name}`"
+            )
         skipped, last = job.skipped_fire_at, before.last_execution
         is_new_skip = skipped != before.job.skipped_fire_at and skipped not in effect.held
         if skipped and is_new_skip and last is not None and last.live:
@@ -100,6 +132,19 @@ def warn_of_change(
             )
         found += _describe_effect(before.job, job, effect)
     return found
+
+
+def warn_of_longer_pause(reader: PeriodReader, job: Job, former_end: Millis) -> list[str]:
+    """Warn if a pause that was to last until ``former_end`` now makes further times owed."""
+    if any(pause.owed for pause in reader.list_pauses(job.id, MAX_INSTANT, MAX_INSTANT)):
+        with suppress(ValueError):  # An unknown time zone must not fail a stored change.
+            first = job.spec.schedule.next_after(max(former_end - 1, reader.now))
+            if first and first < (job.paused_until or MAX_INSTANT):
+                return [
+                    f"{job.name} owes the scheduled times that this adds to its pause, from "
+                    f"{_format(job, first)}; if they are not wanted, pause it with --times skipped"
+                ]
+    return []
 
 
 def warn_of_namesake(reader: PeriodReader, job: Job, wanted: Sequence[Period]) -> list[str]:
@@ -119,6 +164,16 @@ def warn_of_uncertain(count: int) -> list[str]:
         f"this leaves out {count:,} uncertain {periods}, which may have succeeded; to run {them} "
         "again, use the option repeat_uncertain (--repeat-uncertain)"
     ]
+
+
+def _warn_of_dropped(job: Job, dropped: Collection[DroppedRun]) -> Iterator[str]:
+    if times := [run.time for run in dropped if not run.was_attempted]:
+        yield f"this drops {_name(job, times)}, which had not run yet"
+    if times := [run.time for run in dropped if run.was_attempted]:
+        yield (
+            f"this drops the remaining retries of {_name(job, times)}, which had already been "
+            "attempted"
+        )
 
 
 def _describe_effect(old: Job, job: Job, effect: Effect) -> Iterator[str]:

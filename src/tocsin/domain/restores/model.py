@@ -10,8 +10,10 @@ from tocsin.domain.value import Value
 
 HELD = "this installation was restored from a backup, and starts no work until an admin releases it"
 LOST_CHANGES = (
-    "Cancellations, deletions, pauses, skips and marks since the backup are lost, so the work that "
-    "they stopped will run unless you repeat them. New passwords and second factors are lost too."
+    "Cancellations, deletions, pauses, moves, skips and marks since the backup are lost, so the "
+    "work that they stopped will run unless you repeat them. Cancel a one-off job that you moved "
+    "to an earlier time and that has run, or it runs again at its old time. New passwords and "
+    "second factors are lost too."
 )
 LOOK_AHEAD: Millis = DAY
 """How far ahead the preview of a release lists runs."""

@@ -5,7 +5,7 @@ from dataclasses import dataclass, replace
 from functools import partial
 from typing import Protocol
 
-from tocsin.cluster.bus import Bus, ExecutionsChanged
+from tocsin.cluster.bus import Bus, ExecutionsChanged, JobsChanged
 from tocsin.domain.access.audit import AuditEntry, AuditSubject
 from tocsin.domain.claims.misfire_and_overlap import (
     LiveCounts,
@@ -27,6 +27,7 @@ from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.lifecycle import reject_retired
 from tocsin.domain.jobs.model import Job, JobStatus, Json
 from tocsin.domain.json_text import json_text
+from tocsin.domain.periods.effects import overtakes_schedule
 from tocsin.domain.periods.identity import PeriodKey
 from tocsin.domain.periods.parents import needs_parents
 from tocsin.domain.periods.reader import PeriodReader
@@ -271,10 +272,15 @@ class ExecutionService(AuditedService[_Store]):
             named = NamedPeriod(key=PeriodKey(execution.logical_time), supersedes=True)
         subject = AuditSubject(type="job", id=job.id, name=job.name)
         entry = self._new_audit_entry("job.trigger", subject, after=describe_trigger(execution))
+        holds = overtakes_schedule(job, execution)
         stored = await self._store_execution(
-            job, execution, keyed, now, entry, period=named, is_alone=is_alone
+            job, execution, keyed, now, entry, period=named, is_alone=is_alone, holds_schedule=holds
         )
-        return stored if stored.replayed else replace(stored, warnings=warnings)
+        if stored.replayed or (holds and not stored.execution.live):
+            return stored
+        if holds and (changed := (await self._store.get_jobs([job.id])).get(job.id, job)) != job:
+            self._bus.publish(JobsChanged(change="updated", jobs=[changed]))
+        return replace(stored, warnings=warnings)
 
     async def find_repeats(
         self, finished: Sequence[Execution], jobs: Mapping[str, Job], *, in_bulk: bool = False
@@ -448,6 +454,7 @@ class ExecutionService(AuditedService[_Store]):
         *,
         period: NamedPeriod | None,
         is_alone: bool = False,
+        holds_schedule: bool = False,
     ) -> RequestedExecution:
         request = None if keyed is None else keyed.to_record([execution.id], now)
         admit = partial(_admit, execution)
@@ -457,7 +464,13 @@ class ExecutionService(AuditedService[_Store]):
         audit = [entry, *indirect]
         try:
             added = await self._store.add_execution(
-                execution, admit=admit, now=now, period=period, request=request, audit=audit
+                execution,
+                admit=admit,
+                now=now,
+                period=period,
+                request=request,
+                audit=audit,
+                holds_schedule=holds_schedule,
             )
         except Conflict as error:
             if error.code == "wrong_status":

@@ -1,6 +1,7 @@
 """Operations on jobs."""
 
 from collections.abc import Awaitable, Callable, Sequence
+from functools import partial
 from typing import Any, Protocol, Self, TypeAlias
 
 from msgspec import structs
@@ -16,6 +17,7 @@ from tocsin.domain.jobs.codec import spec_to_json
 from tocsin.domain.jobs.lifecycle import JobChange, JobDefinition
 from tocsin.domain.jobs.model import Job, JobSpec, JobStatus, same_spec
 from tocsin.domain.periods.effects import Effect
+from tocsin.domain.periods.warnings import warn_of_longer_pause
 from tocsin.domain.runners import managed_jobs
 from tocsin.domain.schedule import Schedule
 from tocsin.services.calendars.lookup import with_calendar
@@ -266,7 +268,11 @@ class JobService(JobLookup[_Store]):
         if not by_rule:  # A rule may have paused the job before.
             await self._store.set_job_aside(paused.job.id, now=self._now())
         lost = warn_of_lost_end(paused.job.name, former_end, paused.job.paused_until)
-        return structs.replace(paused, warnings=(*paused.warnings, *lost))
+        warnings = [*paused.warnings, *lost]
+        if former_end is not None and owed is None and not by_rule:
+            warn = partial(warn_of_longer_pause, job=paused.job, former_end=former_end)
+            warnings += await self._store.read_periods(warn, now=self._now())
+        return structs.replace(paused, warnings=warnings)
 
     async def resume(
         self, ref: str, *, match: VersionCondition | None = None, if_pause_ended: bool = False

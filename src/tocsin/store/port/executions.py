@@ -125,6 +125,7 @@ class ExecutionStore(CancellationStore, Protocol):
         request: IdempotentRequest | None = None,
         audit: Sequence[AuditEntry] = (),
         rebuild: Rebuild | None = None,
+        holds_schedule: bool = False,
     ) -> tuple[Execution, Sequence[Execution]] | IdempotentRequest:
         """Store a manually triggered execution, subject to the job's overlap policy.
 
@@ -137,6 +138,9 @@ class ExecutionStore(CancellationStore, Protocol):
 
         With ``rebuild``, the execution sorts after the job's earlier triggers: if one has the same
         fire time, or one up to a minute later, ``rebuild`` gets the millisecond after the last.
+
+        With ``holds_schedule``, an admitted execution holds back the run that its one-off job still
+        has to come. See ``Mark.holds``.
 
         Returns the stored execution and those that it ended. A reused idempotency key returns the
         stored request. A reused id returns the existing execution and changes nothing, and so does

@@ -1,4 +1,4 @@
-"""The transaction in which a person marks periods as done or skipped."""
+"""The transaction in which a person marks periods, or a trigger holds one back."""
 
 from collections.abc import Mapping, Sequence
 
@@ -12,11 +12,13 @@ from tocsin.domain.dependencies.pairing import ParentResult
 from tocsin.domain.errors import NotFound
 from tocsin.domain.executions.finished_runs import Outcomes
 from tocsin.domain.executions.model import Execution, Reason
+from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.lifecycle import JobView, plan_skip
 from tocsin.domain.jobs.model import Job, JobStatus
 from tocsin.domain.monitors.model import Monitor
 from tocsin.domain.monitors.proof import apply_marked_time
 from tocsin.domain.periods import marking
+from tocsin.domain.periods.effects import find_pending_time
 from tocsin.domain.periods.identity import PeriodKey
 from tocsin.domain.periods.marks import Mark, MarkKind
 from tocsin.domain.periods.state import Cause, Period
@@ -110,16 +112,27 @@ def _prevent_runs(
         record = skipped_execution(job, [time], time, Reason.REQUESTED, now)
         tx.statements.insert_executions(conn, [record])
         result.ended.append(record)
-    elif skip := plan_skip(JobView(job=job, next_fire_at=time, last_execution=None), now=now):
-        change_job(
-            tx,
-            skip.job,
-            if_version=job.version,
-            timer=None if job.is_paused else skip.timer,
-            limits=NO_STORAGE_LIMITS,
-            now=now,
-        )
-        result.changed_jobs.append(skip.job)
+    elif changed := _skip_time(tx, job, time, now):
+        result.changed_jobs.append(changed)
+
+
+def hold_one_off(tx: Transaction, job: Job, now: Millis) -> None:
+    """Hold back the coming run of a locked one-off job, because a trigger does its work."""
+    if time := find_pending_time(read_periods_in(tx, now), job):
+        _skip_time(tx, job, time, now)
+        # A mark holds only a later time, but jitter or an outage can delay the run beyond its time.
+        mark = Mark(kind=MarkKind.MOVED, at=min(now, time - 1))
+        save_marks(tx.conn, job.id, [PeriodKey(time)], mark)
+
+
+def _skip_time(tx: Transaction, job: Job, time: Millis, now: Millis) -> Job | None:
+    """Make a job skip its next time, and return its new version unless it did so already."""
+    skip = plan_skip(JobView(job=job, next_fire_at=time, last_execution=None), now=now)
+    if skip is None:
+        return None
+    timer = None if job.is_paused else skip.timer
+    change_job(tx, skip.job, if_version=job.version, timer=timer, limits=NO_STORAGE_LIMITS, now=now)
+    return skip.job
 
 
 def _act_as_results(tx: Transaction, stand_ins: Sequence[Execution], mark: Mark) -> None:

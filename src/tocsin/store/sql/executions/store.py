@@ -29,6 +29,7 @@ from tocsin.store.port import (
 )
 from tocsin.store.port.executions import NamedPeriod, Rebuild
 from tocsin.store.sql.access.audit import write_audit
+from tocsin.store.sql.changes.marks import hold_one_off
 from tocsin.store.sql.common.base import StoreBase, read_method, write_transaction
 from tocsin.store.sql.common.idempotency_keys import find_duplicate_request, store_request
 from tocsin.store.sql.common.ids import is_id, min_id_at_time
@@ -51,6 +52,7 @@ from tocsin.store.sql.executions.unfinished import (
 )
 from tocsin.store.sql.executions.waiting import lock_waiting_executions
 from tocsin.store.sql.jobs.columns import READ_JOB
+from tocsin.store.sql.jobs.locking import lock_jobs_and_runs
 from tocsin.store.sql.jobs.tables import jobs
 from tocsin.store.sql.periods.reader import read_periods_in
 from tocsin.store.sql.pools.entries import add_to_pool_queues, vacate_place
@@ -155,9 +157,12 @@ class SqlExecutions(StoreBase, ExecutionStore):
         request: IdempotentRequest | None = None,
         audit: Sequence[AuditEntry] = (),
         rebuild: Rebuild | None = None,
+        holds_schedule: bool = False,
     ) -> tuple[Execution, Sequence[Execution]] | IdempotentRequest:
         conn = tx.conn
         job_id = execution.job_id
+        if holds_schedule:  # That changes the job's timer, which must be locked first.
+            lock_jobs_and_runs(tx, [job_id])
         # Lock the job before reading, so that no execution is added concurrently.
         row = conn.execute(_LOCK_JOB, {"job_id": job_id}).first() if is_id(job_id) else None
         taken = find_duplicate_request(conn, request)
@@ -210,6 +215,8 @@ class SqlExecutions(StoreBase, ExecutionStore):
         elif place and job.spec.pool and not stored.queued and stored.due <= now:
             add_to_pool_queues(conn, [Claim(execution=stored, job=job)], now, {job_id: place})
             stored = replace(stored, available_at=None)
+        if holds_schedule and stored.live:
+            hold_one_off(tx, job, now)
         if stored.awaits_parents:
             note_waiting_run(tx, stored, now)
         if stored.live and stored.original_fire_time is not None:

@@ -5,6 +5,7 @@ from contextlib import suppress
 
 from msgspec.structs import replace
 
+from tocsin.domain.backfills.bulk import find_known_objection
 from tocsin.domain.backfills.model import hold_after_restore
 from tocsin.domain.claims.misfire_and_overlap import build_timer
 from tocsin.domain.executions.model import Execution, Reason
@@ -155,14 +156,15 @@ class _Step:
         if protection.scheduled and job.updated_at >= restore.restored_at:
             first = max(restore.restored_at, job.created_at) + 1
             keys.update(list_scheduled_keys(reader, job, first, restore.until, MAX_ENTRIES))
-        marked = [
-            key
-            for key, period in reader.load_periods(job, keys).items()
-            if review.needs_mark(job, period, is_listed=key in listed)
-        ]
+        by_note: dict[str | None, list[PeriodKey]] = {}
+        for key, period in reader.load_periods(job, keys).items():
+            if review.needs_mark(job, period, is_listed=key in listed):
+                by_note.setdefault(find_known_objection(period), []).append(key)
         self._periods += len(keys)
-        if marked:
-            save_marks(tx.conn, job.id, marked, Mark(kind=MarkKind.RESTORED, at=self._now))
+        for note, marked in by_note.items():
+            save_marks(
+                tx.conn, job.id, marked, Mark(kind=MarkKind.RESTORED, at=self._now, note=note)
+            )
             self._note_periods(job, marked)
 
     def _insert(self, job: Job, records: Sequence[Execution]) -> None:
