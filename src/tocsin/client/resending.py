@@ -35,7 +35,7 @@ _SERVER_STATUSES = frozenset({401, 404, 405, 407, 408, 421, 425, 429})
 
 _INVALID_STATUSES = frozenset({400, 413, 415, 422})
 
-_NEW_FIELDS = ("skip_reason", "guarded", "hint")
+_NEW_FIELDS = ("skip_reason", "guarded", "hint", "output_unseen")
 
 
 class Verdict(Enum):
@@ -143,7 +143,7 @@ class Round:
 def strip_refused_fields(report: Mapping[str, object], refusal: Refusal) -> dict[str, object]:
     """Return a report without the fields that may have caused its refusal, or else nothing.
 
-    A server before 0.6.0 knows none of ``_NEW_FIELDS``. Firewalls refuse long bodies, SQL and
+    An older server refuses the ``_NEW_FIELDS``. Firewalls refuse long bodies, SQL and
     tracebacks, and a failure's alert matters more than its output. A success keeps its output, in
     which the monitor's keywords may find a failure.
     """

@@ -100,6 +100,9 @@ class _Child:
         self.duration, self.status = float(command[0]), int(command[1])
         self.output, self.wake, self.detach = command[2].encode, self._woken.set, lambda: 0
 
+    def sees_stdout(self):
+        return True
+
     def start(self):
         self.started_at = round(self._world.time * 1_000)
         self.ended_at = self.started_at + round(self.duration * 1_000)

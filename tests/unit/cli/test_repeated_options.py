@@ -63,7 +63,8 @@ def test_every_option_of_the_runner(module, capsys):
 def test_every_option_of_the_fast_exec(capfd):
     for _, option in options_with_values(_build_root_command().commands["exec"]):
         name = option.opts[0]
-        values = wrapper.parse_args([name, "11", option.opts[-1], "22", "--", "true"]).values
+        parsed = wrapper.parse_args([name, "11", option.opts[-1], "22", "--", "true"])
+        values = parsed.values | parsed.checks
         assert is_handled(name, option.help, values[name], capfd.readouterr().err), name
 
 

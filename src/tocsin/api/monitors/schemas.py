@@ -111,7 +111,7 @@ class MonitorOut(TypedDict):
     ]
     ignored_fields: NotRequired[IgnoredFields]
     warning: NotRequired[
-        Annotated[str, Field(description="After a report: why its definition or name was refused.")]
+        Annotated[str, Field(description="After a report: what was not applied, and why.")]
     ]
 
 

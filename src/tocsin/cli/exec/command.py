@@ -10,6 +10,7 @@ import typer
 
 from tocsin.cli.common.failure import usage_error
 from tocsin.cli.common.identity import get_identity_option
+from tocsin.cli.common.number_options import EXPECT_HELP, USUAL_HELP
 from tocsin.cli.common.parameters import DEFAULT_SERVER, Server, complete_zones
 from tocsin.cli.jobs.definition import without_none
 
@@ -72,6 +73,24 @@ def exec_command(
             metavar="CODES", help="Exit codes to report as success besides 0, such as 1,24."
         ),
     ] = None,
+    expect: Annotated[
+        list[str] | None, typer.Option(metavar="BOUND", help=EXPECT_HELP, rich_help_panel=MONITOR)
+    ] = None,
+    usual: Annotated[
+        list[str] | None, typer.Option(metavar="NAME", help=USUAL_HELP, rich_help_panel=MONITOR)
+    ] = None,
+    failure_keyword: Annotated[
+        list[str] | None,
+        typer.Option(
+            metavar="TEXT", help="Output that marks a failure; repeatable.", rich_help_panel=MONITOR
+        ),
+    ] = None,
+    success_keyword: Annotated[
+        list[str] | None,
+        typer.Option(
+            metavar="TEXT", help="Output that marks a success; repeatable.", rich_help_panel=MONITOR
+        ),
+    ] = None,
     no_output: Annotated[
         bool, typer.Option("--no-output", help="Do not report the command's output.")
     ] = False,
@@ -89,11 +108,12 @@ def exec_command(
     """Run a command, and report its start and its end to a monitor.
 
     Output, signals and exit status pass through. The command runs even if the server is
-    unreachable; a background process then retries the reports.
+    unreachable; a background process then retries the reports. Status 0 is a success whatever the
+    output says, unless --expect or a keyword checks it.
 
     tocsin exec --monitor backup --cron "0 2 * * *" -- /opt/backup.sh --all
     """
-    from tocsin.standalone.exec.wrapper import ExecOptions, find_option_error, run
+    from tocsin.standalone.exec.wrapper import ExecOptions, run
 
     if not command and not send_kept:
         raise usage_error("say what to run: tocsin exec --monitor NAME -- COMMAND")
@@ -112,5 +132,10 @@ def exec_command(
     values = without_none(options)
     flags = {"--no-output": no_output, "--no-background": no_background}
     switches = {name for name, given in flags.items() if given}
-    option_error = find_option_error(values) if command else None
-    raise typer.Exit(run(ExecOptions(values, switches, command or [], option_error)))
+    checks = {
+        "--expect": expect,
+        "--usual": usual,
+        "--failure-keyword": failure_keyword,
+        "--success-keyword": success_keyword,
+    }
+    raise typer.Exit(run(ExecOptions(values, switches, command or [], without_none(checks))))

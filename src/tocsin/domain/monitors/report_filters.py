@@ -9,10 +9,12 @@ from tocsin.domain.instant import Millis
 from tocsin.domain.monitors.model import Monitor, MonitorSpec, UnmatchedPolicy
 from tocsin.domain.monitors.state import NO_RESULTS, Report, ReportStatus, SkipReason
 from tocsin.domain.numbers.history import Measurement, find_day
+from tocsin.domain.numbers.rules import NumberRules, parse_bound
 
-_NO_OUTPUT = (
-    "the report had no output; tocsin exec sends none from a terminal, or from > FILE without "
-    "2>&1, and a host watcher none for a success"
+_NO_OUTPUT = "the report had no output; a host watcher, for example, sends none for a success"
+_SHOW_OUTPUT = (
+    "tocsin exec does not see what goes to a terminal, a pipe or a file without 2>&1, and sends "
+    "nothing with --no-output. Print the number or keyword on standard error, or to a log file."
 )
 
 
@@ -28,6 +30,33 @@ def classify_report(spec: MonitorSpec, report: Report) -> Report:
         reason = SkipReason.NOTHING_TO_DO
         return replace(report, status=ReportStatus.SKIPPED, skip_reason=reason, guarded=False)
     return _classify_by_keywords(spec, report) if spec.has_keyword_filters else report
+
+
+def excuse_unseen_output(spec: MonitorSpec, report: Report) -> Report:
+    """Turn a success into an unknown result if it can be judged only by output that it lacks.
+
+    What the rest of the output or the duration proves to be a failure stays one.
+    """
+    if report.status is not ReportStatus.SUCCEEDED:
+        return report
+    body, missing = report.body or b"", []
+    if spec.has_keyword_filters:
+        if find_keyword(spec.failure_keywords, body):
+            return report
+        is_needed = spec.unmatched_policy is UnmatchedPolicy.FAIL
+        if is_needed and not find_keyword(spec.success_keywords, body):
+            missing.append("a success keyword")
+    if (rules := spec.number_rules) is not None:
+        readings = rules.read(body, report.duration)
+        unseen = [name for name in rules.scanned if readings.last[name] is None]
+        seen = tuple(text for text in rules.expect if parse_bound(text).name not in unseen)
+        if NumberRules(expect=seen).find_error(readings):
+            return report
+        missing += unseen
+    if not missing:
+        return report
+    error = f"its output was not seen, so {', '.join(missing)} could not be checked"
+    return replace(report, status=ReportStatus.ENDED, error=error, hint=_SHOW_OUTPUT, manual=False)
 
 
 def check_duration(spec: MonitorSpec, report: Report, duration: Millis | None) -> Report:

@@ -294,6 +294,13 @@ class ReportIn(TypedDict, total=False):
             description="Attached text, such as output. The last 100 kB are kept.",
         ),
     ]
+    output_unseen: Annotated[
+        bool | None,
+        Field(
+            description="`message` lacks the standard output. If a number or a success keyword is "
+            "then missing, the result is unknown instead of a failure."
+        ),
+    ]
     monitor: Annotated[
         ReportMonitorIn | None,
         Field(

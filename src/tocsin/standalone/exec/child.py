@@ -67,6 +67,7 @@ class ChildProcess:
         self._errors = bytearray()
         """The part of the output that came from standard error."""
         self._log = LogFile()
+        self._piped_on: bool | None = None
         self._wake_reader, self._wake_writer = os.pipe()
         os.set_blocking(self._wake_writer, False)
         self._pid = 0
@@ -137,8 +138,19 @@ class ChildProcess:
         """Return the end of the command's output, without stdout if that was redirected alone."""
         if not (self._capture and self._pid):
             return bytes(self._output)
-        relayed = self._errors if self._output and is_stdout_piped_to_command() else self._output
+        relayed = self._errors if self._output and self._is_piped_on() else self._output
         return (bytes(relayed) + self._log.tail(MAX_OUTPUT))[-MAX_OUTPUT:]
+
+    def sees_stdout(self) -> bool:
+        """Return whether ``output`` has what the command wrote to its standard output."""
+        if any(stream.target == 1 for stream in self._streams):
+            return not (self._output and self._is_piped_on())
+        return self._capture and self._log.has_stdout()
+
+    def _is_piped_on(self) -> bool:
+        if self._piped_on is None:
+            self._piped_on = is_stdout_piped_to_command()
+        return self._piped_on
 
     def detach(self) -> int:
         """Return the command's exit status.

@@ -35,6 +35,10 @@ class LogFile:
     def __init__(self) -> None:
         self._size_before = os.fstat(2).st_size
 
+    def has_stdout(self) -> bool:
+        """Return whether standard output goes to this file too."""
+        return stat.S_ISREG(os.fstat(2).st_mode) and os.path.sameopenfile(1, 2)
+
     def tail(self, limit: int) -> bytes:
         """Return the last ``limit`` bytes written to the log in this run; empty if unreadable."""
         with suppress(OSError):

@@ -13,12 +13,16 @@ from tocsin.client.resending import OTHER_KEY, Refusal, Round, Verdict, describe
 from tocsin.client.state import claim_warning
 from tocsin.standalone.exec.messages import print_warning
 from tocsin.standalone.exec.send import DeliveryError, ReportClient, format_rfc3339
+from tocsin.standalone.exec.settings import MonitorSettings
 from tocsin.standalone.exec.spool import Report, Spool
-from tocsin.standalone.timezone import lacks_timezone, system_timezone
+from tocsin.standalone.exec.wrapper import CHECKS
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
+
+    from tocsin.standalone.exec.child import ChildProcess
+    from tocsin.standalone.exec.wrapper import ExecOptions
 
 MAX_ERROR_LENGTH = 5_000
 """Characters of the last output line that a failure quotes. The server masks and shortens it."""
@@ -31,6 +35,8 @@ MAX_BACKOFF = 15.0
 MAX_BACKOFF_AFTER_END = 1.0
 """Seconds between attempts to send: at first, at most, and at most after the command ended."""
 
+_CORRECT_OPTION = "Correct the options of tocsin exec, or upgrade it on that host."
+
 
 class RunReporter:
     """Sends the start, heartbeat and end reports of one command run to a monitor.
@@ -38,26 +44,29 @@ class RunReporter:
     Reports are retried until the process exits, by the rule in ``tocsin.client.resending``.
     """
 
-    def __init__(
-        self, options: Mapping[str, str], started_at: int, on_done: Callable[[], None]
-    ) -> None:
+    def __init__(self, options: ExecOptions, started_at: int, on_done: Callable[[], None]) -> None:
         """Start sending reports; call ``on_done`` once the last is sent or abandoned."""
         self.done = False
         """Whether delivery of the final report has finished or been abandoned."""
-        self._monitor = options["--monitor"]
+        self._monitor = options.values["--monitor"]
         self._run_id = os.urandom(8).hex()
-        self._server = ReportClient(options)
+        self._server = ReportClient(options.values)
         self._spool = self._server.open_spool()
         self._on_done = on_done
         self._rejection: DeliveryError | None = None
         self._last_error: Exception | None = None
         self._ignored: str | None = None
         """Which options the server did not apply, and why."""
-        self._options = _read_monitor_options(options)
+        self._settings = None if options.unknown else MonitorSettings(options)
+        self._unchecked: str | None = None
+        """Why a status that means success proves nothing: an option was not applied."""
+        if options.unknown:
+            self._unchecked = f"tocsin exec has no option {options.unknown}"
+            self._ignored = f"there is no option {options.unknown}, so a success is not reported"
         self._ended = False
         start = self._build_report("started", started_at)
-        if definition := _build_monitor_definition(self._options):
-            start["monitor"] = definition
+        if self._settings and self._settings.definition:
+            start["monitor"] = self._settings.definition
         # The main thread appends, and the sender thread removes.
         self._queue = [(started_at, start)]
         self._wake_reader, self._wake_writer = os.pipe()
@@ -71,18 +80,19 @@ class RunReporter:
             self._queue.append((at, self._build_report("heartbeat", at)))
         self._wake_sender()
 
-    def finish(
-        self, status: int, at: int, duration: float, output: bytes, *, succeeded: bool
-    ) -> None:
+    def finish(self, child: ChildProcess, *, succeeded: bool) -> None:
         """Queue the final report."""
-        end = self._build_report("succeeded" if succeeded else "failed", at)
-        end |= {"exit_status": status, "duration": f"{duration:.3f}s"}
-        text = _decode_output(output)
+        end = self._build_report("succeeded" if succeeded else "failed", child.ended_at)
+        end |= {"exit_status": child.status, "duration": f"{child.duration:.3f}s"}
+        text = _decode_output(child.output())
         if text:
             end["message"] = text
         if not succeeded:
-            end["error"] = _format_error(status, text)
-        self._queue.append((at, end))
+            end["error"] = _format_error(child.status, text)
+        elif not child.sees_stdout():
+            end["output_unseen"] = True
+        self._withhold_success(end)
+        self._queue.append((child.ended_at, end))
         self._ended = True
         self._wake_sender()
 
@@ -147,29 +157,35 @@ class RunReporter:
 
     def _deliver(self, report: Report, this_round: Round) -> bool:
         """Send a report; return false if it must be sent again."""
+        self._withhold_success(report)  # The response to the start may have come after the end.
         try:
             ignored, warning = self._server.send_report(self._monitor, report)
         except DeliveryError as error:
             verdict = this_round.record(self._monitor, error.refusal)
-            if verdict is Verdict.STORED:  # Another key created the monitor.
-                self._ignored = f"ignored {_format_options(self._options)}: {error}"
+            if verdict is Verdict.STORED and self._settings:  # Another key created the monitor.
+                self._ignored = f"ignored {self._settings.format_options()}: {error}"
             elif verdict is Verdict.DROP:
                 self._rejection = self._rejection or error
             elif not error.refusal.is_monitor_missing:  # That only follows from the start's error.
                 self._last_error = error
             return not verdict.keeps_report
+        options = self._settings.format_options(ignored) if self._settings else ""
         if warning:
             self._ignored = self._ignored or warning
-        elif options := {
-            name: value
-            for name, value in self._options.items()
-            if ("monitor.grace" if name == "grace" else "monitor.schedule") in ignored
-        }:
+            if not {f"monitor.{field}" for field in CHECKS.values()}.isdisjoint(ignored):
+                self._unchecked = warning
+        elif options:
             self._ignored = (
-                f"ignored {_format_options(options)}: a user has set the monitor differently; "
+                f"ignored {options}: a user has set the monitor differently; "
                 "change the monitor or these options"
             )
         return True
+
+    def _withhold_success(self, report: Report) -> None:
+        """Turn a success into an unknown result if an option that may check it was not applied."""
+        if self._unchecked and report["status"] == "succeeded":
+            report.pop("output_unseen", None)
+            report |= {"status": "ended", "error": self._unchecked, "hint": _CORRECT_OPTION}
 
     def _build_report(self, status: str, at: int) -> Report:
         return {"status": status, "run": self._run_id, "at": format_rfc3339(at)}
@@ -245,31 +261,6 @@ def _warn_about_losses(spool: Spool) -> None:
 
 def _is_key_rejected(error: Exception | None) -> bool:
     return isinstance(error, DeliveryError) and error.refusal.is_key_rejected
-
-
-def _read_monitor_options(options: Mapping[str, str]) -> dict[str, str]:
-    """Return the options that define the monitor, with the default time zone."""
-    found = {
-        name: options[f"--{name}"]
-        for name in ("cron", "oncalendar", "every", "timezone", "grace")
-        if f"--{name}" in options
-    }
-    local = "cron" in found or lacks_timezone(found.get("oncalendar", ""))
-    if local and "timezone" not in found and (zone := system_timezone()):
-        found["timezone"] = zone
-    return found
-
-
-def _build_monitor_definition(options: Mapping[str, str]) -> Report:
-    schedule = {name: value for name, value in options.items() if name != "grace"}
-    definition: Report = {"schedule": schedule} if schedule else {}
-    if "grace" in options:
-        definition["grace"] = options["grace"]
-    return definition
-
-
-def _format_options(options: Mapping[str, str]) -> str:
-    return " ".join(f"--{name} {value!r}" for name, value in options.items())
 
 
 def _now_ms() -> int:

@@ -6,6 +6,7 @@ in ``cli.exec``.
 
 - ``child``: the child process, with its output, OS signals and exit status
 - ``reports``: the thread that sends the run's reports
+- ``settings``: the monitor's definition, from the options
 - ``send``: the client of the reports route
 - ``spool``: the disk queue of undelivered reports
 - ``background``: the process that retries them after the wrapper has exited
@@ -26,6 +27,8 @@ HEARTBEAT_INTERVAL = 60.0
 FINAL_REPORT_TIMEOUT = 10.0
 """Seconds that the last report may take after the command has ended."""
 
+MAX_OPTION_LENGTH = 40
+
 OPTIONS_WITH_VALUE = (
     "--monitor",
     "--every",
@@ -38,6 +41,13 @@ OPTIONS_WITH_VALUE = (
     "--key",
     "--namespace",
 )
+CHECKS = {
+    "--expect": "expect",
+    "--usual": "usual",
+    "--failure-keyword": "failure_keywords",
+    "--success-keyword": "success_keywords",
+}
+"""The options that may be repeated, and the monitor's fields that they set."""
 ALIASES = {"--tz": "--timezone"}
 SWITCHES = ("--no-output", "--no-background", "--send-kept")
 
@@ -45,20 +55,25 @@ SWITCHES = ("--no-output", "--no-background", "--send-kept")
 class ExecOptions:
     """The parsed arguments of ``tocsin exec``."""
 
-    __slots__ = ("command", "error", "switches", "values")
+    __slots__ = ("checks", "command", "error", "switches", "unknown", "values")
 
     def __init__(
         self,
         values: dict[str, str],
         switches: set[str],
         command: Sequence[str],
-        error: str | None = None,
+        checks: dict[str, list[str]],
+        unknown: str | None = None,
     ) -> None:
         self.values = values
         """The values of the options, by name."""
         self.switches = switches
         self.command = list(command)
-        self.error = error
+        self.checks = checks
+        """The values of the ``CHECKS``, by name."""
+        self.unknown = unknown
+        """The first option that this version does not know."""
+        self.error = find_option_error(values, unknown) if command else None
         """Why the run cannot be reported. The command still runs."""
 
 
@@ -69,9 +84,11 @@ def parse_args(args: Sequence[str]) -> ExecOptions | None:
     """
     values: dict[str, str] = {}
     switches: set[str] = set()
+    checks: dict[str, list[str]] = {}
     given: list[str] = []
-    index = 0
-    while index < len(args) and args[index].startswith("-"):
+    index, unknown = 0, None
+    # An unknown option may have a value, so after one only "--" begins the command.
+    while index < len(args) and (unknown or args[index].startswith("-")):
         name, has_value, value = args[index].partition("=")
         name = ALIASES.get(name, name)
         index += 1
@@ -79,31 +96,32 @@ def parse_args(args: Sequence[str]) -> ExecOptions | None:
             break
         if name in SWITCHES and not has_value:
             switches.add(name)
-        elif name in OPTIONS_WITH_VALUE and (has_value or index < len(args)):
-            if not has_value:
+        elif (name in OPTIONS_WITH_VALUE or name in CHECKS) and (has_value or index < len(args)):
+            if not has_value and not (unknown and args[index] == "--"):
                 value = args[index]
                 index += 1
-            if name == "--success-codes" and name in values:
+            if name in CHECKS:
+                checks.setdefault(name, []).append(value)
+            elif name == "--success-codes" and name in values:
                 values[name] += f",{value}"
             else:
                 values[name] = value
                 given.append(name)
-        elif name in {"-h", "--help", "--help-all"} or "--" not in args[index:]:
-            return None
-        else:
-            command = args[args.index("--", index) + 1 :]
-            return ExecOptions(values, switches, command, f"there is no option {name}")
+        elif not unknown:
+            if name in {"-h", "--help", "--help-all"} or "--" not in args[index:]:
+                return None
+            unknown = name[:MAX_OPTION_LENGTH]
     command = args[index:]
-    if not command and "--send-kept" not in switches:
+    if not command and ("--send-kept" not in switches or unknown):
         return None
     warn_about_repeats(given, print_warning)
-    return ExecOptions(values, switches, command, find_option_error(values) if command else None)
+    return ExecOptions(values, switches, command, checks, unknown)
 
 
-def find_option_error(values: dict[str, str]) -> str | None:
+def find_option_error(values: dict[str, str], unknown: str | None) -> str | None:
     """Return the option error that prevents reporting, if any."""
     if not values.get("--monitor"):
-        return "--monitor NAME is missing"
+        return f"there is no option {unknown}" if unknown else "--monitor NAME is missing"
     kinds = [name for name in ("--every", "--cron", "--oncalendar") if name in values]
     if len(kinds) > 1:
         return f"{' and '.join(kinds)} exclude each other"
@@ -133,9 +151,9 @@ def run(options: ExecOptions) -> int:
     from tocsin.standalone.exec.child import SIGNAL_GRACE, ChildProcess
 
     reported = options.error is None
-    child = ChildProcess(
-        options.command, capture=reported and "--no-output" not in options.switches
-    )
+    # An unknown option may be a mistyped --no-output.
+    is_private = "--no-output" in options.switches or options.unknown is not None
+    child = ChildProcess(options.command, capture=reported and not is_private)
     child.start()
     if not reported:
         print_warning(f"this run is not reported: {options.error}")
@@ -144,7 +162,7 @@ def run(options: ExecOptions) -> int:
     try:
         from tocsin.standalone.exec.reports import RunReporter
 
-        reporter = RunReporter(options.values, child.started_at, child.wake)
+        reporter = RunReporter(options, child.started_at, child.wake)
     except Exception as error:  # noqa: BLE001  # no error may stop the command
         print_warning(f"this run is not reported: {error}")
         child.wait()
@@ -152,9 +170,7 @@ def run(options: ExecOptions) -> int:
     while not child.wait(HEARTBEAT_INTERVAL):
         reporter.send_heartbeat()
     succeeded = child.status in {0, *parse_success_codes(options.values.get("--success-codes", ""))}
-    reporter.finish(
-        child.status, child.ended_at, child.duration, child.output(), succeeded=succeeded
-    )
+    reporter.finish(child, succeeded=succeeded)
     child.relay_output_until(
         lambda: reporter.done, SIGNAL_GRACE if child.terminating else FINAL_REPORT_TIMEOUT
     )
