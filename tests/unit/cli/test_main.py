@@ -201,6 +201,25 @@ def test_status_fails_where_the_server_is_not_ready(
     assert "store: the disk is full" in shown
 
 
+@pytest.mark.parametrize(
+    ("path", "problem"),
+    [
+        ("/alerting", {}),
+        ("/readyz", Answer({"ready": False}, 503)),
+        ("/restore", {"held": True, "drill": False}),
+        ("/cluster", {"totals": {"leases": {"held": 1, "lapsed": 1}}}),
+        ("/cluster", {"replication": {"problems": ["b is behind"]}}),
+    ],
+)
+def test_status_is_green_only_while_tocsin_itself_works(api, capsys, path, problem):
+    green = {"level": "ok", "title": "All systems operational", "detail": ""}
+    responses = {"/readyz": {"ready": True}, "/attention:summary": {"headline": green}}
+    for route, response in (responses | {path: problem}).items():
+        api.on("GET", route, response)
+    api.tocsin("status")
+    assert ("All systems operational" in capsys.readouterr().out) == (problem == {})
+
+
 PROGRAM = "from tocsin.cli.main import main; main()"
 
 HEAVY = (

@@ -103,11 +103,9 @@ def _print_status(report: Item) -> None:
         release = "An admin ends this with `tocsin database release`."
         table.add("", "This is a drill." if report["restore"]["drill"] else release)
     leases = (report["cluster"].get("totals") or {}).get("leases") or {}
-    is_working = report["ready"] and not (report["restore"].get("held") or leases.get("lapsed"))
+    headline = report["summary"].get("headline")
     # A green headline would be false while Tocsin itself has a problem.
-    if (headline := report["summary"].get("headline")) and (
-        is_working or headline["level"] != "ok"
-    ):
+    if headline and (headline["level"] != "ok" or _is_working(report, leases)):
         add_headline_rows(table, headline)
     if leases:
         table.add("Nodes", _format_counts(leases))
@@ -126,6 +124,12 @@ def _print_status(report: Item) -> None:
         for fire in fires:
             upcoming.add(format_relative_time(fire.get("due"), now), str(fire.get("job_name")))
         upcoming.print()
+
+
+def _is_working(report: Item, leases: Item) -> bool:
+    replication = report["cluster"].get("replication") or {}
+    problems = report["restore"].get("held"), leases.get("lapsed"), replication.get("problems")
+    return bool(report["ready"]) and not any(problems)
 
 
 def _add_figure_rows(table: DetailView, stats: Item) -> None:
