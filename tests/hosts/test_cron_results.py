@@ -1,7 +1,7 @@
 """Every failing cron line is heard of, under Debian's cron and under cronie.
 
-Ann's crontab stays as it is. Bob's gets the SHELL line, through the Ansible tasks that the
-installation prints. Debian 13 packages cronie. A script stands in for Red Hat's run-parts.
+Ann's crontab stays as it is. Bob's gets the SHELL line, through the Ansible tasks of the
+manual. Debian 13 packages cronie. A script stands in for Red Hat's run-parts.
 """
 
 import re
@@ -11,7 +11,7 @@ import pytest
 
 from tests.hosts.guide import TIMEOUT, write_script
 from tests.hosts.watching import UNDO, ansible, expect_healths, install, monitors, peak_memory
-from tests.suite.needs import CronieHost, SystemdHost
+from tests.suite.needs import ROOT, CronieHost, SystemdHost
 from tests.support.process import wait_until
 
 __all__ = ["ansible"]
@@ -91,9 +91,10 @@ def prepare(host, *, is_cronie):
         host.run(f"crontab -u {user} -", stdin=crontab(lines))
 
 
-def run_printed_tasks(host, printed):
-    tasks = re.findall(r"(?m)^- ansible.*\n(?:  .*\n)+", printed)
-    host.write("/root/tasks.yaml", "".join(task for task in tasks if '"ann"' not in task))
+def run_manuals_tasks(host):
+    page = (ROOT / "docs/monitoring/host-reference.md").read_text()
+    tasks = re.findall(r"(?m)^- ansible.*\n(?:  .*\n)+", page)
+    host.write("/root/tasks.yaml", "".join(tasks).replace('"root"', '"bob"'))
     play = "PYTHONPATH=/opt/ansible python3 -m ansible adhoc localhost -m include_tasks"
     return host.run(f"{play} -a tasks.yaml", timeout=TIMEOUT).stdout
 
@@ -125,10 +126,10 @@ def test_each_failing_line_is_heard_of_and_each_cure_works(ansible, boot, tree, 
     assert host.run("crontab -u bob -l; cat /etc/cron.d/reports").stdout == before
     assert f"crontab of bob, as its first line:\n    SHELL={SCRIPT}\n" in printed
     host.run(f"mv {SCRIPT} /root")
-    run_printed_tasks(host, printed)
+    run_manuals_tasks(host)
     assert "SHELL=" not in host.run("crontab -u bob -l").stdout
     host.run(f"mv /root/sh {SCRIPT}")
-    run_printed_tasks(host, printed)
+    run_manuals_tasks(host)
     assert host.read("/etc/cron.d/reports").startswith("SHELL=/usr/local/lib/tocsin/bin/bash\n*")
     for user in ("ann", "bob"):
         server.cli(f"tocsin monitors update db-1.{user}.hang --longest-run 30s")

@@ -4,15 +4,15 @@ from pathlib import Path
 
 import pytest
 
-from tests.suite.needs import ROOT
 from tocsin.standalone.cron import shells
 from tocsin.standalone.cron.crontabs import HostCrontab
-from tocsin.standalone.cron.shells import SCRIPTS
 from tocsin.standalone.runner.installer import Installer
-from tocsin.standalone.watch import cron_results, shell_setup
+from tocsin.standalone.watch import command, cron_logging, cron_results, shell_setup
 from tocsin.standalone.watch.entries import Entry
 
 pytestmark = pytest.mark.needs("linux")
+
+LINE = Entry("", "", user="root", command="work", shell="/bin/sh")
 
 
 @pytest.fixture
@@ -29,24 +29,38 @@ def install(scripts, crontab):
     """Return the shells that have a script, and the advice."""
     (scripts.parent / "jobs").write_text(crontab)
     shell_setup.install_scripts(Installer(Path("/")), output=False)
-    advice = "\n".join(shell_setup.describe_use([Entry("", "", user="root", command="work")]))
+    advice = "\n".join(shell_setup.describe_use([LINE], logs_results=False, output=False))
     written = {f"/{path.relative_to(scripts)}" for path in scripts.rglob("*") if path.is_file()}
     return written, advice.replace(str(scripts), "SCRIPTS")
 
 
-def test_the_manual_shows_the_tasks_that_the_installation_prints(scripts, monkeypatch):
-    monkeypatch.setattr(shell_setup, "find_crontabs", lambda: [HostCrontab("root")])
-    monkeypatch.setattr(HostCrontab, "read", lambda _: "@daily work\n")
-    tasks = install(scripts, "")[1].partition("no job.\n")[2].replace("SCRIPTS", SCRIPTS)
-    assert f"```yaml\n{tasks}```" in (ROOT / "docs/monitoring/host-reference.md").read_text()
+@pytest.mark.parametrize(
+    ("level", "output", "offer"),
+    [
+        (1, False, "With this SHELL line, a crontab's failures alert:"),
+        (1, True, "With this SHELL line, a crontab's failures alert, with their output:"),
+        (15, True, "With this SHELL line, a crontab's alerts include the output:"),
+        (15, False, None),
+    ],
+)
+def test_the_installation_offers_only_what_the_alerts_lack(
+    scripts, monkeypatch, capsys, level, output, offer
+):
+    install(scripts, "@daily root work\n")
+    monkeypatch.setattr(cron_logging, "find_log_level", lambda: level)
+    command._print_advice([LINE], "sudo tocsin watch host", output=output)
+    printed = capsys.readouterr().out
+    assert offer in printed if offer else "SHELL" not in printed
+    assert (f"SHELL={scripts}/bin/sh\n" in printed) == bool(offer)
+    assert ("  sudo tocsin watch host --output\n" in printed) == (not output)
+    assert "ansible" not in printed.lower()
 
 
-def test_a_crontab_with_two_shells_gets_two_lines_and_no_task_that_would_merge_them(scripts):
+def test_a_crontab_with_two_shells_gets_two_lines(scripts):
     written, advice = install(scripts, "@daily root work\nSHELL=/usr/bin/env\n@hourly root work\n")
     assert written == {"/bin/sh", "/bin/bash", "/usr/bin/env"}
     assert "as its first line:\n    SHELL=SCRIPTS/bin/sh\n" in advice
     assert "in place of SHELL=/usr/bin/env:\n    SHELL=SCRIPTS/usr/bin/env\n" in advice
-    assert "ansible" not in advice
 
 
 @pytest.mark.parametrize("shell", ["/missing", "/bin/../bin/sh", "/bin/sh;id", "/bin", "", "sh"])

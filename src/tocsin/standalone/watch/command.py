@@ -159,13 +159,21 @@ def _install(settings: Settings, options: argparse.Namespace, variables: dict[st
             installer.roll_back(UNIT_NAME)
         raise
     print(f"Tocsin watches this host as the source {settings.name}.")
-    is_unseen = any(line.shell and not is_script(line.shell) for line in lines)
-    if is_unseen and cron_logging.find_log_level() != cron_logging.RESULTS:
-        print("Cron logs no results, so its missed runs alert, but its failures do not.")
-    for text in shell_setup.describe_use(lines):
-        print(text)
     # On Red Hat, sudo does not search /usr/local/bin.
-    print(f"To go back: sudo {shlex.join(program)} --undo")
+    _print_advice(lines, f"sudo {shlex.join(program)}", output=settings.output)
+
+
+def _print_advice(lines: Sequence[Entry], command: str, *, output: bool) -> None:
+    """Say what the alerts lack on this host, and how to add it."""
+    logs_results = cron_logging.find_log_level() == cron_logging.RESULTS
+    if not logs_results and any(line.shell and not is_script(line.shell) for line in lines):
+        print("Cron logs no results, so its missed runs alert, but its failures do not.")
+    for text in shell_setup.describe_use(lines, logs_results=logs_results, output=output):
+        print(text)
+    if not output:
+        print("To see in an alert why a job failed, also send the last lines of its output:")
+        print(f"  {command} --output")
+    print(f"To go back: {command} --undo")
 
 
 def _choose_cron_logging(options: argparse.Namespace) -> None:

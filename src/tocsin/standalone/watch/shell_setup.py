@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 import shutil
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
@@ -58,8 +57,10 @@ def disable_scripts(installer: Installer) -> None:
         print(f"kept the scripts in {SCRIPTS}, which now only start their shells")
 
 
-def describe_use(watched: Iterable[Entry]) -> Iterator[str]:
-    """Yield the lines that say how each crontab of these entries gets its script."""
+def describe_use(watched: Iterable[Entry], *, logs_results: bool, output: bool) -> Iterator[str]:
+    """Yield the lines that say how each crontab of these entries gets its script, if that helps."""
+    if logs_results and not output:
+        return
     commands = {(entry.user, entry.command) for entry in watched}
     crontabs = {
         crontab: lines
@@ -68,12 +69,14 @@ def describe_use(watched: Iterable[Entry]) -> Iterator[str]:
     }
     if not crontabs:
         return
-    yield "\nOptional: with this SHELL line, a crontab's jobs report their own results."
+    gain = "failures alert, with their output" if output else "failures alert"
+    if logs_results:
+        gain = "alerts include the output"
+    yield f"\nWith this SHELL line, a crontab's {gain}:"
     for crontab, lines in crontabs.items():
         for place, shell in _find_places(lines).items():
             yield f"  {printable(str(crontab))}, {place}:"
             yield f"    SHELL={script_for(shell)}"
-    yield from _describe_ansible_tasks(crontabs)
     yield ""
 
 
@@ -84,28 +87,6 @@ def _find_places(lines: Sequence[CronLine]) -> dict[str, str]:
         for line in filter(_lacks_script, lines)
         for shell in [find_shell(line)]
     }
-
-
-def _describe_ansible_tasks(crontabs: Crontabs) -> Iterator[str]:
-    """A task sets one variable, so it would change the shell of a crontab that has several."""
-    scripts = {
-        crontab: script_for(find_shell(lines[0]))
-        for crontab, lines in crontabs.items()
-        if len({line.settings.get("SHELL") for line in lines}) == 1
-    }
-    if scripts:
-        yield "\nThe same as Ansible tasks. Without its script, a crontab would run no job."
-    for script in sorted(set(scripts.values())):
-        yield f"- ansible.builtin.stat:\n    path: {script}\n  register: tocsin_shell"
-        for crontab in (crontab for crontab in scripts if scripts[crontab] == script):
-            name = json.dumps(crontab.name)
-            if crontab.user:
-                yield f"- ansible.builtin.cron:\n    user: {name}\n    env: true\n    name: SHELL"
-                yield f"    value: {script}"
-            else:  # The cron module refuses /etc/crontab.
-                yield f"- ansible.builtin.lineinfile:\n    path: {name}\n    insertbefore: BOF"
-                yield f"    regexp: '^\\s*SHELL\\s*='\n    line: SHELL={script}"
-            yield "  when: tocsin_shell.stat.exists"
 
 
 def _lacks_script(line: CronLine) -> bool:
