@@ -10,8 +10,9 @@ from tests.simulation.components.installation import STORES
 from tests.simulation.proof.hourly import HOURLY, headlines, report_hourly
 from tests.simulation.proof.site import run
 from tocsin.standalone.watch import server
-from tocsin.standalone.watch.entries import Report
+from tocsin.standalone.watch.entries import Entry, Report
 from tocsin.standalone.watch.settings import Settings
+from tocsin.standalone.watch.unit_runs import UnitRuns
 
 STATUS_1 = {"guarded": True, "exit_status": 1}
 PIPE = {"error": "its pipe hides the status", "hint": "Begin the line with set -o pipefail."}
@@ -191,3 +192,39 @@ def test_a_released_watchers_run_without_a_result_is_neither_proof_nor_failure(s
         assert await site.health("db.dump") == "down"
 
     run(story)
+
+
+async def stop_timer(site, key):
+    """Send what the watcher does for a package's timer that stays stopped."""
+    runs = UnitRuns({})
+    runs.set_entries([(Entry(key, "systemd", is_stopped=True), {"LogLevelMax": "-1"})])
+    [report] = [*runs.report_stopped(1), *runs.report_stopped(HOUR)]
+    sent = as_sent(error=report.error, hint=report.hint) | {"run": report.run or None}
+    await site.report(f"db.{key}", report.status, monitor={"tags": ["source:db"]}, **sent)
+
+
+@pytest.mark.parametrize("store", STORES)
+def test_a_packages_stopped_timer_is_unknown_and_sends_nothing_for_weeks(store):
+    async def story(site):
+        await stop_timer(site, "certbot.timer")
+        assert await site.health("db.certbot.timer") == "unknown"
+        await site.work("db.certbot.timer")
+        for day in (1, 2, 3, 4, 8, 15):  # Each start of the watcher repeats the report.
+            await stop_timer(site, "certbot.timer")
+            await site.jump(day * DAY + 12 * HOUR, stay=70)
+            monitor = await site.api("GET", "/monitors/db.certbot.timer")
+            assert (monitor["health"], monitor["no_result"]) == (
+                "unknown",
+                "no run since the timer stopped: see systemctl status certbot.timer",
+            )
+        await site.work("db.certbot.timer")
+        assert await site.health("db.certbot.timer") == "up"
+        assert (site.inbox, await site.incidents()) == ([], [])
+
+        await site.work("db.certbot.timer", "failed")
+        await stop_timer(site, "certbot.timer")
+        await site.jump(17 * DAY + 12 * HOUR, stay=70)
+        assert await site.health("db.certbot.timer") == "down"
+        assert "summary" in site.subjects()[-1], "this site does send daily summaries"
+
+    run(story, store)

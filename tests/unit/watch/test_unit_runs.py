@@ -58,3 +58,46 @@ def test_other_commands_succeed(command):
 
 def test_a_timer_of_a_package_is_not_the_administrators_to_repair():
     assert succeed("/bin/sh -c work | logger", fields=()).status == "succeeded"
+
+
+SERVICE = {"LogLevelMax": "-1", "InvocationID": "", "ExecStart": ""}
+
+
+def set_timers(runs, *, is_stopped, fields=()):
+    entries = (
+        Entry(f"{name}.timer", "", dict(fields), command=f"{name}.service", is_stopped=is_stopped)
+        for name in "ab"
+    )
+    runs.set_entries([(entry, SERVICE) for entry in entries])
+
+
+def report_stopped(runs, *times):
+    return [(report.key, report.at) for now in times for report in runs.report_stopped(now)]
+
+
+def test_a_stopped_timer_is_reported_once_and_again_after_a_run_by_hand():
+    runs = UnitRuns({})
+    set_timers(runs, is_stopped=True)
+    assert report_stopped(runs, 1, 120) == []
+    set_timers(runs, is_stopped=True)
+    assert report_stopped(runs, 121, 500) == [("a.timer", 121), ("b.timer", 121)]
+    common = {"UNIT": "a.service", "INVOCATION_ID": "1", "__REALTIME_TIMESTAMP": "600000000"}
+    list(runs.read(common | {"JOB_TYPE": "start", "MESSAGE_ID": SUCCEEDED}))
+    assert [end.status for end in runs.settle({"a.service": SERVICE}, 700)] == ["succeeded"]
+    assert report_stopped(runs, 700, 800) == [("a.timer", 700)]
+
+
+def test_each_stop_of_a_timer_has_its_own_time_for_a_restart():
+    runs = UnitRuns({})
+    for start in (1, 1_000):
+        set_timers(runs, is_stopped=True)
+        assert report_stopped(runs, start) == []
+        assert len(report_stopped(runs, start + 120)) == 2
+        set_timers(runs, is_stopped=False)
+        assert report_stopped(runs, start + 500, start + 900) == []
+
+
+def test_a_stopped_timer_with_a_schedule_has_no_missed_run_excused():
+    runs = UnitRuns({})
+    set_timers(runs, is_stopped=True, fields={"schedule": {"oncalendar": "daily"}})
+    assert report_stopped(runs, 1, 1_000) == []

@@ -51,8 +51,13 @@ def apply_end_without_result(
     spec, at, is_skipped = monitor.spec, report.happened_at, report.status is ReportStatus.SKIPPED
     outcome = find_outcome(monitor, report)
     # An adapter's `ended` without a run id means that it could not see whether a run has started at
-    # all. That can only excuse a due time that has passed and has not alerted yet.
+    # all. That can only excuse a due time that has passed and has not alerted yet. Without a
+    # schedule there is none, and the last success no longer shows that the job works.
     if monitor.has_adapter and not (report.run or is_skipped):
+        if spec.schedule is None and not state.alerting:
+            text = report.error or "may have run"
+            after = replace(state, held_since=None, no_result=text)
+            return set_health(monitor, state, after, Health.UNKNOWN, at, detail=text)
         if state.alerting or state.due_at is None or state.due_at > at:
             return MonitorUpdate(state=state, report=replace(report, ignored=True))
         after, began, text = expect_from(spec, state, at), state.due_at, "may have run"

@@ -24,6 +24,8 @@ class Entry(NamedTuple):
     """What the journal calls it: a line's command, anacron's job or a timer's service."""
     shell: str = ""
     """A line's ``SHELL``."""
+    is_stopped: bool = False
+    """Whether it is a timer that is enabled, but not active."""
 
 
 class Report(NamedTuple):

@@ -57,7 +57,9 @@ def read_timers(
             schedules[name] = fields
         fields = {"description": _describe(timer, units[name], fields), **fields}
         excluded = _find_exclusion(units[name], service)
-        found.append((Entry(name, "systemd", fields, excluded, command=units[name]), service))
+        is_stopped = timer["ActiveState"] != "active"
+        entry = Entry(name, "systemd", fields, excluded, command=units[name], is_stopped=is_stopped)
+        found.append((entry, service))
     return found
 
 

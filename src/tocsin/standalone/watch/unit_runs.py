@@ -17,6 +17,9 @@ from tocsin.standalone.watch.journal import Message, logged_at
 STOP_SECONDS = 2
 """Systemd logs that it has stopped a service only after the service's result."""
 
+RESTART_SECONDS = 120
+"""A timer may be stopped for this long during a boot, or while its package is upgraded."""
+
 _SUCCEEDED = "7ad2d189f7e94e70a38c781354912448"
 _FALSE_CONDITION = re.compile(r"^Condition check resulted in | skipped,? .{0,40}condition check")
 _SKIPPED = ("skipped", "a condition of the service is false")
@@ -31,6 +34,9 @@ class UnitRuns:
         self._keys: dict[str, list[str]] = {}
         self._quiet: set[str] = set()
         self._hiding: dict[str, Doubt | None] = {}
+        self._stopped: dict[str, float | None] = {}
+        """The stopped timers that can miss no run, each with the Unix time to report it."""
+        self._reported: set[str] = set()
 
     def set_entries(self, timers: Sequence[tuple[Entry, Mapping[str, str]]]) -> None:
         """Replace the watched timers."""
@@ -44,6 +50,21 @@ class UnitRuns:
                 self._runs.setdefault(entry.command, {"id": service["InvocationID"]})
         for name in self._runs.keys() - self._keys.keys():
             del self._runs[name]
+        self._stopped = {
+            entry.key: self._stopped.get(entry.key)
+            for entry, _ in timers
+            if entry.is_stopped and "schedule" not in entry.fields
+        }
+        self._reported &= self._stopped.keys()
+
+    def report_stopped(self, now: float) -> Iterator[Report]:
+        """Make the monitors of stopped timers unknown. That sends no warning."""
+        for key in sorted(self._stopped.keys() - self._reported):
+            due = self._stopped[key] = self._stopped[key] or now + RESTART_SECONDS
+            if due <= now:
+                self._reported.add(key)
+                error = f"no run since the timer stopped: see systemctl status {key}"
+                yield Report(key, "ended", "", now, error)
 
     def list_unsettled(self) -> set[str]:
         """Return the services whose state ``settle`` needs."""
@@ -120,6 +141,7 @@ class UnitRuns:
         at, reason = run.get("ended_at", at), "inferred" if status == "skipped" else None
         hint = _SKIPPED_CURE if reason else None
         for key in self._keys[name]:
+            self._reported.discard(key)  # A run by hand does not start the timer.
             if status == "succeeded" and (doubt := self._hiding.get(key)):
                 yield Report(key, "ended", run["id"], at, doubt.reason, 0, hint=doubt.cure)
             else:

@@ -123,6 +123,7 @@ class Watcher:
             self._send(self._cron.abandon(run_id, read_at, current_boot()))
         services = show_units(self._units.list_unsettled(), RUN_PROPERTIES)
         self._send(self._units.settle(services, read_at))
+        self._send(self._units.report_stopped(read_at))
         entries = [*self._lines, *self._timers]
         if self._has_gap:
             scheduled = (entry for entry in entries if "schedule" in entry.fields)
