@@ -18,7 +18,7 @@ MAILTO = "ops@example.com"
 PATH=/usr/local/bin:/usr/bin:/bin
 0 2 * * *  /opt/backup.sh --all >> /var/log/backup.log 2>&1
 */5 * * * *	cd /var/www && php artisan schedule:run
-@daily mysqldump shop | gzip > /backup/shop-$(date +\%F).sql.gz
+@daily mysqldump shop && gzip shop.sql -c > /backup/shop-$(date +\%F).sql.gz
 @reboot /usr/local/bin/agent
 CRON_TZ=Asia/Jakarta
 30 4 1 * * mail -s "It's time" root%Hello%there
@@ -58,7 +58,7 @@ LINES = r"""
 # FILE
 0 2 * * *  PROGRAM exec --monitor web1-backup -- /opt/backup.sh --all >> /var/log/backup.log 2>&1
 */5 * * * *	PROGRAM exec --monitor web1-artisan-schedule-run -- /bin/sh -c 'cd /var/www && php artisan schedule:run'
-@daily PROGRAM exec --monitor web1-mysqldump-shop -- /bin/sh -c 'mysqldump shop | gzip > /backup/shop-$(date +\%F).sql.gz'
+@daily PROGRAM exec --monitor web1-mysqldump-shop -- /bin/sh -c 'mysqldump shop && gzip shop.sql -c > /backup/shop-$(date +\%F).sql.gz'
 @reboot PROGRAM exec --monitor web1-agent -- /usr/local/bin/agent
 30 4 1 * * PROGRAM exec --monitor web1-mail -- mail -s "It's time" root%Hello%there
 """  # noqa: E501
@@ -158,9 +158,11 @@ def test_a_date_guard_succeeds_on_other_days_and_keeps_real_failures(crontab, ca
 @pytest.mark.parametrize(
     ("command", "warning"),
     [
-        ("test -x /opt/a && /opt/a", "a failure when 'test -x /opt/a' is false"),
-        ("[ `date` = 1 ] && a; b", "a failure when '[ `date` = 1 ]' is false"),
-        ("flock -n /run/a.lock /opt/a", "add -E 0"),
+        ("test -x /opt/a && /opt/a", "write 'test || exit 0; work'"),
+        ("[ `date` = 1 ] && a; b", "its ';' hides a failure"),
+        ("flock -n /run/a.lock /opt/a", "Put flock before tocsin exec"),
+        ("dump | gzip", "set -o pipefail;"),
+        ("curl -s a.example/cron", "Add -f to curl"),
         ("test -e /run/systemd/system || /opt/a", "does nothing on a machine with systemd"),
     ],
 )

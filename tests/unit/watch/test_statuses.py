@@ -150,7 +150,7 @@ def test_sh_is_the_hosts_own_even_in_a_crontab_for_bash():
     ],
 )
 def test_a_guard_is_what_exits_with_1_although_nothing_failed(command, guard, lock_status):
-    assert analyze(command)[1:] == (guard, lock_status, ())
+    assert analyze(command)[1:4] == (guard, lock_status, ())
 
 
 @pytest.mark.parametrize(

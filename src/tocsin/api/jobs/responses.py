@@ -1,6 +1,8 @@
 """HTTP responses for jobs."""
 
-from collections.abc import Mapping, Sequence
+import asyncio
+from collections.abc import Iterable, Mapping, Sequence
+from itertools import islice
 
 import orjson
 from starlette.requests import Request
@@ -10,6 +12,7 @@ from tocsin.api.auth.authenticator import get_caller_scope
 from tocsin.api.context import ApiContext
 from tocsin.api.http.conditional_requests import etag
 from tocsin.api.http.responses import JSON, replay_headers
+from tocsin.api.http.warnings import quote_names, warn
 from tocsin.api.jobs.hidden_parents import concealed_response
 from tocsin.api.jobs.render import health_json, job_json
 from tocsin.api.jobs.schemas import JobOut
@@ -17,12 +20,17 @@ from tocsin.domain.alerts.incident import SubjectKind
 from tocsin.domain.attention.items import Named
 from tocsin.domain.attention.reasons import explain_job
 from tocsin.domain.jobs.health import JobCondition, JobHealth
+from tocsin.domain.jobs.model import Job
 from tocsin.pacing import cooperatively
 from tocsin.services.jobs.creation import SavedBatch
+from tocsin.services.jobs.hidden_failures import describe_hidden_failures, has_shell_text
 from tocsin.store.port import JobView
 
 BATCH_SLICE = 20
 """Jobs serialized at once. So few stay in the CPU's cache."""
+
+MAX_READ_COMMANDS = 100
+"""The shell texts of a batch that are read. Reading one costs more than creating its job."""
 
 _ENDED = JobCondition(health=JobHealth.ENDED)
 
@@ -82,3 +90,17 @@ async def batch_response(
         parts += (b"," * (start > 0), orjson.dumps(jobs)[1:-1])
     parts.append(b"]}")
     return Response(b"".join(parts), status, replay_headers(again is not None), JSON)
+
+
+async def warn_of_hidden_failures(request: Request, jobs: Iterable[Job]) -> None:
+    """Warn of the first job of a batch whose shell text hides failures, and name further ones."""
+    found = {}
+    for job in islice(filter(has_shell_text, jobs), MAX_READ_COMMANDS):
+        if warning := describe_hidden_failures(job):
+            found[job.name] = warning
+        await asyncio.sleep(0)
+    if found:
+        first, *others = found
+        warn(request, f"{first}: {found[first]}")
+        if others:
+            warn(request, f"failures are also hidden in {quote_names(others)}")

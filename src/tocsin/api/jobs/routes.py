@@ -30,7 +30,12 @@ from tocsin.api.http.warnings import ignore_fields, warn
 from tocsin.api.http.workers import read_batch
 from tocsin.api.jobs.examples import BATCH, JOB, PATCH, PAUSE
 from tocsin.api.jobs.hidden_parents import concealed_response
-from tocsin.api.jobs.responses import batch_response, job_response, render_jobs
+from tocsin.api.jobs.responses import (
+    batch_response,
+    job_response,
+    render_jobs,
+    warn_of_hidden_failures,
+)
 from tocsin.api.jobs.schemas import JobBatchOut, JobCountOut, JobOut, JobPage
 from tocsin.api.jobs.stream import MAX_STREAMS, MAX_STREAMS_PER_KEY, JobStreamResponse
 from tocsin.api.jobs.stream_results import JOB_LINES, JobLineOut
@@ -39,6 +44,7 @@ from tocsin.domain.access.permissions import Action
 from tocsin.domain.executions.model import State
 from tocsin.services.common.pauses import read_pause_end
 from tocsin.services.common.slots import SlotLimiter
+from tocsin.services.jobs.hidden_failures import describe_hidden_failures
 from tocsin.services.jobs.schemas import ECHOED, BatchIn, JobIn, JobPatch, JobPauseIn
 from tocsin.store.port import JobQuery, JobSort, JobView
 
@@ -81,6 +87,13 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
             with_health=with_health,
         )
 
+    async def saved_response(
+        request: Request, view: JobView, status: int = 200, headers: dict[str, str] | None = None
+    ) -> Response:
+        if warning := describe_hidden_failures(view.job):
+            warn(request, warning)
+        return await checked_response(request, view, status, headers)
+
     async def edited_response(request: Request, view: JobView) -> Response:
         scope = get_caller_scope(request)
         # A program stores its own jobs with PUT, through an API that needs no key.
@@ -92,7 +105,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
                     f"the program '{program}' declares this job, and its next start undoes this "
                     "edit; change @scheduled in its code",
                 )
-        return await checked_response(request, view)
+        return await saved_response(request, view)
 
     @app.post(
         PREFIX,
@@ -109,7 +122,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         _warn_of_echoed_fields(request, [data])
         saved = await scoped(request).create(data, key=request.headers.get("idempotency-key"))
         headers = {"Location": f"{PREFIX}/{saved.view.job.id}", **replay_headers(saved.replayed)}
-        return await checked_response(request, saved.view, 201, headers)
+        return await saved_response(request, saved.view, 201, headers)
 
     @app.post(
         f"{PREFIX}:batch",
@@ -156,6 +169,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         key = request.headers.get("idempotency-key")
         _warn_of_echoed_fields(request, data.get("jobs") if isinstance(data, dict) else None)
         saved = await scoped(request).create_batch(data, key=key)
+        await warn_of_hidden_failures(request, (new.job for new in saved.fresh))
         return await batch_response(context, request, saved, 201)
 
     @app.get(
@@ -232,7 +246,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         saved = await scoped(request).put(ref, data, match=match, only_new=only_new)
         if saved.created:
             headers = {"Location": f"{PREFIX}/{saved.view.job.id}"}
-            return await checked_response(request, saved.view, 201, headers)
+            return await saved_response(request, saved.view, 201, headers)
         return await edited_response(request, saved.view)
 
     @app.patch(

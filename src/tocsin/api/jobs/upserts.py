@@ -12,12 +12,13 @@ from tocsin.api.http.openapi import request_docs, response_docs
 from tocsin.api.http.warnings import quote_names, warn
 from tocsin.api.http.workers import read_batch, respond_from_worker
 from tocsin.api.jobs.examples import BATCH, BATCH_PUT
+from tocsin.api.jobs.responses import warn_of_hidden_failures
 from tocsin.api.jobs.routes import PREFIX
 from tocsin.api.jobs.upsert_responses import EXAMPLE, JobPutsOut, bulk_upsert_response
 from tocsin.domain.access.permissions import Action
 from tocsin.domain.errors import CapacityExceeded
 from tocsin.services.jobs.schemas import BatchIn
-from tocsin.services.jobs.upserts import BatchPutIn, JobUpserter, UpsertedJob
+from tocsin.services.jobs.upserts import BatchPutIn, JobUpserter, Result, UpsertedJob
 from tocsin.services.workers.workspace import Workspace
 
 COMPARE = f"{PREFIX}:compare"
@@ -56,7 +57,10 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         for outcome in outcomes:
             if isinstance(outcome, CapacityExceeded):
                 context.metrics.count_rejection(outcome.limit)
-        _warn_of_changes(request, [saved for saved in outcomes if isinstance(saved, UpsertedJob)])
+        saved = [outcome for outcome in outcomes if isinstance(outcome, UpsertedJob)]
+        _warn_of_changes(request, saved)
+        changed = (put.job for put in saved if put.result is not Result.UNCHANGED)
+        await warn_of_hidden_failures(request, changed)
         return await bulk_upsert_response(items, outcomes, stored=True)
 
     @app.post(

@@ -10,7 +10,7 @@ from tocsin.importers.errors import InvalidFile, SkippedEntry
 from tocsin.importers.options import ImportOptions
 from tocsin.importers.results import PAUSED_BECAUSE, ImportCollector
 from tocsin.standalone.adopt.command_files import STAGED_START
-from tocsin.standalone.cron.statuses import fails_if_locked
+from tocsin.standalone.cron.statuses import analyze
 from tocsin.standalone.runner.config import MAX_COMMANDS
 
 
@@ -76,6 +76,6 @@ def _imitate_cron(table: CommandTable, options: ImportOptions) -> CommandTable:
         "mail_to": env.get("MAILTO", "" if options.notify_output else table.settings["user"]),
         "misfire": {"policy": "skip", "grace": "30s"},
         "start_timeout": "30s",
-        "overlap": "skip" if fails_if_locked(table.settings["script"]) else None,
+        "overlap": "skip" if analyze(table.settings["script"]).skips_if_locked else None,
     }
     return CommandTable(settings={key: value for key, value in settings.items() if value})

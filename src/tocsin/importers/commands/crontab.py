@@ -14,6 +14,7 @@ from tocsin.importers.options import ImportOptions
 from tocsin.importers.results import ImportCollector
 from tocsin.importers.shell.lists import find_outside_variables
 from tocsin.standalone.cron.commands import find_program
+from tocsin.standalone.cron.cures import JOB_CURES
 from tocsin.standalone.cron.lines import split_cron_stdin
 from tocsin.standalone.cron.shells import DEFAULT_SHELL, real_shell
 
@@ -57,7 +58,7 @@ def _add_job(line: ScheduledCommand, table: Crontab, collector: ImportCollector)
         raise Untranslatable(AT_BOOT)
     options = collector.options
     shell = real_shell(line.settings.get("SHELL", "")) or None
-    command, warnings = adapt_shell_conditions(line.command, shell or DEFAULT_SHELL)
+    command, warnings = adapt_shell_conditions(line.command, shell or DEFAULT_SHELL, JOB_CURES)
     script, standard_input = split_cron_stdin(command)
     script = script.replace("\\%", "%")
     if not script.rstrip(" \t").endswith("\\"):

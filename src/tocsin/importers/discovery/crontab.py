@@ -20,6 +20,7 @@ from tocsin.importers.discovery.rewrite import find_monitor_name, wrap_command
 from tocsin.importers.errors import InvalidFile, SkippedEntry, Untranslatable
 from tocsin.standalone.cron.commands import is_common_program
 from tocsin.standalone.cron.crontabs import is_portable_name
+from tocsin.standalone.cron.cures import WRAPPED_LOCK, crontab_cures
 from tocsin.standalone.cron.lines import JOB_LINE, USER_COLUMN, read_setting
 from tocsin.standalone.cron.shells import DEFAULT_SHELL, real_shell
 
@@ -182,7 +183,8 @@ def _parse_entry(
     if name is None and name_monitor is not None:
         shell = real_shell(environment["SHELL"] or DEFAULT_SHELL)
         name = name_monitor(command)
-        monitored, warnings = adapt_shell_conditions(command, shell)
+        cures = crontab_cures(environment["SHELL"], WRAPPED_LOCK)
+        monitored, warnings = adapt_shell_conditions(command, shell, cures)
         replacement = before + wrap_command(
             monitored, name, program=environment.tocsin_command, shell=shell
         )

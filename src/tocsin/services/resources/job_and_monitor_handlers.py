@@ -31,6 +31,7 @@ from tocsin.services.common.if_match import VersionCondition
 from tocsin.services.common.masking import masked_definition
 from tocsin.services.jobs import schemas as job_schemas
 from tocsin.services.jobs.dependencies import parents_first
+from tocsin.services.jobs.hidden_failures import describe_hidden_failures
 from tocsin.services.jobs.service import JobService
 from tocsin.services.jobs.upserts import JobUpserter, UpsertedJob
 from tocsin.services.jobs.writer import job_fields
@@ -211,6 +212,11 @@ class JobHandler(Handler[Job]):
     @override
     def masked(self, stored: Job) -> dict[str, Any]:
         return masked_definition(job_fields(stored))
+
+    @override
+    def advice(self, step: Step[Job]) -> str | None:
+        is_saved = step.action in {StepAction.CREATE, StepAction.UPDATE}
+        return describe_hidden_failures(step.after.stored) if is_saved and step.after else None
 
     @override
     def warning(self, step: Step[Job]) -> str | None:

@@ -194,7 +194,8 @@ class Planner:
             # Otherwise a viewer could test guesses of a credential.
             if step.differences or self._scope.grant.allows(Action.DEFINE):
                 step.action = StepAction.UPDATE
-        step.warning = step.warning or handler.warning(step)
+        warnings = step.warning or handler.warning(step), handler.advice(step)
+        step.warning = "; ".join(filter(None, warnings)) or None
 
     async def _find_unconfirmed(self, steps: Sequence[Step[Any]]) -> dict[Step[Any], Conflict]:
         """Return an error for each change that the plan in ``if_versions`` did not have."""

@@ -56,7 +56,7 @@ def _build_parser() -> argparse.ArgumentParser:
         metavar="NAME",
         action="append",
         default=[],
-        help="Move this line despite the difference or owner that is shown for it.",
+        help="Move this line despite the hidden failure, difference or owner that is shown for it.",
     )
     add("--yes", action="store_true", help="Do not ask.")
     add(
@@ -109,6 +109,16 @@ def _adopt(options: argparse.Namespace) -> None:
             print(f"Tocsin runs {_count(moved)} from {_clock_time(starts_at)}, instead of cron.")
             print(f"The commands are in {files.directory}/cron-*.toml.")
             print("To go back: sudo tocsin runner adopt --undo")
+    if left := [
+        line
+        for plan in plans
+        for line in plan.lines
+        if line.has_misleading_status and line.obstacle
+    ]:
+        print(
+            f"Cron still runs {_count(left)} with hidden failures or a guard, "
+            "unmonitored unless you watch this host."
+        )
     _finish(plans, files)
 
 

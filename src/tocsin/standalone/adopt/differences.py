@@ -8,8 +8,9 @@ from collections.abc import Iterator, Sequence
 from pathlib import Path
 
 from tocsin.standalone.cron.crontabs import HostCrontab, is_packaged
+from tocsin.standalone.cron.cures import JOB_CURES, crontab_cures
 from tocsin.standalone.cron.lines import read_setting
-from tocsin.standalone.cron.statuses import analyze
+from tocsin.standalone.watch.cron_results import find_hiding, read_on_host
 
 _OWNS_LINE = re.compile(r"# ?(Ansible|Puppet|Chef)(?: Name)?:")
 _OWNS_REST = re.compile(
@@ -17,23 +18,31 @@ _OWNS_REST = re.compile(
     r"|be overwritten)"
 )
 _OWNS_BLOCK = re.compile(r"(?i)# ?(begin|end) (whenever|ansible)\b")
-_GUARDS = {
-    "lock": "it alerts if another program holds its lock; flock -E 0 avoids that",
-    "test": "it alerts when its test is false; '|| exit 0;' in place of && avoids that",
-    "search": "it alerts when grep finds nothing; '|| true' after it avoids that",
-}
 
 
 def find_differences(crontab: HostCrontab, above: Sequence[str], script: str) -> Iterator[str]:
     """Yield what a user must accept before a line moves; ``above`` are the lines before it."""
     if owner := find_owner(above) or _find_package(crontab):
         yield f"{owner} writes it, and would put it back; remove it there after the move"
+    if reason := _find_replacement(script):
+        yield reason
+
+
+def find_status_problems(script: str, shell: str) -> list[str]:
+    """Return why a job would misreport a line's results; ``shell`` is the crontab's ``SHELL``."""
+    if _find_replacement(script):
+        return []
+    cures = crontab_cures(shell, JOB_CURES.lock)
+    found = find_hiding(script, shell, cures), read_on_host(script, shell).explain_guard(cures)
+    return [doubt.describe() for doubt in found if doubt]
+
+
+def _find_replacement(script: str) -> str:
     if "/run/systemd/system" in script:
-        yield "it does nothing under systemd, where a timer does its work"
-    elif "anacron" in script and os.access("/usr/sbin/anacron", os.X_OK):
-        yield "it does nothing here, because anacron does its work"
-    elif (guard := analyze(script).guard) and "|| exit" not in script:
-        yield _GUARDS[guard]
+        return "it does nothing under systemd, where a timer does its work"
+    if "anacron" in script and os.access("/usr/sbin/anacron", os.X_OK):
+        return "it does nothing here, because anacron does its work"
+    return ""
 
 
 def find_owner(above: Sequence[str]) -> str:

@@ -2,24 +2,28 @@
 
 from __future__ import annotations
 
+import json
 import os
+import re
 import time
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any
 
 from tocsin.standalone.adopt.command_files import Origin, file_path, read_origins, staged_commands
 from tocsin.standalone.adopt.cron_session import find_pam_service, read_cron_session
-from tocsin.standalone.adopt.differences import find_differences
+from tocsin.standalone.adopt.differences import find_differences, find_status_problems
 from tocsin.standalone.adopt.drift import Cron
 from tocsin.standalone.adopt.obstacles import find_obstacle
 from tocsin.standalone.adopt.server import Server
+from tocsin.standalone.cron.commands import find_monitor_names
 from tocsin.standalone.cron.crontabs import (
     HostCrontab,
     enable_lines,
     find_crontabs,
     is_cronie,
 )
+from tocsin.standalone.cron.lines import CronLine, read_lines
 from tocsin.standalone.runner.check import check_command
 from tocsin.standalone.runner.config import Command, parse_config
 from tocsin.standalone.runner.failure import Failed
@@ -27,6 +31,8 @@ from tocsin.standalone.runner.files import ConfigFiles
 from tocsin.standalone.runner.policy import NotStarted, Policy
 from tocsin.standalone.runner.schedules import read_schedules
 from tocsin.standalone.timezone import system_timezone
+from tocsin.standalone.watch.cron_results import find_shell
+from tocsin.standalone.watch.line_keys import find_free_name, find_line_job, name_job
 
 CONVERSION_TIMEOUT = 120
 """Seconds. A busy server may first have to start a worker."""
@@ -40,6 +46,8 @@ class Line:
     text: str
     command: str = ""
     """The name of the command that replaces it."""
+    former_name: str = ""
+    """The name that the server's converter gives it, which was the command's until 0.6.0."""
     table: str = ""
     """That command in TOML."""
     obstacle: str = ""
@@ -48,13 +56,16 @@ class Line:
     """Whether it should have moved, so that the command must not exit with 0."""
     differences: Sequence[str] = ()
     """What will not be as it was, or may bring the line back."""
+    has_misleading_status: bool = False
+    """Whether it hides its failures or has a guard."""
     siblings: Sequence[str] = ()
     has_returned: bool = False
     """In an undo: whether cron already has a line for its work."""
 
     def require_consent(self, accepted: Sequence[str]) -> None:
         """Leave a line that has differences as it is, unless ``--accept`` names it."""
-        if self.differences and not self.obstacle and self.command not in accepted:
+        is_accepted = self.command in accepted or (self.former_name or self.command) in accepted
+        if self.differences and not self.obstacle and not is_accepted:
             advice = f"To move it anyway, pass --accept {self.command}"
             self.command, self.obstacle = "", f"{'; '.join(self.differences)}. {advice}"
 
@@ -92,6 +103,7 @@ def plan_adoption(
     """Plan the move of the named crontabs, or of all; ``choices`` go to the server's converter."""
     request = {**_describe_host(), **choices}
     taken, origins = set(files.config.commands), read_origins(files)
+    former_names = set(taken)
     plans = [CrontabPlan(crontab, crontab.read()) for crontab in find_crontabs(names)]
     cron = Cron.read()
     returned = {
@@ -106,12 +118,18 @@ def plan_adoption(
             continue
         plan.staged = staged_commands(origins, plan.crontab)
         taken -= set(plan.staged)
-        plan.lines = _convert(plan, {**request, "taken": sorted(taken)}, server)
+        former_names -= set(plan.staged)
+        # A line is disabled while its command is staged only if an adoption was killed then.
+        text = os.fsencode(enable_lines(plan.text, plan.staged)).decode(errors="replace")
+        plan.lines = _convert(plan, text, {**request, "taken": sorted(former_names)}, server)
+        former_names.update(plan.staged, (line.command for line in plan.lines if line.command))
+        parsed = {line.number: line for line in read_lines(text, plan.crontab.user)}
+        _name_lines(plan, parsed, taken, origins)
         for line in filter(lambda line: line.command, plan.lines):
             name, draft = line.command, ConfigFiles(files.path)
             draft.config = parse_config(line.table)
             command = draft.config.commands[name]
-            _describe(line, plan, command, cron)
+            _describe(line, plan, command, cron, find_shell(parsed[line.number]))
             if twin := returned.get((plan.crontab, line.number)) or _find_twin(
                 command, files, origins
             ):
@@ -119,12 +137,43 @@ def plan_adoption(
                     f"it may run twice, here and as {twin} in {files.locate(twin)}; remove one, "
                     "or end this line with '# other work'"
                 )
-            elif name in taken or (name not in plan.staged and file_path(files, name).exists()):
+            elif name not in plan.staged and file_path(files, name).exists():
                 line.fail(f"the name {name} is in use in {files.directory}")
             else:
                 _check(line, draft, server)
         taken.update(plan.staged, (line.command for line in plan.lines if line.command))
+    lines = [line for plan in plans for line in plan.lines]
+    present = {line.command for line in lines}
+    for line in lines:
+        if line.former_name in present:  # One --accept must not move two lines.
+            line.former_name = ""
     return plans
+
+
+def _name_lines(
+    plan: CrontabPlan,
+    parsed: Mapping[int, CronLine],
+    taken: Collection[str],
+    origins: Mapping[str, Origin],
+) -> None:
+    """Name the commands as the watcher names lines. One that is staged keeps its name."""
+    used, staged = {*taken, *plan.staged}, list(plan.staged)
+    for line in filter(lambda line: line.command, plan.lines):
+        source, line.former_name = parsed[line.number], line.command
+        if kept := next((name for name in staged if origins[name].line == line.text), ""):
+            staged.remove(kept)
+            line.command = kept
+        else:
+            # A line that reports through "tocsin exec" is named after its monitor.
+            own = (
+                ""
+                if find_monitor_names(source.command)
+                else name_job(find_line_job(source), source.label)
+            )
+            line.command = find_free_name(own or line.former_name, used)
+        used.add(line.command)
+        key = json.dumps(line.command) if "." in line.command else line.command
+        line.table = re.sub(r"(?m)^\[commands\..*", f"[commands.{key}]", line.table, count=1)
 
 
 def _describe_host() -> dict[str, Any]:
@@ -141,9 +190,9 @@ def _describe_host() -> dict[str, Any]:
     }
 
 
-def _convert(plan: CrontabPlan, request: Mapping[str, Any], server: Server) -> list[Line]:
-    # A line is disabled while its command is staged only if an adoption was killed at that point.
-    text = os.fsencode(enable_lines(plan.text, plan.staged)).decode(errors="replace")
+def _convert(
+    plan: CrontabPlan, text: str, request: Mapping[str, Any], server: Server
+) -> list[Line]:
     try:
         found = server.call(
             "crontab", {**request, "text": text, "user": plan.crontab.user}, CONVERSION_TIMEOUT
@@ -153,17 +202,23 @@ def _convert(plan: CrontabPlan, request: Mapping[str, Any], server: Server) -> l
     texts = ["", *text.split("\n")]
     return [
         Line(
-            line["number"], texts[line["number"]], line["command"], line["table"], line["obstacle"]
+            line["number"],
+            texts[line["number"]],
+            line["command"],
+            table=line["table"],
+            obstacle=line["obstacle"],
         )
         for line in found["lines"]
     ]
 
 
-def _describe(line: Line, plan: CrontabPlan, command: Command, cron: Cron) -> None:
+def _describe(line: Line, plan: CrontabPlan, command: Command, cron: Cron, shell: str) -> None:
     """Add what only the host knows about a line that the server has converted."""
     above = plan.text.split("\n")[: line.number - 1]
     found = find_differences(plan.crontab, above, command.script or "")
-    line.differences, line.obstacle = [*filter(None, [line.obstacle]), *found], ""
+    problems = find_status_problems(command.script or "", shell)
+    line.differences, line.obstacle = [*filter(None, [line.obstacle]), *found, *problems], ""
+    line.has_misleading_status = bool(problems)
     line.siblings = [
         other.summary
         for crontab, other in cron.find_twins(plan.origin_of(line))

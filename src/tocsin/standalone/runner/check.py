@@ -3,12 +3,15 @@
 from __future__ import annotations
 
 import os
+import shlex
 import subprocess
 import sys
+import textwrap
 from collections.abc import Callable
 from pathlib import Path
 
 from tocsin.standalone.adopt.drift import find_drift
+from tocsin.standalone.cron.cures import JOB_CURES, find_single_line
 from tocsin.standalone.cron.shells import SHELLS
 from tocsin.standalone.runner.addresses import call_any_node
 from tocsin.standalone.runner.config import ConfigError
@@ -17,6 +20,7 @@ from tocsin.standalone.runner.journal import ConnectionSettings
 from tocsin.standalone.runner.policy import NotStarted, Policy, ProcessSpec
 from tocsin.standalone.runner.schedules import describe_refusals, read_schedules
 from tocsin.standalone.runner.server import Unavailable
+from tocsin.standalone.watch.cron_results import find_hiding
 
 _CHECKED_SHELLS = SHELLS | {"fish"}
 """The shells in which ``-n`` only parses. For another program, it may mean anything."""
@@ -44,6 +48,16 @@ def check_files(files: ConfigFiles, find_settings: Callable[[], ConnectionSettin
     if not commands and not problems:
         print(f"{files.path} has no commands")
     for name, command in commands.items():
+        line = find_single_line(command.script or shlex.join(command.argv), command.shell)
+        if doubt := find_hiding(line, command.shell, JOB_CURES):
+            print(
+                textwrap.fill(
+                    f"{name}: {doubt.describe()}.",
+                    80,
+                    subsequent_indent="  ",
+                    break_on_hyphens=False,
+                )
+            )
         if command.job and not command.has_job:
             print(f"{name} has no schedule, so these have no effect: {', '.join(command.job)}")
     for variable in files.config.secret_env:

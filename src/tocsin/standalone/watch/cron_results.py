@@ -1,7 +1,4 @@
-"""What the watcher can know about the results of a crontab line, and how it could know more.
-
-Monitors with the same cure share a warning, so a cure has nothing of a single line in it.
-"""
+"""What the watcher can know about the results of a crontab line, and how it could know more."""
 
 from __future__ import annotations
 
@@ -10,11 +7,17 @@ import re
 import shutil
 from collections.abc import Iterable
 from contextlib import suppress
-from functools import lru_cache
 from pathlib import Path
-from typing import NamedTuple
 
 from tocsin.standalone.cron.commands import basename
+from tocsin.standalone.cron.cures import (
+    FILTER_CURE,
+    WATCHED_LOCK,
+    Cures,
+    Reading,
+    crontab_cures,
+)
+from tocsin.standalone.cron.cures import Doubt as Doubt  # noqa: PLC0414
 from tocsin.standalone.cron.lines import CronLine
 from tocsin.standalone.cron.shells import (
     DEFAULT_SHELL,
@@ -23,60 +26,13 @@ from tocsin.standalone.cron.shells import (
     real_shell,
     script_for,
 )
-from tocsin.standalone.cron.statuses import Meaning, analyze
+from tocsin.standalone.cron.statuses import Meaning
 from tocsin.standalone.watch.entries import MIN_RUN_LIMIT, Entry
 
-_BEFORE = "hides a failure of the command before it"
-_HIDDEN = {
-    "|": (f"its '|' {_BEFORE}", "Begin the line's command with 'set -o pipefail;'."),
-    ";": (
-        f"its ';' {_BEFORE}",
-        "Join the line's commands with && instead of ';'. In a loop, put '|| exit' after the work.",
-    ),
-    "||": (
-        f"its '||' {_BEFORE}",
-        "Keep the failure: change 'work || other' to 'work || { other; exit 1; }'.",
-    ),
-    "if": (
-        "its 'if' hides a failure of the command that it tests",
-        "End the branch for a failure with 'exit 1'.",
-    ),
-    "&": (
-        "its '&' leaves the work in the background",
-        "Remove the '&'. Cron does not wait for one job before it starts another.",
-    ),
-    "&>": (
-        "its shell reads '&>' as '&', and leaves the work in the background",
-        "Write '> FILE 2>&1' instead of '&> FILE', or '>> FILE 2>&1' instead of '&>> FILE'.",
-    ),
-    "-E 0": (
-        "its 'flock -E 0' hides a lock that is never released",
-        "Write 'flock -E 75' instead. A run that finds an earlier one still going is then skipped.",
-    ),
-    "$(": (
-        "its '$(...)' keeps the output of the work, but not its status",
-        "Keep the status: write 'out=$(work); s=$?; other \"$out\"; exit $s'.",
-    ),
-    "setsid": ("its 'setsid' may not wait for the work", "Write 'setsid -w' instead."),
-    "systemd-run": (
-        "its 'systemd-run' does not wait for the work",
-        "Write 'systemd-run --wait' instead, without --no-block or an --on-... option.",
-    ),
-}
-_FILTER = re.compile(r"(?<!\|)\|&? *(?:/usr)?(?:/bin/)?[ef]?grep (?!-[A-Za-z]*q|--quiet)")
-_FILTER_CURE = "'| { grep ... || true; }'"
-"""Grep exits with 1 if it prints nothing, which pipefail cannot tell from a failure of the work."""
 _OPTIONAL_SCRIPTS = (
     re.compile(r"if (?:\[\[?|test) -([xfe]) (/[\w./+-]+)[ \]]*; *then +\2(?: [^;]*)?; *fi\b"),
     re.compile(r"(?:\[\[?|test) ! -([xfe]) (/[\w./+-]+)[ \]]*\|\| *\2(?![\w./+-])"),
 )
-
-
-class Doubt(NamedTuple):
-    """Why a run has no result, and what the user can do about that."""
-
-    reason: str
-    cure: str | None = None
 
 
 def find_shell(line: CronLine) -> str:
@@ -84,10 +40,14 @@ def find_shell(line: CronLine) -> str:
     return line.settings.get("SHELL", DEFAULT_SHELL).replace("\0", "")
 
 
-@lru_cache(maxsize=2_000)
+def read_on_host(command: str, shell: str) -> Reading:
+    """Return a command as this host runs it under a ``SHELL``."""
+    return Reading(command, os.path.realpath(real_shell(shell)), os.path.realpath(DEFAULT_SHELL))
+
+
 def find_meaning(command: str, shell: str) -> Meaning:
     """Return what the statuses of a command mean under a ``SHELL`` on this host."""
-    return analyze(command, os.path.realpath(real_shell(shell)), os.path.realpath(DEFAULT_SHELL))
+    return read_on_host(command, shell).meaning
 
 
 def find_run_limit(line: CronLine) -> str:
@@ -102,7 +62,7 @@ def describe_hiding(command: str, shell: str) -> str:
     return f"; {doubt.reason}" if doubt else ""
 
 
-def find_hiding(command: str, shell: str) -> Doubt | None:
+def find_hiding(command: str, shell: str, cures: Cures | None = None) -> Doubt | None:
     """Return why status 0 proves nothing. Without a shell, the command is a job of anacron."""
     if (not shell or _calls_run_parts(command)) and _run_parts_hides_failures():
         place = "run it from a systemd timer."
@@ -115,34 +75,16 @@ def find_hiding(command: str, shell: str) -> Doubt | None:
             "it skips its script, which is missing or not executable",
             "Restore the script and make it executable, or remove the line.",
         )
-    if not (operator := find_meaning(command, shell).hidden_by):
-        return None
-    reason, cure = _HIDDEN[operator]
-    if operator == ";" and "$?" in command:  # With &&, the next command would miss the failures.
-        cure = "Keep the status: change 'work; other $?' to 'work; s=$?; other $s; exit $s'."
-    elif operator == "|" and find_meaning(f"set -o pipefail; {command}", shell).hidden_by == "|":
-        cure = (
-            "Begin the quoted text after -c with 'set -o pipefail;', and have bash run it: "
-            "write 'bash -c' instead of 'sh -c' or of flock's '-c', or add '-s /bin/bash' to su."
-        )
-    elif operator == "|" and basename(os.path.realpath(real_shell(shell))) not in {"bash", "zsh"}:
-        bash = script_for("/bin/bash") if is_script(shell) else "/bin/bash"
-        cure = (
-            f"Put SHELL={bash} above the line, and begin its command with 'set -o pipefail;'. "
-            "The lines below it then use bash too."
-        )
-    if operator == "|" and _FILTER.search(command):
-        cure += f" If grep only filters the output, also change '| grep ...' to {_FILTER_CURE}."
-    return Doubt(reason, cure)
+    return read_on_host(command, shell).explain_hiding(cures or crontab_cures(shell, WATCHED_LOCK))
 
 
 def find_guard_advice(command: str, shell: str) -> str | None:
     """Return what to do instead of accepting status 1, if that may come from a filter."""
-    if not _FILTER.search(command) or find_meaning(command, shell).guard != "search":
+    if not read_on_host(command, shell).has_filter:
         return None
     return (
         "if grep only filters the output, do not accept this, which would hide failures. "
-        f"Write {_FILTER_CURE}, and begin with 'set -o pipefail;' under bash"
+        f"Write {FILTER_CURE}, and begin with 'set -o pipefail;' under bash"
     )
 
 

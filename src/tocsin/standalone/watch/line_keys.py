@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Sequence
+from collections.abc import Container, Sequence
 from itertools import count
 from typing import NamedTuple
 
@@ -61,9 +61,10 @@ def assign_keys(lines: Sequence[CronLine], known: dict[str, list[str]]) -> list[
                     del free[key]
                     break
     for index, new in enumerate(wanted):
-        name = _choose_name(new, jobs[index])
-        names = (name + f"-{number}" * (number > 1) for number in count(1))
-        keys[index] = keys[index] or next(name for name in names if name not in known)
+        name = ".".join(
+            filter(None, [new.stem.partition(".")[0], name_job(jobs[index], new.label)])
+        )
+        keys[index] = keys[index] or find_free_name(name, known)
         known[keys[index]] = list(new)
     return keys
 
@@ -71,6 +72,18 @@ def assign_keys(lines: Sequence[CronLine], known: dict[str, list[str]]) -> list[
 def find_line_job(line: CronLine) -> Job:
     """Return what a line runs. If its user is missing, any of its words may be a password."""
     return Job("command") if find_uid(line.user) is None else find_job(line.command, line.settings)
+
+
+def name_job(job: Job, label: str) -> str:
+    """Return what a line is called, without its host and user. ``runner adopt`` uses it too."""
+    words = [_to_name(job.program, 28), _to_name(job.subcommand, 40)]
+    return _to_name(label, 48) or ".".join(filter(None, words))
+
+
+def find_free_name(name: str, taken: Container[str]) -> str:
+    """Return a name, with a number if it is taken."""
+    names = (name + f"-{number}" * (number > 1) for number in count(1))
+    return next(name for name in names if name not in taken)
 
 
 def _read_record(saved: list[str]) -> _Record:
@@ -84,12 +97,6 @@ def _select(record: _Record, fields: Sequence[str]) -> tuple[str, ...]:
 
 def _has_other_label(old: _Record, new: _Record) -> bool:
     return bool(old.label and new.label) and old.label != new.label
-
-
-def _choose_name(record: _Record, job: Job) -> str:
-    label = _to_name(record.label, 48)
-    words = [label] if label else [_to_name(job.program, 28), _to_name(job.subcommand, 40)]
-    return ".".join(filter(None, [record.stem.partition(".")[0], *words]))
 
 
 def _find_stem(line: CronLine) -> str:

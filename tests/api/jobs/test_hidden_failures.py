@@ -1,0 +1,53 @@
+"""Saving a job whose shell text hides its failures gives a warning, and saves the job."""
+
+import pytest
+
+from tests.api.harness import JOBS
+from tocsin.api.jobs import responses
+
+PIPELINE = "pg_dump shop | gzip > shop.gz"
+HIDES = "its '|' hides a failure of the command before it. "
+
+
+def job(name, command=PIPELINE, shell="/bin/sh"):
+    target = {"command": command, "shell": shell, "runner": ["db"]}
+    return {"name": name, "schedule": {"cron": "0 0 1 1 *"}, "target": target}
+
+
+async def warning(api, method, path, body=None, status=200):
+    response = await api.ask(method, f"{JOBS}{path}", json=body, status=status)
+    return response.headers.get("tocsin-warning", "")
+
+
+async def test_each_way_to_save_a_job_warns_and_reading_it_does_not(api):
+    expected = HIDES + "Set its shell to /bin/bash, and begin the line with 'set -o pipefail;'"
+    assert await warning(api, "POST", "", job("a"), 201) == expected
+    assert await warning(api, "PUT", "/b", job("b"), 201) == expected
+    assert "Add -f to curl" in await warning(api, "PUT", "/b", job("b", "curl -s a.example"))
+    patch = {"target": {"command": "flock -n -E 0 lock work"}}
+    assert 'overlap = "skip"' in await warning(api, "PATCH", "/a", patch)
+    assert await warning(api, "GET", "/a") == await warning(api, "POST", "/a/pause") == ""
+
+
+@pytest.mark.parametrize(
+    ("command", "shell", "warns"),
+    [
+        (f"set -o pipefail; {PIPELINE}", "/bin/bash", False),
+        ("pg_dump shop \\\n  | gzip\n", "/bin/bash", True),
+        ("cat <<END\na | b\nEND", "/bin/sh", False),
+        ("a(); b()", "/usr/bin/python3", False),
+        ("backup", None, False),
+    ],
+)
+async def test_only_a_line_for_a_posix_shell_is_read(api, command, shell, warns):
+    assert bool(await warning(api, "POST", "", job("a", command, shell), 201)) == warns
+
+
+@pytest.mark.parametrize(("method", "status"), [("POST", 201), ("PUT", 200)])
+async def test_a_batch_names_the_jobs_among_its_first_shell_texts(api, monkeypatch, method, status):
+    monkeypatch.setattr(responses, "MAX_READ_COMMANDS", 3)
+    jobs = [job("named", "backup", None), job("fine", "work"), *map(job, "abc")]
+    text = await warning(api, method, ":batch", {"jobs": jobs}, status)
+    assert text.startswith(f"a: {HIDES}")
+    assert text.endswith('; failures are also hidden in "b"')
+    assert await warning(api, "PUT", ":batch", {"jobs": jobs}) == ""
