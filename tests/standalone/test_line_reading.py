@@ -113,6 +113,7 @@ def test_watching_and_adopting_show_the_same_failures_of_common_lines(cron):
         'out=$(curl -s URL) && echo "$out"',
         "curl -s URL/export -o export && work",
         "work && curl -s URL/export -o export",
+        "work && curl -s URL/export > export",
         "work && curl -s --data-binary @crontab URL/upload",
         "curl -s URL/cron.php && curl -s URL/ping/abc",
         "bash -c 'set -o pipefail; curl -s URL | grep -v DEBUG'",
@@ -152,6 +153,7 @@ def test_a_line_that_checks_the_response_is_left_alone(cron, command):
     "command",
     [
         "work && curl -s URL/5bf66975 > /dev/null",
+        "work && curl -s URL/abc >> log 2>&1",
         "work && curl -sS -o /dev/null -d done URL/abc",
         "curl -s URL/ping/abc/start; work && curl -s URL/ping/abc",
         "work; s=$?; curl -s URL/abc/$s; exit $s",

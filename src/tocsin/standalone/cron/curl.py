@@ -12,7 +12,8 @@ _FAILS = re.compile(rf"{_FLAGS}[fK]|--(?:fail|fail-with-body|config)$|(?:s?ftps?
 """A configuration file may have the option, and other protocols need none."""
 _TRANSFERS = re.compile(
     rf" (?:{_FLAGS}[FOT]|--(?:form|remote-name|upload-file)"
-    rf"|(?:{_FLAGS}o ?|--output )(?! |-|/dev/null)|(?:{_FLAGS}d ?|--data[a-z-]* |--json )@)"
+    rf"|(?:{_FLAGS}o ?|--output |1?> ?)(?![ >&-]|/dev/null)"
+    rf"|(?:{_FLAGS}d ?|--data[a-z-]* |--json )@)"
 )
 _PING = re.compile(
     r"hc-ping\.com|cronitor\.|nosnch\.in|heartbeat\.|/api/push/|/(?:ping|heartbeat)(?:/|\?|$)"
