@@ -6,7 +6,7 @@ import json
 import os
 import subprocess
 import tempfile
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from pathlib import Path
 
 from tocsin.standalone.runner.failure import Failed
@@ -17,7 +17,10 @@ Message = Mapping[str, str]
 DROPPED = "a596d6fe7bfa4994828e72309e95d61e"
 """The id of the notice that a service has exceeded the journal's rate limit."""
 
-_SENDERS = ("CRON", "/USR/SBIN/CRON", "CROND", "anacron", IDENTIFIER)
+DAEMONS = ("cron", "crond")
+"""The names under which Debian's cron and cronie log what is not about a run."""
+
+_SENDERS = (*DAEMONS, "CRON", "/USR/SBIN/CRON", "CROND", "anacron", IDENTIFIER)
 _MATCHES = (
     *(f"SYSLOG_IDENTIFIER={name}" for name in _SENDERS),
     *("+", "_PID=1", "_UID=0"),
@@ -31,9 +34,18 @@ _FIELDS = (
 
 def read_messages(cursor: str, since: float) -> Iterator[Message]:
     """Yield messages up to the present, from that at a cursor or else from a Unix time."""
-    start = f"--cursor={cursor}" if cursor else f"--since=@{since:.6f}"
+    return _read(f"--cursor={cursor}" if cursor else f"--since=@{since:.6f}", _MATCHES)
+
+
+def read_past_errors() -> Iterator[Message]:
+    """Yield what Debian's cron has logged about crontabs, as it does only on loading them."""
+    matches = ("SYSLOG_IDENTIFIER=cron", "_TRANSPORT=syslog", f"_BOOT_ID={current_boot()}")
+    return _read("--lines=1000", matches)
+
+
+def _read(start: str, matches: Sequence[str]) -> Iterator[Message]:
     options = ("--all", "--quiet", "--output=json", f"--output-fields={_FIELDS}", start)
-    command = ["journalctl", *options, *_MATCHES]
+    command = ["journalctl", *options, *matches]
     with tempfile.TemporaryFile(dir="/run") as errors:
         with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=errors) as reader:  # noqa: S603
             for line in reader.stdout or ():

@@ -22,11 +22,19 @@ from tocsin.standalone.runner.service import record_connection
 from tocsin.standalone.units import RUN_PROPERTIES, find_failure, show_units
 from tocsin.standalone.watch.cron_entries import CronEntries
 from tocsin.standalone.watch.cron_logging import RESULTS, STARTS, find_log_level
+from tocsin.standalone.watch.cron_obstacles import CronObstacles
 from tocsin.standalone.watch.cron_results import find_missing_scripts
 from tocsin.standalone.watch.cron_runs import LOST, CronRuns
 from tocsin.standalone.watch.entries import Entry, Report
 from tocsin.standalone.watch.identity import describe_doubt, is_clone
-from tocsin.standalone.watch.journal import Message, current_boot, logged_at, read_messages
+from tocsin.standalone.watch.journal import (
+    DAEMONS,
+    Message,
+    current_boot,
+    logged_at,
+    read_messages,
+    read_past_errors,
+)
 from tocsin.standalone.watch.report_queue import ReportQueue
 from tocsin.standalone.watch.server import SourceClient, format_time
 from tocsin.standalone.watch.settings import STATE, Settings, load_state, matches
@@ -55,6 +63,7 @@ class Watcher:
             output=settings.output,
         )
         self._cron.logs_ends = is_cronie()
+        self._obstacles, self._has_past_errors = CronObstacles(), False
         self._units = UnitRuns(state.setdefault("units", {}))
         held = ((Report(*fields), since) for fields, since in state.get("held", ()))
         self._reports = ReportQueue(settings.name, self._client.send_report, self._note_loss, held)
@@ -124,7 +133,7 @@ class Watcher:
         services = show_units(self._units.list_unsettled(), RUN_PROPERTIES)
         self._send(self._units.settle(services, read_at))
         self._send(self._units.report_stopped(read_at))
-        entries = [*self._lines, *self._timers]
+        entries = [*self._obstacles.explain(self._lines), *self._timers]
         if self._has_gap:
             scheduled = (entry for entry in entries if "schedule" in entry.fields)
             self._send(Report(entry.key, "ended", "", read_at, LOST) for entry in scheduled)
@@ -134,6 +143,7 @@ class Watcher:
             self._log(self._reports.problem)
             return
         self._namings.step([*self._cron.list_live(), *self._units.list_live()], time.monotonic())
+        problems += self._obstacles.list_problems(self._lines, problems)
         problems += filter(None, [self._reports.problem])
         problems += [self._trouble] * (time.monotonic() < self._trouble_until)
         inventory = [
@@ -186,6 +196,10 @@ class Watcher:
         return vanished
 
     def _read_journal(self) -> None:
+        if not self._has_past_errors:
+            for message in read_past_errors():
+                self._obstacles.read(message)
+            self._has_past_errors = True
         state = self._state
         messages = read_messages(state["cursor"], state["at"])
         if state["cursor"] and next(messages, {}).get("__CURSOR") != state["cursor"]:
@@ -212,7 +226,9 @@ class Watcher:
                 self._read_timers()
             self._send(self._units.read(message))
         elif "_UID" in message and "_PID" in message:
-            self._send(self._cron.read(message))
+            self._obstacles.read(message)
+            if message.get("SYSLOG_IDENTIFIER") not in DAEMONS:
+                self._send(self._cron.read(message))
 
     def _note_gap(self) -> None:
         self._has_gap = True
