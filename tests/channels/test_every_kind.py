@@ -160,7 +160,7 @@ async def test_the_daily_summary_is_on_where_people_read_and_refused_where_it_wo
     assert by_default is not (bool(refused) or kind.name in {"webhook", "apprise"})
     if not refused:
         assert {setting.name: setting.default for setting in kind.settings}[SETTING] is by_default
-        items = [channel_item(f"{n}-" + "x" * 97, f"error {n} " * 99, NOW) for n in range(200)]
+        items = [channel_item(f"{n:03}-" + "x" * 96, f"error {n} " * 99, NOW) for n in range(200)]
         empty = make_test_notification("billing", NOW, "key", timezone="UTC")
         summary = build_daily_summary(items, "UTC")
         message = replace(empty, notification_type=NotificationType.DIGEST, summary=summary)

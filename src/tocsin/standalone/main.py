@@ -24,7 +24,8 @@ All accept --help. The other commands are in the tocsin package.
 EXEC_USAGE = """\
 Usage: tocsin exec --monitor NAME [OPTIONS] -- COMMAND
 
-Run a command, and report its start and its end to a monitor.
+Run a command, and report its start and its end to a monitor. Status 0 is a
+success whatever the output says, unless a bound or a keyword checks it.
 
   --monitor NAME         Name or id of the monitor.
   --cron EXPR            Expected schedule. Creates or updates the monitor.
@@ -32,6 +33,11 @@ Run a command, and report its start and its end to a monitor.
   --every DURATION       Expected interval. Creates or updates the monitor.
   --timezone, --tz ZONE  Time zone of the schedule. Default: this machine's.
   --grace DURATION       How late the start may be.
+  --expect BOUND         Fail unless a number in the output meets this bound,
+                         such as 'rows>=1'. Repeatable, like the next three.
+  --usual NAME           Warn if this number is far from its usual values.
+  --failure-keyword TEXT Output that marks a failure.
+  --success-keyword TEXT Output that marks a success.
   --success-codes CODES  Exit codes to report as success besides 0.
   --no-output            Do not report the command's output.
   --no-background        Leave no process behind to retry undelivered reports.

@@ -44,8 +44,8 @@ def test_thirty_runners_share_one_incident_and_a_few_messages(capfd):
         assert site.events() in (["opened"], ["opened", "grew"])
         stats, alerting = await site.api("GET", "/stats"), await site.api("GET", "/alerting")
         node = {"server": "", "ready": True, "readiness": {}, "cluster": {}, "restore": {}}
-        attention = await site.api("GET", "/attention")
-        status._print_status(node | {"stats": stats, "alerting": alerting, "attention": attention})
+        summary = await site.api("GET", "/attention:summary")
+        status._print_status(node | {"stats": stats, "alerting": alerting, "summary": summary})
         shown = " ".join(capfd.readouterr().out.split())
         assert "Problems runner web-0: The runner is offline" in shown
         assert (shown.count("Remedy: "), "and 27 more" in shown) == (1, True)

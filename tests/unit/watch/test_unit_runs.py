@@ -29,6 +29,7 @@ def succeed(*commands, fields=(("schedule", {"oncalendar": "daily"}),)):
     [
         (["/bin/sh -c pg_dump shop | gzip > /srv/shop.gz"], "'|'", "set -o pipefail;"),
         (["/usr/bin/env bash -lc work ; touch done"], "';'", "&&"),
+        (["/usr/bin/curl -s https://shop.example.com/cron"], "'curl'", "Add -f"),
         (["/bin/mksh -c dump | gzip"], "'|'", "set -o pipefail;"),
         (["/bin/bash -ce dump | gzip"], "'|'", "set -o pipefail;"),
         (["/opt/prepare", "/bin/bash -e -c dump | gzip"], "'|'", "set -o pipefail;"),
@@ -47,6 +48,7 @@ def test_a_command_that_hides_its_failures_proves_nothing(commands, reason, cure
     [
         "/opt/work --separator | -c a;b",
         "/bin/sh -c work && touch done",
+        "/usr/bin/curl -fsS https://shop.example.com/cron",
         "/bin/bash -o pipefail -c dump | gzip",
         "/bin/bash -c set -o pipefail; dump | gzip",
         "/usr/bin/ssh -c aes128-ctr db dump | gzip",

@@ -303,7 +303,10 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
             rendered = redacted_monitor_json(record, context.now())
         if recorded.warning:
             rendered["warning"] = recorded.warning
-            warn(request, "the report was not applied as it was sent: see `warning`")
+            warn(
+                request,
+                "the definition or name is not valid, or output is missing: see `warning`",
+            )
         ignore_fields(request, ignored)
         return json_response(rendered | ignored_fields_json(ignored), 202)
 

@@ -14,10 +14,10 @@ from tocsin.standalone.cron.cures import (
     FILTER_CURE,
     WATCHED_LOCK,
     Cures,
+    Doubt,
     Reading,
     crontab_cures,
 )
-from tocsin.standalone.cron.cures import Doubt as Doubt  # noqa: PLC0414
 from tocsin.standalone.cron.lines import CronLine
 from tocsin.standalone.cron.shells import (
     DEFAULT_SHELL,

@@ -13,10 +13,10 @@ from collections.abc import Iterable, Iterator
 from pathlib import Path
 from typing import Any
 
+from tocsin.standalone.cron.cures import Doubt
 from tocsin.standalone.cron.refusals import find_uid
 from tocsin.standalone.cron.shells import is_script
 from tocsin.standalone.watch.cron_results import (
-    Doubt,
     explain_no_result,
     find_guard_advice,
     find_hiding,

@@ -8,9 +8,10 @@ from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
 from tocsin.standalone.cron.commands import basename
+from tocsin.standalone.cron.cures import Doubt
 from tocsin.standalone.cron.shells import COMMAND_OPTION, DEFAULT_SHELL, SHELLS
 from tocsin.standalone.units import describe_failure, find_failure, has_ended
-from tocsin.standalone.watch.cron_results import Doubt, find_hiding
+from tocsin.standalone.watch.cron_results import find_hiding
 from tocsin.standalone.watch.entries import Entry, Report
 from tocsin.standalone.watch.journal import Message, logged_at
 
@@ -149,9 +150,13 @@ class UnitRuns:
 
 
 def _find_hiding(exec_start: str) -> Doubt | None:
-    """Return why the success of a service proves nothing, if it runs text with a shell."""
-    for line in exec_start.splitlines():
+    """Return why the success of a service proves nothing, if it runs shell text or curl."""
+    lines = exec_start.splitlines()
+    for line in lines:
         words = line.partition("argv[]=")[2].rpartition(" ; ignore_errors=")[0].split(" ")
+        # Beside other commands, it may only report their work.
+        if basename(words[0]) == "curl" and len(lines) == 1:
+            return find_hiding(shlex.join(words), DEFAULT_SHELL)
         shell = next((at for at, word in enumerate(words) if basename(word) in SHELLS), len(words))
         for at in range(shell, len(words)):
             if COMMAND_OPTION.fullmatch(words[at]):
