@@ -92,3 +92,14 @@ def test_an_unknown_option_sends_no_output_or_settings_and_proves_no_success(cro
     assert (monitor["health"], monitor["error"]) == ("down", "exit status 3")
     reports = map(json.loads, shell.run("monitors", "reports", "m", "--json").splitlines())
     assert {report["size"] for report in reports} == {0}
+
+
+def test_an_unknown_option_on_a_new_line_still_alerts(cron):
+    errors, monitor = cron("--every 1d --expct 'rows>=1' -- false", status=1)
+    assert "there is no option --expct" in errors
+    assert (monitor["health"], monitor["schedule"]) == ("down", None)
+
+
+def test_a_failure_keyword_that_cannot_be_seen_is_mentioned(cron):
+    errors, _ = cron("--every 1d --failure-keyword ERROR -- echo ERROR >>log")
+    assert "standard output was not seen" in errors

@@ -160,3 +160,10 @@ def test_text_that_is_no_command_is_read_quickly(piece):
     began = time.process_time()
     analyze(piece * 5_000)
     assert time.process_time() - began < 2
+
+
+@pytest.mark.parametrize("start", ["+", "+'", '+"'])
+def test_a_line_that_cron_cuts_at_a_percent_sign_hides_nothing(start):
+    command = f"tar czf /tmp/backup-$(date {start}"
+    assert subprocess.run(["/bin/sh", "-c", command], capture_output=True, check=False).returncode
+    assert not analyze(command).hidden_by

@@ -20,7 +20,8 @@ _HIDDEN = {
     "|": (f"its '|' {_BEFORE}", "Begin the line's command with 'set -o pipefail;'."),
     ";": (
         f"its ';' {_BEFORE}",
-        "Join the line's commands with && instead of ';'. In a loop, put '|| exit' after the work.",
+        "Join the line's commands with && instead of ';', from the work on: a start ping or a "
+        "clean-up before it may fail. In a loop, put '|| exit' after the work.",
     ),
     "||": (
         f"its '||' {_BEFORE}",

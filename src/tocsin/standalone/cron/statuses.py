@@ -87,6 +87,9 @@ def analyze(command: str, shell: str = "/bin/bash", sh: str = "") -> Meaning:
     ``shell`` runs the command, and ``sh`` is what ``sh -c`` starts, if that is another shell.
     Neither has a symbolic link left.
     """
+    # Cron cuts a line at an unescaped %, as in "$(date +%F)". The shell then refuses all of it.
+    if command.rfind("$(") > command.rfind(")") and command.endswith(("+", "+'", '+"')):
+        return Meaning()
     command = command[:MAX_LENGTH]
     line = _Line(sh or shell, curl.checks_status(command))
     ends = _Script(command, shell, "", 0, line).run({_Path()})

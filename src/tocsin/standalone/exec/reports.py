@@ -57,12 +57,14 @@ class RunReporter:
         self._last_error: Exception | None = None
         self._ignored: str | None = None
         """Which options the server did not apply, and why."""
-        self._settings = None if options.unknown else MonitorSettings(options)
+        settings = MonitorSettings(options)
+        self._settings = None if options.unknown else settings
+        self._may_create = bool(options.unknown and settings.definition)
+        """Whether to create a missing monitor without settings, so that a failure alerts."""
         self._unchecked: str | None = None
         """Why a status that means success proves nothing: an option was not applied."""
         if options.unknown:
             self._unchecked = f"tocsin exec has no option {options.unknown}"
-            self._ignored = f"there is no option {options.unknown}, so a success is not reported"
         self._ended = False
         start = self._build_report("started", started_at)
         if self._settings and self._settings.definition:
@@ -161,6 +163,9 @@ class RunReporter:
         try:
             ignored, warning = self._server.send_report(self._monitor, report)
         except DeliveryError as error:
+            if error.refusal.is_monitor_missing and self._may_create:
+                self._may_create = False
+                return self._deliver(report | {"monitor": {}}, this_round)
             verdict = this_round.record(self._monitor, error.refusal)
             if verdict is Verdict.STORED and self._settings:  # Another key created the monitor.
                 self._ignored = f"ignored {self._settings.format_options()}: {error}"

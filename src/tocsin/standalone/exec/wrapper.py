@@ -176,6 +176,8 @@ def run(options: ExecOptions) -> int:
     )
     if warning := reporter.spool_undelivered(lambda: _start_sender(options)):
         print_warning(warning)
+    if options.unknown:
+        print_warning(f"there is no option {options.unknown}, so no run counts as a success")
     reporter.warn_about_ignored_options()
     reporter.warn_about_lost_reports()
     return child.detach()
