@@ -67,7 +67,7 @@ def test_a_backfill_shows_its_periods_and_its_childrens_results(
         expect(panel.get_by_role("listitem")).to_contain_text(re.compile("billing.*7 failed"))
         expect(panel).to_contain_text("2024-12-21 03:00 to 2024-12-27 03:00")
         children = page.get_by_role("list", name="Graph")
-        expect(children).to_contain_text("billingLate7 undone")
+        expect(children).to_contain_text("billing7 runs undone")
         expect(page.get_by_role("button", name="Repair orders")).to_be_enabled()
 
         page.get_by_role("tab", name="History").click()
