@@ -23,7 +23,7 @@ def main() -> None:
 def _run() -> None:
     if sys.argv[1:2] == ["exec"]:
         # It stands in front of commands, which are not to wait until all others are loaded.
-        from tocsin.standalone.exec.wrapper import parse_args
+        from tocsin.standalone.exec.options import parse_args
         from tocsin.standalone.exec.wrapper import run as run_command
 
         if wanted := parse_args(sys.argv[2:]):

@@ -57,9 +57,9 @@ class Lab:
     def with_beats(self, *command: str, seconds: float) -> "subprocess.Popen[bytes]":
         """The same with a heartbeat every so many seconds."""
         program = (
-            "import sys; from tocsin.standalone.exec import wrapper; "
+            "import sys; from tocsin.standalone.exec import options, wrapper; "
             f"wrapper.HEARTBEAT_INTERVAL = {seconds}; "
-            "sys.exit(wrapper.run(wrapper.parse_args(sys.argv[1:])))"
+            "sys.exit(wrapper.run(options.parse_args(sys.argv[1:])))"
         )
         line = [sys.executable, "-c", program, *self.command(*command)[len(self.program) + 1 :]]
         return subprocess.Popen(line, env=self.environment, stdin=subprocess.PIPE)

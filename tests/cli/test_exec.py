@@ -17,8 +17,8 @@ import trustme
 from tests.cli.lab import PROGRAMS, REPORTS, Lab
 from tests.support.process import WAIT_TIMEOUT, wait_until
 from tests.unit.cli.fake_api import Answer, FakeApi, api_fixture, nowhere_fixture, problem
+from tocsin.standalone.exec.options import parse_args
 from tocsin.standalone.exec.spool import MAX_AGE, MAX_REPORTS, Spool
-from tocsin.standalone.exec.wrapper import parse_args
 
 api = api_fixture
 nowhere = nowhere_fixture

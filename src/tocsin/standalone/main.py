@@ -80,7 +80,8 @@ def _run(version: str) -> None:
 
         sys.exit(watch_host([*leading, *args[2:]]))
     if name == ["exec"]:
-        from tocsin.standalone.exec.wrapper import parse_args, run
+        from tocsin.standalone.exec.options import parse_args
+        from tocsin.standalone.exec.wrapper import run
 
         if options := parse_args(rest):
             os._exit(run(options))

@@ -26,6 +26,7 @@ from tocsin.cli.main import run as run_cli
 from tocsin.client.backlog import backlog
 from tocsin.client.sources.live_runs import live_runs
 from tocsin.standalone.exec import background, reports, wrapper
+from tocsin.standalone.exec.options import parse_args
 from tocsin.standalone.exec.send import ReportClient
 
 SERVER, KEY = "http://localhost:8080", "key"
@@ -135,7 +136,7 @@ class Clients:
     async def exec(self, options, host, seconds, status=0, output=""):
         """Run a command under ``tocsin exec``."""
         words = [*shlex.split(options), "--server", SERVER, "--key", KEY]
-        parsed = wrapper.parse_args([*words, "--", str(seconds), str(status), output])
+        parsed = parse_args([*words, "--", str(seconds), str(status), output])
         tasks = []
         await run_thread(partial(wrapper.run, parsed), host, tasks=tasks)
         for task in tasks:

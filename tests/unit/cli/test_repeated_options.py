@@ -10,7 +10,7 @@ from tocsin.cli.host.serve import build_serve_command
 from tocsin.cli.jobs.definition import build_parameters, parse_pairs
 from tocsin.cli.main import _build_root_command, run
 from tocsin.standalone.adopt import command as adopt
-from tocsin.standalone.exec import wrapper
+from tocsin.standalone.exec.options import parse_args
 from tocsin.standalone.runner import main as runner
 from tocsin.standalone.runner import setup
 
@@ -63,7 +63,7 @@ def test_every_option_of_the_runner(module, capsys):
 def test_every_option_of_the_fast_exec(capfd):
     for _, option in options_with_values(_build_root_command().commands["exec"]):
         name = option.opts[0]
-        parsed = wrapper.parse_args([name, "11", option.opts[-1], "22", "--", "true"])
+        parsed = parse_args([name, "11", option.opts[-1], "22", "--", "true"])
         values = parsed.values | parsed.checks
         assert is_handled(name, option.help, values[name], capfd.readouterr().err), name
 

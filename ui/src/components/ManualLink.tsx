@@ -9,6 +9,7 @@ const PAGES: Record<string, string> = {
   namespaces: "guides/teams.md",
   people: "guides/teams.md",
   timeline: "usage/ui.md",
+  undone: "usage/repair.md",
   jobs: "usage/http-jobs.md",
   executions: "usage/lifecycle.md",
   monitors: "monitoring/monitors.md",

@@ -1,7 +1,7 @@
 """The Typer definition of ``tocsin exec``.
 
 It is used only to show help, or if global options precede ``exec``. Otherwise
-``standalone.exec.wrapper`` parses the same options without Typer, to start faster.
+``standalone.exec.options`` parses the same options without Typer, to start faster.
 """
 
 from typing import Annotated
@@ -113,7 +113,8 @@ def exec_command(
 
     tocsin exec --monitor backup --cron "0 2 * * *" -- /opt/backup.sh --all
     """
-    from tocsin.standalone.exec.wrapper import ExecOptions, run
+    from tocsin.standalone.exec.options import ExecOptions
+    from tocsin.standalone.exec.wrapper import run
 
     if not command and not send_kept:
         raise usage_error("say what to run: tocsin exec --monitor NAME -- COMMAND")

@@ -348,7 +348,7 @@ def build_monitor_definition(options: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def _read_success_codes(values: list[str] | None) -> list[int] | None:
-    from tocsin.standalone.exec.wrapper import parse_success_codes
+    from tocsin.standalone.exec.options import parse_success_codes
 
     try:
         return None if not values or values == [DEFAULT] else parse_success_codes(",".join(values))

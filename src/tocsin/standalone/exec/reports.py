@@ -12,17 +12,17 @@ from contextlib import suppress
 from tocsin.client.resending import OTHER_KEY, Refusal, Round, Verdict, describe_loss
 from tocsin.client.state import claim_warning
 from tocsin.standalone.exec.messages import print_warning
+from tocsin.standalone.exec.options import CHECKS
 from tocsin.standalone.exec.send import DeliveryError, ReportClient, format_rfc3339
 from tocsin.standalone.exec.settings import MonitorSettings
 from tocsin.standalone.exec.spool import Report, Spool
-from tocsin.standalone.exec.wrapper import CHECKS
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
 
     from tocsin.standalone.exec.child import ChildProcess
-    from tocsin.standalone.exec.wrapper import ExecOptions
+    from tocsin.standalone.exec.options import ExecOptions
 
 MAX_ERROR_LENGTH = 5_000
 """Characters of the last output line that a failure quotes. The server masks and shortens it."""

@@ -2,14 +2,14 @@
 
 from __future__ import annotations
 
-from tocsin.standalone.exec.wrapper import CHECKS
+from tocsin.standalone.exec.options import CHECKS
 from tocsin.standalone.timezone import lacks_timezone, system_timezone
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
     from collections.abc import Collection
 
-    from tocsin.standalone.exec.wrapper import ExecOptions
+    from tocsin.standalone.exec.options import ExecOptions
 
 
 class MonitorSettings:
