@@ -16,8 +16,7 @@ from tocsin.api.http.warnings import quote_names, warn
 from tocsin.api.jobs.hidden_parents import concealed_response
 from tocsin.api.jobs.render import health_json, job_json
 from tocsin.api.jobs.schemas import JobOut
-from tocsin.domain.alerts.incident import SubjectKind
-from tocsin.domain.attention.items import Named
+from tocsin.domain.attention.items import as_named
 from tocsin.domain.attention.reasons import explain_job
 from tocsin.domain.jobs.health import JobCondition, JobHealth
 from tocsin.domain.jobs.model import Job
@@ -43,7 +42,7 @@ async def render_jobs(
     if with_health:
         scope, services = get_caller_scope(request), context.services
         conditions = await services.jobs.with_scope(scope).get_conditions(views)
-        named = [Named(SubjectKind.JOB, view.job.id, view.job.name) for view in views]
+        named = [as_named(view.job) for view in views]
         warnings = await services.attention.with_scope(scope).list_warnings(named)
         for job in rendered:
             # Retention may have removed the job in the meantime.

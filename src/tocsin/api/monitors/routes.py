@@ -51,8 +51,7 @@ from tocsin.api.monitors.schemas import (
 )
 from tocsin.api.resources.documents import DryRunQuery
 from tocsin.domain.access.permissions import Action
-from tocsin.domain.alerts.incident import SubjectKind
-from tocsin.domain.attention.items import Named
+from tocsin.domain.attention.items import as_named
 from tocsin.domain.attention.reasons import explain_monitor
 from tocsin.domain.monitors.model import Health
 from tocsin.services.common.pauses import read_pause_end, warn_of_lost_end
@@ -121,7 +120,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         rendered = [monitor_json(record, now, ping_base=base) for record in records]
         if extras.include:
             attention = context.services.attention.with_scope(get_caller_scope(request))
-            named = [Named(SubjectKind.MONITOR, item["id"], item["name"]) for item in rendered]
+            named = [as_named(record.monitor) for record in records]
             warnings = await attention.list_warnings(named)
             for item, record in zip(rendered, records, strict=True):
                 own = warnings.get(item["id"], ())

@@ -9,8 +9,7 @@ from tocsin.cli.common.times import format_relative_time
 from tocsin.cli.display.health import HEALTH_STYLES, find_missed_since
 from tocsin.cli.display.output import DetailView, Item, format_timestamp, single_line
 from tocsin.domain.instant import Millis
-
-UNHEALTHY = ("down", "unknown", "late")
+from tocsin.domain.jobs.health import UNHEALTHY
 
 
 class Condition(NamedTuple):

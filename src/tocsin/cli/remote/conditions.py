@@ -9,10 +9,11 @@ from typing import TYPE_CHECKING, Any, TypeAlias
 from rich.text import Text
 
 from tocsin.cli.common.times import now_ms
-from tocsin.cli.display.condition import UNHEALTHY, read_condition
+from tocsin.cli.display.condition import read_condition
 from tocsin.cli.display.output import Item, ListTable, print_note
 from tocsin.cli.remote.api import connect
 from tocsin.cli.remote.errors import ApiError
+from tocsin.domain.jobs.health import UNHEALTHY
 
 if TYPE_CHECKING:
     from tocsin.cli.remote.client import Client
@@ -69,7 +70,7 @@ def _fetch(
 
     if params.get("sort") or params.get("health"):
         return pages(sort=params.get("sort") or "health")
-    first = {item["id"]: item for item in pages(health=list(UNHEALTHY), sort="health")}
+    first = {item["id"]: item for item in pages(health=list(map(str, UNHEALTHY)), sort="health")}
     return chain(first.values(), (item for item in pages() if item["id"] not in first))
 
 

@@ -14,6 +14,7 @@ from tocsin.domain.alerts.wording import choose_timezone
 from tocsin.domain.components.problem import format_title
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.model import Job
+from tocsin.domain.monitors.model import Monitor
 from tocsin.domain.periods.descriptions import describe_period, describe_range
 from tocsin.domain.periods.state import Period
 from tocsin.domain.periods.tracking import OwedRange
@@ -45,6 +46,12 @@ class Named(NamedTuple):
     name: str
     title: str = ""
     """A monitor's display name, or what is wrong with a component."""
+
+
+def as_named(owner: Job | Monitor) -> Named:
+    """Return the kind, id and name of a job or monitor."""
+    kind = SubjectKind.JOB if isinstance(owner, Job) else SubjectKind.MONITOR
+    return Named(kind, owner.id, owner.name)
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -226,7 +233,7 @@ def undone_item(
         kind=AttentionKind.UNDONE,
         id=job.id,
         severity=alert.severity,
-        subjects=(Named(SubjectKind.JOB, job.id, job.name),),
+        subjects=(as_named(job),),
         covers=frozenset({job.id}),
         undone=count,
         problem="undone",

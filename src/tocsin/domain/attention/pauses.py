@@ -5,7 +5,7 @@ from dataclasses import dataclass
 
 from tocsin.domain.alerts.incident import Severity
 from tocsin.domain.alerts.rules_and_silences import Silence
-from tocsin.domain.attention.items import MAX_NAMES, AttentionItem, AttentionKind, Named
+from tocsin.domain.attention.items import MAX_NAMES, AttentionItem, AttentionKind, Named, as_named
 from tocsin.domain.instant import DAY, Millis
 from tocsin.domain.monitors.model import Monitor
 from tocsin.domain.monitors.state import MonitorState
@@ -39,8 +39,7 @@ def find_monitor_pause(monitor: Monitor, state: MonitorState) -> Pause | None:
     has_run = state.began_at or state.succeeded_at or state.failed_at or state.ended
     if not has_run or (monitor.entry and monitor.entry.removed_at):
         return None
-    subject = Named("monitor", monitor.id, monitor.name)
-    return Pause(subject=subject, since=state.since, until=state.wait_until)
+    return Pause(subject=as_named(monitor), since=state.since, until=state.wait_until)
 
 
 def find_silence_pause(silence: Silence, created_at: Millis) -> Pause | None:

@@ -3,8 +3,7 @@
 from collections.abc import Callable, Mapping
 from typing import NamedTuple, Protocol
 
-from tocsin.domain.alerts.incident import SubjectKind
-from tocsin.domain.attention.items import Named
+from tocsin.domain.attention.items import as_named
 from tocsin.domain.attention.reasons import HealthReason, explain_job, explain_monitor
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.health import JobHealth
@@ -53,7 +52,7 @@ class ChainService(ScopedService):
         subjects = [member.subject for member in graph.members]
         job_ids = [subject.id for subject in subjects if isinstance(subject, Job)]
         conditions = await self._store.get_job_conditions(job_ids, now=now)
-        warnings = await self._store.list_warnings(start.namespace, list(map(_name, subjects)))
+        warnings = await self._store.list_warnings(start.namespace, list(map(as_named, subjects)))
         health = {
             job_id: MemberHealth(
                 condition.health,
@@ -70,8 +69,3 @@ class ChainService(ScopedService):
                 reason = explain_monitor(subject.spec, found.state, own, now)
                 health[subject.id] = MemberHealth(found.state.health_at(now), reason)
         return Chain(graph, health)
-
-
-def _name(subject: Job | Monitor) -> Named:
-    kind = SubjectKind.JOB if isinstance(subject, Job) else SubjectKind.MONITOR
-    return Named(kind, subject.id, subject.name)

@@ -33,7 +33,7 @@ from tocsin.store.sql.monitors.rows import try_decode_monitor
 from tocsin.store.sql.monitors.tables import monitors
 from tocsin.store.sql.resources.tables import documents
 
-# A pause that version 0.3 or an older one stored has no `paused_at`.
+# A pause that an old version stored may have no `paused_at`.
 _PAUSED_AT = func.coalesce(jobs.c.paused_at, jobs.c.updated_at)
 _intended = intended_pauses.c
 
