@@ -25,6 +25,9 @@ both, the option wins. `tocsin config show` prints the values in effect, and whe
 - A switch is `true` or `false` as a variable, and `--demo` or `--no-demo` as an option.
 - You can repeat an option that takes a list. All its values are used, and the variable is ignored.
 - An empty variable counts as unset, except that an empty `TOCSIN_NO_PROXY` is an empty list.
+- Where a row says "`NAME` or `NAME_FILE`", the second variable names a file with the value, such as
+  a Docker secret. The file wins over `NAME`, and the node does not start if it is missing or empty.
+- `TZ` changes no schedule. A schedule is in UTC unless it [names a zone](../usage/schedules.md).
 - A node warns about unknown `TOCSIN_…` variables when it starts.
 - The other `tocsin` commands have [their own variables](../usage/cli.md#server-and-key).
 """
@@ -114,7 +117,8 @@ def _table(settings: Sequence[Setting]) -> Iterator[str]:
         if setting.formatted_default != setting.default:
             default += setting.formatted_default.removeprefix(setting.default)
         meaning = setting.description.replace("|", r"\|") + _accepted_values(setting)
-        yield f"| `{setting.variable}` | {default} | {meaning} |"
+        names = filter(None, (setting.variable, setting.file_variable))
+        yield f"| {' or '.join(f'`{name}`' for name in names)} | {default} | {meaning} |"
 
 
 def _accepted_values(setting: Setting) -> str:

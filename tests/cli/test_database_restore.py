@@ -130,3 +130,11 @@ def test_going_back_says_which_jobs_may_run_again(tocsin, backup):
     backup.write_bytes(read("0030", "sqlite.db"))
     output = tocsin("restore", "backup.db", "--keep-format")
     assert "Tracked and one-off jobs may run again" in output
+
+
+def test_a_backup_of_another_user_is_refused_with_the_cure(tocsin, backup, monkeypatch):
+    # Root, who runs the tests in containers, may read everything.
+    monkeypatch.setattr("os.access", lambda path, _: Path(path).name != "backup.db")
+    monkeypatch.setattr("os.getuid", lambda: 10001)
+    assert f"chown 10001 {backup.absolute()}" in tocsin("restore", "backup.db", code=1)
+    assert files().keys() == {"backup.db"}

@@ -25,7 +25,7 @@ from tests.support.process import (
 from tests.support.vault import running_vault
 from tocsin.node import databases
 from tocsin.node.checks import machine
-from tocsin.node.doctor import database
+from tocsin.node.doctor import addresses, database
 from tocsin.node.settings import Settings
 from tocsin.store import sqlite
 
@@ -300,3 +300,15 @@ def test_read_only_postgresql_is_reported_locally_and_by_the_server(tmp_path, do
             codes, text = doctor(where)
             assert (codes["database"], codes.get("server")) == (["unwritable"], None)
             assert "is read-only" in text
+
+
+@pytest.mark.parametrize(
+    ("in_container", "host", "is_reported"),
+    [(True, "0.0.0.0", False), (False, "0.0.0.0", True), (True, "127.0.0.1", True)],
+)
+def test_a_port_that_a_containers_host_publishes_is_no_finding(
+    tmp_path, monkeypatch, in_container, host, is_reported
+):
+    monkeypatch.setattr(addresses, "CONTAINER_MARKS", [tmp_path] if in_container else [])
+    settings = Settings(host=host, public_url=f"http://127.0.0.1:{free_port()}")
+    assert bool(addresses.check_public_url(settings).findings) == is_reported

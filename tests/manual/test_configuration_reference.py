@@ -24,7 +24,7 @@ def test_the_document_is_up_to_date(tool: ModuleType) -> None:
 def test_every_setting_has_its_line(tool: ModuleType) -> None:
     lines = tool.reference().splitlines()
     for setting in settings_catalogue():
-        [line] = [one for one in lines if one.startswith(f"| `{setting.variable}` |")]
+        [line] = [one for one in lines if one.startswith(f"| `{setting.variable}` ")]
         # The page gives this rule instead of a column of options.
         assert setting.option == setting.variable.replace("TOCSIN_", "--").replace("_", "-").lower()
         assert setting.default in line

@@ -314,3 +314,11 @@ def test_a_restart_of_the_demonstration_says_how_to_sign_in(node: Callable[..., 
     log = server.start().whole_log()
     assert f"Sign in at http://127.0.0.1:{server.port}/" in log
     assert KEY not in log
+
+
+def test_the_first_link_leads_to_the_public_url_and_the_command_still_finds_its_key(node, tmp_path):
+    env = {"TOCSIN_BOOTSTRAP_KEY": "", "TOCSIN_PUBLIC_URL": "https://nas.example/"}
+    server = node(Plain, env=env | {"TZ": "America/Los_Angeles"}).start()
+    assert re.findall(r"(\S+)/sign-in#key=", server.log()) == ["https://nas.example"]
+    assert "TZ=America/Los_Angeles changes no schedule" in server.log()
+    assert tocsin(tmp_path, "whoami", "--server", f"127.0.0.1:{server.port}").returncode == 0

@@ -4,7 +4,7 @@ import os
 from contextlib import suppress
 from urllib.parse import urlsplit
 
-from .logins import is_this_machine, saved_key
+from .logins import local_bootstrap_key, saved_key
 
 DEFAULT_SERVER = "http://127.0.0.1:8080"
 
@@ -26,6 +26,4 @@ def find_server(given: str | None) -> str:
 
 def find_key(server: str) -> str | None:
     """Return the key for a server, or ``None``."""
-    found = os.environ.get("TOCSIN_KEY") or saved_key(server)
-    # In a container, the server's bootstrap key is also available to clients.
-    return found or (os.environ.get("TOCSIN_BOOTSTRAP_KEY") if is_this_machine(server) else None)
+    return os.environ.get("TOCSIN_KEY") or saved_key(server) or local_bootstrap_key(server)

@@ -34,6 +34,18 @@ def saved_key(server: str) -> str | None:
     return read_logins().get(address_of(server))
 
 
+def local_bootstrap_key(server: str) -> str | None:
+    """Return the first key of a server on this machine, which clients in its container share."""
+    if not is_this_machine(server):
+        return None
+    if not (path := os.environ.get("TOCSIN_BOOTSTRAP_KEY_FILE")):
+        return os.environ.get("TOCSIN_BOOTSTRAP_KEY")
+    try:
+        return Path(path).read_text("utf-8-sig").strip()
+    except (OSError, ValueError):
+        return None
+
+
 def is_this_machine(server: str) -> bool:
     """Return whether a server URL names the local machine."""
     return _split_server_url(server)[1] == "127.0.0.1"

@@ -36,6 +36,7 @@ async def ensure_first_key(
     *,
     bootstrap_key: str | None,
     url: str,
+    public_url: str,
     announce: bool,
     remind: bool,
 ) -> None:
@@ -43,7 +44,8 @@ async def ensure_first_key(
 
     Its secret is ``bootstrap_key`` if that is set. Otherwise, with ``announce``, a random key is
     created, printed and saved for the CLI; without it, only a warning is logged. With
-    ``remind``, a start that creates no key prints how to sign in.
+    ``remind``, a start that creates no key prints how to sign in. Links lead to ``public_url`` if
+    that is set, and the key is saved for ``url``, at which this machine reaches the node.
     """
     if bootstrap_key is None and not announce:
         if not await store.list_keys():
@@ -55,7 +57,7 @@ async def ensure_first_key(
     created = await keys.create_first_admin(bootstrap_key)
     if created is None:
         if announce and remind:
-            sys.stderr.write(_REMINDER.format(url=url))
+            sys.stderr.write(_REMINDER.format(url=public_url or url))
         if bootstrap_key is not None and await store.find_key(secret_hash(bootstrap_key)) is None:
             log.warning(
                 "first_key.ignored",
@@ -65,7 +67,7 @@ async def ensure_first_key(
         return
     log.info("first_key.made", name=created.key.name, prefix=created.key.prefix)
     if bootstrap_key is None:
-        _print_key(created.secret, url)
+        _print_key(created.secret, url, public_url or url)
     elif len(bootstrap_key) < STRONG_KEY_LENGTH:
         log.warning(
             "first_key.short",
@@ -82,14 +84,14 @@ async def create_key_directly(
     return {**key_json(created.key, now), "key": created.secret}
 
 
-def _print_key(secret: str, url: str) -> None:
+def _print_key(secret: str, url: str, link_base: str) -> None:
     lines = [
         "",
         "    This is the admin's key. It is shown this once:",
         "",
         f"        {secret}",
         "",
-        f"    In a browser    {url}/sign-in#key={secret}",
+        f"    In a browser    {link_base}/sign-in#key={secret}",
         f"    In a shell      export TOCSIN_KEY={secret}",
         f"    For `tocsin`    {_try_save_key(secret, url)}",
     ]

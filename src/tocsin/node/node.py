@@ -585,6 +585,7 @@ class Node:
             keys,
             bootstrap_key=settings.bootstrap_key,
             url=self._url,
+            public_url=settings.public_url,
             announce=settings.log_format != "json",
             remind=settings.demo and (self._role is None or self._role.does_initial_setup),
         )

@@ -7,7 +7,7 @@ and ``cli`` read this module; other packages receive the values they need.
 
 import platform
 from functools import partial
-from typing import Annotated, Any, Literal, Self
+from typing import Annotated, Literal, Self
 
 from pydantic import (
     AfterValidator,
@@ -17,10 +17,8 @@ from pydantic import (
     field_validator,
     model_validator,
 )
-from pydantic.fields import FieldInfo
 from pydantic_settings import (
     BaseSettings,
-    EnvSettingsSource,
     PydanticBaseSettingsSource,
     SettingsConfigDict,
 )
@@ -36,6 +34,7 @@ from tocsin.node.external_secret_settings import ExternalSecretSettings
 from tocsin.node.memory import percent_of_memory
 from tocsin.node.runner_settings import RunnerSettings
 from tocsin.node.setting_checks import parsed_by
+from tocsin.node.setting_sources import EnvironmentSource
 from tocsin.node.setting_types import COMMAS, Bytes, Duration
 from tocsin.node.sqs_settings import check_inputs
 from tocsin.node.sso_settings import SsoSettings
@@ -45,17 +44,6 @@ _GENERATE_COMMANDS = {
     "secret_key": "openssl rand -base64 32",
 }
 """Commands suggested when a secret still has its example value."""
-
-MAY_BE_EMPTY = frozenset({"no_proxy"})
-"""Settings for which an empty variable differs from an unset one."""
-
-
-class _NonEmptyEnvSource(EnvSettingsSource):
-    """Treats empty variables, such as Compose's ``${X:-}``, as unset."""
-
-    def get_field_value(self, field: FieldInfo, field_name: str) -> tuple[Any, str, bool]:
-        value, key, is_complex = super().get_field_value(field, field_name)
-        return value if value or field_name in MAY_BE_EMPTY else None, key, is_complex
 
 
 class Settings(BaseSettings, SsoSettings, ExternalSecretSettings, RunnerSettings):
@@ -75,7 +63,7 @@ class Settings(BaseSettings, SsoSettings, ExternalSecretSettings, RunnerSettings
         file_secret_settings: PydanticBaseSettingsSource,  # noqa: ARG003
     ) -> tuple[PydanticBaseSettingsSource, ...]:
         """Read settings from constructor arguments first, then from environment variables."""
-        return init_settings, _NonEmptyEnvSource(settings_cls)
+        return init_settings, EnvironmentSource(settings_cls)
 
     # --- Server
     host: str = Field(

@@ -31,10 +31,18 @@ AsJson: TypeAlias = Annotated[
     ),
 ]
 
+
+def _keep_if_typed(context: typer.Context, database: str | None) -> str | None:
+    """Leave the variable to the settings, in which ``TOCSIN_DATABASE_FILE`` wins over it."""
+    source = context.get_parameter_source("database")
+    return None if getattr(source, "name", "") == "ENVIRONMENT" else database
+
+
 ServerDatabase: TypeAlias = Annotated[
     str | None,
     typer.Option(
         envvar="TOCSIN_DATABASE",
+        callback=_keep_if_typed,
         metavar="URL",
         help="The database, as for 'tocsin serve'.",
         show_default="sqlite:///tocsin.db",

@@ -18,6 +18,7 @@ from pydantic import BeforeValidator
 from pydantic.fields import FieldInfo
 
 from tocsin.domain.duration import format_duration, parse_duration
+from tocsin.node.setting_sources import file_variables
 from tocsin.node.setting_types import IN_BYTES, Separator
 from tocsin.node.settings import Settings
 
@@ -52,6 +53,8 @@ class Setting:
     maximum: str | None
     choices: tuple[str, ...]
     secret: bool
+    file_variable: str | None
+    """The environment variable that names a file with the value, if the setting has one."""
     separator: str | None
     """What separates the items, if the setting is a list."""
 
@@ -174,6 +177,7 @@ def _describe_setting(name: str, group: str, field: FieldInfo) -> Setting:
         maximum=maximum,
         choices=choices,
         secret=not field.repr,
+        file_variable=file_variables(Settings.model_fields).get(name),
         separator=next((mark.text for mark in field.metadata if isinstance(mark, Separator)), None),
     )
 

@@ -29,7 +29,7 @@ KeepFormat: TypeAlias = Annotated[
 
 
 def restore(
-    file: Annotated[Path, typer.Argument(help="The backup, which is not changed.")],
+    file: Annotated[Path, typer.Argument(help="The backup, which is not changed.", readable=False)],
     drill: Drill = False,
     keep_format: KeepFormat = False,
     database: ServerDatabase = None,

@@ -59,6 +59,7 @@ def _serve(context: typer.Context, **_: Any) -> None:
     from tocsin.cli.host.settings import (
         effective_settings,
         invalid_settings_error,
+        time_zone_warnings,
         unknown_variable_warnings,
     )
 
@@ -71,7 +72,7 @@ def _serve(context: typer.Context, **_: Any) -> None:
                 setting.separator.join(filter(None, value)) if setting.separator else value
             )
     settings = effective_settings(options)
-    for warning in unknown_variable_warnings():
+    for warning in unknown_variable_warnings() + time_zone_warnings():
         print(f"Warning: {warning}", file=sys.stderr)
 
     from tocsin.node.start import run
@@ -102,5 +103,5 @@ def _format_option_help(setting: "Setting") -> str:
     parts = [f"default {setting.formatted_default}"] if setting.default else []
     if setting.accepted_values:
         parts.append(setting.accepted_values)
-    parts.append(setting.variable)
+    parts += filter(None, (setting.variable, setting.file_variable))
     return f"{setting.description.replace('`', '')} [{' · '.join(parts)}]"

@@ -1,6 +1,5 @@
 """Loading of node settings: options override environment variables, which override defaults."""
 
-import os
 from collections.abc import Mapping
 from difflib import get_close_matches
 from typing import Any
@@ -11,7 +10,8 @@ from pydantic_core import ErrorDetails
 from tocsin.cli.common.failure import CommandFailed, usage_error
 from tocsin.cli.host.catalogue import Setting, SettingKind, hide_password, settings_catalogue
 from tocsin.domain.errors import InvalidInput
-from tocsin.node.settings import MAY_BE_EMPTY, Settings
+from tocsin.node.setting_sources import MAY_BE_EMPTY, read_environment
+from tocsin.node.settings import Settings
 
 _CLIENT_VARIABLES = {"TOCSIN_SERVER", "TOCSIN_KEY", "TOCSIN_NAMESPACE", "TOCSIN_SIGNING_KEY"}
 """Environment variables that client commands read. They are not settings of a node."""
@@ -24,6 +24,8 @@ def effective_settings(options: Mapping[str, Any]) -> Settings:
     """
     try:
         return Settings(**options)
+    except InvalidInput as error:
+        raise invalid_settings_error(error) from None
     except ValidationError as error:
         problems = [
             _describe_invalid_setting(details, options)
@@ -48,16 +50,24 @@ def invalid_settings_error(error: InvalidInput) -> CommandFailed:
 
 def get_setting_source(setting: Setting) -> str:
     """Return the name of the environment variable that set a setting, or else ``"default"``."""
-    value = _read_environment().get(setting.variable)
+    environment = read_environment()
+    if setting.file_variable and environment.get(setting.file_variable):
+        return setting.file_variable
+    value = environment.get(setting.variable)
     is_set = value is not None and (value or setting.name in MAY_BE_EMPTY)
     return setting.variable if is_set else "default"
 
 
 def unknown_variable_warnings() -> list[str]:
     """Return a warning for each unknown ``TOCSIN_…`` variable."""
-    valid_names = {setting.variable for setting in settings_catalogue()} | _CLIENT_VARIABLES
+    valid_names = _CLIENT_VARIABLES | {
+        name
+        for setting in settings_catalogue()
+        for name in (setting.variable, setting.file_variable)
+        if name
+    }
     warnings = []
-    for name in sorted(name for name, value in _read_environment().items() if value):
+    for name in sorted(name for name, value in read_environment().items() if value):
         if (
             name.startswith("TOCSIN_")
             and not name.startswith("TOCSIN_TEST_")
@@ -69,8 +79,15 @@ def unknown_variable_warnings() -> list[str]:
     return warnings
 
 
-def _read_environment() -> dict[str, str]:
-    return {name.upper(): value for name, value in os.environ.items()}
+def time_zone_warnings() -> list[str]:
+    """Return a warning if ``TZ`` names a zone, since people expect it to apply to schedules."""
+    zone = read_environment().get("TZ", "").removeprefix(":")
+    if zone.upper().removeprefix("ETC/") in {"", "UTC", "UTC0", "GMT", "/ETC/LOCALTIME"}:
+        return []
+    return [
+        f"TZ={zone} changes no schedule. A schedule is in UTC unless it names a time zone, in the "
+        "editor, with --timezone or in the field 'timezone'"
+    ]
 
 
 def _describe_invalid_setting(details: ErrorDetails, options: Mapping[str, Any]) -> str:
@@ -80,7 +97,7 @@ def _describe_invalid_setting(details: ErrorDetails, options: Mapping[str, Any])
     if setting.name in options:
         name, value = setting.option, str(options[setting.name])
     else:
-        name, value = setting.variable, _read_environment().get(setting.variable, "")
+        name, value = get_setting_source(setting), str(details["input"])
     quoted = "********" if setting.secret else repr(hide_password(value))
     if details["type"] == "value_error":
         message = _get_error_message(details)

@@ -1,5 +1,6 @@
 """Checks of the node's addresses."""
 
+from pathlib import Path
 from urllib.parse import urlsplit
 
 import httpx
@@ -12,6 +13,9 @@ from tocsin.node.settings import Settings
 
 TIMEOUT = 10.0
 
+CONTAINER_MARKS = (Path("/.dockerenv"), Path("/run/.containerenv"))
+"""The files that Docker and Podman put into a container."""
+
 
 def check_public_url(settings: Settings) -> CheckResult:
     """Check that the address in alerts and ping URLs leads to Tocsin."""
@@ -21,6 +25,8 @@ def check_public_url(settings: Settings) -> CheckResult:
         return CheckResult(skipped=True, detail="not set, and the server is local")
     if not (reason := _why_not_tocsin(url)):
         return CheckResult(detail=url)
+    if _is_port_of_container_host(settings):
+        return CheckResult(skipped=True, detail=f"{url} cannot be checked from inside a container")
     problem = f"{url} does not lead to Tocsin from this machine: {reason}"
     remedy = "check the server, the proxy, DNS and the certificate, or correct TOCSIN_PUBLIC_URL"
     return CheckResult(findings=[Finding(code="public_url", problem=problem, remedy=remedy)])
@@ -37,6 +43,15 @@ def check_port(settings: Settings) -> list[Finding]:
             problem, _, remedy = str(error).partition("; ")
             return [Finding(code="port", problem=problem, remedy=remedy or "correct --host")]
     return []
+
+
+def _is_port_of_container_host(settings: Settings) -> bool:
+    """Return whether the public URL is a published port, on a loopback that is not ours."""
+    return (
+        is_loopback_host(urlsplit(settings.public_url).hostname or "")
+        and not is_loopback_host(settings.host)
+        and any(mark.exists() for mark in CONTAINER_MARKS)
+    )
 
 
 def _why_not_tocsin(url: str, *, direct: bool = False) -> str | None:

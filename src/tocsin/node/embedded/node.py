@@ -26,6 +26,7 @@ from tocsin.client.reporting import embedded_clients
 from tocsin.client.tls import create_context
 from tocsin.domain import errors
 from tocsin.domain.access.permissions import DEFAULT_NAMESPACE
+from tocsin.domain.errors import InvalidInput
 from tocsin.node import databases
 from tocsin.node.embedded import host_process
 from tocsin.node.embedded.declared import Program, declared
@@ -247,6 +248,8 @@ def _parse_settings(values: Mapping[str, Any]) -> Settings:
             raise TypeError(f"{name} is not a setting; {hint}")
     try:
         return Settings(**{name: _setting_value(value) for name, value in values.items()})
+    except InvalidInput as error:
+        raise ValueError(str(error)) from None
     except ValidationError as error:
         problems = [
             ": ".join([*map(str, problem["loc"]), problem["msg"].removeprefix("Value error, ")])

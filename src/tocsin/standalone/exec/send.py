@@ -59,11 +59,9 @@ class ReportClient:
         """Return the API key, or an empty string."""
         key = self._key or os.environ.get("TOCSIN_KEY")
         if not key:
-            from tocsin.client.logins import is_this_machine, saved_key
+            from tocsin.client.logins import local_bootstrap_key, saved_key
 
-            key = saved_key(self.address)
-            if not key and is_this_machine(self.address):
-                key = os.environ.get("TOCSIN_BOOTSTRAP_KEY")
+            key = saved_key(self.address) or local_bootstrap_key(self.address)
         return key or ""
 
     def _post(self, monitor: str, report: Mapping[str, object]) -> tuple[list[str], str]:

@@ -2,13 +2,15 @@
 
 import errno
 import fcntl
+import os
+import shlex
 import sqlite3
 import time
 from collections.abc import Iterator
 from contextlib import ExitStack, closing, contextmanager
 from pathlib import Path
 
-from tocsin.domain.errors import Conflict, NotFound, SchemaMismatch, StoreCorrupt
+from tocsin.domain.errors import Conflict, NotFound, SchemaMismatch, StoreCorrupt, StoreError
 from tocsin.store import migrations
 from tocsin.store.sql.common.errors import translated_errors
 from tocsin.store.sqlite import idle_file
@@ -44,6 +46,11 @@ def copy_backup(backup: Path, draft: Path, progress: Progress) -> None:
     """Copy a backup of Tocsin, together with its own ``-wal`` file, without changing it."""
     if not backup.is_file():
         raise NotFound(f"there is no file {backup.absolute()}")
+    if not os.access(backup, os.R_OK):
+        raise StoreError(
+            f"user {os.getuid()} may not read {backup}; as root run: "
+            f"chown {os.getuid()} {shlex.quote(str(backup.absolute()))}"
+        )
     has_log = Path(f"{backup}-wal").exists()
     uri = f"{backup.absolute().as_uri()}?{'mode=ro' if has_log else 'immutable=1'}"
     try:

@@ -1,0 +1,69 @@
+"""Reads settings from ``TOCSIN_NAME``, and secret ones also from the file ``TOCSIN_NAME_FILE``."""
+
+import os
+from collections.abc import Mapping
+from pathlib import Path
+from typing import Any
+
+from pydantic.fields import FieldInfo
+from pydantic_settings import EnvSettingsSource
+
+from tocsin.domain.errors import InvalidInput
+
+MAY_BE_EMPTY = frozenset({"no_proxy"})
+"""Settings for which an empty variable differs from an unset one."""
+
+_URLS_WITH_SECRETS = frozenset({"database", "redis", "watchdog_url"})
+_MAX_FILE_BYTES = 65_536
+
+
+def file_variables(fields: Mapping[str, FieldInfo]) -> dict[str, str]:
+    """Map each secret setting to the variable that names a file with its value.
+
+    Where ``NAME_file`` is a setting of its own, that setting says how its file is read.
+    """
+    return {
+        name: f"TOCSIN_{name.upper()}_FILE"
+        for name, field in fields.items()
+        if (not field.repr or name in _URLS_WITH_SECRETS) and f"{name}_file" not in fields
+    }
+
+
+def read_environment() -> dict[str, str]:
+    """Return the environment with names in upper case, since settings ignore their case."""
+    return {name.upper(): value for name, value in os.environ.items()}
+
+
+class EnvironmentSource(EnvSettingsSource):
+    """Treats empty variables, such as Compose's ``${X:-}``, as unset, and prefers files."""
+
+    def get_field_value(self, field: FieldInfo, field_name: str) -> tuple[Any, str, bool]:
+        """Return the value of a setting's variable."""
+        value, key, is_complex = super().get_field_value(field, field_name)
+        return value if value or field_name in MAY_BE_EMPTY else None, key, is_complex
+
+    def __call__(self) -> dict[str, Any]:
+        """Return the values; raises ``InvalidInput`` for a variable whose file is unusable."""
+        values, environment = super().__call__(), read_environment()
+        for name, variable in file_variables(self.settings_cls.model_fields).items():
+            is_option = name in self.current_state
+            if not is_option and (path := environment.get(variable)):
+                values[name] = _read_value(variable, path)
+        return values
+
+
+def _read_value(variable: str, path: str) -> str:
+    try:
+        with Path(path).open("rb") as file:
+            content = file.read(_MAX_FILE_BYTES + 1)
+    except OSError as error:
+        raise InvalidInput.of(variable, f"cannot read {path}: {error.strerror}") from None
+    value = content.decode("utf-8-sig", "replace").strip()
+    if not value:
+        problem = "is empty"
+    elif len(content) > _MAX_FILE_BYTES or "\ufffd" in value or not value.isprintable():
+        problem = "is not one line of UTF-8 text"
+    else:
+        return value
+    setting = variable.removesuffix("_FILE")
+    raise InvalidInput.of(variable, f"{path} {problem}; it must contain the value of {setting}")
