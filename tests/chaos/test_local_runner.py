@@ -4,6 +4,7 @@ import subprocess
 from contextlib import closing
 from pathlib import Path
 
+import httpx
 import pytest
 
 from tests.support.process import (
@@ -90,6 +91,41 @@ def test_a_node_runs_named_commands_if_its_operator_turns_that_on(tmp_path):
         assert node.terminate() == 0
         wait_until(lambda: not runner_pids(tmp_path), "the runner stops with its node")
         assert "Traceback" not in node.whole_log()
+
+
+SCRIPT = {"command": "echo hello", "shell": "/bin/sh", "runner": ["server"]}
+
+
+def test_one_option_lets_the_server_run_the_scripts_of_those_who_may_define_commands(tmp_path):
+    with closing(Tocsin(tmp_path, options=["--run-commands", "--log-format", "console"])) as node:
+        node.env["TOCSIN_LOG_LEVEL"] = "error"
+        node.start(ready=False)
+        notice = "Everybody who may define command jobs can read its database and master key."
+        wait_until(lambda: notice in " ".join(node.whole_log().split()), "the start-up warns")
+        assert node.terminate() == 0
+
+        node.options, node.env = ("--run-commands",), {}
+        node.start()
+        assert notice in node.whole_log().partition("runner.runs_scripts")[2]
+        node.post("/jobs", {"name": "hello", "target": SCRIPT})
+        path = f"/executions/{node.post('/jobs/hello/trigger', expect=202)['id']}"
+        wait_until(lambda: node.get(path)["finished_at"], "the script ends")
+        assert [chunk["text"] for chunk in node.get(f"{path}/output")["items"]] == ["hello\n"]
+
+        editor = node.post("/keys", {"name": "editor", "role": "editor"})["key"]
+        url = f"http://127.0.0.1:{node.port}/api/v1/jobs"
+        headers = {"X-API-Key": editor}
+        refused = httpx.post(url, json={"target": SCRIPT}, headers=headers, trust_env=False)
+        assert refused.status_code == 403
+
+
+def test_neither_the_demonstration_nor_the_older_switch_starts_a_runner(tmp_path):
+    with closing(Tocsin(tmp_path, options=["--demo", "--runner-allow-any-command"])) as node:
+        node.start()
+        warning = node.post("/jobs", {"target": SCRIPT})["warning"]
+        assert "start it with 'tocsin serve --run-commands'" in warning
+        assert not node.get("/runners")["items"]
+        assert not (tmp_path / "tocsin-runner").exists()
 
 
 @pytest.mark.alone

@@ -178,3 +178,24 @@ def test_check_fails_if_the_server_is_unreachable(host):
     done = run(host.program, "runner", "--config", host.config, "--check", TOCSIN_KEY="key")
     assert done.returncode == 1
     assert f"cannot check the schedules: cannot reach {NOWHERE}" in done.stderr
+
+
+def test_the_setup_allows_scripts_keeps_that_in_an_upgrade_and_forbids_them_again(host, server):
+    unit = host.folder / UNIT[1:]
+    shipped = (ROOT / "deploy/systemd/tocsin-runner.service").read_text()
+    allowing = shipped.replace("runner.key\n", "runner.key --allow-any-command\n")
+    options = ["--server", server.address, "--token", new_token(server), "--name", "db-1"]
+    for words in ([*options, "--allow-any-command"], [], ["--allow-any-command"]):
+        assert "run as root, unless the job names a user" in host.set_up(*words)
+        assert unit.read_text() == allowing
+    for words in (["--no-allow-any-command"], []):
+        assert "do not run here; --allow-any-command allows them" in host.set_up(*words)
+        assert unit.read_text() == shipped
+
+    # The administrator has replaced the command, and has chosen another user.
+    (drop_in := Path(f"{unit}.d/override.conf")).parent.mkdir()
+    text = "[Service]\nUser=app\nExecStart=\nExecStart=/opt/tocsin runner \\\n  --max-runs 2"
+    drop_in.write_text(f"{text} \\\n  --allow-any-command\nNice=5\n")
+    assert "run as app\n" in host.set_up()
+    assert "do not run here" in host.set_up("--no-allow-any-command")
+    assert (drop_in.read_text(), unit.read_text()) == (f"{text}\nNice=5\n", shipped)

@@ -1,10 +1,11 @@
-"""The command runner that a node starts as a child process if ``runner_file`` is set."""
+"""The command runner that a node starts as a child process, if its settings ask for one."""
 
 import asyncio
 import fcntl
 import os
 import re
 import sys
+import textwrap
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 from pathlib import Path
@@ -18,11 +19,11 @@ from tocsin.domain.instant import Millis
 from tocsin.domain.runners import model as runners
 from tocsin.node.settings import Settings
 from tocsin.services.access.random_secrets import new_runner_key
+from tocsin.standalone.runner.policy import find_account
 from tocsin.store.port import RunnerStore
 
 log = structlog.stdlib.get_logger("tocsin")
 
-LABEL = "server"
 RESTART_DELAY = 5.0
 
 _INHERITED = ("PATH", "HOME", "LANG", "TZ", "PYTHONPATH", "SSL_CERT_FILE", "SSL_CERT_DIR")
@@ -42,9 +43,13 @@ async def run_local_runner(
     Commands that the runner has started keep running after it exits.
     """
     command = [sys.executable, "-m", "tocsin", "runner", "--allow-http"]
-    command += ["--config", str(settings.runner_file), "--state-dir", settings.runner_state_dir]
-    if settings.runner_allow_any_command:
+    state_dir = Path(settings.runner_state_dir)
+    # Without a file of its own, the runner would read that of the host's ordinary runner.
+    config = settings.runner_file or state_dir / "no-commands.toml"
+    command += ["--config", str(config), "--state-dir", str(state_dir)]
+    if settings.run_commands or settings.runner_allow_any_command:
         command.append("--allow-any-command")
+        _warn_about_scripts(settings)
     if sys.platform == "linux":
         command = [sys.executable, "-c", _END_WITH_PARENT, *command]
     environment = {key: os.environ[key] for key in _INHERITED if key in os.environ}
@@ -53,11 +58,13 @@ async def run_local_runner(
     while True:
         key, name = new_runner_key(), None
         try:
-            with _lock_runner_name(Path(settings.runner_state_dir), settings.node_name) as name:
+            with _lock_runner_name(state_dir, settings.node_name) as name:
+                if settings.runner_file is None:
+                    config.touch(mode=0o600)
                 await store.ensure_runner(
                     namespace=DEFAULT_NAMESPACE,
                     name=name,
-                    labels=[LABEL],
+                    labels=[runners.SERVER_LABEL],
                     key_hash=secret_hash(key),
                     now=now(),
                 )
@@ -67,6 +74,19 @@ async def run_local_runner(
         else:
             log.error("runner.exited", runner=name, status=status)
         await asyncio.sleep(RESTART_DELAY)
+
+
+def _warn_about_scripts(settings: Settings) -> None:
+    """Say who can read the master key, at any log level if a person reads the output."""
+    who = "reaches this server" if settings.auth == "off" else "may define command jobs"
+    meaning = (
+        f"This server runs the scripts of jobs as the user {find_account(None, None).name}. "
+        f"Everybody who {who} can read its database and master key."
+    )
+    if settings.log_format == "json":
+        log.warning("runner.runs_scripts", meaning=meaning)
+    else:
+        print(textwrap.indent(textwrap.fill(meaning, 74), "    "), file=sys.stderr, end="\n\n")
 
 
 @contextmanager
@@ -86,7 +106,7 @@ def _lock_runner_name(state_dir: Path, node_name: str) -> Iterator[str]:
         file.seek(0)
         name = file.read().strip()
         if not runners.LABEL.fullmatch(name):
-            name = f"{LABEL}-{re.sub('[^a-z0-9._-]', '-', node_name.lower())}"[:100]
+            name = re.sub("[^a-z0-9._-]", "-", f"{runners.SERVER_LABEL}-{node_name}".lower())[:100]
             file.truncate(0)
             print(name, file=file, flush=True)
         yield name

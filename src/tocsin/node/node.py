@@ -472,9 +472,7 @@ class Node:
         await self.engine.start()
         serving = asyncio.create_task(self._server.serve(sockets=[listener]))
         stopping = asyncio.create_task(self._stopping.wait())
-        if self._settings.runner_file is not None and (
-            self._role is None or self._role.does_initial_setup
-        ):
+        if self._settings.has_runner and (self._role is None or self._role.does_initial_setup):
             runner = run_local_runner(self._settings, self._store, self._url, self._clock.now)
             background.append(asyncio.create_task(runner, name="runner"))
         if self._settings.auth == "off":

@@ -4,9 +4,15 @@ from pydantic import BaseModel, Field, FilePath
 
 
 class RunnerSettings(BaseModel):
-    """The settings of a node's local command runner, which starts only with ``runner_file``."""
+    """The settings of a node's local command runner."""
 
     # --- Commands on the server
+    run_commands: bool = Field(
+        False,
+        description="Whether this server runs the scripts that are typed into jobs, which lets "
+        "everybody who may define command jobs read its database and master key. It starts a "
+        "runner with the label `server`, and needs Linux.",
+    )
     runner_file: FilePath | None = Field(
         None,
         description="A runner's file that lists commands. If it is set, the node starts a runner "
@@ -19,5 +25,10 @@ class RunnerSettings(BaseModel):
     runner_allow_any_command: bool = Field(
         False,
         description="Whether the server's runner also runs shell text that a job sends, rather "
-        "than only the commands in `runner_file`.",
+        "than only the commands in `runner_file`. Without that file, it starts no runner.",
     )
+
+    @property
+    def has_runner(self) -> bool:
+        """Whether the node starts a runner."""
+        return self.run_commands or self.runner_file is not None

@@ -708,6 +708,8 @@ class Settings(BaseSettings, SsoSettings, ExternalSecretSettings, RunnerSettings
 
     @model_validator(mode="after")
     def _check_consistency(self) -> Self:
+        if self.run_commands and platform.system() != "Linux":
+            raise ValueError("--run-commands needs Linux; set up a runner on a Linux host instead")
         if self.replicated:
             checks.validate_replication(dict(self))
         if self.auth == "off" and not is_loopback_host(self.host):

@@ -166,7 +166,7 @@ async def test_processes_that_the_runner_stopped_are_a_warning_on_the_attempt(qu
         ({"all_runners": True}, "the runner's file on db-2 has no command backup"),
         (
             {"runner": ["db-1"], "shell": "/bin/sh"},
-            "shell text needs 'tocsin runner --allow-any-command' on db-1",
+            "a script needs 'sudo tocsin runner setup --allow-any-command' on db-1",
         ),
     ],
 )

@@ -12,6 +12,8 @@ LABEL = re.compile(r"[a-z0-9][a-z0-9._-]{0,99}")
 """The pattern of a runner's labels and of its name, which counts as a label."""
 LABEL_RULE = "start with a-z or 0-9, then up to 99 of a-z, 0-9, '.', '_' and '-'"
 MAX_LABELS = 20
+SERVER_LABEL = "server"
+"""The label of the runner that a node starts on its own host."""
 
 COMMAND_NAME = re.compile(r"[A-Za-z0-9][A-Za-z0-9._-]{0,127}")
 

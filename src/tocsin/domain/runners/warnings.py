@@ -4,7 +4,7 @@ from collections.abc import Sequence
 from difflib import get_close_matches
 
 from tocsin.domain.jobs.model import Job, JobStatus
-from tocsin.domain.runners.model import Runner
+from tocsin.domain.runners.model import SERVER_LABEL, Runner
 from tocsin.domain.targets.command import CommandTarget
 
 _NAMED_RUNNERS = 3
@@ -33,6 +33,8 @@ def runner_warning(target: CommandTarget, registered: Sequence[Runner]) -> str |
         unknown = next((label for label in target.runner if label not in known), None)
         if unknown is None:
             return f"no runner has all of the labels {', '.join(target.runner)}"
+        if unknown == SERVER_LABEL:
+            return "the server runs no commands; start it with 'tocsin serve --run-commands'"
         hint = _suggest(unknown, known) or "; see 'tocsin runners list'"
         return f"no runner has the name or label {unknown}{hint}"
     # The commands of a runner that has never connected are unknown.
@@ -47,7 +49,7 @@ def runner_warning(target: CommandTarget, registered: Sequence[Runner]) -> str |
     if (more := len(lacking) - _NAMED_RUNNERS) > 0:
         names += f" and {more} more"
     if target.shell is not None:
-        return f"shell text needs 'tocsin runner --allow-any-command' on {names}"
+        return f"a script needs 'sudo tocsin runner setup --allow-any-command' on {names}"
     commands = {command for runner in lacking for command in runner.host.commands}
     hint = _suggest(target.command, commands)
     return f"the runner's file on {names} has no command {target.command}{hint}"

@@ -19,7 +19,7 @@ def check_open_files(settings: Settings) -> CheckResult:
 
 def check_disks(settings: Settings) -> CheckResult:
     """Require 5 % free space, but between 0.25 and 10 GiB, wherever the node writes."""
-    state = settings.runner_file and settings.runner_state_dir
+    state = settings.runner_state_dir if settings.has_runner else None
     paths = {"database": databases.sqlite_path(settings.database), "log": settings.log_file}
     findings, details = [], []
     for what, path in (paths | {"runner's state": state}).items():

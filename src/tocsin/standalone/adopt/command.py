@@ -40,7 +40,8 @@ def _build_parser() -> argparse.ArgumentParser:
     parser = create_parser(
         prog="tocsin runner adopt",
         description="Move the lines of this host's crontabs to Tocsin. It shows them and asks "
-        "first. With --server or --token, it begins with 'tocsin runner setup'.",
+        "first. With --server, --token or --allow-any-command, it begins with "
+        "'tocsin runner setup'.",
     )
     add = parser.add_argument
     add(
@@ -86,7 +87,7 @@ def _parse_assignment(text: str) -> tuple[str, str]:
 
 
 def _adopt(options: argparse.Namespace) -> None:
-    if options.server or options.token or options.name:
+    if options.server or options.token or options.name or options.allow_any_command is not None:
         Setup(options).run()
     files = _lock_files()
     for path in files.errors.keys() - {str(files.handover_mark)}:
@@ -123,6 +124,8 @@ def _adopt(options: argparse.Namespace) -> None:
 
 
 def _undo(options: argparse.Namespace) -> None:
+    if options.allow_any_command is not None:
+        raise ConfigError("--undo does not change --allow-any-command; use 'tocsin runner setup'")
     files = _lock_files()
     if not is_cron_running():
         raise Failed("cron is not running, so nothing would run the lines; start it first")

@@ -15,6 +15,7 @@ from typing import Any
 
 from tocsin.standalone.connection import normalize_address
 from tocsin.standalone.runner.addresses import call_any_node, find_servers
+from tocsin.standalone.runner.any_command import describe_any_command, set_any_command
 from tocsin.standalone.runner.config import ConfigError
 from tocsin.standalone.runner.environment import given_variables, load_variables
 from tocsin.standalone.runner.failure import Failed, run_command
@@ -71,6 +72,12 @@ def add_setup_options(parser: argparse.ArgumentParser) -> None:
     )
     add("--name", help="The runner's name. Default: the host's name up to the first dot.")
     add("--allow-http", action="store_true", help="Connect to another machine without TLS.")
+    add(
+        "--allow-any-command",
+        action=argparse.BooleanOptionalAction,
+        help="Also run the scripts that are typed into jobs, as root unless the job names a user. "
+        "Whoever may define command jobs then controls this host. Default: as before, or off.",
+    )
 
 
 class Setup:
@@ -112,11 +119,14 @@ class Setup:
                 self._installer.write(
                     UNIT, format_unit(program, allow_http=allow_http).encode(), 0o644
                 )
+            if self._options.allow_any_command is not None:
+                set_any_command(self._installer, allowed=self._options.allow_any_command)
             self._start()
         except BaseException:
             if is_upgrade:
                 self._installer.roll_back(UNIT_NAME)
             raise
+        print(describe_any_command(self._installer))
         advice = (
             f"Add commands to {files.path} or {files.directory}/NAME.toml,\n"
             f"and check them with: sudo {shlex.join(program)} runner --check"
