@@ -154,7 +154,7 @@ def test_failure_retry_and_cancellation_through_the_library_and_the_cli(tmp_path
         code, text = run_cli(node, "executions", "logs", "-f", execution)
         assert code == 1
         assert text.startswith("connecting with [secret]\nTraceback (most")
-        assert text.endswith("the execution ended as cancelled\n")
+        assert text.endswith("the run ended as cancelled\n")
         assert "attempt 2:" in text
         assert "bytes omitted" in text
         with Client(f"http://127.0.0.1:{node.port}", key=KEY) as client:

@@ -60,7 +60,7 @@ def test_first_alert(shell, receiver, complete):
     (number,) = complete("incidents ack ")
     assert f"acknowledged incident {incident['number']}" in shell.run("incidents", "ack", number)
     (execution,) = listed(shell, "executions", "list")
-    assert f"execution {execution['id']}" in shell.run("executions", "logs", "sync")
+    assert f"run {execution['id']}" in shell.run("runs", "logs", "sync")
     assert "Did you mean 'sync'?" in shell.run("executions", "logs", "synk", status=4)
 
     assert re.search(r"test-first-alert +1 +\d +0 +1 +1\n", shell.run("namespaces"))
@@ -169,7 +169,7 @@ def test_shortened_ids(shell, monkeypatch):
     assert len(listed(shell, "executions", "list", job["id"][:13])) == 2
     assert "no output" in shell.run("executions", "logs", second[:23])
     for unknown in ("00000000", "ffffffff", first[:7]):
-        assert "there is no execution" in shell.run("executions", "show", unknown, status=4)
+        assert "there is no run" in shell.run("executions", "show", unknown, status=4)
     monkeypatch.setattr(short_ids, "MAX_SEARCHED", 0)
     assert "Give the whole id" in shell.run("jobs", "delete", job["id"][:8], status=2)
 

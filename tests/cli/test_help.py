@@ -77,10 +77,24 @@ def test_help_all_has_the_rest(show, path):
     assert names - set(re.findall(r"[\w-]+", show(path, "--help-all"))) == set()
 
 
-def test_a_group_names_all_its_commands(show):
-    for path in SUMMARIES:
-        names = getattr(COMMANDS[path], "commands", {}).keys()
-        assert names - set(re.findall(r"[\w-]+", show(path, "--help"))) == set()
+def test_a_group_names_all_its_commands_except_those_that_another_has_replaced(show):
+    left_out = {
+        f"{path} {name}".strip()
+        for path in (*SUMMARIES, "silences")
+        for name in getattr(COMMANDS[path], "commands", {})
+        if name not in re.findall(r"[\w-]+", show(path, "--help"))
+    }
+    assert left_out == {
+        *("executions", "discover", "jobs apply", "jobs import", "silences mute"),
+        *("monitors apply", "monitors import", "monitors import-healthchecks"),
+    }
+
+
+@pytest.mark.slow
+def test_no_help_says_execution_or_mute(show):
+    for path in COMMANDS:
+        if not re.search("executions|mute", path):
+            assert not re.search(r"(?i)\b(executions?|mute[sd]?)\b", show(path, "--help")), path
 
 
 def test_help_all_is_accepted_where_nothing_is_left_out(show):

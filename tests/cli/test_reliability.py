@@ -61,7 +61,7 @@ def test_the_summary_has_the_figures_of_the_api(report, node, period):
 def test_days_without_data_are_marked(report):
     assert report("--by", "day").count("no data") == 2
     assert re.search(r"cert-renewal .* \+{14}\.\.\+{4}\s", report("--by", "monitor"))
-    assert "No data for this period." in report("--month", "2020-01")
+    assert "No data for these days." in report("--month", "2020-01")
 
 
 def test_the_csv_has_every_row_of_a_tag(report):

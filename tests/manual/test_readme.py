@@ -18,7 +18,7 @@ README = (ROOT / "README.md").read_text()
 (MAKE_RUN,) = re.findall(r"\t\$\(BIN\)/(tocsin serve .*)", (ROOT / "Makefile").read_text())
 
 EVENTUALLY = {
-    "tocsin executions list hello": r"hello .*succeeded",
+    "tocsin runs list hello": r"hello .*succeeded",
     "tocsin incidents list": r"broken",
     "tocsin channels history demo": r"(?m)opened +1 *$",
 }
@@ -93,7 +93,9 @@ def test_the_readme_works_from_top_to_bottom(tmp_path):
 
         # No later step has broken an earlier one.
         for job in "hello", "cleanup", "invoices":
-            terminals.shell(f"tocsin jobs trigger {job} --wait")
+            # A trigger that meets a scheduled run is skipped.
+            trigger = f"tocsin jobs trigger {job} --wait"
+            terminals.shell(f"{trigger} || {trigger}")
         assert {seen.target for seen in terminals.receiver.seen} == {"/cleanup", "/invoices"}
         assert terminals.get("/monitors/backup")["health"] == "up"
 

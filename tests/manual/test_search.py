@@ -33,6 +33,9 @@ FIRST_RESULTS = {
     "how do I get to the backfilling": "docs/usage/repair.md#backfill-past-dates",
     "backfi": "docs/usage/repair.md#backfill-past-dates",
     "pagerdutty": "docs/monitoring/channels.md#pagerduty",
+    "enable 2FA": "docs/operations/security.md#second-factor",
+    "delete many jobs": "docs/usage/pause.md#cancel-or-delete-a-job",
+    "shut down cleanly": "docs/operations/deployment.md#give-a-node-time-to-stop",
     "TOCSIN_MAX_MONITORS": "docs/operations/configuration.md#limits",
 }
 OTHER_QUERIES = ["zzzzqq (", "how do I", "retrying zzzzqq"]

@@ -26,7 +26,7 @@ def collect_links(notice: Notification, limit: int = 5, *, budget: int = 10_000)
         found[notice.url] = Link(title="Open in Tocsin", url=notice.url)
     for subject in incident.down if incident.open else ():
         if url := execution_url(subject, notice):
-            title = "Execution" + format_of_subject(subject, notice)
+            title = "Run" + format_of_subject(subject, notice)
             found[url] = Link(title=truncate(title, MAX_NAME), url=url)
             break
     for subject in incident.subjects:

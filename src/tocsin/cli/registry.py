@@ -27,6 +27,8 @@ class CommandEntry:
     help_source: str | None = None
     """The full ``MODULE:NAME`` of a help text that replaces the function's docstring."""
     context: dict[str, Any] | None = None
+    hidden: bool = False
+    """Whether only ``--help-all`` names it."""
 
     def load(self, name: str) -> Any:
         """Import and build the command."""
@@ -35,13 +37,14 @@ class CommandEntry:
             found = found[name]
         if isinstance(found, typer.Typer):
             group = add_identity_options(found) if self.identity else found
-            return build_group(group, name, self.panel)
+            return build_group(group, name, self.panel, hidden=self.hidden)
         info = CommandInfo(
             name,
             callback=with_identity_options(found) if self.identity else found,
             help=resolve_name(self.help_source) if self.help_source else None,
             context_settings=self.context,
             rich_help_panel=self.panel,
+            hidden=self.hidden,
         )
         return build_command(info)
 
@@ -66,7 +69,7 @@ COMMANDS = {
     "apply": CommandEntry("apply.command:apply"),
     "import": CommandEntry("imports.import_command:import_command", identity=False),
     "export": CommandEntry("apply.export:export"),
-    "discover": CommandEntry("discover.command:discover", identity=False),
+    "discover": CommandEntry("discover.command:discover", identity=False, hidden=True),
     "rehearse": CommandEntry("rehearse.command:rehearse"),
     "reliability": CommandEntry("reliability.command:reliability"),
     "status": CommandEntry("cluster.status:status"),
@@ -84,7 +87,8 @@ COMMANDS = {
     "monitors": CommandEntry("monitors.commands:app"),
     "sources": CommandEntry("sources.commands:app"),
     "watch": CommandEntry("watch.command:app"),
-    "executions": CommandEntry("executions.commands:app"),
+    "runs": CommandEntry("executions.commands:app"),
+    "executions": CommandEntry("executions.commands:app", hidden=True),
     "runners": CommandEntry("runners.commands:app"),
     "incidents": CommandEntry("alerts.incidents:app"),
     "channels": CommandEntry("alerts.settings:GROUPS"),

@@ -56,7 +56,7 @@ async def test_a_message_has_the_description_target_owner_and_links():
         "--retry-initial 1s600ms.",
     ]
     assert format_links(news.notice)[1:] == [
-        f"Execution: https://t.example/ns/default/executions/{claim.execution.id}",
+        f"Run: https://t.example/ns/default/executions/{claim.execution.id}",
         "Runbook: https://wiki.test/sync",
     ]
 

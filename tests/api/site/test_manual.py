@@ -75,10 +75,15 @@ async def test_the_sidebar_lists_every_page(api):
     assert [page for page in pages if f'href="./{page}"' not in sidebar] == []
 
 
-async def test_the_sidebar_begins_with_the_ten_common_tasks(api):
-    first = (await api.client.get(START)).text.split("<details")[1]
-    assert "<summary>Common tasks</summary>" in first
-    assert first.count("<li>") == 10
+@pytest.mark.parametrize(
+    ("page", "unfolded"),
+    [("README.md", []), ("docs/calls/egress.md", ["Guides", "Call services"])],
+)
+async def test_the_sidebar_shows_at_most_twelve_pages_and_folds_the_rest(api, page, unfolded):
+    sidebar = (await api.client.get(START + page)).text.partition("<main>")[0]
+    assert re.findall(r"<details open><summary>(.*?)<", sidebar) == ["Start here", *unfolded]
+    assert re.findall(r"(?m)^<details.*?<summary>(.*?)<", sidebar)[1:] == ["Guides", "Reference"]
+    assert 10 <= sidebar.split("<details")[1].count("<li>") <= 12
 
 
 @pytest.mark.parametrize("encoding", ["gzip", "identity"])

@@ -133,7 +133,7 @@ async def test_another_one_off_job_is_not_listed_and_its_alert_says_how_to_run_i
     ((subject,),) = (incident["subjects"] for incident in await site.incidents())
     assert await site.undone() == []
     command, _, run = subject["hint"].split("`")[1].rpartition(" ")
-    assert command == "tocsin executions retry"
+    assert command == "tocsin runs retry"
     await site.act(f"/executions/{run}/retry")
     assert site.successes("refund") == [DUE]
 

@@ -119,4 +119,4 @@ def test_a_mute_ends_by_itself(api: FakeApi) -> None:
     body = api.asked[-1].body
     assert body["when"] == {"tags": ["web"], "names": []}
     assert body["ends_at"].endswith("Z")
-    assert api.tocsin("silences", "mute", "deploy", "--for", "soon") == 2
+    assert api.tocsin("silences", "create", "deploy", "--for", "soon") == 2

@@ -286,3 +286,20 @@ def test_the_lines_of_tail_fit_and_keep_the_id(
         assert max(map(len, lines)) <= columns
         assert all(EXECUTION_ID in line for line in lines)
         assert ("no response within" in lines[1]) is with_error
+
+
+@pytest.mark.parametrize("group", ["runs", "executions"])
+@pytest.mark.parametrize(
+    ("at_terminal", "heading", "line"),
+    [(True, "SCHEDULED", ": run e\n"), (False, "PERIOD", ": execution e\n")],
+)
+def test_people_read_run_and_scripts_read_what_they_did(
+    api, capsys, monkeypatch, group, at_terminal, heading, line
+):
+    api.on("GET", "/executions", page(numbered(1)))
+    api.on("POST", "/executions/e/cancel", an_execution("cancelled"))
+    monkeypatch.setattr("sys.stdout.isatty", lambda: at_terminal)
+    assert api.tocsin(group, "list") == api.tocsin(group, "cancel", "e") == 0
+    shown = capsys.readouterr().out
+    assert heading in shown
+    assert line in shown

@@ -25,7 +25,7 @@ nowhere = nowhere_fixture
 def test_help_names_the_commands_and_the_exit_codes(capsys: pytest.CaptureFixture[str]) -> None:
     assert run(["--help-all"]) == 0
     shown = capsys.readouterr().out
-    names = ("serve", "migrate", "config", "version", "jobs", "executions", "nodes", "status")
+    names = ("serve", "migrate", "config", "version", "jobs", "runs", "nodes", "status")
     for command in names:
         assert f" {command} " in shown
     assert "Exit codes: 0 done" in shown
@@ -302,8 +302,8 @@ def test_a_pipe_that_is_closed_early_is_not_an_error(api: FakeApi) -> None:
 @pytest.mark.parametrize(
     ("typed", "offered"),
     [
-        ("tocsin ", ["serve", "jobs", "executions"]),
-        ("tocsin jobs ", ["create", "apply", "trigger"]),
+        ("tocsin ", ["serve", "jobs", "runs"]),
+        ("tocsin jobs ", ["create", "trigger"]),
         ("tocsin serve --max-in", ["--max-in-flight", "--max-in-flight-per-lane"]),
         ("tocsin jobs list --kind ", ["cron", "every", "at"]),
         ("tocsin jobs show night", ["nightly-report"]),

@@ -55,7 +55,7 @@ def test_commands_of_other_tools_are_accepted(api: FakeApi, args: list[str], cal
     [
         (["list"], "'tocsin jobs list'"),
         (["trigger", "x"], "'tocsin jobs trigger'"),
-        (["jobs", "logs", "x"], "'tocsin executions logs JOB'"),
+        (["jobs", "logs", "x"], "'tocsin runs logs JOB'"),
         (["jobs", "list", "-o", "json"], "--json"),
         (["jobs", "create", "x", "--schedule", "* * * * *"], "--cron"),
         (["jobs", "create", "x", "--evry", "1m"], "--every"),
@@ -67,7 +67,7 @@ def test_commands_of_other_tools_are_accepted(api: FakeApi, args: list[str], cal
         (["users", "list"], "'tocsin people'"),
         (["checks"], "'tocsin monitors'"),
         (["jobs", "kill", "x"], "'tocsin jobs stop JOB'"),
-        (["executions", "stop", "x"], "'tocsin executions cancel ID' or 'tocsin jobs stop JOB'"),
+        (["executions", "stop", "x"], "'tocsin runs cancel ID' or 'tocsin jobs stop JOB'"),
         (["people", "create", "x"], "'tocsin people invite EMAIL'"),
         (["keys", "delete", "x"], "'tocsin keys revoke NAME'"),
         (["montiors"], "'monitors'"),

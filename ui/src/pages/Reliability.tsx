@@ -180,7 +180,7 @@ function Summary({ report }: { report: ReliabilityOut }) {
             })}
           </div>
         ) : (
-          <div className="blank">No data for this period.</div>
+          <div className="blank">No data for these days.</div>
         )}
       </Panel>
     </>
@@ -214,7 +214,7 @@ function Rankings({ report: { worst, slower, previous } }: { report: Reliability
 
 function Breakdown({ report, more }: { report: ReliabilityOut; more: (() => void) | null }) {
   const { rows, row_count: total } = report;
-  if (rows.length === 0) return <div className="blank">No data for this period.</div>;
+  if (rows.length === 0) return <div className="blank">No data for these days.</div>;
   const strips = rows.some((row) => row.history);
   const metrics: Metric[] = rows.some((row) => row.kind === "job")
     ? [...TOTALS, "mean_duration_ms"]

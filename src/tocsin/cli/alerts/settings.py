@@ -137,8 +137,9 @@ def end_silence(name: Name, server: Server = DEFAULT_SERVER) -> None:
     print_line(f"ended {name}")
 
 
-@GROUPS["silences"].command("mute")
-def mute(
+@GROUPS["silences"].command("create")
+@GROUPS["silences"].command("mute", hidden=True)
+def create_silence(
     name: Name,
     *,
     duration: Annotated[
@@ -162,7 +163,7 @@ def mute(
     ] = None,
     server: Server = DEFAULT_SERVER,
 ) -> None:
-    """Suppress alerts for a time, starting now."""
+    """Silence alerts for a time, starting now."""
     try:
         ends_at = format_instant(now_ms() // 1_000 * 1_000 + parse_duration(duration))
     except ValueError as error:

@@ -14,6 +14,7 @@ from tocsin.cli.display.output import (
     print_line,
     print_note,
     single_line,
+    terminal_word,
 )
 from tocsin.domain.alerts.wording import label_alert_type
 from tocsin.domain.attention.headline import count_noun, describe_waiting
@@ -95,7 +96,9 @@ def print_attention(attention: Mapping[str, Any]) -> None:
             problem = f"missed, before that {problem}"
         if item["kind"] == "incident" and (titles := item.get("titles")):
             name, problem = titles[0], item["severity"]
-        handled = [state for state in ("acknowledged", "silenced", "muted") if item[state]]
+        handled = [state for state in ("acknowledged", "silenced") if item[state]]
+        if item["muted"]:
+            handled.append(terminal_word("alerts off", piped="muted"))
         style = "dim" if handled else LEVEL_STYLES.get(item["severity"], "")
         table.add(
             single_line(name + f" and {others:,} more" * (others > 0)),

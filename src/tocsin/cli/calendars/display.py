@@ -85,7 +85,7 @@ def _print_days(days: Sequence[Item], title: str) -> None:
     for day in days:
         when = f"{date.fromisoformat(day['date']):%a} {day['date']}"
         table.add(when, "open" if day["open"] else "closed", day["name"])
-    table.print("no holidays in this period")
+    table.print("no holidays in this range")
 
 
 def _print_import(change: Item) -> None:

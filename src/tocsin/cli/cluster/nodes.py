@@ -8,7 +8,13 @@ from rich.text import Text
 from tocsin.cli.common.groups import create_command_group
 from tocsin.cli.common.parameters import DEFAULT_SERVER, AsJson, Server
 from tocsin.cli.common.times import format_time_span
-from tocsin.cli.display.output import ListTable, format_state, print_json_lines, print_note
+from tocsin.cli.display.output import (
+    ListTable,
+    format_state,
+    print_json_lines,
+    print_note,
+    terminal_word,
+)
 from tocsin.cli.remote.api import call_api
 
 app = create_command_group("Inspect the nodes of the cluster.")
@@ -22,14 +28,15 @@ def list_nodes(server: Server = DEFAULT_SERVER, as_json: AsJson = False) -> None
         print_json_lines(nodes)
         return
     is_mixed = len({node.get("format") for node in nodes}) > 1
+    runs = terminal_word("RUNS", piped="EXECUTIONS")
     table = ListTable(
-        *("NAME", "STATE", "LEASE ENDS", "IN FLIGHT", "EXECUTIONS", "CLOCK"),
+        *("NAME", "STATE", "LEASE ENDS", "IN FLIGHT", runs, "CLOCK"),
         *("VERSION", "FORMAT", "UPTIME", "ADDRESS"),
         flexible=("ADDRESS", "NAME"),
-        spare=("UPTIME", "CLOCK", "EXECUTIONS", "IN FLIGHT")
+        spare=("UPTIME", "CLOCK", runs, "IN FLIGHT")
         if is_mixed
         else ("FORMAT", "VERSION", "UPTIME", "CLOCK"),
-        right=("IN FLIGHT", "EXECUTIONS", "CLOCK", "FORMAT", "UPTIME"),
+        right=("IN FLIGHT", runs, "CLOCK", "FORMAT", "UPTIME"),
     )
     lapsed = 0
     for node in nodes:
@@ -51,7 +58,7 @@ def list_nodes(server: Server = DEFAULT_SERVER, as_json: AsJson = False) -> None
     table.print("no node is healthy: no job runs")
     if lapsed:
         print_note(
-            f"{lapsed} unreachable: other nodes take over such a node's executions within "
+            f"{lapsed} unreachable: other nodes take over such a node's runs within "
             "seconds, unless it renews its lease first"
         )
 

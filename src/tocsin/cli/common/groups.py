@@ -33,7 +33,7 @@ ALIASES = {
     "ack": "acknowledge",
     "job": "jobs",
     "monitor": "monitors",
-    "execution": "executions",
+    "execution": "runs",
     "secret": "secrets",
     "node": "nodes",
     "key": "keys",

@@ -32,7 +32,7 @@ _MONITOR_OPTIONS = "--cron --every --timezone --grace --longest-run --failures -
 
 SUMMARIES: Mapping[str, Summary] = {
     "": Summary(
-        shown="serve login status jobs executions monitors exec incidents channels runners apply "
+        shown="serve login status jobs runs monitors exec incidents channels runners apply "
         "import people doctor",
         examples=(
             "tocsin serve --demo",
@@ -92,7 +92,7 @@ SUMMARIES: Mapping[str, Summary] = {
         rest="describes all options",
     ),
     "monitors": Summary(
-        shown="list show create update apply delete pause resume reports output",
+        shown="list show create update delete pause resume reports output",
         examples=("tocsin monitors create sync --every 15m --grace 5m",),
         rest="describes all commands",
     ),

@@ -93,7 +93,11 @@ def _format_help(summary: Summary | None, ctx: Any) -> str:
 
 
 def _write_summary(formatter: Any, command: Any, summary: Summary) -> None:
-    subcommands = getattr(command, "commands", {})
+    subcommands = {
+        name: subcommand
+        for name, subcommand in getattr(command, "commands", {}).items()
+        if not subcommand.hidden
+    }
     rows = {
         name: (name, _first_sentence(subcommand.help)) for name, subcommand in subcommands.items()
     }
@@ -117,7 +121,8 @@ def _write_sections(formatter: Any, ctx: Any) -> None:
             heading = heading if isinstance(heading, str) else default_heading
             sections.setdefault(heading, []).append((name, text))
 
-    for name, subcommand in getattr(ctx.command, "commands", {}).items():
+    subcommands = getattr(ctx.command, "commands", {})
+    for name, subcommand in subcommands.items():
         add(subcommand, "Commands", name, _first_sentence(subcommand.help))
     for param in ctx.command.get_params(ctx):
         if param.name != "help":
@@ -126,6 +131,9 @@ def _write_sections(formatter: Any, ctx: Any) -> None:
     for heading, rows in sections.items():
         with formatter.section(heading):
             formatter.write_dl(rows, col_max=_MAX_NAME_WIDTH)
+    hidden = [name for name, subcommand in subcommands.items() if subcommand.hidden]
+    if hidden and ctx.meta.get(HELP_ALL):
+        _write_paragraph(formatter, f"Also accepted: {', '.join(hidden)}")
 
 
 def _write_paragraph(formatter: Any, text: str) -> None:

@@ -61,12 +61,12 @@ def build_command(info: CommandInfo) -> Any:
     )
 
 
-def build_group(app: typer.Typer, name: str, panel: str) -> Any:
+def build_group(app: typer.Typer, name: str, panel: str, *, hidden: bool) -> Any:
     """Build a group whose commands are built on first use. ``panel`` is its heading in the help."""
     without_commands = copy(app)
     without_commands.registered_commands = []
     group: Any = typer.main.get_group(without_commands)
-    group.name, group.rich_help_panel = name, panel
+    group.name, group.rich_help_panel, group.hidden = name, panel, hidden
     commands = {_name_of(info): partial(build_command, info) for info in app.registered_commands}
     subgroups = {word: partial(group.commands.get, word) for word in group.commands}
     group.commands = LazyCommands(commands | subgroups)

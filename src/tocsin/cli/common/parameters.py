@@ -61,13 +61,11 @@ ForceEnd: TypeAlias = Annotated[
     bool, typer.Option("--force", help="Do not wait for a deferred target or a runner to confirm.")
 ]
 Wait: TypeAlias = Annotated[
-    bool, typer.Option("--wait", "-w", help="Wait for the result, and fail if the execution fails.")
+    bool, typer.Option("--wait", "-w", help="Wait for the result, and fail if the run fails.")
 ]
 IdempotencyKey: TypeAlias = Annotated[
     str | None,
-    typer.Option(
-        metavar="KEY", help="Repeating the command with this key returns the same execution."
-    ),
+    typer.Option(metavar="KEY", help="Repeating the command with this key returns the same run."),
 ]
 
 Description: TypeAlias = Annotated[
@@ -104,16 +102,12 @@ def complete_zones(incomplete: str) -> list[str]:
 
 ExecutionRef: TypeAlias = Annotated[
     str,
-    typer.Argument(
-        metavar="EXECUTION", help="Id of the execution, or its first 8 or more characters."
-    ),
+    typer.Argument(metavar="RUN", help="Id of the run, or its first 8 or more characters."),
 ]
 
 ExecutionRefs: TypeAlias = Annotated[
     list[str],
-    typer.Argument(
-        metavar="EXECUTION...", help="Ids of executions, or their first 8 or more characters."
-    ),
+    typer.Argument(metavar="RUN...", help="Ids of runs, or their first 8 or more characters."),
 ]
 
 

@@ -7,12 +7,13 @@ _MIN_SIMILARITY = 0.75
 """One wrong letter in four. With more, unrelated words match, such as "users" and "secrets"."""
 
 _JOB_COMMANDS = {
-    "logs": "executions logs JOB",
-    "history runs": "executions list JOB",
+    "logs": "runs logs JOB",
+    "history runs executions": "runs list JOB",
     "ps": "jobs list",
     "start": "jobs resume JOB' or 'tocsin jobs trigger JOB",
     "stop kill abort": "jobs stop JOB",
 }
+_RUN_COMMANDS = {"stop kill abort": "runs cancel ID' or 'tocsin jobs stop JOB"}
 _COMMANDS = {
     "": _JOB_COMMANDS
     | {
@@ -26,7 +27,8 @@ _COMMANDS = {
         "tasks crons schedules": "jobs",
     },
     "jobs": _JOB_COMMANDS | {"retry rerun": "jobs repair JOB"},
-    "executions": {"stop kill abort": "executions cancel ID' or 'tocsin jobs stop JOB"},
+    "runs": _RUN_COMMANDS,
+    "executions": _RUN_COMMANDS,
     "monitors": {
         "logs": "monitors output MONITOR",
         "history": "monitors reports MONITOR",

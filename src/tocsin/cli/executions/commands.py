@@ -1,4 +1,4 @@
-"""The ``tocsin executions`` commands, which list, show, cancel and retry executions."""
+"""The ``tocsin runs`` commands, which list, show, cancel and retry runs."""
 
 from typing import Annotated
 
@@ -26,9 +26,11 @@ from tocsin.cli.display.output import (
     Item,
     ListTable,
     format_outcome,
+    format_run_id,
     print_json,
     print_line,
     print_note,
+    terminal_word,
 )
 from tocsin.cli.executions.logs import logs
 from tocsin.cli.executions.tail import tail
@@ -40,7 +42,7 @@ from tocsin.cli.remote.api import connect, resource_path
 from tocsin.cli.remote.operations import NEWEST_NOTE, list_items, run_for_each_resource, show_item
 from tocsin.cli.remote.repeats import post_after_asking
 
-app = create_command_group("Inspect, cancel and retry executions.")
+app = create_command_group("Inspect, cancel and retry runs.")
 
 
 @app.command("list", rich_help_panel=READ_PANEL)
@@ -85,7 +87,7 @@ def list_executions(
     server: Server = DEFAULT_SERVER,
     as_json: AsJson = False,
 ) -> None:
-    """List executions, newest first."""
+    """List runs, newest first."""
     params = {
         "job": resolve_job_argument(job, job_option),
         "tag": tag,
@@ -110,21 +112,22 @@ def list_executions(
             ", ".join(f"{name}={value}" for name, value in execution.get("params", {}).items()),
         )
 
+    scheduled = terminal_word("SCHEDULED", piped="PERIOD")
     table = ListTable(
-        "ID", "JOB", "PERIOD", "RESULT", "HOST", "ATTEMPTS", "TOOK", "PARAMETERS",
+        "ID", "JOB", scheduled, "RESULT", "HOST", "ATTEMPTS", "TOOK", "PARAMETERS",
         flexible=("JOB", "RESULT"), spare=("HOST", "ATTEMPTS", "TOOK"), right=("ATTEMPTS", "TOOK"),
         below="PARAMETERS",
     )  # fmt: skip
     list_items(
         server, "/executions", params, table, format_row,
         limit=None if everything else limit, as_json=as_json,
-        empty_message="there are no such executions", limit_note=NEWEST_NOTE,
+        empty_message="there are no such runs", limit_note=NEWEST_NOTE,
     )  # fmt: skip
 
 
 @app.command(rich_help_panel=READ_PANEL)
 def show(execution: ExecutionRef, server: Server = DEFAULT_SERVER, as_json: AsJson = False) -> None:
-    """Show an execution with its attempts, host and the end of its output."""
+    """Show a run with its attempts, host and the end of its output."""
     show_item(server, resource_path("executions", execution), print_execution, as_json=as_json)
 
 
@@ -140,7 +143,7 @@ def cancel(
     server: Server = DEFAULT_SERVER,
     as_json: AsJson = False,
 ) -> None:
-    """Cancel unfinished executions and abort their calls."""
+    """Cancel unfinished runs and abort their calls."""
     with connect(server) as client:
 
         def cancel_one(ref: str) -> None:
@@ -149,10 +152,10 @@ def cancel(
             if as_json:
                 print_json(ended)
             elif ended.get("state") == "claimed":
-                print_line(f"cancelling {ended.get('job_name')}: execution {ref}")
+                print_line(f"cancelling {ended.get('job_name')}: {format_run_id(ref)}")
                 print_note("it ends when its target confirms; --force ends it now")
             else:
-                print_line(f"cancelled {ended.get('job_name')}: execution {ref}")
+                print_line(f"cancelled {ended.get('job_name')}: {format_run_id(ref)}")
 
         run_for_each_resource(executions, cancel_one)
 
@@ -165,7 +168,7 @@ def retry(
     server: Server = DEFAULT_SERVER,
     as_json: AsJson = False,
 ) -> None:
-    """Retry a finished execution, or each run of a skipped range."""
+    """Retry a finished run, or each run of a skipped range."""
     headers = {} if idempotency_key is None else {"Idempotency-Key": idempotency_key}
     with connect(server) as client:
         new = post_after_asking(

@@ -1,4 +1,4 @@
-"""The ``tocsin executions logs`` command, which prints an execution's output."""
+"""The ``tocsin runs logs`` command, which prints a run's output."""
 
 import re
 import sys
@@ -32,8 +32,8 @@ def logs(
     execution: Annotated[
         str,
         typer.Argument(
-            metavar="EXECUTION|JOB",
-            help="Id of an execution, or a job for its newest execution that was not skipped.",
+            metavar="RUN|JOB",
+            help="Id of a run, or a job for its newest run that was not skipped.",
             autocompletion=complete_job_names,
         ),
     ],
@@ -42,13 +42,13 @@ def logs(
         typer.Option(
             "--follow",
             "-f",
-            help="Print new output until the execution ends; exit with 1 unless it succeeded.",
+            help="Print new output until the run ends; exit with 1 unless it succeeded.",
         ),
     ] = False,
     server: Server = DEFAULT_SERVER,
     as_json: AsJson = False,
 ) -> None:
-    """Print the output or response of an execution, or of a job's newest execution."""
+    """Print the output or response of a run, or of a job's newest run."""
     printer = _OutputPrinter()
     with connect(server) as client:
         path, first = _read_first_page(client, execution)
@@ -66,12 +66,12 @@ def logs(
     if not has_output:
         print_note("there is no output yet" if page["state"] in _LIVE else "there is no output")
     if follow and page["state"] != "succeeded":
-        print_note(f"the execution ended as {page['state']}")
+        print_note(f"the run ended as {page['state']}")
         raise typer.Exit(int(ExitCode.FAILED))
 
 
 def _read_first_page(client: "Client", ref: str) -> tuple[str, dict[str, Any]]:
-    """Return the path and first page of the output of an execution, or of a job's newest one."""
+    """Return the path and first page of the output of a run, or of a job's newest one."""
     path = resource_path("executions", ref, "output")
     try:
         return path, client.get(path)
@@ -86,7 +86,7 @@ def _read_first_page(client: "Client", ref: str) -> tuple[str, dict[str, Any]]:
         raise CommandFailed(f"the job {ref!r} has not run yet", exit_code=ExitCode.NOT_FOUND)
     newest = found[0]
     when = format_relative_time(newest["fire_time"], now_ms())
-    print_note(f"execution {newest['id']}, scheduled {when}")
+    print_note(f"run {newest['id']}, scheduled {when}")
     path = resource_path("executions", newest["id"], "output")
     return path, client.get(path)
 
@@ -105,9 +105,9 @@ def _print_response(client: "Client", output_path: str) -> bool:
 def _read_output_pages(
     client: "Client", path: str, page: dict[str, Any], *, follow: bool
 ) -> Iterator[dict[str, Any]]:
-    """Yield pages of an execution's output, beginning with ``page``.
+    """Yield pages of a run's output, beginning with ``page``.
 
-    With ``follow``, poll until the execution ends, retrying if the server becomes unreachable
+    With ``follow``, poll until the run ends, retrying if the server becomes unreachable
     after the first page.
     """
     interrupted = False
@@ -130,7 +130,7 @@ def _read_output_pages(
 
 
 class _OutputPrinter:
-    """Prints an execution's output, noting on standard error where it has gaps or a retry began."""
+    """Prints a run's output, noting on standard error where it has gaps or a retry began."""
 
     def __init__(self) -> None:
         self._attempt = 1

@@ -1,4 +1,4 @@
-"""The ``tocsin executions tail`` command, which prints execution results as they arrive."""
+"""The ``tocsin runs tail`` command, which prints the results of runs as they arrive."""
 
 from collections import OrderedDict
 from collections.abc import Mapping
@@ -64,7 +64,7 @@ def tail(
     server: Server = DEFAULT_SERVER,
     as_json: AsJson = False,
 ) -> None:
-    """Follow execution results, one per line, until Ctrl-C.
+    """Follow the results of runs, one per line, until Ctrl-C.
 
     Reconnects automatically and fills gaps from the history.
     """
@@ -85,7 +85,7 @@ def tail(
 
 
 class ExecutionTail:
-    """Prints execution results without duplicates."""
+    """Prints the results of runs without duplicates."""
 
     def __init__(
         self, client: "Client", *, job: str | None, states: tuple[str, ...], as_json: bool
@@ -155,7 +155,7 @@ class ExecutionTail:
             raise typer.Exit
 
     def _format_line(self, execution: Mapping[str, Any], width: int) -> Text:
-        """Format an execution as one line, omitting delay, error or id if they do not fit."""
+        """Format a run as one line, omitting delay, error or id if they do not fit."""
         name = str(execution.get("job_name") or execution.get("job_id"))
         self._name_width = max(self._name_width, len(name))
         line = Text(_format_finish_time(execution), style="dim").append("  ")

@@ -22,6 +22,7 @@ from tocsin.cli.display.output import (
     Item,
     console,
     error_console,
+    format_run_id,
     format_state,
     print_json,
     print_line,
@@ -209,7 +210,7 @@ def _print_backfill(job: str, found: Item, children: list[Item], periods: Item) 
         label = "Next" if found["state"] == "running" else "Stopped at"
         table.add("Running" if found["execution_id"] else label, format_in_zone(period, zone))
     if found["execution_id"]:
-        table.add("", f"execution {found['execution_id']}")
+        table.add("", format_run_id(found["execution_id"]))
     if found["waiting_for"]:
         table.add("Waiting for", found["waiting_for"])
     listed = {run["id"] for period in periods["items"] for run in period["executions"]}

@@ -31,6 +31,7 @@ from tocsin.cli.display.output import (
     ListTable,
     format_age,
     format_outcome,
+    format_run_id,
     format_state,
     format_target,
     print_json,
@@ -213,8 +214,8 @@ app.command(rich_help_panel=READ_PANEL)(periods)
 app.command(rich_help_panel=READ_PANEL)(preview)
 app.command(rich_help_panel=WRITE_PANEL)(create)
 app.command("update", rich_help_panel=WRITE_PANEL)(update)
-app.command(rich_help_panel=WRITE_PANEL)(apply)
-app.command("import", rich_help_panel=WRITE_PANEL)(import_jobs)
+app.command(hidden=True)(apply)
+app.command("import", hidden=True)(import_jobs)
 
 
 app.command(rich_help_panel=CONTROL_PANEL)(pause)
@@ -332,7 +333,7 @@ def print_new_execution(
         print_line(f"skipped {name}: {why}")
     else:
         verb = "queued" if execution.get("queued") else "triggered"
-        print_line(f"{verb} {name}: execution {execution.get('id')}")
+        print_line(f"{verb} {name}: {format_run_id(execution.get('id'))}")
     if state == "skipped" or (wait and state != "succeeded"):
         raise typer.Exit(int(ExitCode.FAILED))
 

@@ -335,13 +335,11 @@ def create(
     ] = None,
     retention: Annotated[
         str | None,
-        _policy(
-            help="Keep its executions this long; '' for the server's settings.", metavar="DURATION"
-        ),
+        _policy(help="Keep its runs this long; '' for the server's settings.", metavar="DURATION"),
     ] = None,
     success_retention: Annotated[
         str | None,
-        _policy(help="Delete successful executions sooner; '' to unset.", metavar="DURATION"),
+        _policy(help="Delete successful runs sooner; '' to unset.", metavar="DURATION"),
     ] = None,
     param: Annotated[
         list[str] | None,

@@ -52,7 +52,7 @@ def pause(
     server: Server = DEFAULT_SERVER,
     as_json: AsJson = False,
 ) -> None:
-    """Pause jobs and cancel their waiting executions."""
+    """Pause jobs and cancel their waiting runs."""
     if times not in {None, *_TIMES}:
         raise usage_error(f"--times: must be owed or skipped, not {times!r}")
     body = dict(note_body(note) or {})

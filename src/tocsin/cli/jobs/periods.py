@@ -64,9 +64,7 @@ def periods(
             autocompletion=complete_choices(*_STATES),
         ),
     ] = None,
-    runs: Annotated[
-        bool, typer.Option("--runs", help="List each period's executions below it.")
-    ] = False,
+    runs: Annotated[bool, typer.Option("--runs", help="List each period's runs below it.")] = False,
     limit: Limit = 25,
     everything: ShowAll = False,
     server: Server = DEFAULT_SERVER,

@@ -151,9 +151,9 @@ app.command(rich_help_panel=READ_PANEL)(output)
 app.command(rich_help_panel=READ_PANEL)(transitions)
 app.command(rich_help_panel=WRITE_PANEL)(create)
 app.command("update", rich_help_panel=WRITE_PANEL)(update)
-app.command("apply", rich_help_panel=WRITE_PANEL)(apply_monitors_command)
-app.command("import", rich_help_panel=WRITE_PANEL)(import_monitors)
-app.command("import-healthchecks", rich_help_panel=WRITE_PANEL)(import_healthchecks)
+app.command("apply", hidden=True)(apply_monitors_command)
+app.command("import", hidden=True)(import_monitors)
+app.command("import-healthchecks", hidden=True)(import_healthchecks)
 app.command("mark", rich_help_panel=CONTROL_PANEL)(mark_monitor)
 
 

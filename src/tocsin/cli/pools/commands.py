@@ -31,7 +31,7 @@ def list_pools(server: Server = DEFAULT_SERVER, as_json: AsJson = False) -> None
 
 @app.command("show")
 def show(name: PoolName, server: Server = DEFAULT_SERVER, as_json: AsJson = False) -> None:
-    """Show a pool with its running and waiting executions."""
+    """Show a pool with its running and waiting runs."""
     with connect(server) as client:
         pool = client.get(resource_path("pools", name))
         queue = client.get(resource_path("pools", name, "queue"), limit=20)
@@ -64,7 +64,7 @@ def set_pool(
     ] = None,
     expire_after: Annotated[
         str | None,
-        typer.Option(metavar="DURATION", help="Cancel an execution that has waited this long."),
+        typer.Option(metavar="DURATION", help="Cancel a run that has waited this long."),
     ] = None,
     description: Annotated[str | None, typer.Option(metavar="TEXT", help="What it is for.")] = None,
     server: Server = DEFAULT_SERVER,
@@ -137,7 +137,7 @@ def purge(
     server: Server = DEFAULT_SERVER,
     as_json: AsJson = False,
 ) -> None:
-    """Cancel the executions that are waiting for a pool."""
+    """Cancel the runs that are waiting for a pool."""
     with connect(server) as client:
         if not yes and sys.stdin.isatty():
             waiting = client.get(resource_path("pools", name))["waiting"]

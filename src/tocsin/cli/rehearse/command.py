@@ -21,11 +21,11 @@ def rehearse(
         ),
     ] = None,
     length: Annotated[
-        str, typer.Option("--for", metavar="LENGTH", help="Period to simulate: 1y, 30d, 12h.")
+        str, typer.Option("--for", metavar="LENGTH", help="How long to simulate: 1y, 30d, 12h.")
     ] = "1y",
     start: Annotated[
         str | None,
-        typer.Option("--from", metavar="DATE", help="Start of the period. Default: now."),
+        typer.Option("--from", metavar="DATE", help="Start of the simulation. Default: now."),
     ] = None,
     against: Annotated[
         str,

@@ -19,7 +19,7 @@ from tocsin.cli.display.output import print_json
 from tocsin.cli.remote.api import connect
 from tocsin.cli.remote.errors import errors_with_option_names
 
-_PERIOD = "Period (UTC; by default the last 30 days)"
+_PERIOD = "Days (UTC; by default the last 30 days)"
 _OPTIONS = ("month", "from", "to", "by", "tag", "job", "monitor", "limit")
 
 

@@ -37,7 +37,7 @@ def print_report(report: Item, *, by: str | None, all_namespaces: bool) -> None:
     if not report["complete"]:
         print_note("Earlier history is still being counted, so these figures are incomplete.")
     if report["current"] is None:
-        console().print("No data for this period.")
+        console().print("No data for these days.")
         return
     _print_totals(report)
     if by == "day":

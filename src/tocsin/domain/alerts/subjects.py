@@ -118,7 +118,7 @@ class SubjectInfo:
         is_lost = has_ended and trouble in {AlertType.FAILED, AlertType.MISSED}
         if not (self.one_off and self.kind is SubjectKind.JOB and is_lost):
             return signal.hint
-        retry = f"To run this one-off job again: `tocsin executions retry {signal.execution_id}`"
+        retry = f"To run this one-off job again: `tocsin runs retry {signal.execution_id}`"
         return f"{signal.hint} {retry}" if signal.hint else retry
 
     def refresh_subject(self, subject: Subject) -> Subject:

@@ -257,7 +257,7 @@ class _Planner:
         if (call := period.uncertain_call) and find_window(call):
             own = self._load(job, self._reader.find_periods_of(job, [call])[call.id])
             if own.uncertain_call and own.uncertain_call.id == call.id:
-                return f"run `tocsin executions retry {call.id}`"
+                return f"run `tocsin runs retry {call.id}`"
         return _how_to_run(job, period)
 
     def _add_parents(self, node: _Node) -> None:
@@ -352,7 +352,7 @@ def _how_to_run(job: Job, period: Period) -> str:
     if period.key.is_regular or not period.runs:
         return f"run `tocsin jobs trigger {job.name} --for {format_period(job, period)}`"
     run = period.runs[0]
-    return f"{'cancel its run, and ' * run.live}run `tocsin executions retry {run.id}`"
+    return f"{'cancel its run, and ' * run.live}run `tocsin runs retry {run.id}`"
 
 
 def _too_many_jobs_error(job: Job, cause: str) -> InvalidInput:

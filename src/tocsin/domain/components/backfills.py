@@ -50,5 +50,5 @@ def check_backfill(backfill: Backfill, job: Job, now: Millis) -> Problem | None:
 
 def _describe_wait(backfill: Backfill) -> str:
     if backfill.execution_id is not None:
-        return f"execution {backfill.execution_id} to end"
+        return f"run {backfill.execution_id} to end"
     return "a node" if backfill.waiting_for is None else backfill.waiting_for.description

@@ -301,7 +301,7 @@ def plan_skip(view: JobView, *, now: Millis) -> JobChange | None:
     if view.next_fire_at is None:
         raise Conflict(
             f"job {view.job.name!r} is {view.status.value} and has no next run to skip; "
-            "to stop a run that is already due, cancel its execution",
+            "to stop a run that is already due, cancel it",
             code="wrong_status",
         )
     return _plan_skipped_fire(view, view.next_fire_at, now)

@@ -39,10 +39,10 @@ def fire_change_findings(
         return
     if before is None:
         count = after.count(since, until)
-        kind, verbs, without = Kind.NEW, ("is new", "are new"), ", with no runs in this period"
+        kind, verbs, without = Kind.NEW, ("is new", "are new"), ", with no runs in this time"
         if is_known:
             kind, verbs = Kind.ADDED, ("runs again", "run again")
-            without = ", but not in this period"
+            without = ", but not in this time"
         rest = f", with {FIRES}" if count else without
         yield _build_finding(kind, jobs, count, verbs, f"{rest}: {_describe_schedule(after)}")
         return

@@ -80,7 +80,7 @@ MAX_FINDINGS_PER_KIND = 10
 _SUMMARIES = {
     Kind.GONE: (f"is removed, with {FIRES}", f"are removed, with {FIRES}"),
     Kind.REMOVED: (f"loses {FIRES}", f"lose {FIRES}"),
-    Kind.NEVER: ("ends in this period", "end in this period"),
+    Kind.NEVER: ("ends in this time", "end in this time"),
     Kind.MOVED: (f"moves {FIRES}", f"move {FIRES}"),
     Kind.NEW: (f"is new, with {FIRES}", f"are new, with {FIRES}"),
     Kind.ADDED: (f"gains {FIRES}", f"gain {FIRES}"),

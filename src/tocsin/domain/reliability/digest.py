@@ -62,7 +62,7 @@ def build_digest(
 
 def _digest_lines(report: ReliabilityReport) -> Iterator[str]:
     if not report.current.has_data:
-        yield "No data for this period."
+        yield "No data for these days."
         return
     before = _format_stats(report.previous) if report.previous.has_data else {}
     for name, value in _format_stats(report.current).items():

@@ -113,4 +113,4 @@ class DeferredService:
 
 def unknown_run_error() -> NotFound:
     """Build the error for a report about an unknown attempt, or with a wrong token."""
-    return NotFound("there is no such run; the URL is wrong, or the execution has been deleted")
+    return NotFound("there is no such run; the URL is wrong, or it has been deleted")

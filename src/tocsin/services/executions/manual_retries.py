@@ -116,7 +116,7 @@ class RetryService(ScopedService):
             return RequestedExecution(execution=replay, replayed=True), None
         if is_range_lost(before, job):
             raise Conflict(
-                f"execution {before.id} stands for {before.skipped_count} runs of a schedule "
+                f"run {before.id} stands for {before.skipped_count} runs of a schedule "
                 f"that job {job.name!r} no longer has; restore that schedule, or trigger the job",
                 code="schedule_changed",
             )
@@ -205,7 +205,7 @@ def _is_owed(run: Execution, job: Job) -> bool:
 
 def _already_retried_error(execution: Execution, retry: Execution) -> Conflict:
     return Conflict(
-        f"execution {execution.id} was already retried, and execution {retry.id} succeeded; "
+        f"run {execution.id} was already retried, and run {retry.id} succeeded; "
         "retry that one to run its period once more",
         code="already_retried",
     )

@@ -89,6 +89,6 @@ def _read_params(job: Job, run: Execution) -> dict[str, str]:
         return read_values(declared, with_defaults(declared, (run.context or NO_CONTEXT).params))
     except InvalidInput as error:
         raise Conflict(
-            f"the job has changed since execution {run.id}: {error}; trigger it instead",
+            f"the job has changed since run {run.id}: {error}; trigger it instead",
             code="params_changed",
         ) from None

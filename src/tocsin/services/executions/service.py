@@ -157,13 +157,11 @@ class ExecutionService(AuditedService[_Store]):
     async def get(self, execution_id: str) -> Execution:
         """Return an execution by id; raises ``NotFound`` if it is unknown or not visible."""
         if not looks_like_uuid(execution_id):
-            raise NotFound(
-                f"there is no execution {execution_id[:100]!r}; an execution is named by its id"
-            )
+            raise NotFound(f"there is no run {execution_id[:100]!r}; a run is named by its id")
         execution = await self._store.get_execution(execution_id.lower())
         if execution is None or not await self._is_visible(execution):
             raise NotFound(
-                f"there is no execution {execution_id[:100]!r}; it may be older than the retention"
+                f"there is no run {execution_id[:100]!r}; it may be older than the retention"
             )
         return execution
 
@@ -302,7 +300,7 @@ class ExecutionService(AuditedService[_Store]):
         before = await self.get(ref)
         if before.live:
             raise Conflict(
-                f"execution {before.id} has not ended; only a finished execution can be retried",
+                f"run {before.id} has not ended; only a finished run can be retried",
                 code="not_final",
             )
         return before, (await self.get_job(before.job_id)).job
@@ -366,7 +364,7 @@ class ExecutionService(AuditedService[_Store]):
         after = await self.get(before.id)
         if after.state is not State.CANCELLED:
             raise Conflict(
-                f"execution {after.id} has ended as {after.state.value}; it cannot be cancelled",
+                f"run {after.id} has ended as {after.state.value}; it cannot be cancelled",
                 code="already_ended",
             )
         entry = self._cancel_entry(before)

@@ -37,7 +37,7 @@ BACKFILL = Backfill(
 )
 
 
-@pytest.mark.parametrize(("run", "awaited"), [(None, "a node"), ("7", "execution 7 to end")])
+@pytest.mark.parametrize(("run", "awaited"), [(None, "a node"), ("7", "run 7 to end")])
 def test_a_backfill_is_stalled_beyond_its_patience(run, awaited):
     backfill = replace(BACKFILL, execution_id=run)
     assert check_backfill(backfill, JOB, NOW + HOUR) is None

@@ -142,7 +142,7 @@ def test_a_job_that_ends_is_reported_with_its_last_fire() -> None:
         (
             None,
             cron("0 0 29 2 *"),
-            "billing is new, with no runs in this period: at 00:00 on the 29th (if any) of "
+            "billing is new, with no runs in this time: at 00:00 on the 29th (if any) of "
             "February, UTC",
         ),
     ],

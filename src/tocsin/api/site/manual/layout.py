@@ -3,6 +3,7 @@
 from collections.abc import Iterator
 from functools import lru_cache
 from html import escape
+from itertools import chain
 
 from tocsin.api.site.manual.pages import INDEX, Link, Page, read_page, table_of_contents
 
@@ -40,6 +41,7 @@ _SEARCH = """<form role="search" action="{root}search.json">
  autocapitalize="off" spellcheck="false" aria-keyshortcuts="/">
 <div id="results" hidden><p role="status"></p><ol></ol></div>
 </form>"""
+_CURRENT = 'aria-current="page"'
 
 
 @lru_cache(maxsize=128)
@@ -58,7 +60,7 @@ def render_page(name: str, script: str | None) -> str:
 
 
 def _render_contents(name: str, page: Page, root: str) -> Iterator[str]:
-    """List the subjects, with the current page's subject open and its headings below it."""
+    """List the first part's pages, and fold the other parts except for the way to this page."""
 
     def entry(link: Link) -> str:
         start = f'<li><a href="{root}{link.target}"'
@@ -69,10 +71,19 @@ def _render_contents(name: str, page: Page, root: str) -> Iterator[str]:
             for heading in page.headings
         )
         below = f"<ul>{headings}</ul>" if headings else ""
-        return f'{start} aria-current="page">{escape(link.title)}</a>{below}</li>'
+        return f"{start} {_CURRENT}>{escape(link.title)}</a>{below}</li>"
 
     yield f"<ul>{entry(Link(title='Introduction', target=INDEX))}</ul>"
-    for subject, links in table_of_contents().items():
-        state = " open" if any(link.target == name for link in links) else ""
-        entries = "".join(map(entry, links))
-        yield f"<details{state}><summary>{escape(subject)}</summary><ul>{entries}</ul></details>"
+    (front, tasks), *parts = table_of_contents().items()
+    yield _fold(front, f"<ul>{''.join(map(entry, chain(*tasks.values())))}</ul>", is_open=True)
+    for part, subjects in parts:
+        folds = (
+            _fold(subject, f"<ul>{''.join(map(entry, links))}</ul>")
+            for subject, links in subjects.items()
+        )
+        yield _fold(part, "".join(folds))
+
+
+def _fold(title: str, content: str, *, is_open: bool = False) -> str:
+    state = " open" if is_open or _CURRENT in content else ""
+    return f"<details{state}><summary>{escape(title)}</summary>{content}</details>"

@@ -63,21 +63,18 @@ def manual_files() -> Mapping[str, Path]:
 
 
 @cache
-def table_of_contents() -> Mapping[str, Sequence[Link]]:
-    """Return the pages by subject, as the table at the end of the README lists them.
-
-    A row with a single link is a task with its guide. These rows together form one subject.
-    """
-    table = manual_files()[INDEX].read_text("utf-8").partition("\n## Documentation\n")[2]
-    subjects: dict[str, list[Link]] = {}
-    for label, cell in _TABLE_ROW.findall(table):
-        links = _LINK.findall(cell)
-        subject = "Common tasks" if len(links) == 1 else label
-        for title, path in links:
-            if path in manual_files():
-                link = Link(title=title.replace("`", ""), target=path)
-                subjects.setdefault(subject, []).append(link)
-    return subjects
+def table_of_contents() -> Mapping[str, Mapping[str, Sequence[Link]]]:
+    """Return the pages by part and subject, as the tables at the end of the README list them."""
+    tables = manual_files()[INDEX].read_text("utf-8").partition("\n## Documentation\n")[2]
+    parts: dict[str, dict[str, list[Link]]] = {}
+    for table in tables.split("\n### ")[1:]:
+        subjects = parts.setdefault(table.partition("\n")[0], {})
+        for subject, cell in _TABLE_ROW.findall(table):
+            for title, path in _LINK.findall(cell):
+                if path in manual_files():
+                    link = Link(title=title.replace("`", ""), target=path)
+                    subjects.setdefault(subject, []).append(link)
+    return parts
 
 
 def read_page(name: str) -> Page:
