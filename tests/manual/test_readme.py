@@ -92,7 +92,7 @@ def test_the_readme_works_from_top_to_bottom(tmp_path):
             terminals.type(command)
 
         # No later step has broken an earlier one.
-        for job in "hello", "cleanup", "invoices":
+        for job in "hello", "disk", "cleanup", "invoices":
             # A trigger that meets a scheduled run is skipped.
             trigger = f"tocsin jobs trigger {job} --wait"
             terminals.shell(f"{trigger} || {trigger}")
@@ -107,7 +107,7 @@ def test_the_readme_works_from_top_to_bottom(tmp_path):
         assert incident["closed_at"]
         assert not terminals.get("/monitors")["items"]
         jobs = terminals.get("/jobs")["items"]
-        assert [job["name"] for job in jobs if "demo" not in job["tags"]] == ["hello"]
+        assert {job["name"] for job in jobs if "demo" not in job["tags"]} == {"hello", "disk"}
 
         # The reader's own channel gets the alerts, without an option that says so.
         terminals.shell("tocsin channels create ops --url http://localhost:3000/alerts")
