@@ -12,6 +12,15 @@ def click(within, name):
     within.get_by_role("button", name=name, exact=True).click()
 
 
+def account_menu(page):
+    return page.get_by_role("button", name=re.compile("^Account: "))
+
+
+def choose_in_account_menu(page, name):
+    account_menu(page).click()
+    page.get_by_role("menuitem", name=name).click()
+
+
 def input_for(page, purpose):
     """Find an input as a password manager does."""
     return page.locator(f"form input[name][autocomplete={purpose}]")

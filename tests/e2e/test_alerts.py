@@ -85,7 +85,7 @@ def test_an_incident_says_what_is_down_and_is_taken_care_of(
     expect(page.get_by_text("Acknowledged by first-admin")).to_be_visible()
     page.get_by_role("button", name="Repair breaks").click()
     finish_repair(page, 1, "left work undone")
-    page.get_by_role("link", name="View execution").click()
+    page.get_by_role("link", name="View run").click()
     expect(page).to_have_url(re.compile("/executions/"))
     assert node.get("/incidents/1")["acknowledged_by"] == "first-admin"
 

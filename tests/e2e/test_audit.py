@@ -24,7 +24,7 @@ def test_entries_are_filtered_grouped_and_exported(visit, node):
     rows = page.locator("tbody tr")
     expect(rows).to_have_text(
         [
-            re.compile(r"payments.*Retried.*sitemap\s*new execution: [\w-]+$"),
+            re.compile(r"payments.*Retried.*sitemap\s*new run: [\w-]+$"),
             re.compile(r"payments.*Triggered.*sitemap\s*Show 210 entries"),
             re.compile(r"payments.*Created.*sitemap", re.DOTALL),
         ]

@@ -36,7 +36,7 @@ def test_live_output_and_cancellation(visit, node):
     expect(page.get_by_text("Cancelling:")).to_be_visible()
     assert send("stopping\n", 10_000)["cancel"]
     page.get_by_role("button", name="Force cancel").click()
-    page.get_by_role("button", name="End execution").click()
+    page.get_by_role("button", name="End run").click()
     expect(page.get_by_text("cancelled without confirmation").first).to_be_visible()
     expect(output).to_contain_text("stopping")
     expect(output).not_to_contain_text("Live")

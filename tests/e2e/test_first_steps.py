@@ -19,8 +19,8 @@ SCREENS = {
 SECTIONS = {
     "Overview": ["Overview", "Timeline", "Reliability", "Undone work"],
     "Incidents": [],
-    "Jobs": ["Jobs", "Calendars", "Pools", "Runners"],
-    "Executions": [],
+    "Jobs": ["Jobs", "Runners"],
+    "Runs": [],
     "Monitors": [],
     "Alerting": ["Channels", "Rules", "Silences"],
     "Settings": ["People", "API keys", "Secrets", "Credentials", "Cluster", "Limits", "Audit log"],
@@ -85,7 +85,8 @@ def test_a_menu_of_at_most_eight_entries_leads_to_every_page(visit, screen):
 
     page.keyboard.press("Control+k")
     page.get_by_label("Search resources and commands").fill("go to")
-    names = [name for section, tabs in SECTIONS.items() for name in tabs or [section]]
+    pages = SECTIONS | {"Jobs": ["Jobs", "Calendars", "Pools", "Runners"]}  # Two are under "More".
+    names = [name for section, tabs in pages.items() for name in tabs or [section]]
     expect(page.get_by_role("option")).to_contain_text([f"Go to {name}" for name in names])
 
 

@@ -10,6 +10,7 @@ from urllib.parse import urlsplit
 import pytest
 from playwright.sync_api import Request, Route, expect
 
+from tests.e2e.accounts import choose_in_account_menu
 from tests.e2e.conftest import NodeFactory, VisitFactory
 from tests.e2e.contexts import STATIC
 from tests.e2e.layout import FIRST_PAGE
@@ -170,7 +171,7 @@ def test_who_signs_out_in_one_tab_is_asked_in_the_other(visit: VisitFactory, nod
     other = look.context.new_page()
     other.goto(look.base + "/jobs")
     other.get_by_role("heading", name="Jobs", exact=True).wait_for()
-    page.get_by_role("button", name="Sign out").click()
+    choose_in_account_menu(page, "Sign out")
     expect(page.get_by_role("textbox", name="API key")).to_be_visible()
     # At once, and not when it asks for something next.
     expect(other.get_by_role("textbox", name="API key")).to_be_visible()
@@ -247,13 +248,13 @@ def test_an_unavailable_store_is_reported_and_retried(visit: VisitFactory, node:
         )
 
     page.route(re.compile(r"/api/v1/(jobs|executions)(\?|$)"), answer)
-    page.get_by_role("navigation").get_by_role("link", name="Executions").click()
+    page.get_by_role("navigation").get_by_role("link", name="Runs").click()
     said = page.get_by_role("alert").filter(has_text="the store did not answer")
     expect(said).to_be_visible()
     down["on"] = False
     said.get_by_role("button", name="Try again").click()
     expect(said).to_have_count(0)
-    expect(page.get_by_role("table", name="Executions")).to_be_visible()
+    expect(page.get_by_role("table", name="Runs")).to_be_visible()
 
 
 @pytest.mark.exhaustive

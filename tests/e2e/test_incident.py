@@ -88,7 +88,7 @@ def test_an_operator_finishes_an_incident_on_a_phone(
     button("Done").tap()
     assert sorted(str(one.body) for one in service.asked[5:]) == sorted(map(str, failed[2:]))
 
-    cause.get_by_role("link", name="View execution").tap()
+    cause.get_by_role("link", name="View run").tap()
     page.wait_for_url("**/ns/default/executions/*")
 
 

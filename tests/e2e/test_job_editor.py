@@ -125,7 +125,7 @@ def test_a_run_is_repeated_with_its_parameters(visit: VisitFactory, node: Tocsin
     page.get_by_role("button", name="Run…").click()
     expect(page.get_by_label("region")).to_have_value("north")
     page.get_by_role("dialog").get_by_role("button", name="Run now").click()
-    expect(page.get_by_role("link", name="View execution")).to_be_visible()
+    expect(page.get_by_role("link", name="View run")).to_be_visible()
     runs = node.get("/executions", job="report")["items"]
     assert [run["params"] for run in runs] == [{"region": "north"}] * 2
 

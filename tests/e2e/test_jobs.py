@@ -114,7 +114,7 @@ def test_trigger_watch_it_live_and_repair_what_failed(
     run_now(page)
     # Nobody reloads: the event does it.
     expect(page.get_by_role("region", name="Recent runs")).to_contain_text("503")
-    page.get_by_role("alert").get_by_role("link", name="View execution").click()
+    page.get_by_role("alert").get_by_role("link", name="View run").click()
     expect(page.get_by_role("heading", name="by-hand")).to_contain_text("Failed")
     expect(page.get_by_text("Server error (503)")).to_be_visible()
     expect(page.get_by_text("First byte")).to_be_visible()

@@ -290,10 +290,10 @@ def test_executions_stand_still_while_somebody_reads(visit: VisitFactory, small:
         f"/api/v1/jobs/{small.jobs[3].name}", json={"target": {"log": "line"}}
     ).raise_for_status()
     small.node.post(f"/jobs/{small.jobs[3].name}/trigger", expect=202)
-    expect(page.get_by_role("button", name="1 new execution")).to_be_visible()
+    expect(page.get_by_role("button", name="1 new run")).to_be_visible()
     expect(row_of(page, 300)).to_have_attribute("data-execution", there or "")
     assert traffic.asked == []
-    page.get_by_role("button", name="1 new execution").click()
+    page.get_by_role("button", name="1 new run").click()
     expect(row_of(page, 0)).to_contain_text(small.jobs[3].name)
 
 
@@ -306,7 +306,7 @@ def test_filters_of_executions_find_nothing_quickly(visit: VisitFactory, stock: 
     page.get_by_role("button", name="Skipped").click()
     page.get_by_role("combobox", name="Error type").click()
     page.get_by_role("option", name="Host not found").click()
-    expect(page.get_by_text("No executions match")).to_be_visible()
+    expect(page.get_by_text("No runs match")).to_be_visible()
     assert len(traffic.asked) <= 3, json.dumps(traffic.asked)
 
 

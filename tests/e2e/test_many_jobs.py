@@ -44,7 +44,7 @@ def test_many_jobs_are_marked_and_repaired_after_a_preview(visit, node):
         page.keyboard.press("Escape")
 
         # More jobs than get checkboxes.
-        page.get_by_role("link", name="Executions").first.click()
+        page.get_by_role("link", name="Runs").first.click()
         page.get_by_role("button", name="Repair failed jobs").click()
         dialog.get_by_label("Also run the work in the state Check").check()
         dialog.get_by_role("button", name="Repair 38 runs").click()

@@ -7,6 +7,7 @@ from collections.abc import Iterator
 import pytest
 from playwright.sync_api import Page, expect
 
+from tests.e2e.accounts import account_menu
 from tests.e2e.api_calls import call
 from tests.e2e.conftest import VisitFactory
 from tests.support.listener import Listener, listening
@@ -165,7 +166,7 @@ def test_all_pages_of_the_sidebar_fit_into_a_low_window(visit, height):
         page.get_by_role("navigation").get_by_role("link", name="All namespaces")
     ).to_be_visible()
     expect(page.get_by_role("link", name="Settings")).to_be_in_viewport(ratio=1)
-    expect(page.get_by_role("button", name="Sign out")).to_be_in_viewport(ratio=1)
+    expect(account_menu(page)).to_be_in_viewport(ratio=1)
 
 
 @pytest.mark.exhaustive

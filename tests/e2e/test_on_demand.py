@@ -36,7 +36,7 @@ def test_parameters_and_the_trigger_url(visit: VisitFactory) -> None:
         resize(look, 390)
         dialog.get_by_label("customer").fill("42")
         dialog.get_by_role("button", name="Run now").click()
-        page.get_by_role("link", name="View execution").click()
+        page.get_by_role("link", name="View run").click()
         expect(
             page.get_by_role("region", name="Details").get_by_text("customer=42")
         ).to_be_visible()

@@ -77,7 +77,7 @@ def test_pages_are_usable(
 @pytest.mark.parametrize(
     ("path", "chart", "values"),
     [
-        ("/cluster", "Finished executions", "succeeded"),
+        ("/cluster", "Finished runs", "succeeded"),
         pytest.param("/cluster", "Start delay", "p99", marks=pytest.mark.exhaustive),
         pytest.param(
             "/timeline?range=15m", "Past and upcoming runs", " + ", marks=pytest.mark.exhaustive
@@ -87,7 +87,7 @@ def test_pages_are_usable(
 def test_a_tap_on_a_chart_shows_its_values_until_the_next_tap(visit, alive, path, chart, values):
     page = visit(viewport={"width": 390, "height": 3_000}, has_touch=True).open(path)
     target = page.get_by_role("img", name=chart)
-    if chart == "Finished executions":
+    if chart == "Finished runs":
         target = target.locator("rect[fill=transparent]").first
     target.tap()
     expect(page.get_by_role("main")).to_be_focused()
@@ -122,8 +122,8 @@ def test_the_menu_of_a_phone(visit: VisitFactory, alive: dict[str, Any]) -> None
     look = visit(viewport={"width": 360, "height": 740}, has_touch=True)
     page = look.open("/")
     page.get_by_role("button", name="Open the menu").tap()
-    page.get_by_role("dialog").get_by_role("link", name="Executions").tap()
-    expect(page.get_by_role("heading", name="Executions")).to_be_visible()
+    page.get_by_role("dialog").get_by_role("link", name="Runs").tap()
+    expect(page.get_by_role("heading", name="Runs")).to_be_visible()
     expect(page.get_by_role("dialog")).to_have_count(0)
 
 

@@ -6,7 +6,17 @@ import pytest
 from aiosmtpd.controller import Controller
 from playwright.sync_api import expect
 
-from tests.e2e.accounts import LEAD, ON_CALL, PHONE, PHRASE, click, input_for, set_password, sign_in
+from tests.e2e.accounts import (
+    LEAD,
+    ON_CALL,
+    PHONE,
+    PHRASE,
+    choose_in_account_menu,
+    click,
+    input_for,
+    set_password,
+    sign_in,
+)
 from tests.e2e.layout import CUT_OFF
 from tests.support.mail import MailBox
 from tests.support.process import KEY, free_port, wait_until
@@ -97,7 +107,7 @@ def test_a_password_and_a_role_are_changed_and_a_leavers_key_is_revoked(visit, n
     own = visit(key=None).page
     own.goto(node.post("/people", {"email": LEAD, "role": "admin"})["link"])
     set_password(own, LEAD)
-    click(own, "Change password")
+    choose_in_account_menu(own, "Change password")
     input_for(own, "current-password").fill(PHRASE)
     input_for(own, "new-password").fill(PHRASE[::-1])
     click(own.get_by_role("dialog"), "Change password")

@@ -94,7 +94,7 @@ def test_the_shortcut_and_the_job_list_offer_the_chain(
     look = visit()
     page = look.open("/jobs/load")
     backfill = page.get_by_role("region", name="Backfill")
-    expect(backfill).to_contain_text("reportBlocked0 of 2 runs succeeded")
+    expect(backfill).to_contain_text("reportWaiting0 of 2 runs succeeded")
     page.keyboard.press("t")
     chain = page.get_by_role("radio", name="With the jobs that run after it")
     chain.check()
@@ -202,7 +202,7 @@ def test_an_incident_leads_with_the_failed_parent_which_needs_a_check_after_an_e
         expect(problem).not_to_contain_text("Failed ")
         expect(page.locator("h1")).not_to_contain_text("Down")
         expect(
-            page.get_by_role("gridcell", name=re.compile("^load.*: Waiting.*blocked"))
+            page.get_by_role("gridcell", name=re.compile("^load.*: Waiting.*That work is undone"))
         ).to_be_visible()
 
         look.navigate("/incidents/1")

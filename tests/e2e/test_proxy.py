@@ -10,6 +10,7 @@ import pytest
 import trustme
 from playwright.sync_api import expect
 
+from tests.e2e.accounts import account_menu, choose_in_account_menu
 from tests.e2e.work_dialogs import run_now
 from tests.manual.pages import blocks, section
 from tests.support.process import KEY, die_together, free_port, wait_until
@@ -63,7 +64,7 @@ def sign_in(visit, base, path):
     page.get_by_role("button", name="Use an API key").click()
     page.get_by_label("API key").fill(KEY)
     page.keyboard.press("Enter")
-    expect(page.get_by_role("button", name="Sign out")).to_be_visible()
+    expect(account_menu(page)).to_be_visible()
     return browser
 
 
@@ -113,7 +114,7 @@ def test_the_example_of_the_manual(visit, start_node, tmp_path):
         page.wait_for_function("() => window.events.includes('execution.succeeded')")
         expect(browser.open(path).get_by_text("through the proxy").first).to_be_visible()
 
-        page.get_by_role("button", name="Sign out").click()
+        choose_in_account_menu(page, "Sign out")
         expect(page).to_have_url(f"{base}/sign-in")
 
     # Without the proxy, as through a forwarded port.
@@ -162,4 +163,4 @@ def test_the_other_pages_below_a_path(visit, start_node, tmp_path):
 
     # The link of the first start leads past the proxy.
     page = visit(base=direct, key=None).open(f"/sign-in#key={KEY}")
-    expect(page.get_by_role("button", name="Sign out")).to_be_visible()
+    expect(account_menu(page)).to_be_visible()

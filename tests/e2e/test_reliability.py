@@ -44,7 +44,7 @@ def test_from_the_report_to_a_team_and_its_csv(visit):
     assert content.startswith(b"\xef\xbb\xbffrom,to,kind")
     assert b"billing-sync" in content
     assert b"newsletter" not in content
-    page.get_by_label("Period").select_option(index=12)
+    page.get_by_label("Time range").select_option(index=12)
     expect(summary).to_contain_text("No data for these days.")
 
 

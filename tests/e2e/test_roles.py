@@ -6,6 +6,7 @@ from typing import Any
 import pytest
 from playwright.sync_api import expect
 
+from tests.e2e.accounts import choose_in_account_menu
 from tests.e2e.conftest import VisitFactory
 from tests.support.process import KEY, Tocsin
 
@@ -42,7 +43,7 @@ def test_sign_in_with_a_wrong_key_and_a_right_one(visit: VisitFactory, job: Any)
     expect(page).to_have_url(re.compile("/jobs$"))
     page.get_by_role("link", name="Settings").click()
     expect(page.get_by_role("link", name="API keys")).to_be_visible()
-    page.get_by_role("button", name="Sign out").click()
+    choose_in_account_menu(page, "Sign out")
     expect(page.get_by_role("textbox", name="API key")).to_be_visible()
     page.reload()
     expect(page.get_by_role("textbox", name="API key")).to_be_visible()

@@ -15,7 +15,7 @@ JOB = {"schedule": {"every": "1d"}, "target": {"log": "x"}}
 @pytest.mark.parametrize(
     ("path", "request_url", "noun", "requests", "result"),
     [
-        ("/jobs/sitemap?tab=history", r"/executions\?", "executions", (28, 30), ".vrow"),
+        ("/jobs/sitemap?tab=history", r"/executions\?", "runs", (28, 30), ".vrow"),
         ("/audit?action=job.create", r"/audit\?", "entries", (30, 32), "tbody tr"),
         ("/incidents?subject=sitemap", r"/incidents\?.*open=false", "incidents", (6, 9), None),
     ],
@@ -45,7 +45,7 @@ def test_a_search_stops_until_the_user_continues_it(
     look.page.route(re.compile(f"/api/v1{request_url}"), respond)
     page = look.open(path)
     note = page.get_by_text(f"No matches so far. Older {noun} have not been searched yet.")
-    no_match = page.get_by_text(re.compile("No (executions|entries|closed incidents)"))
+    no_match = page.get_by_text(re.compile("No (runs|entries|closed incidents)"))
     search = page.get_by_role("button", name=f"Search older {noun}")
     expect(note).to_be_visible()
     expect(no_match).to_have_count(0)
@@ -62,7 +62,7 @@ def test_a_search_stops_until_the_user_continues_it(
 
     # Neither a live event nor a reconnection repeats the search.
     cursors.clear()
-    if noun == "executions":
+    if noun == "runs":
         with page.expect_response(re.compile(r"/api/v1/jobs/sitemap\?include=health$")):
             call(node, "default", "POST", "/jobs/sitemap/trigger")
     with page.expect_response(re.compile(r"/api/v1/incidents\?open=true")):

@@ -5,7 +5,15 @@ import time
 
 from playwright.sync_api import expect
 
-from tests.e2e.accounts import ON_CALL, PHONE, PHRASE, click, input_for, sign_in
+from tests.e2e.accounts import (
+    ON_CALL,
+    PHONE,
+    PHRASE,
+    choose_in_account_menu,
+    click,
+    input_for,
+    sign_in,
+)
 from tests.e2e.layout import CUT_OFF
 from tests.support.authenticator import code_at
 from tests.support.process import KEY
@@ -70,9 +78,9 @@ def test_a_person_in_two_teams_must_enrol_and_signs_in_on_a_phone(visit, start_n
 def test_a_person_adds_an_app_and_removes_it_with_a_recovery_code(visit, node):
     tab = visit(key=None)
     join(node, page := tab.page)
-    click(page, "Second factor")
+    choose_in_account_menu(page, "Second factor")
     _, codes = enrol(tab)
-    click(page, "Second factor")
+    choose_in_account_menu(page, "Second factor")
     click(page, "Remove it instead")
     input_for(page, "current-password").fill(PHRASE)
     input_for(page, "one-time-code").fill(codes[0])

@@ -43,7 +43,7 @@ def test_monitors_are_grouped_by_source_with_its_status(visit, node):
     expect(rows).to_contain_text(["backup"])
     expect(rows).to_have_count(1)
     expect(groups.get_by_role("button", name="legacy")).to_contain_text(
-        re.compile("Silent|Offline"), timeout=15_000
+        re.compile("Not reporting|Offline"), timeout=15_000
     )
 
     look.open("/monitors/legacy.purge/edit")

@@ -5,6 +5,7 @@ from contextlib import ExitStack, closing
 import pytest
 from playwright.sync_api import expect
 
+from tests.e2e.accounts import account_menu, choose_in_account_menu
 from tests.support.oidc_provider import OidcProvider
 from tests.support.process import now_ms, rfc3339, wait_until
 from tests.support.proxy import Proxy
@@ -91,8 +92,8 @@ def test_a_person_signs_in_and_adds_an_external_secret(
     look = visit(base=f"http://127.0.0.1:{proxy.port}{path}", key=None)
     page = look.open("/secrets")
     sign_in(look, provider, "editor")
-    sign_out = page.get_by_role("button", name="Sign out")
-    expect(sign_out).to_contain_text("editor@example.com · editor")
+    account = account_menu(page)
+    expect(account).to_contain_text("editor@example.com · editor")
     expect(page).to_have_url(f"{look.base}/ns/default/secrets")
 
     (tmp_path / "token").write_text("from-the-file\n")
@@ -120,8 +121,8 @@ def test_a_person_signs_in_and_adds_an_external_secret(
 
     page.get_by_label("Namespace").first.click()
     page.get_by_role("option", name="billing").click()
-    expect(sign_out).to_contain_text("editor@example.com · viewer")
-    sign_out.click()
+    expect(account).to_contain_text("editor@example.com · viewer")
+    choose_in_account_menu(page, "Sign out")
     expect(page.get_by_label("API key")).to_be_visible()
     assert look.context.request.get(f"{look.base}/api/v1/session").status == 401
 
@@ -134,7 +135,7 @@ def test_a_lead_removes_an_account_and_single_sign_on_at_once(visit, proxy, node
     user = visit(at=proxy, key=None)
     user.open("/")
     sign_in(user, provider, "both")
-    expect(user.page.get_by_role("button", name="Sign out")).to_be_visible()
+    expect(account_menu(user.page)).to_be_visible()
     key = node.post("/keys", {"name": "lead", "role": "admin", "namespace": "default"})["key"]
     page = visit(at=proxy, key=key).open("/people")
     page.get_by_role("row", name="Single sign-on").get_by_role("button", name="Remove").click()
@@ -150,7 +151,7 @@ def test_an_admin_ends_the_session_of_a_user(visit, proxy, node, provider):
     user = visit(at=proxy, key=None)
     user.open("/")
     sign_in(user, provider, "editor")
-    expect(user.page.get_by_role("button", name="Sign out")).to_be_visible()
+    expect(account_menu(user.page)).to_be_visible()
     admin = visit(at=proxy)
     page = admin.open("/people")
     expect(page.get_by_role("row", name="Single sign-on")).to_contain_text("editor in default")

@@ -58,7 +58,9 @@ def test_a_failed_job_shows_its_response_one_repair_and_the_jobs_that_wait(visit
     problem = page.get_by_role("region", name="Current problem")
     expect(problem).to_contain_text(re.compile("HTTP 500.*database is locked", re.DOTALL))
     boxes = page.get_by_role("list", name="Graph").get_by_role("link")
-    expect(boxes).to_contain_text(["extractCompleted", "transformDown", "loadWaiting"])
+    expect(boxes).to_contain_text(
+        ["extractCompleted", "transformDown", "loadWaiting for transform"]
+    )
     lefts = [box.bounding_box()["x"] for box in boxes.all()]
     assert lefts == sorted(set(lefts))
     expect(page.get_by_role("button", name="Repair")).to_have_count(1)

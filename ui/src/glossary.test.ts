@@ -9,6 +9,10 @@ const SOURCES = import.meta.glob<string>(
 /** The words that docs/usage/glossary.md replaces, each with its replacement. */
 const RETIRED: [RegExp, string][] = [
   [/\b(fire[sd]?|firing)\b/i, "run, or scheduled time"],
+  [/\bexecutions?\b/i, "run"],
+  [/\bblocked\b(?<!access is blocked)/i, "waiting for a parent"],
+  [/\bsilent\b/i, "no report after outage"],
+  [/\b(un)?mute[ds]?\b/i, "silence"],
   [/\bpending\b/i, "waiting"],
   [/\bclaimed\b/i, "running"],
   [/\btries\b/i, "attempts"],

@@ -16,6 +16,7 @@ import {
   formatDowntime,
   incidentTitle,
   jobsToRepair,
+  waitsForParent,
 } from "./format";
 import { Links } from "./Links";
 import { IncidentMark } from "./Severity";
@@ -62,7 +63,7 @@ export function IncidentCondition({ incident }: { incident: IncidentOut }) {
   return (
     <>
       <div>{capitalize(condition)}</div>
-      {first?.error && <div className="dim cut">{first.error}</div>}
+      {first?.error && !waitsForParent(first) && <div className="dim cut">{first.error}</div>}
       {incident.undeliverable && <div className="tone-warn">No working channel</div>}
       {incident.muted && <MutedNote />}
       {first && <Links links={first.links} />}
@@ -102,6 +103,7 @@ export function Acknowledge({ incident }: { incident: IncidentOut }) {
     <Guarded reason={refusal("acknowledge")}>
       {(disabled) => (
         <Button
+          className="acknowledge"
           disabled={disabled}
           loading={acknowledge.isPending}
           aria-label={`Acknowledge ${incidentTitle(incident)}`}

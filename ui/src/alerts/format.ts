@@ -46,7 +46,13 @@ type SubjectCondition = Pick<SubjectOut, "trouble" | "since" | "count" | "recove
   marked_by?: string | null;
   missed_since?: string | null;
   kind?: SubjectOut["kind"];
+  caused_by?: readonly string[];
 };
+
+/** Whether a job is in an incident only because of its parents, which its `error` names. */
+export function waitsForParent({ kind, caused_by, error }: SubjectCondition): boolean {
+  return kind === "job" && Boolean(caused_by?.length && error?.includes("waiting for "));
+}
 
 /** Describes a subject's condition, such as `failing since Thu 01:30, 2 in a row`. */
 export function describeCondition(subject: SubjectCondition, zone: string, now: number): string {
@@ -59,6 +65,7 @@ export function describeCondition(subject: SubjectCondition, zone: string, now: 
     const what = subject.marked_by ? `marked as done by ${subject.marked_by},` : "recovered";
     return `${what} ${compactTime(at, zone, now)}, after ${formatDuration(at - since)}`;
   }
+  if (subject.error && waitsForParent(subject)) return subject.error;
   const when = compactTime(since, zone, now);
   const many = subject.count > 1;
   const labels: Record<Trouble, string> = {
@@ -72,7 +79,7 @@ export function describeCondition(subject: SubjectCondition, zone: string, now: 
       : `running too long since ${when}`,
     stale: `heartbeat overdue since ${when}`,
     never_reported: `never reported, expected since ${when}`,
-    silent: `no report since Tocsin went down, ${when}`,
+    silent: `no report after outage, ${when}`,
     unproven: `no proven success since ${when}`,
     unavailable: `since ${when}`,
     degraded: subject.kind === "component" ? `since ${when}` : `too many runs fail since ${when}`,

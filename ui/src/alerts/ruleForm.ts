@@ -170,7 +170,7 @@ function alertTypeVerb(trouble: Trouble): string {
     late: "is late",
     overrun: "runs too long",
     stale: "sends no heartbeat",
-    silent: "has not reported since an outage",
+    silent: "has no report after an outage",
     unproven: "has no proven success",
     unavailable: "needs action",
     degraded: "needs attention",

@@ -57,7 +57,7 @@ function LoadedFigures({ data, window }: { data: StatsOut; window: string }) {
   return (
     <>
       <Figure
-        label="Executions"
+        label="Runs"
         value={rate(data.rates.ended_per_minute)}
         unit="per min"
         note={`${formatNumber(ended)} in ${window}`}

@@ -39,7 +39,7 @@ export function Throughput() {
       {!isIdle && (
         <div className="grid cols-2">
           <Panel
-            title="Executions"
+            title="Runs"
             aside={
               <span className="legend">
                 <span>

@@ -45,7 +45,7 @@ export function ResultsChart({ minutes, windowMs, step }: ChartProps) {
       since={since}
       until={until}
       step={step}
-      label={`Finished executions: ${describeCounts(bars, RESULTS, (at) => `${formatDay(at, zone)}, ${clockTime(at, zone, false)}`)}`}
+      label={`Finished runs: ${describeCounts(bars, RESULTS, (at) => `${formatDay(at, zone)}, ${clockTime(at, zone, false)}`)}`}
       series={[
         { label: RESULTS[0], fill: "var(--good-fill)" },
         { label: RESULTS[1], fill: "var(--bad-fill)" },
@@ -111,8 +111,6 @@ export function StartDelayChart({ minutes, windowMs, step }: ChartProps) {
 
 function EmptyChart({ windowMs }: { windowMs: number }) {
   return (
-    <div className="chart-empty">
-      No executions finished in the last {formatDuration(windowMs)}.
-    </div>
+    <div className="chart-empty">No runs finished in the last {formatDuration(windowMs)}.</div>
   );
 }

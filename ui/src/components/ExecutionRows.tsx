@@ -67,13 +67,7 @@ export function ExecutionRows({
   const newestAt = Date.parse(list.at(0)?.fire_time ?? "");
   const grid = `executions-grid${withJob ? "" : " no-job"}`;
   return (
-    <div
-      className="panel"
-      ref={top}
-      role="table"
-      aria-label="Executions"
-      aria-rowcount={list.count + 1}
-    >
+    <div className="panel" ref={top} role="table" aria-label="Runs" aria-rowcount={list.count + 1}>
       <HeaderRow grid={grid} withJob={withJob} sticky={sticky} />
       {list.extended && (
         <NoteRow>
@@ -88,7 +82,7 @@ export function ExecutionRows({
             leftSection={<IconArrowUp size={14} aria-hidden="true" />}
             onClick={() => window.scrollTo({ top: 0 })}
           >
-            {Number.isFinite(newCount) ? count(newCount, "new execution") : "Show the latest"}
+            {Number.isFinite(newCount) ? count(newCount, "new run") : "Show the latest"}
           </Button>
         </div>
       )}
@@ -114,7 +108,7 @@ export function ExecutionRows({
       {list.stopped && (
         <NoteRow>
           <LoadMore
-            noun="executions"
+            noun="runs"
             stopped
             empty={list.count === 0}
             loading={list.searching}
@@ -164,8 +158,8 @@ function bandsAfter(list: Chunks<ExecutionOut>, bands: readonly BandOut[]): read
 
 function emptyMessage({ tag, state, error_kind, since, until }: HistoryFilter): string {
   return tag || state || error_kind || since || until
-    ? "No executions match the filters."
-    : "No executions yet. They appear when a job runs.";
+    ? "No runs match the filters."
+    : "No runs yet. They appear when a job runs.";
 }
 
 function useScrolledDown(top: RefObject<HTMLDivElement | null>): boolean {
@@ -218,7 +212,7 @@ function HeaderRow({ grid, withJob, sticky }: { grid: string; withJob: boolean; 
       >
         <span role="columnheader">Result</span>
         {withJob && <span role="columnheader">Job</span>}
-        <span role="columnheader">Period</span>
+        <span role="columnheader">Scheduled</span>
         {!withJob && <span role="columnheader">Trigger</span>}
         <span role="columnheader" className="right">
           Start delay

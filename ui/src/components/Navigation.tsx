@@ -1,3 +1,4 @@
+import { Menu } from "@mantine/core";
 import {
   IconActivity,
   IconAlarm,
@@ -9,6 +10,7 @@ import {
   IconCertificate,
   IconChartBar,
   IconChecklist,
+  IconChevronDown,
   IconFolders,
   IconGauge,
   IconHeartbeat,
@@ -89,13 +91,32 @@ export function SectionTabs({ items }: { items: readonly NavItem[] }) {
   const current = items.find((item) => isCurrent(item, pathname));
   const tabs = items.filter((item) => item.section === current?.section);
   if (!current || tabs.length < 2 || WITHOUT_TABS.test(pathname)) return null;
+  const rare = tabs.filter((item) => item.isRare && item !== current);
   return (
     <nav aria-label={`In ${current.section}`} className="section-tabs">
-      {tabs.map((item) => (
-        <Link key={item.path} to={item.path} aria-current={item === current ? "page" : undefined}>
-          {item.label}
-        </Link>
-      ))}
+      {tabs
+        .filter((item) => !rare.includes(item))
+        .map((item) => (
+          <Link key={item.path} to={item.path} aria-current={item === current ? "page" : undefined}>
+            {item.label}
+          </Link>
+        ))}
+      {rare.length > 0 && (
+        <Menu position="bottom-start">
+          <Menu.Target>
+            <button type="button" aria-label="More pages">
+              More <IconChevronDown size={14} aria-hidden="true" />
+            </button>
+          </Menu.Target>
+          <Menu.Dropdown>
+            {rare.map(({ path, label }) => (
+              <Menu.Item key={path} component={Link} to={path} leftSection={PAGE_ICONS[path]}>
+                {label}
+              </Menu.Item>
+            ))}
+          </Menu.Dropdown>
+        </Menu>
+      )}
     </nav>
   );
 }

@@ -19,7 +19,7 @@ export function NodeTable({ cluster }: { cluster: ClusterOut }) {
             <th>Node</th>
             <th>Lease</th>
             <th>In flight</th>
-            <th>Executions</th>
+            <th>Runs</th>
             <th className="right">Clock offset</th>
             <th className="right">Uptime</th>
             <th>Renewed</th>
@@ -52,7 +52,7 @@ export function NodeTable({ cluster }: { cluster: ClusterOut }) {
                 <td data-label="In flight">
                   <LoadBar value={node.load.in_flight} max={node.load.max_in_flight} />
                 </td>
-                <td data-label="Executions">
+                <td data-label="Runs">
                   <LoadBar value={node.load.held} max={node.load.max_held} />
                 </td>
                 <td

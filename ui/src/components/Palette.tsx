@@ -124,7 +124,7 @@ export default function Palette({
     },
     {
       id: "failed",
-      label: "Show failed executions",
+      label: "Show failed runs",
       icon: <IconAlarm size={16} aria-hidden="true" />,
       run: go("/executions?state=failed"),
     },

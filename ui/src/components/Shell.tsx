@@ -12,13 +12,10 @@ import {
   IconClock,
   IconDeviceDesktop,
   IconKeyboard,
-  IconLock,
-  IconLogout,
   IconMenu2,
   IconMoon,
   IconPlugConnectedX,
   IconSearch,
-  IconShieldLock,
   IconSun,
   IconWorld,
 } from "@tabler/icons-react";
@@ -29,13 +26,13 @@ import { openIncidentsQuery } from "../alerts/queries";
 import { useLiveState } from "../api/liveContext";
 import { isLongSearch } from "../api/pages";
 import { features, serverVersion, useSession } from "../api/session";
-import { BASE, SIGN_IN_PATH } from "../lib/base";
+import { BASE } from "../lib/base";
 import { ALL_NAMESPACES, type NavItem, navFor } from "../lib/nav";
 import { allZones, setZone, useZone } from "../lib/prefs";
 import { clockTime, LOCAL_ZONE } from "../lib/time";
 import { accountOffer } from "../people/offer";
 import { HeldBanner } from "../restore/HeldBanner";
-import { SECOND_FACTOR_HASH } from "../signIn/useSecondFactorPage";
+import { AccountMenu } from "./AccountMenu";
 import { Logo } from "./Logo";
 import { ManualLink } from "./ManualLink";
 import { MissingNamespace } from "./MissingNamespace";
@@ -164,7 +161,6 @@ function SidebarContent({
   openHelp: () => void;
   openPassword: () => void;
 }) {
-  const session = useSession();
   return (
     <>
       <MainMenu items={items} />
@@ -189,33 +185,7 @@ function SidebarContent({
             <IconKeyboard size={16} stroke={1.75} aria-hidden="true" />
           </button>
         </div>
-        {session.account && (
-          <button type="button" className="side-button" onClick={openPassword}>
-            <IconLock size={16} stroke={1.75} aria-hidden="true" />
-            Change password
-          </button>
-        )}
-        {session.account && (
-          <button
-            type="button"
-            className="side-button"
-            onClick={() => location.assign(SIGN_IN_PATH + SECOND_FACTOR_HASH)}
-          >
-            <IconShieldLock size={16} stroke={1.75} aria-hidden="true" />
-            Second factor
-          </button>
-        )}
-        {session.auth === "on" && (
-          <button type="button" className="side-button" onClick={() => void session.signOut()}>
-            <IconLogout size={16} stroke={1.75} aria-hidden="true" />
-            <span className="cut">
-              Sign out{" "}
-              <span className="dim">
-                {session.keyName ?? "key"} · {session.role}
-              </span>
-            </span>
-          </button>
-        )}
+        <AccountMenu openPassword={openPassword} />
       </div>
     </>
   );

@@ -7,7 +7,7 @@ import { StateBadge, StatusBadge } from "../components/State";
 import { PeriodBadge } from "../periods/PeriodBadge";
 import { shownStatus } from "../periods/states";
 import { boxFor, drawChain, type Links } from "./layout";
-import { parentPage } from "./parents";
+import { isHeldUp, parentPage } from "./parents";
 import "./chain.css";
 
 interface Props {
@@ -22,8 +22,8 @@ export default function ChainGraph({ members, current, undone }: Props) {
   const arrowhead = useId();
   // States change far more often than links, and need no new layout.
   const links = JSON.stringify(members.map(({ id, parent_ids }) => [id, parent_ids]));
-  const longestName = Math.max(...members.map(({ name }) => name.length));
-  const box = useMemo(() => boxFor(longestName), [longestName]);
+  const longest = Math.max(...members.map(lengthOf));
+  const box = useMemo(() => boxFor(longest), [longest]);
   const across = useMemo(() => drawChain(JSON.parse(links) as Links, box, "LR"), [links, box]);
   const fits = across.width <= room;
   const { width, height, corners, arrows } = useMemo(() => {
@@ -81,15 +81,21 @@ export default function ChainGraph({ members, current, undone }: Props) {
   );
 }
 
+/** The characters of a member's name, or of its state if that names a parent and is longer. */
+function lengthOf({ name, health, condition }: ChainMemberOut): number {
+  return Math.max(name.length, (isHeldUp(health, condition) && condition?.label.length) || 0);
+}
+
 function MemberState({ member, undone }: { member: ChainMemberOut; undone: number }) {
   const { kind, health, condition, status, latest } = member;
   const shown = latest && shownStatus(latest);
   const isRunning = latest?.executions.some(({ state }) => state === "claimed");
   const namesUndone = shown !== "waiting" && condition?.label.endsWith(" undone");
+  const onlyWaits = shown === "waiting" && health !== "down" && health !== "paused";
   const badge =
     health === "ended" && status ? (
       <StatusBadge status={status} />
-    ) : shown === "waiting" && health !== "down" && health !== "paused" ? (
+    ) : onlyWaits && !isHeldUp(health, condition) ? (
       <PeriodBadge status="waiting" />
     ) : isRunning && (health === "up" || health === "new") && !condition?.warnings.length ? (
       <StateBadge state="claimed" />

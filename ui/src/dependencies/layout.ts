@@ -5,9 +5,9 @@ export interface Size {
   height: number;
 }
 
-/** The size of each box of a chain. A very long name is cut. */
-export function boxFor(longestName: number): Size {
-  return { width: Math.min(Math.max(144, 24 + 7.5 * longestName), 240), height: 48 };
+/** The size of each box of a chain. A very long text is cut. */
+export function boxFor(longestText: number): Size {
+  return { width: Math.min(Math.max(144, 24 + 7.5 * longestText), 240), height: 48 };
 }
 
 /** The id of a member of a chain, and the ids of its parents. */

@@ -27,3 +27,11 @@ export function unmetNames(execution: Pick<ExecutionOut, "parents">): string {
   const unmet = execution.parents?.filter((parent) => !parent.met) ?? [];
   return unmet.map((parent) => parent.name).join(", ") || "its parents";
 }
+
+/** Whether a job's health is labelled `Waiting for NAME`. */
+export function isHeldUp(
+  health: string | null | undefined,
+  condition: { waits_for_parent: boolean } | null | undefined,
+): boolean {
+  return health === "late" && Boolean(condition?.waits_for_parent);
+}

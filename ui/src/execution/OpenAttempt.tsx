@@ -22,8 +22,8 @@ export function OpenAttempt({ attempt }: { attempt: OpenAttemptOut }) {
       </strong>
       {attempt.silent && !attempt.waits_for && (
         <div className="note warn">
-          Its heartbeat is overdue, but the work may still be running. The execution stays open, and
-          a late result is accepted.
+          Its heartbeat is overdue, but the work may still be running. The run stays open, and a
+          late result is accepted.
         </div>
       )}
       <dl className="facts">

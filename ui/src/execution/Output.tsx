@@ -21,7 +21,8 @@ import { readAllOutput, useOutput } from "./useOutput";
 
 /** The output of an execution, if it has any. */
 export function Output({ execution }: { execution: ExecutionOut }) {
-  const { data, error } = useOutput(execution);
+  const hasStarted = execution.open_attempt !== undefined || execution.attempts.length > 0;
+  const { data, error } = useOutput(execution.id, hasStarted);
   const sections = data?.sections ?? [];
   if (sections.length === 0 && !execution.open_attempt && !error) return null;
   const status = error ? `Could not refresh: ${messageOf(error)}` : data?.live ? "Live" : undefined;
@@ -30,14 +31,20 @@ export function Output({ execution }: { execution: ExecutionOut }) {
       {sections.length === 0 ? (
         <div className="dim">No output yet.</div>
       ) : (
-        <Viewer execution={execution} sections={sections} />
+        <OutputViewer execution={execution} sections={sections} />
       )}
     </Panel>
   );
 }
 
 /** Follows the end of the output, unless the user has scrolled up or is searching. */
-function Viewer({ execution, sections }: { execution: ExecutionOut; sections: Section[] }) {
+export function OutputViewer({
+  execution,
+  sections,
+}: {
+  execution: ExecutionOut;
+  sections: Section[];
+}) {
   const spans = useMemo(() => spansOf(sections), [sections]);
   const [searchText, setSearchText] = useState("");
   const query = useDeferredValue(searchText);

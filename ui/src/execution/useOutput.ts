@@ -1,6 +1,5 @@
 import { useQuery } from "@tanstack/react-query";
 import { api, unwrap } from "../api/client";
-import type { ExecutionOut } from "../api/schema";
 import { appendChunks, MAX_SHOWN, type Section } from "./sections";
 
 interface Loaded {
@@ -29,15 +28,15 @@ async function readPage(ref: string, before: Loaded, limit: number, signal?: Abo
 }
 
 /** An execution's output, which is followed until the execution ends. */
-export function useOutput(execution: ExecutionOut) {
+export function useOutput(id: string, enabled = true) {
   return useQuery<Loaded>({
-    queryKey: ["output", execution.id],
-    enabled: execution.open_attempt !== undefined || execution.attempts.length > 0,
+    queryKey: ["output", id],
+    enabled,
     refetchInterval: (query) => (query.state.data?.live === false ? false : 1_000),
     async queryFn({ client, queryKey, signal }) {
       let loaded = client.getQueryData<Loaded>(queryKey) ?? INITIAL_STATE;
       for (let pages = 0; pages === 0 || (loaded.more && pages < MAX_PAGES); pages++) {
-        loaded = await readPage(execution.id, loaded, MAX_SHOWN, signal);
+        loaded = await readPage(id, loaded, MAX_SHOWN, signal);
       }
       return loaded;
     },

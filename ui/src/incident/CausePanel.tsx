@@ -1,5 +1,5 @@
 import { Link } from "react-router";
-import { alertTypeLabel, displayName } from "../alerts/format";
+import { alertTypeLabel, displayName, waitsForParent } from "../alerts/format";
 import { abbreviateList } from "../alerts/scope";
 import type { IncidentOut, SubjectOut } from "../api/schema";
 import { Panel } from "../components/Panel";
@@ -27,15 +27,17 @@ function CauseView({ cause: { example, subjects }, named }: { cause: Cause; name
   const success = latestBy(subjects, "last_success_at");
   const changed = latestBy(subjects, "definition_updated_at");
   const output = example.output?.trim();
+  const waits = waitsForParent(example);
+  const error = example.error && waits ? capitalize(example.error) : example.error;
   const subjectSuffix = (subject: SubjectOut) =>
     subjects.length > 1 && <span className="dim"> · {displayName(subject)}</span>;
   return (
     <li>
       <div>
-        <div className="cause wrap">{example.error ?? headline(example.trouble)}</div>
+        <div className="cause wrap">{error ?? headline(example.trouble)}</div>
         {named && <div className="dim wrap">{abbreviateList(subjects.map(displayName))}</div>}
       </div>
-      {output && output !== example.error && (
+      {output && !error?.includes(output) && (
         // biome-ignore lint/a11y/noNoninteractiveTabindex: it scrolls
         <pre className="code wrap cause-output" tabIndex={0}>
           {output}
@@ -61,14 +63,14 @@ function CauseView({ cause: { example, subjects }, named }: { cause: Cause; name
             <dd>{abbreviateList(hosts)}</dd>
           </>
         )}
-        <dt>{example.kind === "component" ? "Reported" : "Last failure"}</dt>
+        <dt>{example.kind === "component" || waits ? "Reported" : "Last failure"}</dt>
         <dd>
           <RelTime at={example.last_at} />
           {example.execution_id && (
             <>
               {" · "}
               <Link className="link" to={`/executions/${example.execution_id}`}>
-                View execution
+                View run
               </Link>
             </>
           )}

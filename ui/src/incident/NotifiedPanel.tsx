@@ -9,14 +9,15 @@ import type { DeliveryOut, IncidentOut } from "../api/schema";
 import { ErrorNote } from "../components/ErrorNote";
 import { Panel, SkeletonLines } from "../components/Panel";
 import { ClockTime } from "../components/Time";
-import { explainNoNotification, lastOfEachChannel } from "./notified";
+import { explainNoNotification, failingDeliveries, firstToEachChannel } from "./notified";
 
-/** The last delivery to each channel, or why there was none. */
+/** When each channel was told and whether it fails now, or why none was told. */
 export function NotifiedPanel({ incident }: { incident: IncidentOut }) {
   const deliveries = useQuery(incidentDeliveriesQuery(String(incident.number)));
   const [all, setAll] = useState(false);
   const items = deliveries.data?.items ?? [];
-  const last = lastOfEachChannel(items);
+  const brief = [...failingDeliveries(items), ...firstToEachChannel(items)];
+  const untold = incident.channels.filter((name) => !items.some(({ channel }) => channel === name));
   return (
     <Panel title="Notifications" flush>
       {deliveries.error && !deliveries.data ? (
@@ -33,12 +34,15 @@ export function NotifiedPanel({ incident }: { incident: IncidentOut }) {
           )}
           {items.length > 0 && (
             <ul className="rows event-rows">
-              {(all ? items : last).map((delivery) => (
+              {(all ? items : brief).map((delivery) => (
                 <DeliveryRow key={delivery.id} delivery={delivery} />
               ))}
             </ul>
           )}
-          {!all && items.length > last.length && (
+          {items.length > 0 && untold.length > 0 && (
+            <p className="panel-note wrap">Not notified: {untold.join(", ")}</p>
+          )}
+          {!all && items.length > brief.length && (
             <Button variant="subtle" color="gray" fullWidth onClick={() => setAll(true)}>
               Show all {items.length} notifications
             </Button>

@@ -1,5 +1,11 @@
 import { Link } from "react-router";
-import { describeCondition, displayName, subjectPath, subjectsToMark } from "../alerts/format";
+import {
+  describeCondition,
+  displayName,
+  subjectPath,
+  subjectsToMark,
+  waitsForParent,
+} from "../alerts/format";
 import { Links } from "../alerts/Links";
 import { SilenceMark } from "../alerts/Silenced";
 import type { IncidentOut, SubjectOut } from "../api/schema";
@@ -9,8 +15,15 @@ import { useZone } from "../lib/prefs";
 import { capitalize } from "../lib/text";
 import { WorkButton } from "../work/WorkButton";
 
+interface Props {
+  subject: SubjectOut;
+  incident: IncidentOut;
+  /** Whether the incident's cause already links to the subject's run. */
+  isCause: boolean;
+}
+
 /** A job or monitor in an incident: its condition, owner and links. */
-export function SubjectRow({ subject, incident }: { subject: SubjectOut; incident: IncidentOut }) {
+export function SubjectRow({ subject, incident, isCause }: Props) {
   const zone = useZone();
   const condition = useTicking(() => describeCondition(subject, zone, serverTime.now()));
   const down = incident.closed_at === null && subject.recovered_at === null;
@@ -20,6 +33,7 @@ export function SubjectRow({ subject, incident }: { subject: SubjectOut; inciden
   const matters =
     subject.kind === "job" ||
     incident.subjects.some((other) => other.caused_by?.includes(subject.id));
+  const waits = waitsForParent(subject);
   const markable = down && matters ? subjectsToMark([subject]) : [];
   return (
     <li data-subject={subject.name}>
@@ -33,15 +47,21 @@ export function SubjectRow({ subject, incident }: { subject: SubjectOut; inciden
             <span className="name entry-name">{displayName(subject)}</span>
           )}{" "}
           <span className="dim">· {subject.kind}</span> <SilenceMark silence={silence} />
-          <div className={down ? "tone-bad" : "dim"}>{capitalize(condition)}</div>
+          <div
+            className={
+              down ? `tone-${waits && subject.trouble === "late" ? "warn" : "bad"}` : "dim"
+            }
+          >
+            {capitalize(condition)}
+          </div>
           <div className="subject-links">
-            {subject.execution_id && (
+            {subject.execution_id && !isCause && !waits && (
               <Link
                 className="link subject-link"
                 to={`/executions/${subject.execution_id}`}
-                aria-label={`Last execution of ${subject.name}`}
+                aria-label={`Last run of ${subject.name}`}
               >
-                Last execution
+                Last run
               </Link>
             )}
             <Links links={subject.links} />

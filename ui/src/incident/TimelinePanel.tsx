@@ -1,7 +1,12 @@
 import { Button } from "@mantine/core";
 import { useQuery } from "@tanstack/react-query";
 import { useState } from "react";
-import { closeReasonLabel, notificationTypeLabel } from "../alerts/format";
+import {
+  alertTypeLabel,
+  closeReasonLabel,
+  notificationTypeLabel,
+  waitsForParent,
+} from "../alerts/format";
 import { incidentTimelineQuery } from "../alerts/queries";
 import { useIncident } from "../alerts/useIncident";
 import type { IncidentEventOut, IncidentOut } from "../api/schema";
@@ -20,7 +25,11 @@ export function TimelinePanel({ incident }: { incident: IncidentOut }) {
   const { refusal } = useSession();
   const { askToAcknowledge } = useIncident(incident);
   const [all, setAll] = useState(false);
-  const items = timeline.data?.items ?? [];
+  // A job that waits did not go down, and the page lists it already.
+  const waiting = new Set(incident.subjects.filter(waitsForParent).map(({ name }) => name));
+  const items = (timeline.data?.items ?? []).filter(
+    ({ kind, names }) => kind !== "down" || !names.every((name) => waiting.has(name)),
+  );
   const shown = [...items.entries()].filter(
     ([index, event]) => all || event.note !== null || index >= items.length - NEWEST,
   );
@@ -57,6 +66,7 @@ export function TimelinePanel({ incident }: { incident: IncidentOut }) {
 
 function detailOf({ kind, detail }: IncidentEventOut): string | null {
   if (detail === null) return null;
+  if (kind === "down") return alertTypeLabel(detail.replaceAll(" ", "_"));
   if (kind === "notified") return notificationTypeLabel(detail).toLowerCase();
   return kind === "closed" ? closeReasonLabel(detail).replace(/^closed /, "") : detail;
 }

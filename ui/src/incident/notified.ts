@@ -1,10 +1,27 @@
 import type { DeliveryOut, IncidentOut } from "../api/schema";
 
 /** Of deliveries that are listed newest first, the newest to each channel. */
-export function lastOfEachChannel(items: readonly DeliveryOut[]): DeliveryOut[] {
+function lastOfEachChannel(items: readonly DeliveryOut[]): DeliveryOut[] {
   return items.filter(
     (delivery) => delivery === items.find(({ channel }) => channel === delivery.channel),
   );
+}
+
+/**
+ * When each channel first heard of a problem that began at `since`. A channel that has had no
+ * message since then has its last one.
+ */
+export function firstToEachChannel(items: readonly DeliveryOut[], since?: string): DeliveryOut[] {
+  const sent = items.filter(({ error }) => error === null);
+  const later = sent.filter(({ at }) => !since || Date.parse(at) >= Date.parse(since));
+  return lastOfEachChannel(sent).map(
+    (last) => later.findLast(({ channel }) => channel === last.channel) ?? last,
+  );
+}
+
+/** The channels whose last delivery failed. */
+export function failingDeliveries(items: readonly DeliveryOut[]): DeliveryOut[] {
+  return lastOfEachChannel(items).filter(({ error }) => error !== null);
 }
 
 export function explainNoNotification(incident: IncidentOut, attempted: boolean): string {

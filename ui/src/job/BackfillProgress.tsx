@@ -23,7 +23,7 @@ export function BackfillSummary({
       {state === "failed" && failed === 0 && blocked + uncertain > 0 ? (
         <span className="state tone-warn">
           <IconHourglass size={14} stroke={2.25} aria-hidden="true" />
-          {blocked > 0 ? "Blocked" : "Incomplete"}
+          {blocked > 0 ? "Waiting" : "Incomplete"}
         </span>
       ) : (
         <StateBadge state={state === "running" ? "claimed" : state} />
@@ -36,7 +36,7 @@ export function BackfillSummary({
             : "No further run needed"
           : `${succeeded.toLocaleString("en")} of ${count(total, "run")} succeeded`}
         {failed > 0 && `, ${failed} failed`}
-        {blocked > 0 && `, ${blocked} blocked by an earlier job`}
+        {blocked > 0 && `, ${blocked} waiting for a parent`}
         {uncertain > 0 && `, ${uncertain} left out for you to check`}
       </span>
     </>

@@ -11,28 +11,60 @@ import { percent } from "../lib/text";
 import { formatMillis } from "../lib/time";
 import { oneOf, useUrlState } from "../lib/useUrlState";
 import { DurationChart } from "../subject/DurationChart";
+import { hasDaysToShow } from "../subject/enoughRuns";
+import { recentRunsQuery } from "./useJobProblem";
 
 const WINDOWS = ["1h", "24h", "7d"] as const;
 
-/** The charts and statistics of a job that has run. `runs` are newest first. */
+/** The charts of the Overview tab, as far as the job has enough runs for them. */
 export function JobCharts({ job, runs }: { job: JobOut; runs: readonly ExecutionOut[] }) {
-  const navigate = useNavigate();
-  const [durations, delays] = useMemo(() => {
-    const ran = runs.filter((run) => run.duration_ms !== null).reverse();
-    const pointsOf = (field: "duration_ms" | "lateness_ms") =>
-      ran.map((run) => ({ at: Date.parse(run.fire_time), id: run.id, values: [run[field]] }));
-    return [pointsOf("duration_ms"), pointsOf("lateness_ms")];
-  }, [runs]);
-  const open = ({ id }: { id: string }) => void navigate(`/executions/${id}`);
+  const finished = runs.filter((run) => run.finished_at).length;
+  if (finished === 0 || !hasDaysToShow(job, finished)) return null;
   return (
     <div className="grid cols-2 subject-charts">
-      <DurationChart title="Duration with retries" points={durations} onPick={open} />
+      <RunChart title="Duration with retries" runs={runs} field="duration_ms" />
       <Panel title="Daily results" aside="12 weeks">
         <Heatmap job={job.name} created={job.created_at} />
       </Panel>
-      <Statistics job={job} />
-      <DurationChart title="Start delay" points={delays} stroke="var(--warn-fill)" onPick={open} />
     </div>
+  );
+}
+
+/** The Statistics tab. */
+export function JobStatistics({ job }: { job: JobOut }) {
+  const runs = useQuery(recentRunsQuery(job.id)).data?.items ?? [];
+  return (
+    <div className="grid">
+      <Statistics job={job} />
+      <RunChart title="Start delay" runs={runs} field="lateness_ms" stroke="var(--warn-fill)" />
+    </div>
+  );
+}
+
+interface RunChartProps {
+  title: string;
+  /** Newest first. */
+  runs: readonly ExecutionOut[];
+  field: "duration_ms" | "lateness_ms";
+  stroke?: string;
+}
+
+function RunChart({ runs, field, ...chart }: RunChartProps) {
+  const navigate = useNavigate();
+  const points = useMemo(
+    () =>
+      runs
+        .filter((run) => run.duration_ms !== null)
+        .map((run) => ({ at: Date.parse(run.fire_time), id: run.id, values: [run[field]] }))
+        .reverse(),
+    [runs, field],
+  );
+  return (
+    <DurationChart
+      {...chart}
+      points={points}
+      onPick={({ id }) => void navigate(`/executions/${id}`)}
+    />
   );
 }
 

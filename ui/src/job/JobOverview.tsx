@@ -1,4 +1,5 @@
 import { useQuery } from "@tanstack/react-query";
+import { lazy, Suspense } from "react";
 import { Link } from "react-router";
 import type { ExecutionOut, JobOut } from "../api/schema";
 import { ErrorNote } from "../components/ErrorNote";
@@ -11,6 +12,7 @@ import { shownState } from "../lib/labels";
 import { periodOf } from "../lib/runs";
 import { formatMillis } from "../lib/time";
 import { NumberCharts } from "../numbers/NumberCharts";
+import { kindOf } from "../targets";
 import { JobBackfill } from "./JobBackfill";
 import { JobCharts } from "./JobCharts";
 import { TriggerUrl } from "./TriggerUrl";
@@ -18,10 +20,19 @@ import { recentRunsQuery } from "./useJobProblem";
 
 const RUNS_SHOWN = 5;
 
-/** The Overview tab: the recent runs, the chain, and then the charts. */
-export function JobOverview({ job }: { job: JobOut }) {
+const LastOutput = lazy(() => import("./LastOutput"));
+
+interface Props {
+  job: JobOut;
+  /** The id of the failed run whose output is already at the top of the page. */
+  explainedRun: string | null;
+}
+
+/** The Overview tab: the recent runs, a command's last output, the chain, and then the charts. */
+export function JobOverview({ job, explainedRun }: Props) {
   const history = useQuery(recentRunsQuery(job.id));
   const runs = history.data?.items;
+  const last = kindOf(job.target) === "command" ? lastStarted(runs ?? []) : undefined;
   return (
     <div className="grid">
       <Panel
@@ -47,13 +58,23 @@ export function JobOverview({ job }: { job: JobOut }) {
           <SkeletonLines count={RUNS_SHOWN} />
         )}
       </Panel>
+      {last && last.id !== explainedRun && (
+        <Suspense fallback={null}>
+          <LastOutput key={last.id} run={last} />
+        </Suspense>
+      )}
       <JobBackfill job={job} />
       <JobChain job={job} />
       {(job.inherited_schedule ?? job.schedule).on_demand && <TriggerUrl job={job} />}
       <NumberCharts kind="jobs" of={job} />
-      {runs?.some((run) => run.finished_at) && <JobCharts job={job} runs={runs} />}
+      {runs && <JobCharts job={job} runs={runs} />}
     </div>
   );
+}
+
+/** The newest run that has made an attempt or is making one. A skipped run has no output. */
+function lastStarted(runs: readonly ExecutionOut[]): ExecutionOut | undefined {
+  return runs.find((run) => run.attempt_count > 0 || shownState(run) === "claimed");
 }
 
 function Run({ run }: { run: ExecutionOut }) {

@@ -40,7 +40,8 @@ export function JobProblemPanel({
   const [tone, headline] = summarize(job, problem, described);
   // The entry of an incident may be about an earlier run, and only a failure is told by its run.
   const attempt = condition?.trouble === "failed" ? run?.latest_attempt : undefined;
-  const cause = (job.failing_since && (attempt?.cause ?? run?.error)) || problem.error;
+  const error = (job.failing_since && (attempt?.cause ?? run?.error)) || problem.error;
+  const cause = error && capitalize(error) === headline ? null : error;
   const stored = entry?.output ? { text: entry.output, is_end: false } : null;
   const subject = { kind: "job", id: job.id, name: job.name } as const;
   return (
@@ -51,13 +52,13 @@ export function JobProblemPanel({
         waiting && onlyWaits ? (
           <WaitDeadline execution={waiting} />
         ) : (
-          cause && (
+          error && (
             <>
               {cause}
               {attempt?.host && <span className="dim"> on {attempt.host}</span>}{" "}
               {runId && (
                 <Link className="link nowrap" to={`/executions/${runId}`}>
-                  View execution
+                  View run
                 </Link>
               )}
             </>
@@ -106,6 +107,11 @@ function summarize(job: JobOut, problem: JobProblem, condition: string): [Tone, 
 function Undone({ job, problem: { undone, undoneError, toRepair, run, waiting } }: Props) {
   const own = toRepair.filter(({ job_id }) => job_id === job.id);
   const later = toRepair.filter(({ job_id }) => job_id !== job.id);
+  // As on the overview, a run that only waits does not count as undone.
+  const held = later.filter(({ period }) => period.status === "in_progress");
+  const lost = later.filter((entry) => !held.includes(entry));
+  const namesOf = (runs: typeof later) =>
+    abbreviateList([...new Set(runs.map(({ job_name }) => job_name))]);
   // The list has only tracked work, but an untracked job's latest run can be repaired too.
   const unlisted = own.filter(({ period }) =>
     period.executions.every(({ id }) => id !== run && id !== waiting?.id),
@@ -117,8 +123,8 @@ function Undone({ job, problem: { undone, undoneError, toRepair, run, waiting } 
   if (entries.length + later.length === 0 && !undone?.expired) return null;
   const notes = [
     more > 0 && `${count(more, "more run is", "more runs are")} undone.`,
-    later.length > 0 &&
-      `Also undone: ${count(later.length, "run")} of ${abbreviateList([...new Set(later.map(({ job_name }) => job_name))])}.`,
+    lost.length > 0 && `Also undone: ${count(lost.length, "run")} of ${namesOf(lost)}.`,
+    held.length > 0 && `Waiting for it: ${namesOf(held)}.`,
     entries.some(({ period }) => period.status === "check") && CHECK_HELP,
     undone?.expired &&
       `${count(undone.expired, "older run")} left the list without being done or marked; dismiss that under “Undone work” on the overview.`,

@@ -22,7 +22,7 @@ export function describeJobHealth(job: HealthFields, zone: string, now: number):
     const known: Record<string, string> = {
       failed: failures > 1 ? `Failing since ${since}, ${failures} in a row` : `Failed ${since}`,
       missed: `Missed the run due ${since}`,
-      late: `${health.waits_for_parent ? "Blocked" : "Late"}: expected ${since}`,
+      late: health.waits_for_parent ? `Due ${since}` : `Late: expected ${since}`,
       overrun: `Running too long since ${since}`,
       stale: `Heartbeat overdue since ${since}`,
       unproven: `No proven success since ${since}`,

@@ -103,7 +103,7 @@ export function groupEntries(entries: readonly AuditEntryOut[]): AuditEntryOut[]
 /** The details of an entry. A retry changes nothing in the execution that it repeats. */
 export function detailLines({ action, before, after }: AuditEntryOut): string[] {
   if (action !== "execution.retry") return changeLines(before, after);
-  return changeLines(null, after).map((line) => line.replace(/^execution:/, "new execution:"));
+  return changeLines(null, after).map((line) => line.replace(/^execution:/, "new run:"));
 }
 
 /** One line per changed field, as `path: old → new`, with the API's field names. */

@@ -11,7 +11,7 @@ it("shows only what the server has", () => {
     "Reliability",
     "Undone work",
     "Jobs",
-    "Executions",
+    "Runs",
     "Cluster",
   ]);
 });

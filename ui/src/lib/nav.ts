@@ -5,7 +5,7 @@ export type SectionName =
   | "Overview"
   | "Incidents"
   | "Jobs"
-  | "Executions"
+  | "Runs"
   | "Monitors"
   | "Alerting"
   | "Settings";
@@ -25,6 +25,8 @@ export interface NavItem {
   includes?: string;
   /** Further words by which the search finds the page. */
   keywords?: string;
+  /** Whether few people need the page, so that its tab is behind "More". */
+  isRare?: boolean;
 }
 
 /** All pages, in display order. */
@@ -41,10 +43,17 @@ export const NAV: readonly NavItem[] = [
   { path: "/undone", label: "Undone work", section: "Overview", key: "n", keywords: "repair mark" },
   { path: "/incidents", label: "Incidents", section: "Incidents", key: "i", feature: "incidents" },
   { path: "/jobs", label: "Jobs", section: "Jobs", key: "j" },
-  { path: "/calendars", label: "Calendars", section: "Jobs", key: "b", feature: "calendars" },
-  { path: "/pools", label: "Pools", section: "Jobs", key: "p", feature: "pools" },
+  {
+    path: "/calendars",
+    label: "Calendars",
+    section: "Jobs",
+    key: "b",
+    feature: "calendars",
+    isRare: true,
+  },
+  { path: "/pools", label: "Pools", section: "Jobs", key: "p", feature: "pools", isRare: true },
   { path: "/runners", label: "Runners", section: "Jobs", key: "u", feature: "runners" },
-  { path: "/executions", label: "Executions", section: "Executions", key: "e" },
+  { path: "/executions", label: "Runs", section: "Runs", key: "e", keywords: "executions history" },
   { path: "/monitors", label: "Monitors", section: "Monitors", key: "m", feature: "monitors" },
   {
     path: "/channels",

@@ -1,7 +1,7 @@
 /** Describes a job's own retention settings; empty if it has none. */
 export function describeRetention(job: { retention?: string; success_retention?: string }): string {
   const { retention, success_retention: successes } = job;
-  if (retention && successes) return `Executions ${retention}, successes ${successes}`;
-  if (retention) return `Executions ${retention}`;
+  if (retention && successes) return `Runs ${retention}, successes ${successes}`;
+  if (retention) return `Runs ${retention}`;
   return successes ? `Successes ${successes}` : "";
 }

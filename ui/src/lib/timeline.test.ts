@@ -131,7 +131,7 @@ describe("the marks of a lane", () => {
       [span(NOW, NOW, 1), span(NOW, NOW, 2_000, { failed: 3, at_least: true })],
       [{ since: at(NOW), until: at(NOW), count: 1 }],
     );
-    expect(describeLane(lane)).toBe("at least 2,001 executions, 3 failed; 1 upcoming run");
+    expect(describeLane(lane)).toBe("at least 2,001 runs, 3 failed; 1 upcoming run");
   });
 });
 

@@ -160,7 +160,7 @@ export function describeLane(lane: Lane): string {
   const failed = lane.past.reduce((total, span) => total + span.failed, 0);
   const prefix = lane.past.some((span) => span.at_least) ? "at least " : "";
   return (
-    `${prefix}${count(sum(lane.past), lane.kind === "job" ? "execution" : "run")}, ` +
+    `${prefix}${count(sum(lane.past), "run")}, ` +
     `${failed.toLocaleString("en")} failed; ` +
     (lane.down.length > 0 ? `down ${count(lane.down.length, "time")}; ` : "") +
     `${count(sum(lane.ahead), "upcoming run")}`

@@ -22,8 +22,11 @@ export function HealthLog({ monitor }: { monitor: MonitorOut }) {
         <ul className="rows health-log">
           {items.map((transition, index) => {
             const next = items[index - 1];
+            // The top of the page has the current error.
+            const isShown = index === 0 && transition.detail === monitor.condition?.error;
             const reason =
-              transition.detail ?? describeTransition(transition.health, transition.reason);
+              (isShown ? null : transition.detail) ??
+              describeTransition(transition.health, transition.reason);
             return (
               <li key={transition.id}>
                 <HealthBadge health={transition.health} />

@@ -25,12 +25,15 @@ export function MonitorSettings({ monitor }: { monitor: MonitorOut }) {
             </dd>
           </>
         )}
-        <dt>Schedule</dt>
-        <dd>{monitor.schedule?.description ?? "None (alerts on failures and timeouts only)"}</dd>
-        {monitor.schedule && (
+        {monitor.schedule ? (
           <>
             <dt>Grace period</dt>
             <dd>{monitor.grace ?? defaultGrace(monitor)}</dd>
+          </>
+        ) : (
+          <>
+            <dt>Alerts on</dt>
+            <dd>Failures and timeouts only, as it has no schedule</dd>
           </>
         )}
         <dt>Maximum duration</dt>

@@ -102,7 +102,7 @@ export function MonitorProblem({
       tone={isDown ? "bad" : "warn"}
       headline={text}
       cause={cause}
-      output={output && output.trim() !== cause ? { text: output, is_end: true } : null}
+      output={output && !cause?.includes(output.trim()) ? { text: output, is_end: true } : null}
       incident={incident}
       since={entry?.since}
       down={isDown ? monitor : undefined}

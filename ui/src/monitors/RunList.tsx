@@ -50,11 +50,14 @@ export function RunList({
   monitor,
   createdAt,
   runs,
+  shownError,
   more,
 }: {
   monitor: string;
   createdAt: string;
   runs: readonly MonitorRun[];
+  /** The error at the top of the page, which the newest run does not repeat. */
+  shownError: string | null | undefined;
   /** Loads older runs; `null` if there are none. */
   more: { read: () => void; pending: boolean } | null;
 }) {
@@ -79,7 +82,11 @@ export function RunList({
               <BandRow bands={beganBetween(bands, startTime(runs[index - 1]), startTime(run))} />
               <Run
                 monitor={monitor}
-                run={run}
+                run={
+                  index === 0 && run.error && shownError?.includes(run.error)
+                    ? { ...run, error: null }
+                    : run
+                }
                 // Show the source only where it changes.
                 source={run.source === runs[index - 1]?.source ? null : run.source}
               />

@@ -17,7 +17,7 @@ export const NO_SOURCE = "-";
 const STATUSES = {
   new: { label: "Starting", tone: "busy", Icon: IconCircleDashed },
   online: { label: "Online", tone: "good", Icon: IconCheck },
-  silent: { label: "Silent", tone: "warn", Icon: IconQuestionMark },
+  silent: { label: "Not reporting", tone: "warn", Icon: IconQuestionMark },
   offline: { label: "Offline", tone: "bad", Icon: IconX },
   retired: { label: "Retired", tone: "quiet", Icon: IconMinus },
 };

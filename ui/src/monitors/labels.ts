@@ -48,7 +48,7 @@ export function describeHealth(monitor: HealthFields, zone: string, now: number)
       `Late: expected ${when(monitor.due_at)}, ${deadline ? `down at ${when(deadline)} without a report` : "no report yet"}`,
     unknown: () =>
       monitor.reason === "silent"
-        ? `Unknown since ${since}: a report may have been lost in an earlier outage of Tocsin`
+        ? `No report after outage, ${since}: it may have been lost while Tocsin was down`
         : `Unknown since ${since}: ${monitor.no_result?.split(":")[0] ?? "waiting for the next report"}`,
     new: () => {
       if (monitor.entry && monitor.last_report_at) return "Waiting for the first result";
@@ -104,7 +104,7 @@ export function describeTransition(health: string, reason: string | null): strin
     overrun: "a run took too long",
     stale: "heartbeats stopped",
     never_reported: "never reported",
-    silent: "due during a Tocsin outage",
+    silent: "no report after outage",
   };
   if (reason !== null) return known[reason as Trouble] ?? reason;
   return health === "up" ? "report received" : health === "late" ? "no report when due" : "";

@@ -35,9 +35,11 @@ export default function Channels() {
           <div className="dim">Destinations for alerts.</div>
         </div>
         <div className="actions">
-          <LinkButton to="/boards" variant="default">
-            Slack boards
-          </LinkButton>
+          {channels.data?.items.some(({ kind }) => kind === "slack") && (
+            <LinkButton to="/boards" variant="default">
+              Slack boards
+            </LinkButton>
+          )}
           <Guarded reason={refusal("define", ALL_TAGS)}>
             {(disabled) => (
               <LinkButton

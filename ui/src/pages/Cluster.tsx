@@ -59,7 +59,7 @@ export default function Cluster() {
               note={capacity ? `of ${capacity.max_in_flight?.toLocaleString("en")}` : ""}
             />
             <Figure
-              label="Assigned executions"
+              label="Assigned runs"
               value={data?.totals.load.held?.toLocaleString("en") ?? "–"}
               note={capacity ? `of ${capacity.max_held?.toLocaleString("en")}` : ""}
             />

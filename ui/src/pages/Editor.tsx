@@ -205,7 +205,7 @@ function JobEditor({ editor, title }: { editor: Editor<JobForm, JobOut>; title?:
       </Advanced>
       <Advanced title="Retention" summary={describeRetention(form) || "Server default"}>
         <TextInput
-          label="Keep executions for"
+          label="Keep runs for"
           description="From 1d to 10 years. Replaces the server's settings."
           placeholder="Server default"
           {...editor.input("retention")}

@@ -42,13 +42,11 @@ export default function Execution() {
   });
   const execution = result.data;
   useTitle(
-    execution
-      ? `${execution.job_name} · ${stateDisplay(shownState(execution)).label}`
-      : "Execution",
+    execution ? `${execution.job_name} · ${stateDisplay(shownState(execution)).label}` : "Run",
   );
   if (result.error && !execution) {
     if (result.error instanceof ApiError && result.error.status === 404) {
-      return <NotFound what="execution" why={result.error.message} />;
+      return <NotFound what="run" why={result.error.message} />;
     }
     return <ErrorNote error={result.error} retry={() => void result.refetch()} />;
   }
@@ -101,8 +99,8 @@ function ExecutionView({ execution }: { execution: ExecutionOut }) {
         {isCancelling(execution) && (
           <div className="note warn">
             <div>
-              <strong>Cancelling: {describeReason(execution.reason)}.</strong> The execution ends
-              when the target confirms that it has stopped, or when it times out.
+              <strong>Cancelling: {describeReason(execution.reason)}.</strong> The run ends when the
+              target confirms that it has stopped, or when it times out.
             </div>
           </div>
         )}
@@ -182,7 +180,7 @@ function ExecutionView({ execution }: { execution: ExecutionOut }) {
           <div className="grid">
             <Panel title="Details">
               <dl className="facts">
-                <dt>Execution</dt>
+                <dt>Run</dt>
                 <dd className="mono">{execution.id}</dd>
                 <dt>Job</dt>
                 <dd>
@@ -295,16 +293,16 @@ function Actions({ execution }: { execution: ExecutionOut }) {
   });
   const askToCancel = () =>
     askForNote({
-      title: "Cancel this execution?",
-      labels: { confirm: "Cancel execution", cancel: "Keep it" },
+      title: "Cancel this run?",
+      labels: { confirm: "Cancel run", cancel: "Keep it" },
       danger: true,
       onConfirm: (note) => cancel.mutate({ note }),
     });
   const confirmForce = () =>
     askForNote({
-      title: "End this execution without confirmation?",
+      title: "End this run without confirmation?",
       text: "The work may still be running, and the next run may overlap with it.",
-      labels: { confirm: "End execution", cancel: "Keep waiting" },
+      labels: { confirm: "End run", cancel: "Keep waiting" },
       danger: true,
       onConfirm: (note) => cancel.mutate({ force: true, note }),
     });

@@ -2,11 +2,11 @@ import { History } from "../components/History";
 import { useTitle } from "../lib/useTitle";
 
 export default function Executions() {
-  useTitle("Executions");
+  useTitle("Runs");
   return (
     <>
       <div className="page-head">
-        <h1>Executions</h1>
+        <h1>Runs</h1>
       </div>
       <History />
     </>

@@ -26,6 +26,7 @@ import { Panel, SkeletonLines } from "../components/Panel";
 import { usePageShortcuts } from "../components/shortcuts";
 import { ClockTime, RelTime, useTicking } from "../components/Time";
 import { CausePanel } from "../incident/CausePanel";
+import { causesOf } from "../incident/causes";
 import { NotifiedPanel } from "../incident/NotifiedPanel";
 import { SubjectRow } from "../incident/SubjectRow";
 import { TimelinePanel } from "../incident/TimelinePanel";
@@ -84,7 +85,6 @@ function IncidentView({ incident }: { incident: IncidentOut }) {
           </div>
           <div className="grid">
             <NotifiedPanel incident={incident} />
-            <Details incident={incident} />
           </div>
         </div>
       </div>
@@ -120,7 +120,7 @@ function IncidentHeader({ incident }: { incident: IncidentOut }) {
           Incident {incident.number} ·{" "}
           {open
             ? `down for ${downtime}`
-            : `${closeReasonLabel(incident.closing, incident.subjects[0]?.kind)} after ${downtime}`}
+            : `${closeReasonLabel(incident.closing, incident.subjects[0]?.kind)} after ${downtime} · ${severityDisplay(incident.severity).label}`}
         </div>
       </div>
       <div className="actions incident-actions">
@@ -205,7 +205,7 @@ function UnfinishedRetries({ incident }: { incident: IncidentOut }) {
       <div className="wrap">
         <strong>{count(retries, "retry has", "retries have")} not finished.</strong>{" "}
         <Link className="link" to="/executions?state=pending&state=claimed">
-          View unfinished executions
+          View unfinished runs
         </Link>
       </div>
     </div>
@@ -213,59 +213,30 @@ function UnfinishedRetries({ incident }: { incident: IncidentOut }) {
 }
 
 function Affected({ incident }: { incident: IncidentOut }) {
-  const [all, down] = [incident.subject_count, incident.down_count].map((n) =>
-    n.toLocaleString("en"),
-  );
+  const all = incident.subject_count.toLocaleString("en");
+  const over = incident.closed_at ? 0 : incident.subject_count - incident.down_count;
+  const examples = causesOf(incident).map(({ example }) => example);
   const more = incident.subject_count - incident.subjects.length;
   return (
     <Panel
       title="Affected"
       flush
-      aside={incident.subject_count > 1 && (incident.closed_at ? all : `${down} of ${all} down`)}
+      aside={
+        incident.subject_count > 1 &&
+        (over > 0 ? `${incident.down_count.toLocaleString("en")} of ${all} left` : all)
+      }
     >
       <ul className="subjects">
         {incident.subjects.map((subject) => (
-          <SubjectRow key={subject.id} subject={subject} incident={incident} />
+          <SubjectRow
+            key={subject.id}
+            subject={subject}
+            incident={incident}
+            isCause={examples.includes(subject)}
+          />
         ))}
       </ul>
       {more > 0 && <div className="blank">and {count(more, "other")}</div>}
-    </Panel>
-  );
-}
-
-function Details({ incident }: { incident: IncidentOut }) {
-  return (
-    <Panel title="Details">
-      <dl className="facts">
-        <dt>Opened</dt>
-        <dd>
-          <ClockTime at={incident.opened_at} />
-        </dd>
-        {incident.acknowledged_at && (
-          <>
-            <dt>Acknowledged</dt>
-            <dd>
-              <ClockTime at={incident.acknowledged_at} /> by {incident.acknowledged_by}
-            </dd>
-          </>
-        )}
-        {incident.closed_at && (
-          <>
-            <dt>Closed</dt>
-            <dd>
-              <ClockTime at={incident.closed_at} />
-            </dd>
-          </>
-        )}
-        <dt>Severity</dt>
-        <dd>{severityDisplay(incident.severity).label}</dd>
-        {incident.channels.length > 0 && (
-          <>
-            <dt>Channels</dt>
-            <dd>{incident.channels.join(", ")}</dd>
-          </>
-        )}
-      </dl>
     </Panel>
   );
 }

@@ -12,6 +12,7 @@ import { useJobActions } from "../components/useJobActions";
 import { chainQuery } from "../dependencies/query";
 import { JobBackfill } from "../job/JobBackfill";
 import { JobBlockers } from "../job/JobBlockers";
+import { JobStatistics } from "../job/JobCharts";
 import { JobDefinition } from "../job/JobDefinition";
 import { JobHeader } from "../job/JobHeader";
 import { JobOverview } from "../job/JobOverview";
@@ -27,7 +28,7 @@ import { useLiveGrid } from "../periods/useLiveGrid";
 import { WarningPanel } from "../subject/Warnings";
 import { NotFound } from "./NotFound";
 
-const TABS = ["overview", "history", "periods", "definition"] as const;
+const TABS = ["overview", "history", "periods", "statistics", "definition"] as const;
 
 export default function Job() {
   const { ref = "" } = useParams();
@@ -95,10 +96,14 @@ function JobView({ job }: { job: JobRead }) {
           {(isTracked || isInChain || tab === "periods") && (
             <Tabs.Tab value="periods">Periods</Tabs.Tab>
           )}
+          <Tabs.Tab value="statistics">Statistics</Tabs.Tab>
           <Tabs.Tab value="definition">Definition</Tabs.Tab>
         </Tabs.List>
         <Tabs.Panel value="overview">
-          <JobOverview job={job} />
+          <JobOverview
+            job={job}
+            explainedRun={problem?.condition?.trouble === "failed" ? problem.run : null}
+          />
         </Tabs.Panel>
         <Tabs.Panel value="history">
           <History job={job.id} />
@@ -108,6 +113,9 @@ function JobView({ job }: { job: JobRead }) {
             <PeriodGrid jobId={job.id} />
             <JobBackfill job={job} />
           </div>
+        </Tabs.Panel>
+        <Tabs.Panel value="statistics">
+          <JobStatistics job={job} />
         </Tabs.Panel>
         <Tabs.Panel value="definition">
           <JobDefinition job={job} />

@@ -15,6 +15,7 @@ import { FirstJob } from "../components/FirstJob";
 import { LinkButton } from "../components/LinkButton";
 import { useSelection } from "../components/selection";
 import { useJobActions } from "../components/useJobActions";
+import { isHeldUp } from "../dependencies/parents";
 import { describeJobHealth } from "../jobs/health";
 import { JobBulkBar } from "../jobs/JobBulkBar";
 import { JOB_LIST } from "../jobs/query";
@@ -93,7 +94,7 @@ function describe(job: JobOut): RowContent {
     health: job.health?.state ?? "unknown",
     condition: job.health,
     cause: (zone, now) => describeJobHealth(job, zone, now),
-    error: job.health?.error,
+    error: isHeldUp(job.health?.state, job.health) ? null : job.health?.error,
     note: job.description,
     nextAt: job.next_fire_at,
     schedule: job.schedule.description,

@@ -20,6 +20,7 @@ import { durationsOf, groupIntoRuns } from "../monitors/runs";
 import { SnippetTabs } from "../monitors/SnippetTabs";
 import { NumberCharts } from "../numbers/NumberCharts";
 import { DurationChart } from "../subject/DurationChart";
+import { hasDaysToShow } from "../subject/enoughRuns";
 import "../monitors/monitors.css";
 import { MonitorUptime } from "../reliability/MonitorUptime";
 import { NotFound } from "./NotFound";
@@ -86,6 +87,7 @@ function MonitorView({ monitor }: { monitor: MonitorOut }) {
                 monitor={monitor.id}
                 createdAt={monitor.created_at}
                 runs={runs}
+                shownError={monitor.health === "down" ? monitor.condition?.error : null}
                 more={
                   reports.hasNextPage
                     ? {
@@ -99,7 +101,9 @@ function MonitorView({ monitor }: { monitor: MonitorOut }) {
             <Chain kind="monitor" id={monitor.id} />
             <NumberCharts kind="monitors" of={monitor} />
             <DurationChart title="Duration" points={durationsOf(runs)} />
-            {monitor.health !== "new" && <MonitorUptime monitor={monitor} />}
+            {monitor.health !== "new" && hasDaysToShow(monitor, runs.length) && (
+              <MonitorUptime monitor={monitor} />
+            )}
             {!first && needsPings && <SnippetTabs monitor={monitor} />}
           </div>
           <div className="grid">

@@ -53,6 +53,7 @@ export default function Overview() {
   });
   const counts = summary && { job: summary.jobs, monitor: summary.monitors };
   const empty = counts && !limited && countAll(counts.job) + countAll(counts.monitor) === 0;
+  const counted = summary?.items.reduce((sum, item) => sum + item.undone, 0) ?? 0;
   const listsChannel = summary?.items.some(({ kind }) => kind === "channel");
 
   return (
@@ -71,7 +72,7 @@ export default function Overview() {
         </div>
         {summary && <AttentionList items={summary.items} />}
         {summary && <ShowMore list={summary} limit={limit} onChange={setLimit} />}
-        {undone.data && <UndoneLink list={undone.data} />}
+        {undone.data && <UndoneLink list={undone.data} counted={counted} />}
       </section>
       {/* Show the replication problems that the headline does not already mention. */}
       <ClusterProblems

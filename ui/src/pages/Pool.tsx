@@ -33,7 +33,7 @@ export default function Pool() {
           {pool.description && <div>{pool.description}</div>}
           <div className="dim">
             {describeLimits(pool)}. A wait of {pool.max_wait} opens an incident.
-            {pool.expire_after && ` Executions expire after waiting ${pool.expire_after}.`}
+            {pool.expire_after && ` Runs expire after waiting ${pool.expire_after}.`}
           </div>
         </div>
         <div className="actions">
@@ -97,12 +97,12 @@ function Entries({ title, since, entries, total }: EntriesProps) {
   return (
     <Panel title={title} aside={count} flush>
       {shown === 0 ? (
-        <div className="blank">No executions are {title.toLowerCase()}.</div>
+        <div className="blank">No runs are {title.toLowerCase()}.</div>
       ) : (
         <table className="table">
           <thead>
             <tr>
-              <th>Execution of</th>
+              <th>Run of</th>
               <th className="right">{since}</th>
             </tr>
           </thead>

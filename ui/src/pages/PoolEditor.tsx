@@ -51,7 +51,7 @@ export default function PoolEditor() {
             <NameInput editor={editor} />
             <TextInput label="Description" {...editor.input("description", 12)} />
           </Section>
-          <Section title="Limits" description="Changes also apply to executions that are waiting.">
+          <Section title="Limits" description="Changes also apply to runs that are waiting.">
             <TextInput
               label="Concurrency"
               description="Attempts that may run at once. 0 pauses the pool."
@@ -82,7 +82,7 @@ export default function PoolEditor() {
             />
             <TextInput
               label="Expire after"
-              description="A longer wait cancels the execution."
+              description="A longer wait cancels the run."
               placeholder="Never"
               {...editor.input("expire_after", 6)}
             />

@@ -203,8 +203,8 @@ function Rankings({ report: { worst, slower, previous } }: { report: Reliability
         ) : (
           <div className="blank">
             {previous
-              ? "No job is noticeably slower than in the previous period."
-              : "The previous period has no data to compare with."}
+              ? "No job is noticeably slower than in the days before."
+              : "The days before have no data to compare with."}
           </div>
         )}
       </Panel>

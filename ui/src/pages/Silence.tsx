@@ -75,7 +75,7 @@ function Summary({ form }: { form: SilenceForm }) {
         )}
       </div>
       {periods.length > 0 && (
-        <ul className="next-times" aria-label="Next periods">
+        <ul className="next-times" aria-label="Next times">
           {periods.slice(0, 4).map(([begins, ends]) => (
             <li key={ends} className="num">
               {formatDateTime(begins)} to {formatDateTime(ends)}

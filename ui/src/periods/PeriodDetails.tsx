@@ -40,7 +40,9 @@ export function PeriodDetails({
             <div className="period-title">
               <PeriodBadge status={shownStatus(cell)} />
               {name}
-              <span className="num">{formatPeriod(cell.fire_time, zone)}</span>
+              <span className="num">
+                {formatPeriod(cell.fire_time, zone)} {zone}
+              </span>
               {cell.nominal_time !== cell.fire_time && (
                 <span className="dim">moved from {formatPeriod(cell.nominal_time, zone)}</span>
               )}

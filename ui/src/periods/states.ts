@@ -44,11 +44,10 @@ export function canRunPeriod(period: JobPeriodOut): boolean {
   return period.trigger_id === null && !period.custom && canMark(period);
 }
 
-/** A period's time with the date that it sends. A zone that the job no longer has is named. */
+/** A period's time with the date that it sends. It names its zone, which may not be the page's. */
 export function formatPeriodOf({ fire_time, former_timezone }: JobPeriodOut, zone: string): string {
-  return former_timezone
-    ? `${formatPeriod(fire_time, former_timezone)} ${former_timezone}`
-    : formatPeriod(fire_time, zone);
+  const own = former_timezone ?? zone;
+  return `${formatPeriod(fire_time, own)} ${own}`;
 }
 
 /** A scheduled time in the job's zone, with seconds only if it has any. */

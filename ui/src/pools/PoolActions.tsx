@@ -59,7 +59,7 @@ export function PoolActions({ pool }: { pool: PoolOut }) {
   const askToPurge = () =>
     askForNote({
       title: `Purge the backlog of ${pool.name}?`,
-      text: `All waiting executions are cancelled, now ${pool.waiting.toLocaleString("en")}. Running ones continue, and the jobs keep their schedules.`,
+      text: `All waiting runs are cancelled, now ${pool.waiting.toLocaleString("en")}. Running ones continue, and the jobs keep their schedules.`,
       labels: { confirm: "Purge", cancel: "Keep waiting" },
       danger: true,
       onConfirm: (note) => purge.mutate(note),
@@ -86,7 +86,7 @@ export function PoolActions({ pool }: { pool: PoolOut }) {
       {button(
         "Purge backlog",
         askToPurge,
-        refusal("cancel", ALL_TAGS) ?? (pool.waiting ? null : "No executions are waiting"),
+        refusal("cancel", ALL_TAGS) ?? (pool.waiting ? null : "No runs are waiting"),
       )}
     </>
   );

@@ -43,7 +43,7 @@ export function Charts({ report, oneJob }: { report: ReliabilityOut; oneJob: boo
   return (
     <div className="grid reliability-pairs">
       {runs(current) > 0 && <DayChart title="Job rates" days={days} series={JOB_RATES} rates />}
-      {runs(current) > 0 && <DayChart title="Executions" days={days} series={OUTCOMES} />}
+      {runs(current) > 0 && <DayChart title="Runs" days={days} series={OUTCOMES} />}
       {oneJob && <DayChart title="Duration in ms" days={days} series={DURATION} />}
       {current.uptime !== null && (
         <DayChart title="Monitor uptime" days={days} series={UPTIME} rates />

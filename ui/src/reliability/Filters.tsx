@@ -30,7 +30,7 @@ export function Filters() {
     <div className="toolbar">
       <NativeSelect
         size="xs"
-        aria-label="Period"
+        aria-label="Time range"
         value={custom ? "custom" : (month ?? "")}
         data={[
           { value: "", label: "Last 30 days" },

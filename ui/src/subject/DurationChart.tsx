@@ -3,8 +3,9 @@ import { describeValues } from "../charts/scale";
 import { Panel } from "../components/Panel";
 import { useZone } from "../lib/prefs";
 import { exactTime, formatMillis, MINUTE } from "../lib/time";
+import { RUNS_FOR_A_CHART } from "./enoughRuns";
 
-/** A chart of one duration of recent runs, oldest first. Nothing until they make a line. */
+/** A chart of one duration of recent runs, oldest first. Nothing until there are enough. */
 export function DurationChart<P extends Point>({
   title,
   points,
@@ -17,7 +18,7 @@ export function DurationChart<P extends Point>({
   onPick?: (point: P) => void;
 }) {
   const zone = useZone();
-  if (points.length < 2) return null;
+  if (points.length < RUNS_FOR_A_CHART) return null;
   const since = points[0]?.at ?? 0;
   return (
     <Panel title={title} aside={`last ${points.length} runs`}>

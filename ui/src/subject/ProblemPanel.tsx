@@ -9,7 +9,7 @@ import type { IncidentOut, OutputExcerptOut } from "../api/schema";
 import { useSession } from "../api/session";
 import { Guarded } from "../components/Guarded";
 import { ClockTime, RelTime } from "../components/Time";
-import { explainNoNotification, lastOfEachChannel } from "../incident/notified";
+import { explainNoNotification, failingDeliveries, firstToEachChannel } from "../incident/notified";
 import type { Tone } from "../lib/labels";
 import { count } from "../lib/text";
 import "./subject.css";
@@ -82,11 +82,11 @@ function useClosedIncident(down: Props["down"]): IncidentOut | undefined {
   return Date.parse(latest.closed_at) >= Date.parse(down.since) ? latest : undefined;
 }
 
-/** The last delivery to each channel. The incident's page has all of them. */
+/** When each channel was told. The incident's page has every delivery. */
 function Notified({ incident, since }: { incident: IncidentOut; since?: string }) {
   const items = useQuery(incidentDeliveriesQuery(String(incident.number))).data?.items;
-  const reached = lastOfEachChannel(items?.filter(({ error }) => error === null) ?? []);
-  const failed = lastOfEachChannel(items ?? []).filter(({ error }) => error !== null);
+  const reached = firstToEachChannel(items ?? [], since);
+  const failed = failingDeliveries(items ?? []);
   return (
     <div className="subject-facts" data-testid="notified">
       <Link className="link" to={`/incidents/${incident.number}`}>

@@ -31,7 +31,7 @@ function JobChecklist({ first, entries, selected, onChange }: Props & { first: E
     <fieldset className="work-checklist" aria-label={first.job_name}>
       <div className="work-head">
         <span className="grow wrap">
-          <strong>{first.job_name}</strong> <span className="dim">{first.timezone}</span>
+          <strong>{first.job_name}</strong>
         </span>
         {past.length > 1 && (
           <Button variant="default" onClick={() => set(past, !hasAll)}>

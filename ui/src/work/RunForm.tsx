@@ -69,7 +69,7 @@ function Modes({ job, summary, hasChildren, request: { time, repeat }, onClose }
       : ["Now"],
     repeat: repeat !== undefined &&
       mayRetry && [
-        `As on ${formatPeriod(periodOf(repeat), timezone)}`,
+        `As on ${formatPeriod(periodOf(repeat), timezone)} ${timezone}`,
         "Repeats that run with its date and inputs, even if it succeeded.",
       ],
     chain: leadsChain && mayRetry && ["With the jobs that run after it"],

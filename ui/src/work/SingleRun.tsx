@@ -57,7 +57,7 @@ export function SingleRun({ job, mode, time, zone, earlier, onDone }: Props) {
       const result = state === "skipped" ? `was skipped: ${describeReason(reason)}` : "started";
       showActionToast(`${job.name} ${result}`, {}, (close) => (
         <Link className="link" to={`/executions/${id}`} onClick={close}>
-          View execution
+          View run
         </Link>
       ));
     },

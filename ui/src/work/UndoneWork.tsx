@@ -118,8 +118,7 @@ function JobEntries({ entries }: { entries: [Entry, ...Entry[]] }) {
         <span className="grow">
           <Link className="name entry-name" to={parentPage(job)}>
             {job.name}
-          </Link>{" "}
-          <span className="dim">{entries[0].timezone}</span>
+          </Link>
         </span>
         <div className="work-actions">
           <WorkButton action="repair" jobs={[job]} of={`runs of ${job.name}`} />

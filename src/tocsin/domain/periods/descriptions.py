@@ -89,7 +89,9 @@ def _describe_state(period: Period) -> str:
     if reason is Cause.WAITING:
         return f"Its run waits for {describe_unmet(wait)}."
     if reason is Cause.BLOCKED:
-        return f"Its run is blocked: it needs {name_parents(wait.blockers if wait else ())} first."
+        return (
+            f"Its run waits for {name_parents(wait.blockers if wait else ())}. That work is undone."
+        )
     if reason is Reason.UPSTREAM:
         return f"Its run gave up waiting for {describe_unmet(wait)}."
     if reason is Cause.WINDOW:
