@@ -104,7 +104,7 @@ def parse_calendar_line(expression: str) -> CalendarLine:
     )
     return CalendarLine(
         fields=fields,
-        span=range(_start_of_year(min(years)) - DAY, _start_of_year(max(years) + 1) + DAY),
+        span=range(_start_of_year(min(years)) - DAY, _end_of_last_day(parsed) + DAY),
         description=describe_cron(fields, clock_changes("UTC"))
         if is_like_cron
         else f"on {expression}",
@@ -139,6 +139,12 @@ def _parse_expression(expression: str) -> BaseIterator:
 
 def _start_of_year(year: int) -> Millis:
     return timegm((year, 1, 1, 0, 0, 0)) * SECOND
+
+
+def _end_of_last_day(parsed: BaseIterator) -> Millis:
+    """Return a time in UTC after which no date matches, and a search for one would be in vain."""
+    day = 31 if parsed.any_reverse_day else max(parsed.days)
+    return timegm((max(parsed.years), max(parsed.months), 1, 0, 0, 0)) * SECOND + day * DAY
 
 
 def _build_cron_field(position: int, values: Collection[int]) -> CronField:

@@ -1,9 +1,13 @@
 """Steps and lines of ``OnCalendar`` expressions."""
 
+from datetime import UTC, datetime
+
 import pytest
 
 from tests.unit.domain.schedule.office import at, schedule
 from tocsin.domain.errors import InvalidInput
+from tocsin.domain.instant import DAY
+from tocsin.domain.schedule.oncalendar import calendar_times, parse_calendar_line
 
 
 @pytest.mark.parametrize(
@@ -23,3 +27,10 @@ def test_an_expression_selects_its_days_of_april(expression, days):
 def test_a_step_beyond_the_start_of_the_month_is_refused():
     with pytest.raises(InvalidInput, match="too large"):
         schedule("*-*~2/5 07:00")
+
+
+def test_a_line_for_one_date_fires_at_its_end_in_the_west_and_is_then_no_longer_searched():
+    times = calendar_times("2026-04-30 23:59", "Pacific/Pago_Pago")
+    fire = int(datetime(2026, 5, 1, 10, 59, tzinfo=UTC).timestamp()) * 1_000
+    assert times.next_after(fire - 1) == fire
+    assert fire + DAY not in parse_calendar_line("2026-04-30 23:59").span
