@@ -11,6 +11,8 @@ from tests.api.executions.deferred import Lab
 from tests.api.harness import JOBS
 from tests.support import build
 from tests.support.stores import InMemory
+from tocsin.services.demo.definitions import demo_chain
+from tocsin.services.demo.members import RECORD
 
 API = "/api/v1"
 
@@ -72,6 +74,8 @@ class Operations:
         name = self.choose_name(path)
         if path.startswith(f"{API}/session/password") and path not in NEEDS_ACCOUNT:
             return path, await self._prepare_password(path, name)
+        if path == f"{API}/demo:fail":
+            await self._prepare_demo()
         if path == f"{API}/sessions:end":
             return path, {"user": await self.create(f"{API}/people/{{ref}}", path, name)}
         url = path
@@ -82,6 +86,12 @@ class Operations:
             await self.send("post", reports, {"status": "log", "message": "text"})
             url = url.format(report=(await self.send("get", reports))["items"][0]["id"])
         return url, self.example(method, path, name)
+
+    async def _prepare_demo(self):
+        """Create the daily chain, and drop the record that an earlier removal has left."""
+        await self.api.client.delete(f"{API}/owners/{RECORD}")
+        for job in demo_chain("https://tocsin.example.com", 0):
+            await self.send("put", f"{JOBS}/{job['name']}", job)
 
     async def _prepare_password(self, path, name):
         invited = await self.send(

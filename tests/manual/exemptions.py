@@ -24,6 +24,7 @@ COMMANDS = {
     r"tocsin incidents accept ": "needs a warning; see tests/api/monitors/test_unproven.py",
     r"flask |tocsin jobs (trigger|repair) billing ": "run by test_payments.py",
     r"curl .*/badge/": "needs a public status page; run by tests/api/site/test_status_page.py",
+    r"tocsin (demo fail|jobs repair demo-)": "run by tests/chaos/test_demonstration.py",
     r"tocsin doctor": "its exit code depends on the machine; run by tests/cli/test_doctor.py",
     r"tocsin serve .*--(cluster|etcd) ": "needs other machines; only the options are checked",
 }

@@ -63,7 +63,7 @@ from tocsin.api.secrets import routes as secrets
 from tocsin.api.server.head_requests import HeadMiddleware
 from tocsin.api.server.preset_response import PresetResponseMiddleware
 from tocsin.api.server.request_log import RequestLogMiddleware
-from tocsin.api.site import demo, openapi_page, single_file, status_page, ui
+from tocsin.api.site import demo, demonstration, openapi_page, single_file, status_page, ui
 from tocsin.api.site.manual import routes as manual
 from tocsin.api.sources import routes as sources
 from tocsin.api.stats import job_history, timeline
@@ -137,6 +137,7 @@ RESOURCES = {
     cluster: "system",
     doctor: "system",
     restores: "system",
+    demonstration: "demo",
     sessions: "access",
     namespaces: "access",
     namespace_limits: "access",

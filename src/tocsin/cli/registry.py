@@ -107,5 +107,6 @@ COMMANDS = {
     "keys": CommandEntry("access.keys:app"),
     "sessions": CommandEntry("access.sessions:app"),
     "limits": CommandEntry("access.limits:app"),
+    "demo": CommandEntry("jobs.demo:app"),
 }
 """In the order of ``--help-all``."""

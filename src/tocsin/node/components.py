@@ -29,6 +29,7 @@ from tocsin.services.access.left_credentials import check_left_credentials
 from tocsin.services.access.problems import KeyExpiryCheck
 from tocsin.services.backfills.problems import check_backfills
 from tocsin.services.calendars.problems import CalendarCheck
+from tocsin.services.demo.service import DemoService
 from tocsin.services.hooks.problems import check_hooks
 from tocsin.services.jobs.misfires import MisfireCheck
 from tocsin.services.jobs.namespace_limits import LimitCache
@@ -81,6 +82,7 @@ def add_checks(
     out: OutboundComponents,
     tls: ServerTls | None,
     membership: Membership | None,
+    demo: DemoService,
 ) -> None:
     """Give a watcher all checks, and have the node's heartbeats publish its own problems."""
     watcher.stored_checks += [
@@ -99,7 +101,7 @@ def add_checks(
         MisfireCheck(store),
         partial(check_twin_hosts, store),
         partial(check_numbers, store),
-        partial(check_outages, store, settings.alert_timezone),
+        partial(check_outages, store, settings.alert_timezone, demo.omit_jobs),
         partial(check_lost_nodes, store, settings.alert_timezone)
         if membership is None
         else partial(check_members, membership),

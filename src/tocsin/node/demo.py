@@ -1,104 +1,56 @@
-"""The example jobs and calendar that ``--demo`` adds to an empty database."""
+"""A node's part in the demonstration: adding it at the start, and reporting to its monitors."""
 
-from typing import Any
+import structlog
 
-from tocsin.domain.instant import SECOND, Millis, format_instant
+from tocsin.domain.errors import TocsinError
+from tocsin.domain.instant import SECOND, Millis
+from tocsin.domain.monitors.model import Health
+from tocsin.domain.monitors.state import ReportStatus
+from tocsin.engine.loop import MaintenanceTask
+from tocsin.services.demo.service import DemoService
+from tocsin.services.monitors.ping_urls import Ping, PingService
 
-ECHO = "/api/v1/demo/echo"
-"""The echo endpoint; with ``?fail=N`` the first N attempts get a 503."""
+log = structlog.stdlib.get_logger("tocsin")
 
-
-CALENDAR = "demo-office"
-_CALENDAR_YEARS = 5
-
-
-def demo_calendar(now: Millis) -> dict[str, Any]:
-    """Return the calendar of the example jobs. It lists its dates, so it needs no extra."""
-    this_year = int(format_instant(now)[:4])
-    years = range(this_year, this_year + _CALENDAR_YEARS)
-    return {
-        "description": "Closed on weekends, and from Christmas Eve to the end of the year",
-        "closed": [f"{year}-12-24..{year}-12-31 Winter break" for year in years],
-    }
+_INTERVAL: Millis = 5 * SECOND
 
 
-def demo_jobs(base_url: str, now: Millis) -> list[dict[str, Any]]:
-    """Return example jobs that call the echo endpoint of the node at ``base_url``."""
-    echo = base_url.rstrip("/") + ECHO
-    jobs: list[dict[str, Any]] = [
-        {
-            "name": "hello-every-5s",
-            "description": "Says hello to the built-in echo endpoint",
-            "schedule": {"every": "5s"},
-            "target": {
-                "url": echo,
-                "body": {"hello": "world", "fire_time": "{{ fire_time }}"},
-                "timeout": "5s",
-            },
-        },
-        {
-            "name": "flaky-every-20s",
-            "description": "Fails twice, and succeeds at the third attempt",
-            "schedule": {"every": "20s"},
-            "target": {
-                "url": f"{echo}?fail=2",
-                "body": {"attempt": "{{ attempt }}", "execution": "{{ execution_id }}"},
-                "timeout": "5s",
-            },
-            "retry": {"max_attempts": 3, "initial": "1s", "factor": 2},
-        },
-        {
-            "name": "minute-report",
-            "description": "Every minute at second 30; never two at once",
-            "schedule": {"cron": "30 * * * * *", "timezone": "Europe/Berlin"},
-            "target": {
-                "url": echo,
-                "headers": {"X-Report": "{{ job_name }}"},
-                "body": {"report": "minute", "fire_time": "{{ fire_time }}"},
-                "timeout": "10s",
-            },
-            "overlap": "skip",
-        },
-        {
-            "name": "one-shot",
-            "description": "Calls once, and is completed",
-            "schedule": {"at": format_instant(now + 15 * SECOND)},
-            "target": {"url": echo, "body": {"message": "this happens only once"}},
-        },
-        {
-            "name": "reminder",
-            "description": "Writes a log line instead of making a call",
-            "schedule": {"every": "1m"},
-            "target": {"log": "Stretch your legs"},
-        },
-        {
-            "name": "orders-export",
-            "description": "The start of a chain of three jobs",
-            "schedule": {"cron": "* * * * *"},
-            "target": {"url": f"{echo}?delay=2s", "body": {"period": "{{ fire_time }}"}},
-        },
-        {
-            "name": "orders-load",
-            "description": "Runs when orders-export has succeeded",
-            "after": ["orders-export"],
-            "target": {"url": f"{echo}?delay=1s", "body": {"period": "{{ fire_time }}"}},
-        },
-        {
-            "name": "orders-report",
-            "description": "Runs when orders-load has succeeded",
-            "after": ["orders-load"],
-            "target": {"url": echo, "body": {"period": "{{ fire_time }}"}},
-        },
-        {
-            "name": "payday",
-            "description": "Runs on the last business day of each month",
-            "schedule": {
-                "cron": "0 9 * * *",
-                "timezone": "Europe/Berlin",
-                "calendar": CALENDAR,
-                "business_day": -1,
-            },
-            "target": {"url": echo, "body": {"date": "{{ fire_date }}"}},
-        },
-    ]
-    return [job | {"tags": ["demo"]} for job in jobs]
+async def prepare_demo(demo: DemoService, url: str, *, is_wanted: bool) -> None:
+    """Install the demonstration, or else warn if it is in the database. The node starts anyway."""
+    try:
+        if is_wanted:
+            await demo.install(url)
+        elif (members := await demo.members()).jobs or members.monitors:
+            log.warning(
+                "demo.left",
+                meaning="the demonstration's jobs and monitors fail without --demo",
+                remedy="run `tocsin demo remove`, or start with --demo",
+            )
+    except TocsinError as error:
+        log.warning("demo.failed", error=str(error))
+
+
+class DemoReporter:
+    """Stands in for the programs that the demonstration's monitors watch."""
+
+    def __init__(self, demo: DemoService, pings: PingService) -> None:
+        self._demo = demo
+        self._pings = pings
+
+    def maintenance_task(self) -> MaintenanceTask:
+        """Return the task that calls ``step``."""
+        return MaintenanceTask(name="demo", interval=_INTERVAL / SECOND, step=self.step)
+
+    async def step(self, now: Millis) -> None:
+        """Report a success to each monitor that is new, unknown after an outage, or about due."""
+        for current in (await self._demo.members()).monitors:
+            state = current.state
+            is_due = state.due_at is not None and state.due_at <= now + 2 * _INTERVAL
+            is_unproven = state.health in {Health.NEW, Health.UNKNOWN}
+            if state.health is Health.PAUSED or not (is_due or is_unproven):
+                continue
+            size = 48_000_000 + now % 999_983
+            body = f"bytes={size}".encode() if current.monitor.spec.expect else None
+            await self._pings.ingest(
+                Ping(ping_id=current.monitor.ping_id, status=ReportStatus.SUCCEEDED, body=body)
+            )

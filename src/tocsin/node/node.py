@@ -48,7 +48,7 @@ from tocsin.engine.maintenance.components import ComponentWatcher
 from tocsin.engine.maintenance.silent_sources import SilentSources
 from tocsin.node import databases
 from tocsin.node.components import add_background_checks, add_checks
-from tocsin.node.demo import CALENDAR, demo_calendar, demo_jobs
+from tocsin.node.demo import DemoReporter, prepare_demo
 from tocsin.node.first_key import create_key_directly, ensure_first_key
 from tocsin.node.listening import find_public_url_problem, link_base
 from tocsin.node.local_runner import run_local_runner
@@ -180,6 +180,7 @@ class Node:
                     while_held=True,
                 ),
                 *self._job_expiry_tasks(),
+                *self._demo_tasks(),
                 self.components.maintenance_task(),
                 *add_background_checks(
                     self.components, self._configured, store=store, now=clock.now, out=self._out
@@ -229,6 +230,7 @@ class Node:
             out=self._out,
             tls=self._tls,
             membership=None if participant is None else participant.members,
+            demo=self._services.demo,
         )
         # Only nodes on PostgreSQL form a cluster by their leases. An embedded node (which has an
         # alias) comes and goes with its application's processes.
@@ -253,6 +255,11 @@ class Node:
         if self.engine.is_leader and self.components.cannot_alert:
             return "This node cannot open incidents, so failures go unreported."
         return ""
+
+    def _demo_tasks(self) -> list[MaintenanceTask]:
+        if self._settings.demo and (self._role is None or self._role.does_initial_setup):
+            return [DemoReporter(self._services.demo, self._services.pings).maintenance_task()]
+        return []
 
     def _job_expiry_tasks(self) -> list[MaintenanceTask]:
         if (keep := self._settings.finished_job_retention) is None:
@@ -539,8 +546,8 @@ class Node:
         if self._settings.auth == "on":
             # Every process tries, so that none serves before the key exists.
             await self._ensure_first_key()
-        if self._settings.demo and (self._role is None or self._role.does_initial_setup):
-            await self._add_demo_jobs()
+        if self._role is None or self._role.does_initial_setup:
+            await prepare_demo(self._services.demo, self._url, is_wanted=self._settings.demo)
         self._initialized = True
 
     async def _become_leader(self) -> None:
@@ -589,15 +596,6 @@ class Node:
         )
         if settings.watcher_key is not None:
             await keys.ensure_watcher_key(settings.watcher_key)
-
-    async def _add_demo_jobs(self) -> None:
-        usage = await self._store.storage_usage()
-        if usage.jobs == 0:
-            now = self._clock.now()
-            await self._services.calendars.put(CALENDAR, demo_calendar(now))
-            jobs = demo_jobs(self._url, now)
-            saved = await self._services.jobs.create_batch({"jobs": jobs})
-            log.info("demo.added", jobs=len(saved.fresh))
 
 
 async def _anonymous_scope(_: str) -> CallerScope:

@@ -205,7 +205,7 @@ class Settings(BaseSettings, SsoSettings, ExternalSecretSettings, RunnerSettings
     )
     demo: bool = Field(
         False,
-        description="Whether to add demonstration jobs to an empty database. The node then also "
+        description="Whether to add the demonstration to a database without jobs. The node then "
         "serves a test endpoint, and lets jobs call its own address.",
     )
 

@@ -33,6 +33,7 @@ from tocsin.services.backfills.service import BackfillService
 from tocsin.services.common.ids import Uuid7
 from tocsin.services.common.scope import CallerScope
 from tocsin.services.credentials.cache import CredentialCatalog
+from tocsin.services.demo.service import DemoService
 from tocsin.services.executions.deferred_reports import DeferredService
 from tocsin.services.executions.manual_retries import RetryService
 from tocsin.services.executions.retry_scheduler import RetryScheduler
@@ -120,6 +121,7 @@ class Services(ResourceServices):
     chains: ChainService
     reliability: ReliabilityService
     restores: RestoreService
+    demo: DemoService
     alert_stats: AlertStatsService
     draft: Callable[[CallerScope], ResourceServices]
     """Builds services whose writes to a caller's namespace stay in memory."""
@@ -317,6 +319,7 @@ def make_services(
         chains=ChainService(store=store, now=now),
         reliability=ReliabilityService(store=store, now=now, jobs=jobs, monitors=monitors),
         restores=RestoreService(store=store, now=now, new_id=new_id),
+        demo=DemoService(store=store, resources=stored, now=now),
         draft=factory.draft,
         factory=factory,
         workers=workers,

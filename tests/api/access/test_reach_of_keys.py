@@ -82,6 +82,7 @@ WITHOUT_KEY = r"/hooks/|/ping/|/api/v1/runs/|/api/v1/demo/|/api/v1/session\b"
 """
 
 NEVER_ACCEPTED = {
+    r"post /api/v1/demo:fail": "without --demo",
     r".*/backfills:resume": "no running backfill",  # It refuses every key that has tags.
     r"delete .*/(jobs|monitors|runners|checks|schedules|tasks)/\{\w+\}": "is a parent of hidden-",
     r"\w+ .*/cluster/members.*": "is not replicated",

@@ -25,6 +25,7 @@ EXEMPTIONS = {
         "POST /restore/release",
         "POST /jobs/{ref}/backfills:resume",
     ],
+    "It edits or deletes example jobs: see chaos/test_demonstration.py.": ["* /demo*"],
     "Workers send it, not users: see targets.py.": ["POST /runs/*"],
     "It concerns monitors or the delivery of messages: see the alert simulation.": [
         "* /monitors*",

@@ -17,6 +17,7 @@ import { StatusIcon } from "../overview/StatusIcon";
 import { summarizeStatus } from "../overview/statusSummary";
 import { UndoneLink } from "../overview/UndoneLink";
 import { useRestore } from "../restore/useRestore";
+import { Demonstration } from "../start/Demonstration";
 import "../overview/overview.css";
 
 const StartCards = lazy(() => import("../start/StartCards"));
@@ -78,6 +79,7 @@ export default function Overview() {
       <ClusterProblems
         problems={replication?.problems.filter((problem) => !headline.detail.includes(problem))}
       />
+      <Demonstration />
       <OtherNamespaces isEmpty={Boolean(empty)} />
       {empty ? (
         <Suspense fallback={null}>

@@ -322,6 +322,14 @@ class EchoQuery(BaseModel):
         int, Field(ge=0, le=100, description="Respond with 503 to this many attempts first.")
     ] = 0
     delay: Annotated[str, Field(max_length=64, description="Response delay; up to 10 s.")] = "0s"
+    fail_at: Annotated[
+        str | None,
+        Field(
+            max_length=64,
+            description="Respond with 503 to the run with this `Tocsin-Fire-Time`, but not to "
+            "its repair.",
+        ),
+    ] = None
 
 
 JobFilterQuery: TypeAlias = Annotated[JobFilter, Query()]

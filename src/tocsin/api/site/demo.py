@@ -1,6 +1,7 @@
 """A demo endpoint that echoes requests."""
 
 import asyncio
+from collections.abc import Mapping
 
 from fastapi import FastAPI, Request, Response
 
@@ -8,12 +9,12 @@ from tocsin.api.auth.route_requirements import public_route
 from tocsin.api.context import ApiContext
 from tocsin.api.http.body import read_bytes
 from tocsin.api.http.openapi import response_docs
-from tocsin.api.http.parameters import EchoParameters, parse_bounded_duration
+from tocsin.api.http.parameters import EchoParameters, EchoQuery, parse_bounded_duration
 from tocsin.api.http.responses import json_response
 from tocsin.api.system.schemas import EchoOut
 from tocsin.domain.instant import SECOND
+from tocsin.services.demo.definitions import ECHO
 
-PATH = "/api/v1/demo/echo"
 MAX_DELAY = 10 * SECOND
 
 _SECRET = frozenset({"authorization", "cookie", "x-api-key"})
@@ -38,13 +39,11 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
             },
             "body": body.decode("utf-8", "replace"),
         }
-        attempt = request.headers.get("tocsin-attempt", "1")
-        failing = attempt.isdecimal() and int(attempt[:6]) <= parameters.fail
-        return json_response(rendered, 503 if failing else 200)
+        return json_response(rendered, 503 if _should_fail(request.headers, parameters) else 200)
 
     for method, operation in (("GET", "echoGet"), ("POST", "echoPost")):
         app.add_api_route(
-            PATH,
+            ECHO,
             echo,
             methods=[method],
             tags=["demo"],
@@ -55,3 +54,11 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
                 503: response_docs(503, EchoOut, "The failure requested by `fail`")[503],
             },
         )
+
+
+def _should_fail(headers: Mapping[str, str], query: EchoQuery) -> bool:
+    if query.fail_at is not None and query.fail_at == headers.get("tocsin-fire-time"):
+        # The key of a period is the id of its first run.
+        return headers.get("idempotency-key") == headers.get("tocsin-period-key")
+    attempt = headers.get("tocsin-attempt", "1")
+    return attempt.isdecimal() and int(attempt[:6]) <= query.fail

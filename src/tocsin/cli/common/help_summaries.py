@@ -43,7 +43,7 @@ SUMMARIES: Mapping[str, Summary] = {
         rest="describes all commands, options and exit codes",
     ),
     "serve": Summary(
-        shown="--host --port --database --public-url --egress-allow --run-commands --demo",
+        shown="--host --port --database --egress-allow --run-commands --demo",
         examples=(
             "tocsin serve --demo",
             "tocsin serve --egress-allow localhost:3000",

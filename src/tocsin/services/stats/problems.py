@@ -1,6 +1,6 @@
 """The periodic checks for nodes that are gone, and for outages of the whole installation."""
 
-from collections.abc import Sequence
+from collections.abc import Awaitable, Callable, Mapping, Sequence
 from typing import Protocol
 
 from msgspec.structs import replace
@@ -69,9 +69,16 @@ async def check_members(
 
 
 async def check_outages(
-    store: _Store, timezone: str, known: Sequence[Problem], now: Millis
+    store: _Store,
+    timezone: str,
+    omit_examples: Callable[[str, Mapping[str, int]], Awaitable[Mapping[str, int]]],
+    known: Sequence[Problem],
+    now: Millis,
 ) -> list[Problem]:
-    """Report each namespace's last outage that cost runs. The notice ends without a recovery."""
+    """Report each namespace's last outage that cost runs. The notice ends without a recovery.
+
+    ``omit_examples`` takes the demonstration's jobs out of a namespace's skipped runs.
+    """
     found = {
         problem.id: replace(problem, dismissed=True)
         for problem in known
@@ -90,7 +97,9 @@ async def check_outages(
             skipped = await store.count_misfires(
                 outage.start, outage.end, limit=outages.MAX_READ, omit_made_up=is_short
             )
-            for namespace, counts in skipped.by_namespace.items():
+            for namespace, all_counts in skipped.by_namespace.items():
+                if not (counts := await omit_examples(namespace, all_counts)):
+                    continue
                 problem = outages.outage_problem(
                     outage,
                     namespace,

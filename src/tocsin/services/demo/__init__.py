@@ -1,0 +1,1 @@
+"""The demonstration of ``tocsin serve --demo``."""
