@@ -239,7 +239,8 @@ def test_an_unknown_target_kind_is_displayed_and_preserved(
     assert (saved["description"], saved["target"]) == ("after", target)
 
     page.set_viewport_size({"width": 360, "height": 800})
-    browser.open("/jobs/newer/edit").get_by_text("Function", exact=True).click()
+    browser.open("/jobs/newer/edit").get_by_role("button", name="More targets").click()
+    page.get_by_text("Function", exact=True).click()
     page.get_by_role("textbox", name="Function").fill("shop/print")
     wait_until(lambda: page.evaluate("document.documentElement.scrollWidth") <= 360, "it fits")
     assert save()["target"] == {"function": "shop/print", "timeout": "30s"}

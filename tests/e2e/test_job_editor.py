@@ -90,6 +90,7 @@ def test_payday_is_found_under_monthly_without_a_calendar(
     look = visit()
     page = look.open("/jobs/new")
     page.get_by_role("textbox", name="Name", exact=True).fill("payday")
+    page.get_by_role("button", name="More targets").click()
     page.get_by_text("Log", exact=True).click()
     page.get_by_role("textbox", name="Message").fill("paid")
     page.get_by_label("Frequency").select_option("Monthly")

@@ -37,7 +37,9 @@ def test_a_runner_is_added_and_runs_a_command_from_the_editor(visit, node, tmp_p
         page.get_by_text("Command", exact=True).click()
         page.get_by_label("Runner").first.fill("db")
         page.keyboard.press("Enter")
+        page.get_by_text("Named command").click()
         page.get_by_label("Command name").fill("backup")
+        page.get_by_text("Arguments and environment").click()
         page.get_by_label("Arguments").fill("{{ job_name }} <b>")
         expect(page.get_by_text("Can run now on db-1.")).to_be_visible()
         assert browser.violations() == []

@@ -197,3 +197,14 @@ def test_the_weeks_after(host, server):
     assert (shown.count("changed command"), "--accept purge" in shown) == (1, True)
     returned = ["@yearly /opt/dump a", digest.format(102) + " >/dev/null"]
     assert active_lines(host) == [*staying, *returned]
+
+
+def test_an_adoption_allows_scripts_until_it_is_told_to_stop(host):
+    def is_allowed():
+        return "--allow-any-command" in host.run("systemctl cat tocsin-runner").stdout
+
+    assert "typed into jobs run as root" in adopt(host, "--yes --allow-any-command")
+    host.run("tocsin runner setup", timeout=TIMEOUT)
+    assert is_allowed()
+    assert "do not run here" in adopt(host, "--yes --no-allow-any-command")
+    assert not is_allowed()

@@ -51,9 +51,9 @@ export function FirstJob() {
     <section className="panel" style={{ padding: "22px 22px 24px" }} aria-label="Get started">
       <h2 style={{ margin: "0 0 4px" }}>No jobs yet</h2>
       <p className="dim" style={{ margin: "0 0 14px", maxWidth: 560 }}>
-        A job is a schedule and a target, such as a URL or a command. Tocsin runs it on time,
-        retries failures, and records the results. Create a sample job that writes a log line, or
-        your own.
+        A job is a schedule and a target, such as a URL or a script. Tocsin runs it on time, records
+        the results, and alerts you if it fails. Create a sample job that writes a log line, or your
+        own.
       </p>
       <div style={{ display: "flex", gap: 8, flexWrap: "wrap", marginBottom: 18 }}>
         <Guarded reason={refusal("define")}>

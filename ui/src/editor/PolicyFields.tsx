@@ -42,10 +42,23 @@ export function retrySummary(form: JobForm): string {
   return `Up to ${attempts} attempts${TARGETS[target.kind].retryNote?.(retry.on) ?? ""}`;
 }
 
+const OVERLAP_WORDS: Record<string, string> = {
+  allow: "Runs may overlap",
+  skip: "No run starts during another",
+  queue: "Runs wait for each other",
+  replace: "A run replaces the one before",
+};
+const MISFIRE_WORDS: Record<string, string> = {
+  latest: "the latest missed run starts late",
+  all: "all missed runs start late",
+  skip: "missed runs are skipped",
+};
+
 export function policySummary(form: JobForm): string {
-  const { misfire, delivery } = form;
-  const guarantee = (delivery || "at_least_once").replaceAll("_", " ");
-  return `Overlap: ${overlapOf(form)} · after an outage: ${misfire.policy || "latest"} · ${guarantee}`;
+  const [overlap, misfire] = [overlapOf(form), form.misfire.policy || "latest"];
+  const parts = [OVERLAP_WORDS[overlap] ?? overlap, MISFIRE_WORDS[misfire] ?? misfire];
+  if (form.delivery === "at_most_once") parts.push("at most once");
+  return parts.join(" · ");
 }
 
 /** `helpOnce` is for a one-off job. */

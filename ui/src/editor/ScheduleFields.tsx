@@ -2,12 +2,12 @@ import { Textarea, TextInput } from "@mantine/core";
 import type { ReactNode } from "react";
 import { BusinessDayCalendar } from "../calendars/BusinessDayCalendar";
 import { DayFields } from "../calendars/DayFields";
-import { Segments } from "../components/Segments";
 import { Advanced } from "../forms/inputs";
 import { fromCron, namesDates } from "../lib/cron";
 import { errorsAt, type JobForm, type ScheduleKind } from "../lib/form";
 import { fromWallTime, toWallTime } from "../lib/time";
 import { CronBuilder, cronForDays, isOnBusinessDay } from "./CronBuilder";
+import { KindChoice } from "./KindChoice";
 import { ZoneSelect } from "./ZoneSelect";
 
 type Errors = readonly { field: string; message: string }[];
@@ -58,29 +58,28 @@ export function ScheduleFields({
   const hasLimits = limits.some((name) => value[name] || errorsAt(errors, `schedule.${name}`));
   return (
     <>
-      <div className="choice">
-        <Segments
-          value={value.kind}
-          onChange={(kind) => {
-            const next = kind as ScheduleKind;
-            // If the builder cannot represent the expression, reset it to daily at 09:00.
-            if (next === "simple" && !fromCron(value.cron)) {
-              onChange({ kind: next, cron: "0 9 * * *" });
-            } else if (next === "at" && !value.at) {
-              onChange({ kind: next, at: new Date(Date.now() + 3_600_000).toISOString() });
-            } else onChange({ kind: next });
-          }}
-          data={[
-            { value: "simple", label: "Recurring" },
-            { value: "every", label: "Interval" },
-            { value: "at", label: "Once" },
-            { value: "cron", label: "Cron" },
-            { value: "oncalendar", label: "systemd" },
-            ...(subject === "job" ? JOB_ONLY_KINDS : []),
-          ]}
-          label="Schedule type"
-        />
-      </div>
+      <KindChoice<string>
+        value={value.kind}
+        onChange={(kind) => {
+          const next = kind as ScheduleKind;
+          // If the builder cannot represent the expression, reset it to daily at 09:00.
+          if (next === "simple" && !fromCron(value.cron)) {
+            onChange({ kind: next, cron: "0 9 * * *" });
+          } else if (next === "at" && !value.at) {
+            onChange({ kind: next, at: new Date(Date.now() + 3_600_000).toISOString() });
+          } else onChange({ kind: next });
+        }}
+        data={[
+          { value: "simple", label: "Recurring" },
+          { value: "every", label: "Interval" },
+          { value: "at", label: "Once" },
+          { value: "cron", label: "Cron" },
+          { value: "oncalendar", label: "systemd" },
+          ...(subject === "job" ? JOB_ONLY_KINDS : []),
+        ]}
+        rare={["oncalendar"]}
+        subject="Schedule"
+      />
       <div className="fields">
         {value.kind === "simple" && (
           <CronBuilder
@@ -178,7 +177,7 @@ export function ScheduleFields({
           />
         )}
         {!follows && value.kind !== "on_demand" && (
-          <Advanced title="Jitter, start and end" open={hasLimits} lazy>
+          <Advanced title="Random delay, start and end" open={hasLimits} lazy>
             <TextInput
               style={{ gridColumn: "span 4" }}
               label="Jitter"

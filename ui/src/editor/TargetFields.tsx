@@ -1,7 +1,7 @@
 import type { ReactNode } from "react";
-import { Segments } from "../components/Segments";
 import { KINDS, TARGETS, type TargetForm } from "../targets";
 import type { FieldsProps } from "../targets/kind";
+import { KindChoice } from "./KindChoice";
 
 export function TargetFields({
   value,
@@ -18,14 +18,13 @@ export function TargetFields({
   return (
     <>
       {intro}
-      <div className="choice">
-        <Segments
-          value={value.kind}
-          onChange={(kind) => onChange({ kind: kind as TargetForm["kind"] })}
-          data={kinds.map((kind) => ({ value: kind, label: TARGETS[kind].label }))}
-          label="Target type"
-        />
-      </div>
+      <KindChoice
+        value={value.kind}
+        onChange={(kind) => onChange({ kind })}
+        data={kinds.map((kind) => ({ value: kind, label: TARGETS[kind].label }))}
+        rare={["sqs", "amqp", "log", "function"]}
+        subject="Target"
+      />
       <Fields value={value} onChange={onChange} errors={located} />
     </>
   );

@@ -6,12 +6,22 @@ const WORDS = /^[a-z][a-z_-]{1,30}$/;
 
 /** The name of a job for which the user enters none. The server would name it with a UUID. */
 export function defaultJobName({ target }: Definition): string {
-  const { url, command, function: called } = isObject(target) ? target : ({} as Definition);
+  const { url, command, shell, function: called } = isObject(target) ? target : ({} as Definition);
   const [, host = "", path = ""] =
     /^\w+:\/\/(?:[^/@]*@)?([^/:?#]*)[^/?#]*([^?#]*)/.exec(String(url)) ?? [];
   const site = host.replace(/^(www|api)\./, "").split(".")[0] ?? "";
   const words = [site, path.split("/").findLast((segment) => WORDS.test(segment)) ?? ""];
-  const program = [command, called].find((name) => typeof name === "string");
+  const program = [shell ? programOf(String(command)) : command, called].find(
+    (name) => typeof name === "string",
+  );
   const text = program ?? words.filter((word) => /^[a-z]/i.test(word)).join("-");
   return suggestName(text.slice(0, 60)) || "job";
+}
+
+/** The first program of a script. Its other words may be passwords. */
+function programOf(script: string): string {
+  return (
+    /^\s*(?:[\w.-]*\/)*([\w.-]+)(?:\s|$)/.exec(script.replace(/^\s*(#|set ).*/gm, ""))?.[1] ??
+    "script"
+  );
 }

@@ -157,7 +157,7 @@ function JobEditor({ editor, title }: { editor: Editor<JobForm, JobOut>; title?:
       <Section>
         <TagsInput
           label="Tags"
-          description="For filters and alert rules."
+          description="For filters, and to choose who is alerted."
           {...editor.list("tags")}
         />
         <Textarea

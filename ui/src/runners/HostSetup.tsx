@@ -102,12 +102,13 @@ export function SetupSteps({
   schedules: boolean;
   onDone: () => void;
 }) {
+  const [allowsScripts, setAllowsScripts] = useState(false);
   const origin = SERVER_URL;
   const insecure = /^http:\/\/(?!(localhost|127\.0\.0\.1|\[::1\])([:/]|$))/.test(origin);
   const setup = [
     `curl -fsSO ${origin}/tocsin.pyz`,
     `sudo python3 tocsin.pyz runner setup --server ${origin}${insecure ? " --allow-http" : ""} \\`,
-    `  --token ${token}`,
+    `  --token ${token}${allowsScripts ? " --allow-any-command" : ""}`,
   ];
   const example = [
     "[commands.backup]",
@@ -118,6 +119,13 @@ export function SetupSteps({
   ];
   return (
     <>
+      <Switch
+        mb={10}
+        label="Allow scripts that are typed into jobs"
+        description="They run as root, so whoever may define command jobs controls the host."
+        checked={allowsScripts}
+        onChange={(event) => setAllowsScripts(event.currentTarget.checked)}
+      />
       <Code text={setup.join("\n")} wrap label="Commands that set up a host" />
       {insecure && (
         <Text size="sm" mt={10}>
@@ -125,8 +133,9 @@ export function SetupSteps({
         </Text>
       )}
       <Text size="sm" my={10}>
-        Then add commands to <code>/etc/tocsin/runner.toml</code>, or to a file in{" "}
-        <code>/etc/tocsin/runner.d</code>. They take effect within seconds.
+        {allowsScripts ? "You can also" : "Then"} add commands to{" "}
+        <code>/etc/tocsin/runner.toml</code>, or to a file in <code>/etc/tocsin/runner.d</code>.
+        They take effect within seconds.
       </Text>
       <Code text={example.join("\n")} wrap label="Example of a runner's file" />
       <Button mt={14} fullWidth onClick={onDone}>

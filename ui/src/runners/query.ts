@@ -12,3 +12,10 @@ export const runnersQuery = queryOptions({
 export function labelsOf(runner: RunnerOut): string[] {
   return [runner.name, ...runner.labels];
 }
+
+/** The label of the runner that the server starts on its own host. */
+export const SERVER_LABEL = "server";
+
+export function matchingRunners(runners: RunnerOut[], labels: string[]): RunnerOut[] {
+  return runners.filter((runner) => labels.every((label) => labelsOf(runner).includes(label)));
+}

@@ -5,7 +5,7 @@ import { count } from "../lib/text";
 export const STARTS = {
   job: {
     title: "Run a job",
-    description: "Tocsin calls a URL or runs a command on a schedule, and retries it if it fails.",
+    description: "Tocsin calls a URL or runs a script on a schedule, and alerts you if it fails.",
     steps: { create: "Create the job", alert: "Test the alert" },
   },
   monitor: {

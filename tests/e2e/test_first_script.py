@@ -1,0 +1,83 @@
+"""A newcomer types a script into the editor, and breaks and repairs the demonstration."""
+
+import re
+
+import pytest
+from playwright.sync_api import expect
+
+from tests.support.process import wait_until
+
+
+def type_a_script(page):
+    page.get_by_role("link", name="Run a job").click()
+    page.get_by_text("Command", exact=True).click()
+    page.get_by_role("textbox", name=re.compile("^Script")).fill("echo $((6 * 7))")
+
+
+@pytest.mark.needs("linux")
+def test_a_script_goes_from_the_first_page_to_a_succeeded_run(visit, start_node):
+    node = start_node(options=["--run-commands"])
+    browser = visit(at=node)
+    page = browser.open("/")
+    expect(page.get_by_role("link", name="Run a job")).not_to_contain_text("retries")
+    type_a_script(page)
+    expect(page.get_by_text("Can run now on server-")).to_be_visible()
+    target = page.locator("section", has=page.get_by_role("heading", name="Target"))
+    expect(target.locator(":is(input:not([type=radio]), textarea, select):visible")).to_have_count(
+        2
+    )
+    page.get_by_role("button", name="Create job").click()
+    page.get_by_role("link", name="Skip the test").click()
+    page.get_by_role("button", name="Run…").click()
+    page.get_by_role("dialog").get_by_role("button", name="Run now").click()
+
+    run = wait_until(lambda: node.get("/executions", state="succeeded")["items"], "it succeeds")[0]
+    assert node.get(f"/executions/{run['id']}/output")["items"][0]["text"] == "42\n"
+
+
+def test_the_editor_says_what_helps_if_nothing_can_run_a_script(visit, node):
+    browser = visit()
+    page = browser.open("/")
+    type_a_script(page)
+    note = page.get_by_test_id("no-runner")
+    expect(note).to_contain_text("Nothing can run this script yet.")
+    expect(note.get_by_role("region")).to_have_text(
+        ["tocsin serve --run-commands", "sudo tocsin runner setup --allow-any-command"]
+    )
+    assert browser.violations() == []
+
+    for kind, more in (("SQS", "More targets"), ("systemd", "More schedules")):
+        expect(page.get_by_role("radio", name=kind)).to_have_count(0)
+        page.get_by_role("button", name=more).click()
+        expect(page.get_by_role("radio", name=kind)).to_have_count(1)
+
+    page.get_by_role("button", name="Create job").click()
+    expect(page.get_by_role("link", name="Skip the test")).to_be_visible()
+    assert node.get("/jobs/echo")["target"]["runner"] == ["server"]
+
+    browser.navigate("/runners").get_by_role("button", name="Add runners").click()
+    page.get_by_role("button", name="Create token").click()
+    setup = page.get_by_role("region", name="Commands that set up a host")
+    expect(setup).not_to_contain_text("--allow-any-command")
+    page.get_by_role("switch", name="Allow scripts").check()
+    expect(setup).to_contain_text("--allow-any-command")
+
+
+def test_the_demonstration_is_broken_with_a_button_and_recovers_by_repair(visit, start_node):
+    node = start_node(options=["--demo"])
+    page = visit(at=node).open("/")
+    page.get_by_role("button", name="Make a chain fail").click()
+    (incident,) = wait_until(
+        lambda: node.get("/incidents", open="true")["items"], "the incident opens"
+    )
+    page.get_by_role("button", name="Repair").first.click()
+    page.get_by_role("dialog").get_by_role("button", name="Repair").click()
+    wait_until(
+        lambda: not node.get("/incidents", open="true")["items"], f"{incident['number']} closes"
+    )
+    assert node.get("/undone")["items"] == []
+
+    viewer = visit(at=node, key=node.post("/keys", {"name": "viewer", "role": "viewer"})["key"])
+    viewer.open("/")
+    viewer.settle()
+    expect(viewer.page.get_by_role("region", name="Demonstration")).to_have_count(0)

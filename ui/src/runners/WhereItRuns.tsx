@@ -1,0 +1,88 @@
+import { Link } from "react-router";
+import type { RunnerOut } from "../api/schema";
+import { Code } from "../components/Code";
+import { listOf } from "../start/starts";
+import { matchingRunners, SERVER_LABEL } from "./query";
+
+const ROW = { gridColumn: "1 / -1" };
+
+/** Says which runners could run a command now, or else what would help. */
+export function WhereItRuns({
+  runners,
+  labels,
+  name,
+  mayUseServer,
+}: {
+  runners: RunnerOut[];
+  labels: string[];
+  /** The name of a command in the runner's file; `null` for a script. */
+  name: string | null;
+  mayUseServer: boolean;
+}) {
+  if (name === "") return null;
+  const able = runners.filter(
+    (runner) =>
+      runner.status === "online" &&
+      !runner.drained &&
+      (name === null ? runner.free_form : runner.commands.includes(name)),
+  );
+  const names = (some: RunnerOut[]) => listOf(some.map((runner) => runner.name));
+  const chosen = matchingRunners(able, labels);
+  if (chosen.length > 0) {
+    return (
+      <div role="status" className="dim wrap" style={ROW}>
+        {labels.length ? "Can run now on" : "Choose a runner. It can run on"} {names(chosen)}.
+      </div>
+    );
+  }
+  // A new tab keeps what has been typed into the form.
+  const runnersPage = (text: string) => (
+    <Link className="link" to="/runners" target="_blank">
+      {text}
+    </Link>
+  );
+  return (
+    <div className="note warn" style={ROW} data-testid="no-runner">
+      <div className="grid grow">
+        <div role="status" className="wrap">
+          <strong>
+            {able.length
+              ? `Only ${names(able)} can run this ${name === null ? "script" : "command"}.`
+              : `Nothing can run this ${name === null ? "script" : "command"} yet.`}
+          </strong>{" "}
+          You can save the job, but it needs a matching runner that is online and{" "}
+          {name === null ? (
+            "allows scripts."
+          ) : (
+            <>
+              has {name} in its file. See {runnersPage("Runners")}.
+            </>
+          )}
+        </div>
+        {name === null && mayUseServer && (
+          <>
+            <div>
+              To run scripts on the Tocsin server, as the runner <code>{SERVER_LABEL}</code>,
+              restart it with this option added. Whoever may define command jobs can then read all
+              of its data and secrets.
+            </div>
+            <Code text="tocsin serve --run-commands" wrap label="Command for the server" />
+          </>
+        )}
+        {name === null && (
+          <>
+            <div>
+              To run them on another host, {runnersPage("add a runner")} that allows scripts. If the
+              host has a runner already, run this there. Scripts then run as root.
+            </div>
+            <Code
+              text="sudo tocsin runner setup --allow-any-command"
+              wrap
+              label="Command for another host"
+            />
+          </>
+        )}
+      </div>
+    </div>
+  );
+}

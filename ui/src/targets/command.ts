@@ -1,0 +1,90 @@
+import { type FieldError, omitUndefined, optionalNumber, optionalText } from "../lib/fields";
+import { CommandFields, type CommandForm } from "./CommandFields";
+import { keywordForm, keywordsOf } from "./KeywordFields";
+import type { TargetKind } from "./kind";
+
+/** One value per line. A value that a plain line cannot show is written as a JSON string. */
+function toLine(value: string): string {
+  return /^$|^"|[\r\n]/.test(value) ? JSON.stringify(value) : value;
+}
+
+function fromLine(line: string): string {
+  try {
+    return line.startsWith('"') ? JSON.parse(line) : line;
+  } catch {
+    return line;
+  }
+}
+
+function lines(value: string): string[] {
+  return value.split("\n").filter(Boolean).map(fromLine);
+}
+
+function variables(value: string, errors: FieldError[]): Record<string, string> {
+  const pairs = new Map<string, string>();
+  for (const line of lines(value)) {
+    const at = line.indexOf("=");
+    const name = line.slice(0, Math.max(0, at)).trim();
+    if (!name) errors.push({ field: "target.env", message: `write ${line} as NAME=value` });
+    else if (pairs.has(name)) errors.push({ field: "target.env", message: `${name} is set twice` });
+    else pairs.set(name, line.slice(at + 1));
+  }
+  return Object.fromEntries(pairs);
+}
+
+export const command: TargetKind<CommandForm> = {
+  label: "Command",
+  testCallUnavailable: "To test a command, save the job and run it.",
+  ignoresStatusCodes: true,
+  retryNote: (on) => (on?.includes("exit") ? "" : " (failed commands are not retried)"),
+  summary: (target) =>
+    `Runs ${target.shell ? "a shell script" : `the command ${target.command}`} on ${
+      target.all_runners ? "every" : "one"
+    } runner that matches ${target.runner?.join(", ")}`,
+  toForm: (target) => ({
+    command: target.command ?? "",
+    freeForm: target.shell !== undefined || target.command === undefined,
+    shell: target.shell ?? "/bin/sh",
+    runner: target.runner ?? [],
+    all_runners: target.all_runners ?? false,
+    args: (target.args ?? []).map(toLine).join("\n"),
+    env: Object.entries(target.env ?? {})
+      .map(([name, value]) => toLine(`${name}=${value}`))
+      .join("\n"),
+    user: target.user ?? "",
+    directory: target.directory ?? "",
+    stdin: target.stdin ?? "",
+    commandTimeout: target.timeout ?? "",
+    kill_after: target.kill_after ?? "",
+    exit_codes: target.exit_codes?.join(", ") ?? "",
+    start_timeout: target.start_timeout ?? "",
+    heartbeat_timeout: target.heartbeat_timeout ?? "",
+    on_silence: target.on_silence ?? "wait",
+    ...keywordForm(target),
+  }),
+  toTarget: (form, errors) =>
+    omitUndefined({
+      command: form.freeForm ? form.command : form.command.trim(),
+      runner: form.runner,
+      all_runners: form.all_runners,
+      ...(form.freeForm && {
+        shell: form.shell.trim(),
+        user: optionalText(form.user),
+        directory: optionalText(form.directory),
+      }),
+      args: optionalText(form.args) && lines(form.args),
+      env: optionalText(form.env) && variables(form.env, errors),
+      stdin: form.stdin || undefined,
+      timeout: optionalText(form.commandTimeout),
+      kill_after: optionalText(form.kill_after),
+      exit_codes: optionalText(form.exit_codes)
+        ?.split(/[\s,]+/)
+        .filter(Boolean)
+        .map(optionalNumber),
+      start_timeout: optionalText(form.start_timeout),
+      heartbeat_timeout: optionalText(form.heartbeat_timeout),
+      on_silence: form.on_silence,
+      ...keywordsOf(form),
+    }),
+  Fields: CommandFields,
+};
