@@ -64,7 +64,7 @@ COPY pyproject.toml uv.lock ./
 RUN --mount=type=cache,target=/var/cache/uv --mount=type=secret,id=netrc,target=/root/.netrc \
     uv export --quiet --frozen --no-dev --no-emit-project --output-file /tmp/locked.txt \
         --extra aws --extra google --extra vault --extra otel --extra amqp --extra holidays \
-        --extra kubernetes \
+        --extra kubernetes --extra apprise \
     && uv venv "${VIRTUAL_ENV}" \
     && uv pip install --require-hashes --only-binary :all: --requirement /tmp/locked.txt
 # Compiles the Terraform grammar, which each `tocsin import` would otherwise spend seconds on.
@@ -90,7 +90,7 @@ LABEL org.opencontainers.image.title="Tocsin" \
 # The numbers are fixed so that volumes and Kubernetes' runAsUser can name them.
 RUN groupadd --gid 10001 tocsin \
     && useradd --uid 10001 --gid tocsin --no-create-home --home-dir /data --shell /usr/sbin/nologin tocsin \
-    && install --directory --owner tocsin --group tocsin --mode 0750 /data
+    && install --directory --owner tocsin --group tocsin --mode 0750 /data /backups
 
 COPY --from=etcd /etcd/usr/bin/etcd /usr/bin/
 COPY --from=etcd /etcd/usr/share/doc/etcd-server/copyright /usr/share/doc/etcd-server/
@@ -103,11 +103,13 @@ RUN python -m tocsin --help >/dev/null
 # Fails on a base whose SQLite has no session extension.
 RUN python -c "from tocsin.store.replicated import session; session.load_library()"
 
-# From here on nothing is written outside /data: the root file system can be read-only.
+# From here on nothing is written outside /data and /backups: the root file system can be read-only.
 # The database is that of a node on its own, or its copy in a replicated cluster.
+# The host is a variable, not an option of CMD, which any arguments of `docker run` would replace.
 ENV PYTHONDONTWRITEBYTECODE=1 \
     PYTHONUNBUFFERED=1 \
-    TOCSIN_DATABASE=sqlite:////data/tocsin.db
+    TOCSIN_DATABASE=sqlite:////data/tocsin.db \
+    TOCSIN_HOST=0.0.0.0
 USER 10001:10001
 WORKDIR /data
 EXPOSE 8080
@@ -119,4 +121,4 @@ HEALTHCHECK --interval=15s --timeout=5s --start-period=60s --retries=3 \
     CMD ["python", "-Im", "tocsin.cli.host.health_probe", "/healthz"]
 
 ENTRYPOINT ["tocsin"]
-CMD ["serve", "--host", "0.0.0.0"]
+CMD ["serve"]

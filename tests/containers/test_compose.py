@@ -43,7 +43,7 @@ def test_every_setting_in_the_env_file_reaches_the_nodes(resolve):
     services = resolve(REQUIRED | given)
     for name in {*nodes(), "migrate"} & services.keys():
         assert given.items() - services[name]["environment"].items() == set()
-        # An option, such as the --host of the image's command, would override its variable.
+        # An option would override its variable.
         assert services[name]["command"] in (["serve"], ["migrate"])
 
 

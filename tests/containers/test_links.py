@@ -8,7 +8,7 @@ import pytest
 from tests.support.process import Tocsin, wait_until
 from tests.support.scale import sampled
 from tests.support.service import Answer, answering
-from tocsin.node.listening import find_public_url_problem
+from tocsin.node.listening import find_public_url_problem, replace_wildcard
 from tocsin.node.settings import Settings
 
 
@@ -50,3 +50,16 @@ def test_links_use_the_host_name_and_the_start_warns(host, tmp_path):
 )
 def test_a_missing_or_wildcard_public_url_is_a_problem(host, public_url, warns):
     assert bool(find_public_url_problem(Settings(host=host, public_url=public_url))) == warns
+
+
+@pytest.mark.parametrize(
+    ("public_url", "link"),
+    [
+        ("http://0.0.0.0:9000", "http://localhost:9000"),
+        ("https://[::]/tocsin", "https://localhost/tocsin"),
+        ("https://tocsin.example.com", "https://tocsin.example.com"),
+        ("", ""),
+    ],
+)
+def test_a_sign_in_link_has_no_wildcard_address(public_url, link):
+    assert replace_wildcard(public_url) == link

@@ -343,7 +343,7 @@ def test_the_image_stops_gracefully_and_runs_unprivileged() -> None:
     assert instruction("USER") == ["10001:10001"]
     assert instruction("STOPSIGNAL") == ["SIGTERM"]
     assert json.loads(instruction("ENTRYPOINT")[0]) == ["tocsin"]
-    assert json.loads(instruction("CMD")[0]) == ["serve", "--host", "0.0.0.0"]
+    assert json.loads(instruction("CMD")[0]) == ["serve"]
 
 
 def test_the_image_compiles_only_existing_modules() -> None:
@@ -505,10 +505,9 @@ def test_a_stopping_node_is_given_its_shutdown_grace(compose: dict[str, Any]) ->
         assert given > Settings.model_validate({}).shutdown_grace + API_GRACE_MS
 
 
-def test_the_documented_container_has_time_to_stop_and_a_public_url() -> None:
-    manual = (ROOT / "docs/operations/deployment.md").read_text("utf-8").replace("\\\n", "")
-    [seconds] = re.findall(r"docker run .*--stop-timeout (\d+) .*TOCSIN_PUBLIC_URL=", manual)
-    assert int(seconds) * 1_000 > Settings.model_validate({}).shutdown_grace + API_GRACE_MS
+def test_the_single_container_is_given_its_shutdown_grace() -> None:
+    given = read(ROOT / "compose.yaml")["services"]["tocsin"]["stop_grace_period"]
+    assert parse_duration(given) > Settings.model_validate({}).shutdown_grace + API_GRACE_MS
 
 
 def test_all_nodes_are_load_balanced_and_scraped() -> None:

@@ -3,7 +3,8 @@
 import re
 
 COMMANDS = {
-    r"(docker|kubectl|helm) ": "needs a container runtime or Kubernetes",
+    r"(docker|kubectl|helm) ": "needs Docker or Kubernetes; tests/containers runs docker.md",
+    r"echo DATA_VOLUME=|tar .* docker compose ": "run by tests/containers/test_single.py",
     r"(node|npm|npx) |tocsin jobs trigger clean-carts ": "run by test_nodejs.py",
     r"(sudo )?(systemctl|useradd|install|apt install) ": "changes the machine",
     r"(cp deploy/systemd/|\(umask 077; echo ).* /etc/": "changes the machine",

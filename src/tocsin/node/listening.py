@@ -33,6 +33,17 @@ def link_base(settings: Settings, url: str) -> str:
     return settings.public_url or advertised_url(settings, url)
 
 
+def replace_wildcard(url: str) -> str:
+    """Make a URL with a wildcard address, which browsers refuse, lead to this machine.
+
+    ``compose.yaml`` derives such a public URL if it is opened to a network and given no other.
+    """
+    parts = urlsplit(url)
+    if not _is_wildcard(parts.hostname or ""):
+        return url
+    return parts._replace(netloc=f"localhost:{parts.port}" if parts.port else "localhost").geturl()
+
+
 def find_public_url_problem(settings: Settings) -> Finding | None:
     """Return a finding if the settings do not say how other machines reach the server."""
     if _is_wildcard(urlsplit(settings.public_url).hostname or ""):

@@ -50,7 +50,7 @@ from tocsin.node import databases
 from tocsin.node.components import add_background_checks, add_checks
 from tocsin.node.demo import DemoReporter, prepare_demo
 from tocsin.node.first_key import create_key_directly, ensure_first_key
-from tocsin.node.listening import find_public_url_problem, link_base
+from tocsin.node.listening import find_public_url_problem, link_base, replace_wildcard
 from tocsin.node.local_runner import run_local_runner
 from tocsin.node.open_files import fit_to_open_files
 from tocsin.node.options import engine_options, job_defaults, worker_limits
@@ -590,7 +590,7 @@ class Node:
             keys,
             bootstrap_key=settings.bootstrap_key,
             url=self._url,
-            public_url=settings.public_url,
+            public_url=replace_wildcard(settings.public_url),
             announce=settings.log_format != "json",
             remind=settings.demo and (self._role is None or self._role.does_initial_setup),
         )

@@ -8,7 +8,7 @@ from tocsin.domain.instant import Millis
 from tocsin.engine.maintenance.clock_sync import create_store_clock
 from tocsin.node import databases
 from tocsin.node.first_key import create_key_directly
-from tocsin.node.listening import link_base
+from tocsin.node.listening import link_base, replace_wildcard
 from tocsin.node.settings import Settings
 from tocsin.services.access.authentication import SignInService
 from tocsin.services.access.directory import Directory
@@ -58,7 +58,7 @@ def find_link_base(settings: Settings) -> str:
     """Return the start of the links of a node that has these settings."""
     host = f"[{settings.host}]" if ":" in settings.host else settings.host
     url = f"{'https' if settings.tls_cert else 'http'}://{host}:{settings.port}"
-    return link_base(settings, url)
+    return replace_wildcard(link_base(settings, url))
 
 
 async def reset_directly(people: PeopleService, base: str, email: str) -> str:
