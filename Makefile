@@ -41,10 +41,10 @@ run: $(INSTALLED)  ## Start Tocsin with demonstration jobs, on data/tocsin.db
 	$(BIN)/tocsin serve --demo --database sqlite:///data/tocsin.db $(ARGS)
 
 COMPOSE_FILE ?= deploy/compose.yaml
-COMPOSE = docker compose --file $(COMPOSE_FILE)
+COMPOSE = docker compose --env-file deploy/.env --file $(COMPOSE_FILE)
 
 compose-up: deploy/.env  ## Start three nodes, PostgreSQL and Grafana with Docker Compose
-	$(COMPOSE) up --wait $(or $(ARGS),--build)
+	deploy/up.sh $(COMPOSE_FILE) $(or $(ARGS),--build)
 	@echo "Tocsin is ready, by default at http://127.0.0.1:8080. Sign in with TOCSIN_BOOTSTRAP_KEY from deploy/.env."
 
 compose-logs: deploy/.env  ## Follow the logs of the Compose set-up

@@ -98,6 +98,8 @@ services:
     image: haproxy:3.2-alpine
     ports:
       - ${LISTEN:-127.0.0.1:8080}:8080
+    environment:
+      TLS_PROXIES:
     volumes:
       - ./haproxy/haproxy.cfg:/usr/local/etc/haproxy/haproxy.cfg:ro
     healthcheck:

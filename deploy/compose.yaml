@@ -132,8 +132,8 @@ services:
     restart: unless-stopped
     logging: *logging
 
-  # Once per `up`. The nodes would migrate by themselves; so a migration that fails stops the
-  # update before a node is replaced.
+  # The nodes would migrate by themselves. up.sh runs this first, so that a bad setting or a
+  # migration that fails stops the update before a node is replaced.
   migrate:
     <<: *tocsin
     build:
@@ -164,6 +164,8 @@ services:
     image: haproxy:3.2-alpine
     ports:
       - ${LISTEN:-127.0.0.1:8080}:8080
+    environment:
+      TLS_PROXIES:
     volumes:
       - ./haproxy/haproxy.cfg:/usr/local/etc/haproxy/haproxy.cfg:ro
     healthcheck:

@@ -11,7 +11,7 @@ from tocsin.services.secrets.master_key_encryption import parse_master_keys
 
 pytestmark = pytest.mark.needs("openssl")
 
-COMPOSE = "docker compose --file deploy/compose.yaml"
+COMPOSE = "docker compose --env-file deploy/.env --file deploy/compose.yaml"
 
 
 @pytest.fixture
@@ -24,12 +24,37 @@ def test_the_targets_start_follow_and_stop_the_set_up(checkout):
     checkout.run("make", "compose-logs")
     checkout.run("make", "compose-down")
     checkout.run("make", "compose-down", "COMPOSE_FILE=deploy/compose.replicated.yaml")
-    assert checkout.calls == [
-        f"{COMPOSE} up --wait --build",
+    assert checkout.calls[0] == f"{COMPOSE} build"
+    assert checkout.calls[-4:] == [
+        f"{COMPOSE} up --wait",
         f"{COMPOSE} logs --follow --tail 100",
         f"{COMPOSE} down",
-        "docker compose --file deploy/compose.replicated.yaml down",
+        "docker compose --env-file deploy/.env --file deploy/compose.replicated.yaml down",
     ]
+
+
+@pytest.mark.parametrize("step", ["build", "haproxy", "migrate"])
+def test_nothing_is_replaced_after_a_step_fails(checkout, step):
+    checkout.replace("docker", f'case " $* " in *" {step} "*) exit 1 ;; esac; echo migrate')
+    checkout.run("make", "compose-up", succeeds=False)
+    assert f" {step}" in checkout.calls[-1]
+    assert not [call for call in checkout.calls if " up " in call]
+
+
+@pytest.mark.parametrize(
+    ("arguments", "replaced"),
+    [
+        ("", ["--no-deps tocsin-2", "--no-deps tocsin-1", ""]),
+        ("--no-build", ["--no-deps tocsin-2", "--no-deps tocsin-1", "--no-build"]),
+        ("--no-deps tocsin-1", ["--no-deps tocsin-1"]),
+    ],
+)
+def test_nodes_are_replaced_in_turn_unless_the_arguments_name_one(checkout, arguments, replaced):
+    states = r"redis healthy\ntocsin-1 healthy\ntocsin-2 \n"
+    checkout.replace("docker", f'case " $* " in *" ps "*) printf "{states}" ;; esac')
+    checkout.run("make", "compose-up", f"ARGS={arguments}")
+    ups = [call.partition(" up --wait")[2].strip() for call in checkout.calls if " up " in call]
+    assert ups == replaced
 
 
 def test_the_secrets_are_random_private_and_never_replaced(checkout):

@@ -78,7 +78,7 @@ def test_an_image_is_kept_only_if_it_fires_a_job_in_compose(checkout, fires):
     checkout.replace("docker", '[ "$1" != version ] || echo arm64')
     checkout.write("tools/smoke_test.py", f"raise SystemExit({not fires})")
     checkout.run("tools/ci/build_image.sh", succeeds=fires)
-    _, build, up, outcome, down = checkout.calls
+    _, build, *_, up, outcome, down = checkout.calls
     image = f"{IMAGE}:{VERSION}-arm64"
     assert build.startswith(f"docker build --tag {image} --build-arg REVISION=0123abc ")
     assert f"image.source={REPOSITORY} " in build
