@@ -24,6 +24,8 @@ TOOLS = ROOT / ".tools"
 
 GET_CONDA = "bash <(curl -L micro.mamba.pm/install.sh)"
 
+_DEBOOTSTRAP = "debootstrap debian-archive-keyring iproute2"
+
 _conda_lock = threading.Lock()
 
 
@@ -363,6 +365,20 @@ class DebianTree(SystemdHost):
     packages = "ca-certificates,netbase,tzdata,python3,python3-venv"
 
 
+class DockerTree(SystemdHost):
+    """Debian 13's Docker, in a tree, so that the machine gets no Docker service."""
+
+    tree = TOOLS / "docker/trixie"
+    packages = "docker.io,docker-cli,iptables,iproute2,ca-certificates"
+
+
+class ServicesTree(SystemdHost):
+    """The programs that stand in for the other images of the Compose clusters."""
+
+    tree = TOOLS / "services-tree/trixie"
+    packages = "postgresql-17,redis-server,haproxy,busybox"
+
+
 POSTGRES = Postgres("postgres", apt="postgresql", conda="postgresql=18", brew="postgresql@18")
 CHROMIUM = Chromium("chromium", apt="chromium", brew="--cask google-chrome")
 GO_CRON = GoCron("go-cron", "go", apt="golang-go golang-github-robfig-cron-dev")
@@ -402,16 +418,18 @@ NEEDS: dict[str, Need] = {
             "debootstrap systemd-nspawn ip pgrep",
             apt="debootstrap debian-archive-keyring systemd-container iproute2 procps",
         ),
-        DebianTree(
-            "debian-tree", "debootstrap ip", apt="debootstrap debian-archive-keyring iproute2"
-        ),
+        DebianTree("debian-tree", "debootstrap ip", apt=_DEBOOTSTRAP),
+        DockerTree("docker", "debootstrap ip", apt=_DEBOOTSTRAP),
+        ServicesTree("services-tree", "debootstrap ip", apt=_DEBOOTSTRAP),
         Program("actionlint", conda="actionlint", brew="actionlint"),
         Program("borg", apt="borgbackup", conda="borgbackup", brew="borgbackup"),
         Program("busybox", apt="busybox"),
         Program("curl", apt="curl", brew="curl"),
         Program("dnsmasq", apt="dnsmasq-base", brew="dnsmasq"),
-        Program("docker", "docker dockerd", apt="docker.io"),
         Program("docker-compose", conda="docker-compose>=2.24", brew="docker-compose"),
+        Pinned("docker-buildx", "docker-buildx", conda="docker-buildx>=0.17"),
+        # Later versions refuse that Buildx, because it does not report its version.
+        Pinned("docker-compose2", "docker-compose", conda="docker-compose=2.40.1"),
         Program("etcd", "etcd etcdctl", apt="etcd-server etcd-client", brew="etcd"),
         Program("faketime", apt="faketime", conda="libfaketime"),
         Program("go", apt="golang-go", brew="go"),

@@ -13,9 +13,9 @@ from threading import Thread
 class _Server(ThreadingHTTPServer):
     daemon_threads = False  # `server_close` joins only the others.
 
-    def __init__(self, port, handler):
+    def __init__(self, address, handler):
         self.connections = set()
-        super().__init__(("127.0.0.1", port), handler)
+        super().__init__(address, handler)
 
     def process_request(self, request, client_address):
         self.connections.add(request)
@@ -40,9 +40,9 @@ class _Server(ThreadingHTTPServer):
 
 
 @contextmanager
-def serving_http(handler, *, port=0, tls=None):
+def serving_http(handler, *, host="127.0.0.1", port=0, tls=None):
     """Serve until the end of the block, and yield the port. Release blocked handlers before."""
-    with _Server(port, handler) as server:
+    with _Server((host, port), handler) as server:
         if tls:
             server.socket = tls.wrap_socket(server.socket, server_side=True)
         thread = Thread(target=server.serve_forever, args=(0.01,), daemon=True)

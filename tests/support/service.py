@@ -59,7 +59,7 @@ class Service:
 
 @contextmanager
 def answering(
-    behave: Behave, *, port: int = 0, tls: ssl.SSLContext | None = None
+    behave: Behave, *, host: str = "127.0.0.1", port: int = 0, tls: ssl.SSLContext | None = None
 ) -> Iterator[Service]:
     """Respond, by default on a free port, until the end of the block."""
 
@@ -87,7 +87,7 @@ def answering(
         def log_message(self, *_: object) -> None:
             pass
 
-    with serving_http(Handler, port=port, tls=tls) as bound:
+    with serving_http(Handler, host=host, port=port, tls=tls) as bound:
         service = Service(bound)
         yield service
 
