@@ -41,7 +41,7 @@ run: $(INSTALLED)  ## Start Tocsin with demonstration jobs, on data/tocsin.db
 	$(BIN)/tocsin serve --demo --database sqlite:///data/tocsin.db $(ARGS)
 
 COMPOSE_FILE ?= deploy/compose.yaml
-COMPOSE = docker compose --env-file deploy/.env --file $(COMPOSE_FILE)
+COMPOSE = docker compose --file $(COMPOSE_FILE)
 
 compose-up: deploy/.env  ## Start three nodes, PostgreSQL and Grafana with Docker Compose
 	deploy/up.sh $(COMPOSE_FILE) $(or $(ARGS),--build)

@@ -5,8 +5,7 @@ set -eu
 file=$1
 shift
 
-# Without --env-file, Compose also reads the .env of the single container in the project's root.
-compose() { docker compose --env-file "$(dirname "$0")/.env" --file "$file" "$@"; }
+compose() { docker compose --file "$file" "$@"; }
 
 # Lists the nodes whose health is (==) or is not (!=) "healthy".
 nodes() {
@@ -18,7 +17,10 @@ in_turn=true
 for argument; do
   shift
   case $argument in
-  --build) compose build && continue || exit ;;
+  --build)
+    compose build
+    continue # The last `up` need not build again.
+    ;;
   --no-build) compose pull --policy missing ;;
   --no-deps) in_turn=false ;;
   esac
@@ -35,9 +37,9 @@ fi
 
 # Some faults show only when a node starts, such as a wrong master key. The first node that fails
 # ends the update. It comes first in the next one, so that a second attempt stops no second node.
-healthy=$(nodes ==)
+healthy=$(nodes '==')
 if $in_turn && [ -n "$healthy" ]; then
-  for node in $(nodes !=) $healthy; do
+  for node in $(nodes '!=') $healthy; do
     compose up --wait --no-deps "$node" || {
       compose logs --tail 10 "$node"
       echo "$node did not start. The nodes after it were not replaced." >&2

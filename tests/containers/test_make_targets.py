@@ -11,7 +11,7 @@ from tocsin.services.secrets.master_key_encryption import parse_master_keys
 
 pytestmark = pytest.mark.needs("openssl")
 
-COMPOSE = "docker compose --env-file deploy/.env --file deploy/compose.yaml"
+COMPOSE = "docker compose --file deploy/compose.yaml"
 
 
 @pytest.fixture
@@ -29,7 +29,7 @@ def test_the_targets_start_follow_and_stop_the_set_up(checkout):
         f"{COMPOSE} up --wait",
         f"{COMPOSE} logs --follow --tail 100",
         f"{COMPOSE} down",
-        "docker compose --env-file deploy/.env --file deploy/compose.replicated.yaml down",
+        "docker compose --file deploy/compose.replicated.yaml down",
     ]
 
 
