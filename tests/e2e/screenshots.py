@@ -213,7 +213,7 @@ def _take(node: Tocsin, folder: Path, only: set[str]) -> None:
         "timeline": "/timeline?range=6h",
         "timeline-week": "/timeline?range=7d",
         "jobs": "/jobs",
-        "job": "/jobs/nightly-report?window=7d",
+        "job": "/jobs/nightly-report",
         "job-often": "/jobs/sync-crm-contacts",
         "job-failing": f"/jobs/{BROKEN}",
         "job-history": "/jobs/push-price-updates?tab=history",

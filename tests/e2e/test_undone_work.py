@@ -181,7 +181,7 @@ def test_a_cancelled_payroll_is_not_paid_by_its_parents_repair(look, node, done)
 
 def test_the_nights_of_an_outage_run_only_if_they_are_selected(look, node, done):
     page = look.open("/")
-    page.get_by_role("link", name=re.compile(r"Undone work: \d+ runs")).tap()
+    page.get_by_role("link", name="Undone work", exact=True).tap()
     page.get_by_role("region", name="Undone work").wait_for()
     page.get_by_role("button", name="Load more").evaluate_all("([more]) => more?.click()")
     page.get_by_role("button", name="Repair runs of load").tap()

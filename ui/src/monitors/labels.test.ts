@@ -23,6 +23,7 @@ const how = (more: Partial<Parameters<typeof describeHealth>[0]>) =>
 
 it("describes a monitor's health and its start", () => {
   expect(how({ reason: "failed" })).toBe("Failed 01:30");
+  expect(how({ health: "unknown", reason: "silent" })).toMatch(/^No report after outage, 01:30/);
   expect(how({ reason: "failed", failures_in_a_row: 2, since: "2026-12-22T00:30:00Z" })).toBe(
     "Failing since Tue 01:30, 2 in a row",
   );
