@@ -8,6 +8,7 @@ from playwright.sync_api import Locator, Page, expect
 
 from tests.e2e.conftest import Visit, VisitFactory
 from tests.e2e.layout import resize
+from tests.e2e.newcomer import run_to_its_end
 from tests.support.process import Receiver, Tocsin, wait_until
 from tests.support.scale import sampled
 
@@ -164,7 +165,9 @@ def test_from_a_new_job_to_its_repair_by_keys_alone(
         keys.press("Enter")
     expect(page.get_by_role("dialog")).to_contain_text("left work undone")
     expect(page.get_by_role("button", name="Done")).to_be_focused()
-    # With the repair, there are runs for a chart. What it shows is said too.
+    # With three more, there are runs for a chart. What it shows is said too.
+    for _ in range(3):
+        run_to_its_end(node, "walked")
     page.go_back()
     chart = page.get_by_role("img", name=re.compile("Recent runs: duration with retries from"))
     expect(chart).to_be_visible()

@@ -20,7 +20,6 @@ import { durationsOf, groupIntoRuns } from "../monitors/runs";
 import { SnippetTabs } from "../monitors/SnippetTabs";
 import { NumberCharts } from "../numbers/NumberCharts";
 import { DurationChart } from "../subject/DurationChart";
-import { hasDaysToShow } from "../subject/enoughRuns";
 import "../monitors/monitors.css";
 import { MonitorUptime } from "../reliability/MonitorUptime";
 import { NotFound } from "./NotFound";
@@ -101,9 +100,7 @@ function MonitorView({ monitor }: { monitor: MonitorOut }) {
             <Chain kind="monitor" id={monitor.id} />
             <NumberCharts kind="monitors" of={monitor} />
             <DurationChart title="Duration" points={durationsOf(runs)} />
-            {monitor.health !== "new" && hasDaysToShow(monitor, runs.length) && (
-              <MonitorUptime monitor={monitor} />
-            )}
+            {monitor.health !== "new" && <MonitorUptime monitor={monitor} />}
             {!first && needsPings && <SnippetTabs monitor={monitor} />}
           </div>
           <div className="grid">

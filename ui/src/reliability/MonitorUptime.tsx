@@ -1,4 +1,3 @@
-import { Skeleton } from "@mantine/core";
 import { useQuery } from "@tanstack/react-query";
 import { Link } from "react-router";
 import type { MonitorOut } from "../api/schema";
@@ -11,7 +10,7 @@ import { reliabilityQuery } from "./queries";
 
 const DAYS = 90;
 
-/** The history strip on a monitor's page. */
+/** The history strip on a monitor's page, once it has more than one day to show. */
 export function MonitorUptime({ monitor }: { monitor: MonitorOut }) {
   const to = isoDate(serverTime.now());
   const from = addDays(to, 1 - DAYS);
@@ -19,6 +18,8 @@ export function MonitorUptime({ monitor }: { monitor: MonitorOut }) {
     ...reliabilityQuery({ monitor: monitor.id, from, to }),
     refetchInterval: 60_000,
   });
+  const history = report.data?.rows[0]?.history ?? [];
+  if (!report.error && history.filter((day) => day !== null).length < 2) return null;
   const uptime = report.data?.current?.uptime ?? null;
   const link = `/reliability?${new URLSearchParams({ monitor: monitor.name, from, to })}`;
   return (
@@ -31,14 +32,9 @@ export function MonitorUptime({ monitor }: { monitor: MonitorOut }) {
       }
     >
       {report.data ? (
-        <HistoryStrip
-          history={report.data.rows[0]?.history ?? report.data.days.map(() => null)}
-          from={from}
-        />
-      ) : report.error ? (
-        <ErrorNote error={report.error} retry={() => void report.refetch()} />
+        <HistoryStrip history={history} from={from} />
       ) : (
-        <Skeleton height={22} aria-busy="true" />
+        <ErrorNote error={report.error} retry={() => void report.refetch()} />
       )}
       <div className="history-axis">
         <span>{shortDate(from)}</span>
