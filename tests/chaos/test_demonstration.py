@@ -181,7 +181,7 @@ def test_it_takes_no_name_of_the_user_and_never_returns_after_its_removal(node):
     assert (names(server, "jobs"), names(server, "monitors")) == ([], [])
     assert names(server, "calendars") == ["demo-office"]
     assert "does not exist here" in command(server, "demo", "fail").stderr
-    assert "nothing of the demonstration is left" in command(server, "demo", "remove").stdout
+    assert "this namespace has no demonstration" in command(server, "demo", "remove").stdout
 
 
 def test_a_database_with_jobs_gets_no_demonstration(node):

@@ -105,7 +105,7 @@ def test_the_readme_works_from_top_to_bottom(tmp_path):
         (incident,) = terminals.get("/incidents")["items"]
         assert [subject["name"] for subject in incident["subjects"]] == ["broken"]
         assert incident["closed_at"]
-        assert not terminals.get("/monitors")["items"]
+        assert all("demo" in monitor["tags"] for monitor in terminals.get("/monitors")["items"])
         jobs = terminals.get("/jobs")["items"]
         assert {job["name"] for job in jobs if "demo" not in job["tags"]} == {"hello", "disk"}
 

@@ -39,6 +39,7 @@ NEVER_ACCEPTED = {
     f"{API}/session/oidc": "there is no identity provider",
     f"{API}/session/oidc/callback": "there is no identity provider",
     "/compat/scheduled-db/join": "the store is not replicated",
+    f"{API}/demo:fail": "the demonstration is in the default namespace",
     "/api/docs/{name}": "it serves files",
 }
 

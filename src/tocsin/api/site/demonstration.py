@@ -86,7 +86,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     @app.delete(
         _PATH,
         summary="Remove the demonstration for good",
-        responses=response_docs(200, DemoRemovalOut, "What was removed", 404),
+        responses=response_docs(200, DemoRemovalOut, "What was removed"),
     )
     @requires(Action.DEFINE, all_tags=True)
     async def remove_demo(request: Request) -> Response:

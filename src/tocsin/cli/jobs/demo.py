@@ -38,7 +38,7 @@ def remove(server: Server = DEFAULT_SERVER, as_json: AsJson = False) -> None:
         for resource, reason in removal["kept"].items():
             print_note(f"kept {resource}: {reason}")
         if not (removal["removed"] or removal["kept"]):
-            print_line("nothing of the demonstration is left")
+            print_line("this namespace has no demonstration")
     if removal["kept"]:
         raise CommandFailed("others need what was kept; change them, and run this command again")
 

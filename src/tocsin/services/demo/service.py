@@ -122,7 +122,7 @@ class DemoService(ScopedService):
     async def remove(self) -> Removal:
         """Delete the demonstration for good, except what other resources need; idempotent."""
         if self._scope.namespace != DEFAULT_NAMESPACE:
-            raise NotFound(f"the demonstration is in the namespace {DEFAULT_NAMESPACE}")
+            return Removal()
         resources, scope, removal = self._resources, self._scope, Removal()
         await record_members(resources, scope)
         members = await self.members()
