@@ -303,7 +303,7 @@ def test_the_overview_fetches_little_and_in_parallel(visit: VisitFactory, node: 
         script.append(route)
 
     page.route(re.compile(r"/assets/first-.*\.js"), hold)
-    of_data = "session|stats|cluster|attention|jobs|incidents|alerting|monitors|undone|restore"
+    of_data = "session|stats|cluster|attention|jobs|incidents|alerting|monitors|undone|restore|demo"
     wanted = re.compile(rf"/api/v1/({of_data})|/healthz|/readyz")
 
     def answered() -> set[str]:
@@ -321,6 +321,7 @@ def test_the_overview_fetches_little_and_in_parallel(visit: VisitFactory, node: 
         "/api/v1/cluster",
         "/api/v1/attention:summary",
         "/api/v1/restore",
+        "/api/v1/demo",
         "/api/v1/incidents",
         "/api/v1/alerting",
         "/api/v1/undone",

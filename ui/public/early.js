@@ -46,6 +46,7 @@
     prefetch("/api/v1/undone?ranges=true&limit=1");
     prefetch("/api/v1/cluster");
     prefetch("/api/v1/restore");
+    prefetch("/api/v1/demo");
   };
   if (!session) prefetchOverview();
   else {
