@@ -166,6 +166,8 @@ async def test_no_row_response_event_or_call_crosses_between_namespaces(teams, s
     assert unexpected == []
 
     # What a team has not marked, such as a pool, would be missing from its namespace.
+    # The records of misfires do not count, because `list_calls` ends amid a frequent job's backlog.
+    rows = [(name, row) for name, row in rows if row._mapping.get("reason") != "misfire"]
     counts = {
         namespace: Counter(name for name, row in rows if row._mapping.get("namespace") == namespace)
         for namespace in (*NAMESPACES, "default")
