@@ -246,8 +246,12 @@ def test_a_backup_and_the_master_key_restore_the_installation(host, api, receive
     if heading != "Restore":
         assert "tocsin-new" in host.shell("docker volume ls")
         host.shell(f"echo {api.key} | docker compose exec -T tocsin tocsin login")
-    host.shell(f"{EXEC} tocsin database release --yes")
-    receiver.wait_for_ticks()
+    before = receiver.ticks()
+    assert "tick" in host.shell(f"{EXEC} tocsin database release --yes")
+    # The job is protected: it repeats nothing of the lost time, which is listed for a check.
+    wait_until(lambda: receiver.ticks()[-1] > before[-1], "the job continues")
+    assert receiver.ticks()[: len(before)] == sorted(set(before))
+    assert "restored from a backup" in host.shell(f"{EXEC} tocsin undone || true")
     check_alert(host, receiver, "drill")
 
 
