@@ -354,7 +354,7 @@ def test_the_overview_fetches_little_and_in_parallel(visit: VisitFactory, node: 
     ]
     unnamed = [name for name in files if name != "/" and name not in index]
     assert all(name.endswith(".woff2") for name in unnamed), unnamed
-    assert len(files) == len(set(files))
+    assert len(files) == len(set(files)), " ".join(files)
     assert len(files) <= 9, files
     sent = {
         urlsplit(one.url).path: one.sizes()["responseBodySize"]

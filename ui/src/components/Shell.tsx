@@ -344,8 +344,6 @@ function useFaviconStatus(): void {
   const bad = isError || data?.items.some((incident) => incident.acknowledged_at === null);
   useEffect(() => {
     const link = document.querySelector<HTMLLinkElement>('link[rel="icon"]');
-    const path = `${BASE}/${bad ? "favicon-bad" : "favicon"}.svg`;
-    // Setting the same address would fetch the icon again.
-    if (link && !link.href.endsWith(path)) link.href = path;
+    if (link) link.href = `${BASE}/${bad ? "favicon-bad" : "favicon"}.svg`;
   }, [bad]);
 }
