@@ -350,12 +350,13 @@ def test_the_overview_fetches_little_and_in_parallel(visit: VisitFactory, node: 
     files = [
         urlsplit(one.url).path
         for one in asked
-        if not wanted.search(one.url) and "/api/" not in one.url
+        # A browser with a window fetches the tab's icon when it likes.
+        if not (wanted.search(one.url) or "/api/" in one.url or "/favicon" in one.url)
     ]
     unnamed = [name for name in files if name != "/" and name not in index]
     assert all(name.endswith(".woff2") for name in unnamed), unnamed
     assert len(files) == len(set(files)), " ".join(files)
-    assert len(files) <= 9, files
+    assert len(files) <= 8, files
     sent = {
         urlsplit(one.url).path: one.sizes()["responseBodySize"]
         for one in asked
