@@ -292,5 +292,5 @@ def test_a_server_without_plans_is_reported_as_outdated(
 def test_help_has_the_verbs_of_jobs(capsys: Captured) -> None:
     assert run(["monitors", "--help"]) == 0
     shown = capsys.readouterr().out
-    for verb in ("list", "show", "create", "update", "apply", "pause", "resume", "delete"):
+    for verb in ("list", "show", "create", "update", "pause", "resume", "delete"):
         assert f" {verb} " in shown

@@ -8,10 +8,10 @@ from playwright.sync_api import expect
 from tests.support.process import wait_until
 
 
-def type_a_script(page):
+def type_a_script(page, script="echo $((6 * 7))"):
     page.get_by_role("link", name="Run a job").click()
     page.get_by_text("Command", exact=True).click()
-    page.get_by_role("textbox", name=re.compile("^Script")).fill("echo $((6 * 7))")
+    page.get_by_role("textbox", name=re.compile("^Script")).fill(script)
 
 
 @pytest.mark.needs("linux")
@@ -20,7 +20,7 @@ def test_a_script_goes_from_the_first_page_to_a_succeeded_run(visit, start_node)
     browser = visit(at=node)
     page = browser.open("/")
     expect(page.get_by_role("link", name="Run a job")).not_to_contain_text("retries")
-    type_a_script(page)
+    type_a_script(page, "#!/usr/bin/env bash\nset -e\n[[ -d / ]]\necho $((6 * 7))")
     expect(page.get_by_text("Can run now on server-")).to_be_visible()
     target = page.locator("section", has=page.get_by_role("heading", name="Target"))
     expect(target.locator(":is(input:not([type=radio]), textarea, select):visible")).to_have_count(
@@ -42,7 +42,10 @@ def test_the_editor_says_what_helps_if_nothing_can_run_a_script(visit, node):
     note = page.get_by_test_id("no-runner")
     expect(note).to_contain_text("Nothing can run this script yet.")
     expect(note.get_by_role("region")).to_have_text(
-        ["tocsin serve --run-commands", "sudo tocsin runner setup --allow-any-command"]
+        [
+            'tocsin serve --run-commands YOUR-OTHER-OPTIONS # or: make run ARGS="--run-commands"',
+            "sudo tocsin runner setup --allow-any-command",
+        ]
     )
     assert browser.violations() == []
 

@@ -43,6 +43,27 @@ async def test_only_a_line_for_a_posix_shell_is_read(api, command, shell, warns)
     assert bool(await warning(api, "POST", "", job("a", command, shell), 201)) == warns
 
 
+@pytest.mark.parametrize(
+    ("script", "shell", "cure"),
+    [
+        ("cd /srv\n./backup\necho done", "/bin/sh", "set -e"),
+        ("#!/bin/bash -e\ncd /srv\n./backup", "/bin/bash", "set -e"),
+        ("#!/bin/bash\nset -e\n./backup", "/bin/sh", "set the job's shell"),
+        ("#!/usr/bin/env python3\nprint(1)", "/bin/sh", "set the job's shell"),
+        ("#!/usr/bin/env bash\r\nset -euo pipefail\r\n./backup", "/bin/bash", ""),
+        ("cd /srv || exit 1\n./backup", "/bin/sh", ""),
+        ("# Nightly\n./backup\n", "/bin/sh", ""),
+        ("import sys\nsys.stdout.write('x')", "/usr/bin/python3", ""),
+    ],
+)
+async def test_a_script_warns_if_it_goes_on_after_an_error_or_gets_another_shell(
+    api, script, shell, cure
+):
+    text = await warning(api, "POST", "", job("a", script, shell), 201)
+    assert cure in text
+    assert bool(text) == bool(cure)
+
+
 @pytest.mark.parametrize(("method", "status"), [("POST", 201), ("PUT", 200)])
 async def test_a_batch_names_the_jobs_among_its_first_shell_texts(api, monkeypatch, method, status):
     monkeypatch.setattr(responses, "MAX_READ_COMMANDS", 3)

@@ -21,7 +21,7 @@ export function defaultJobName({ target }: Definition): string {
 /** The first program of a script. Its other words may be passwords. */
 function programOf(script: string): string {
   return (
-    /^\s*(?:[\w.-]*\/)*([\w.-]+)(?:\s|$)/.exec(script.replace(/^\s*(#|set ).*/gm, ""))?.[1] ??
+    /^\s*(?:[\w.-]*\/)*([\w.-]+)(?:\s|$)/.exec(script.replace(/^[ \t]*(#|set ).*/gm, ""))?.[1] ??
     "script"
   );
 }

@@ -6,6 +6,10 @@ import { matchingRunners, SERVER_LABEL } from "./query";
 
 const ROW = { gridColumn: "1 / -1" };
 
+/** Each keeps the rest of its line, without which the server would open another database. */
+const SERVER_COMMANDS =
+  'tocsin serve --run-commands YOUR-OTHER-OPTIONS\n# or: make run ARGS="--run-commands"';
+
 /** Says which runners could run a command now, or else what would help. */
 export function WhereItRuns({
   runners,
@@ -62,11 +66,12 @@ export function WhereItRuns({
         {name === null && mayUseServer && (
           <>
             <div>
-              To run scripts on the Tocsin server, as the runner <code>{SERVER_LABEL}</code>,
-              restart it with this option added. Whoever may define command jobs can then read all
-              of its data and secrets.
+              To run scripts on the Tocsin server, as the runner <code>{SERVER_LABEL}</code>, add
+              this option to the command that starts it, and restart it. In Docker, set{" "}
+              <code>TOCSIN_RUN_COMMANDS=true</code>. Whoever may define command jobs can then read
+              all of its data and secrets.
             </div>
-            <Code text="tocsin serve --run-commands" wrap label="Command for the server" />
+            <Code text={SERVER_COMMANDS} wrap label="Command for the server" />
           </>
         )}
         {name === null && (

@@ -78,12 +78,17 @@ export function CommandFields(form: FieldsProps<CommandForm>) {
       {value.freeForm ? (
         <Textarea
           label="Script"
-          description="The shell gets it exactly as typed."
+          description={`${value.shell} runs it, with PATH=/usr/bin:/bin. To fail at the first error, begin it with set -e.`}
           placeholder="echo hello"
           autoCapitalize="none"
           required
           {...textareaProps("command", 12)}
           minRows={3}
+          onChange={({ currentTarget: { value: command } }) => {
+            const shell = interpreterOf(command);
+            const isNew = shell && shell !== interpreterOf(value.command);
+            onChange(isNew ? { command, shell } : { command });
+          }}
         />
       ) : (
         <>
@@ -106,7 +111,7 @@ export function CommandFields(form: FieldsProps<CommandForm>) {
       <TagsInput
         style={{ gridColumn: `span ${maySelectSeveral ? 8 : 12}` }}
         label="Runner"
-        description="The host that runs it, by name or labels. It must have all of them."
+        description="The host that runs it, by its name or its labels."
         required={value.runner.length === 0}
         data={[...new Set(runners?.flatMap(labelsOf))].sort()}
         splitChars={[",", " "]}
@@ -201,6 +206,13 @@ export function CommandFields(form: FieldsProps<CommandForm>) {
       </Advanced>
     </div>
   );
+}
+
+/** The program that a script's `#!` line names. The runner does not read that line. */
+function interpreterOf(script: string): string | undefined {
+  const [, path, word] = /^#! *(\/\S+)(?: +([\w.]+))?/.exec(script) ?? [];
+  if (!path?.endsWith("/env")) return path;
+  return word && `${word.endsWith("sh") ? "/bin" : "/usr/bin"}/${word}`;
 }
 
 function inputSummary({ args, env, stdin, freeForm, shell, user, directory }: CommandForm): string {

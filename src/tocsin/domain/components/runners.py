@@ -14,7 +14,7 @@ from tocsin.domain.components.problem import (
 )
 from tocsin.domain.instant import DAY, SECOND, Millis
 from tocsin.domain.runners.instances import clone_hosts
-from tocsin.domain.runners.model import Runner, RunnerStatus
+from tocsin.domain.runners.model import SERVER_LABEL, Runner, RunnerStatus
 
 LONG_GONE: Millis = 7 * DAY
 """A runner that has been offline for longer when it is first noticed has been retired."""
@@ -40,14 +40,17 @@ def check_runners(
 def _runner_problems(runner: Runner, now: Millis) -> Iterator[Problem]:
     name, host = runner.name, runner.host.hostname
     if runner.status(now) is RunnerStatus.OFFLINE:
+        check = "run `systemctl status tocsin-runner` there"
+        if SERVER_LABEL in runner.labels and name.startswith(f"{SERVER_LABEL}-"):
+            check = "that its Tocsin server was started with --run-commands or --runner-file"
         yield RUNNER_OFFLINE.problem(
             name,
             namespace=runner.namespace,
             host=host,
             since=runner.last_seen_at,
             cause="The runner is offline, so no command starts on its host",
-            remedy=f"Check that {host or 'the host'} is on and can reach Tocsin, and run "
-            "`systemctl status tocsin-runner` there. If it is off on purpose, run "
+            remedy=f"Check that {host or 'the host'} is on and can reach Tocsin, and {check}. "
+            "If it is off on purpose, run "
             f"`tocsin runners drain {name}`, or `tocsin runners remove {name}` if it is retired.",
         )
     if runner.status(now) is RunnerStatus.NEW and runner.instances.expected:

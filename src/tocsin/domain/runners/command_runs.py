@@ -250,7 +250,7 @@ def result_from_report(
     if count := report.stopped_processes:
         details["warning"] = (
             f"the runner stopped {count} process{'es' * (count > 1)} that the command left "
-            "running; if it starts a daemon, set keep_background = true in the runner's file"
+            "running; if it starts a daemon, define it in a runner's file, with keep_background"
         )
     result = WorkerResult(details=details)
     if report.duration_ms is not None:

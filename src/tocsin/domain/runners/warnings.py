@@ -34,7 +34,7 @@ def runner_warning(target: CommandTarget, registered: Sequence[Runner]) -> str |
         if unknown is None:
             return f"no runner has all of the labels {', '.join(target.runner)}"
         if unknown == SERVER_LABEL:
-            return "the server runs no commands; start it with 'tocsin serve --run-commands'"
+            return "the server runs no commands; add --run-commands to its 'tocsin serve'"
         hint = _suggest(unknown, known) or "; see 'tocsin runners list'"
         return f"no runner has the name or label {unknown}{hint}"
     # The commands of a runner that has never connected are unknown.

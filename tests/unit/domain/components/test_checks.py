@@ -157,3 +157,19 @@ def test_a_runner_that_is_gone_for_a_week_alerts_only_if_it_already_did():
     [offline] = check_runners([runner], (), NOW + 7 * DAY - 1)
     assert list(check_runners([runner], (), NOW + 7 * DAY)) == []
     assert list(check_runners([runner], [offline], NOW + 7 * DAY)) == [offline]
+
+
+@pytest.mark.parametrize(
+    ("name", "remedy"), [("server-vm", "--run-commands"), ("db", "systemctl status")]
+)
+def test_the_servers_own_runner_needs_an_option_and_no_service(name, remedy):
+    runner = Runner(
+        namespace="default",
+        name=name,
+        labels=("server",),
+        key_hash="",
+        created_at=0,
+        last_seen_at=NOW,
+    )
+    [offline] = check_runners([runner], (), NOW + DAY)
+    assert remedy in offline.remedy
