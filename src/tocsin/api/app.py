@@ -210,7 +210,10 @@ def create_api(context: ApiContext) -> FastAPI:
     app.add_middleware(HealthchecksAuthMiddleware, any_origin=any_origin)
     if context.ingest_ping is not None:
         app.add_middleware(
-            PingMiddleware, ingest=context.ingest_ping, find_spec=context.services.pings.find_spec
+            PingMiddleware,
+            ingest=context.ingest_ping,
+            check_ins=context.services.check_ins,
+            find_spec=context.services.pings.find_spec,
         )
     if context.compat is not None and context.compat.key is not None:
         app.add_middleware(

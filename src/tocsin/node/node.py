@@ -243,9 +243,9 @@ class Node:
         counted = FailedDeliveryMiddleware(routed, failed, clock.now)
         front = MetricsMiddleware(counted, routes, self._telemetry.api_metrics)
         # In a replicated cluster, pings are routed to the leader.
-        pings = self._services.pings if self._participant is None else None
+        direct = self._services if self._participant is None else None
         self._server = make_server(
-            settings, front, self._tls, self._metrics, pings, segments=reserved_segments(api)
+            settings, front, self._tls, self._metrics, direct, segments=reserved_segments(api)
         )
 
     def _describe_outage(self) -> str:

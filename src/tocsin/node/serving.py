@@ -23,7 +23,7 @@ from tocsin.node.setting_checks import split_commas
 from tocsin.node.settings import Settings
 from tocsin.node.tls import ServerTls
 from tocsin.services.access.authentication import SignInService
-from tocsin.services.monitors.ping_urls import PingService
+from tocsin.services.container import Services
 from tocsin.services.stats.store_probe import StoreProbe
 from tocsin.telemetry.metrics import Metrics
 
@@ -42,24 +42,27 @@ def make_server(
     api: MetricsMiddleware,
     tls: ServerTls | None,
     metrics: Metrics,
-    ping_service: PingService | None,
+    direct: Services | None,
     *,
     segments: Collection[str],
 ) -> Server:
     """Build the public HTTP server.
 
-    ``ping_service`` handles pings without the middleware. ``segments`` start the API's own paths.
+    ``direct`` handles pings without the middleware. ``segments`` start the API's own paths.
     """
     base = base_path(settings.public_url)
     trusted = split_commas(settings.trusted_proxies)
     shortcut = None
     # CORS headers and a log line for each request come from the application's layers.
-    if ping_service is not None and not settings.cors_origins and settings.log_level != "debug":
+    if direct is not None and not settings.cors_origins and settings.log_level != "debug":
         handler = ping_urls.PingMiddleware(
-            api, ingest=ping_service.ingest, find_spec=ping_service.find_spec
+            api,
+            ingest=direct.pings.ingest,
+            check_ins=direct.check_ins,
+            find_spec=direct.pings.find_spec,
         )
         respond = partial(api.measure_ping, handler.respond)
-        shortcut = FastPath(ping_urls.PREFIX, respond, trusted=trusted)
+        shortcut = FastPath(ping_urls.PREFIXES, respond, trusted=trusted)
     return Server(
         Config(
             BasePathMiddleware(api, base, {*segments, ping_urls.PREFIX.strip("/")})

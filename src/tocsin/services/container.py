@@ -30,6 +30,7 @@ from tocsin.services.alerts.stats import AlertStatsService
 from tocsin.services.alerts.unproven_monitors import UnprovenMonitorService
 from tocsin.services.attention.service import AttentionService
 from tocsin.services.backfills.service import BackfillService
+from tocsin.services.check_ins.service import CheckInService
 from tocsin.services.common.ids import Uuid7
 from tocsin.services.common.scope import CallerScope
 from tocsin.services.credentials.cache import CredentialCatalog
@@ -115,6 +116,7 @@ class Services(ResourceServices):
     search: SearchService
     numbers: NumberService
     pings: PingService
+    check_ins: CheckInService
     quick_silences: QuickSilenceService
     active_silences: ActiveSilenceService
     recipients: RecipientService
@@ -293,6 +295,14 @@ def make_services(
                 retention=monitor_retention,
                 namespaces=jobs.namespace_limits,
             ),
+        ),
+        check_ins=CheckInService(
+            store=store,
+            monitors=monitors,
+            ingester=ingester,
+            by_key=by_ping_key,
+            now=now,
+            new_id=new_id,
         ),
         pings=PingService(
             store=store,

@@ -581,7 +581,9 @@ def meanwhile(away: Away) -> tuple[httpx.Response, float]:
         loop = asyncio.get_running_loop()
         began = loop.time()
         away.until += began
-        transport = httpx.ASGITransport(app=PingMiddleware(_nothing, ingest=away.hear))
+        transport = httpx.ASGITransport(
+            app=PingMiddleware(_nothing, check_ins=None, ingest=away.hear)
+        )
         async with httpx.AsyncClient(transport=transport, base_url="http://x") as client:
             answer = await client.get(f"/ping/{RUN}")
         return answer, loop.time() - began

@@ -91,7 +91,9 @@ async def test_fast_path_and_router_agree_byte_for_byte(
         app, ws="none", lifespan="off", proxy_headers=bool(trusted), forwarded_allow_ips=trusted
     )
     shortcut = FastPath(
-        PREFIX, PingMiddleware(app, ingest=noting(by_short)).respond, trusted=trusted
+        PREFIX,
+        PingMiddleware(app, check_ins=None, ingest=noting(by_short)).respond,
+        trusted=trusted,
     )
     async with serving(clock, config, None) as long, serving(clock, config, shortcut) as short:
         for request in REQUESTS:
@@ -112,7 +114,9 @@ async def test_a_server_that_shuts_down_responds_to_the_ping_in_progress(
         await asyncio.sleep(3)
         return PingResult.OK
 
-    shortcut = FastPath(PREFIX, PingMiddleware(not_ready_app, ingest=hear).respond, trusted=[])
+    shortcut = FastPath(
+        PREFIX, PingMiddleware(not_ready_app, check_ins=None, ingest=hear).respond, trusted=[]
+    )
     async with serving(clock, Config(not_ready_app, ws="none", lifespan="off"), shortcut) as port:
         asking = asyncio.create_task(ask(port, f"GET {PATH} HTTP/1.1\r\n\r\n"))
         await came.wait()
@@ -127,7 +131,9 @@ async def test_a_kept_connection_is_closed_when_idle_and_not_during_a_request(
         return PingResult.OK
 
     config = Config(not_ready_app, ws="none", lifespan="off", timeout_keep_alive=2)
-    shortcut = FastPath(PREFIX, PingMiddleware(not_ready_app, ingest=hear).respond, trusted=[])
+    shortcut = FastPath(
+        PREFIX, PingMiddleware(not_ready_app, check_ins=None, ingest=hear).respond, trusted=[]
+    )
     async with serving(clock, config, shortcut) as port:
         reader, writer = await asyncio.open_connection("127.0.0.1", port)
         for method in ("GET", "POST", "GET"):
@@ -146,7 +152,9 @@ async def test_a_closed_connection_is_freed_without_the_garbage_collector(
         return PingResult.OK
 
     config = Config(not_ready_app, ws="none", lifespan="off")
-    shortcut = FastPath(PREFIX, PingMiddleware(not_ready_app, ingest=hear).respond, trusted=[])
+    shortcut = FastPath(
+        PREFIX, PingMiddleware(not_ready_app, check_ins=None, ingest=hear).respond, trusted=[]
+    )
     gc.disable()
     try:
         async with serving(clock, config, shortcut) as port:

@@ -15,6 +15,7 @@ from msgspec.structs import replace
 from starlette.requests import ClientDisconnect, Request
 from starlette.types import ASGIApp, Receive, Scope, Send
 
+from tocsin.api.check_ins import endpoint
 from tocsin.api.http.timeouts import SharedTimeout
 from tocsin.api.monitors.ping_query import NO_QUERY, parse_query
 from tocsin.api.server.ping_fast_path import StaticResponse
@@ -30,6 +31,7 @@ from tocsin.domain.errors import (
 from tocsin.domain.monitors.model import MonitorSpec
 from tocsin.domain.monitors.state import ReportStatus
 from tocsin.domain.value import Value
+from tocsin.services.check_ins.service import CheckInService
 from tocsin.services.common.store_wait import STORE_TIMEOUT, retry_while_unavailable
 from tocsin.services.monitors.keywords import GAP, KeywordScanner
 from tocsin.services.monitors.ping_urls import Ping, PingResult
@@ -38,6 +40,8 @@ from tocsin.services.monitors.schemas import MAX_BODY
 log = structlog.stdlib.get_logger("tocsin.api")
 
 PREFIX = "/ping/"
+PREFIXES = (PREFIX, *endpoint.PREFIXES)
+"""The paths of pings, and of the check-ins that are handled with them."""
 
 _UUID = re.compile(r"[0-9a-fA-F]{8}(?:-?[0-9a-fA-F]{4}){3}-?[0-9a-fA-F]{12}")
 _UUID_PATH = re.compile(PREFIX + r"[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}")
@@ -109,19 +113,25 @@ class _PingPath(Value, frozen=True):
 
 
 class PingMiddleware:
-    """Middleware that handles ping requests."""
+    """Middleware that handles pings and check-ins."""
 
     def __init__(
-        self, app: ASGIApp, *, ingest: PingHandler, find_spec: SpecLookup | None = None
+        self,
+        app: ASGIApp,
+        *,
+        ingest: PingHandler,
+        check_ins: CheckInService,
+        find_spec: SpecLookup | None = None,
     ) -> None:
+        self._check_ins = endpoint.CheckInEndpoint(check_ins)
         self._app = app
         self._ingest = ingest
         self._find_spec = find_spec
         self._timeouts = SharedTimeout(STORE_TIMEOUT)
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
-        """Respond to a request under ``/ping/``; pass other requests to the wrapped application."""
-        if scope["type"] != "http" or not scope["path"].startswith(PREFIX):
+        """Respond to a ping or a check-in; pass other requests to the wrapped application."""
+        if scope["type"] != "http" or not scope["path"].startswith(PREFIXES):
             await self._app(scope, receive, send)
             return
         with suppress(ClientDisconnect):
@@ -135,6 +145,13 @@ class PingMiddleware:
 
         Raises ``ClientDisconnect`` if the client disconnects while sending the body.
         """
+        if not scope["path"].startswith(PREFIX):
+            try:
+                return await self._check_ins.respond(scope, receive)
+            except ClientDisconnect:
+                raise
+            except Exception as error:  # noqa: BLE001  # _error_response logs it
+                return _error_response(error)
         method = scope["method"]
         if method not in _METHODS:
             return _NO_METHOD
@@ -172,14 +189,8 @@ class PingMiddleware:
             response = _RESPONSES[await self._call_with_retry(self._ingest, ping)]
         except ClientDisconnect:
             raise
-        except TocsinError as error:
+        except Exception as error:  # noqa: BLE001  # _error_response logs it
             response = _error_response(error)
-        except TimeoutError:
-            log.warning("ping.not_heard", error="the store did not respond")
-            return _UNAVAILABLE
-        except Exception:
-            log.exception("ping.failed")
-            return _text_response(500, "something went wrong inside Tocsin")
         # Accept a ping with unknown query parameters, which clients add to bypass caches. Rejecting
         # it would cause a false alarm.
         ignores_create = query.create is not None and not ping.create
@@ -197,7 +208,7 @@ class PingMiddleware:
             return await retry_while_unavailable(partial(call, ping))
 
 
-def _error_response(error: TocsinError) -> StaticResponse:
+def _error_response(error: Exception) -> StaticResponse:
     match error:
         case NotLeader():
             # This node has just lost the leadership. That is not logged as a lost ping, because the
@@ -213,7 +224,13 @@ def _error_response(error: TocsinError) -> StaticResponse:
             return _text_response(403, str(error))
         case CapacityExceeded():
             return _text_response(507, str(error))
-    return _text_response(400, str(error))
+        case TocsinError():
+            return _text_response(400, str(error))
+        case TimeoutError():
+            log.warning("ping.not_heard", error="the store did not respond")
+            return _UNAVAILABLE
+    log.error("ping.failed", exc_info=error)
+    return _text_response(500, "something went wrong inside Tocsin")
 
 
 def _parse_ping_path(path: str) -> _PingPath | None:

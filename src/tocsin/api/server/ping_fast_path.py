@@ -36,7 +36,7 @@ class FastPath:
 
     def __init__(
         self,
-        prefix: str,
+        prefix: str | tuple[str, ...],
         respond: Callable[[Scope, Receive], Awaitable[StaticResponse]],
         *,
         trusted: Sequence[str],

@@ -8,9 +8,11 @@ from typing import Any
 from fastapi import FastAPI, routing
 from starlette.types import Scope
 
-from tocsin.api.monitors.ping_urls import PREFIX as PING_PREFIX
+from tocsin.api.monitors.ping_urls import PREFIX, PREFIXES
 
-PING_ROUTE = PING_PREFIX + "{id}"
+PING_ROUTE = PREFIX + "{id}"
+"""Check-ins count as pings."""
+
 UNMATCHED = "unmatched"
 
 _METHODS = frozenset(method.value for method in HTTPMethod)
@@ -39,7 +41,7 @@ class RouteLabels:
     def match(self, scope: Scope) -> str:
         """Return the route template, or ``UNMATCHED``."""
         path = scope["path"]
-        if path.startswith(PING_PREFIX):
+        if path.startswith(PREFIXES):
             return PING_ROUTE
         for prefix, pattern, template in self._routes.get(scope["method"], ()):
             if path.startswith(prefix) and pattern.match(path):

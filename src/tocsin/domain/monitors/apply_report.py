@@ -6,6 +6,7 @@ from tocsin.domain.alerts.incident import AlertType
 from tocsin.domain.alerts.safety_net import Outcome, share_signal
 from tocsin.domain.alerts.signal import SignalKind
 from tocsin.domain.instant import MINUTE, Millis
+from tocsin.domain.monitors.check_ins import is_overtaken_start
 from tocsin.domain.monitors.diagnosis import describe_failure, detect_timezone_offsets
 from tocsin.domain.monitors.due_times import (
     is_alive,
@@ -88,7 +89,7 @@ def apply_classified_report(monitor: Monitor, state: MonitorState, report: Repor
         return MonitorUpdate(state=state)
     if paused and not monitor.spec.resume_on_report:
         return _ignore_in_pause(state, report)
-    if is_duplicate(monitor.spec, state, report):
+    if is_duplicate(monitor.spec, state, report) or is_overtaken_start(monitor, state, report):
         return MonitorUpdate(state=state)
     if paused:
         resumed = resume(monitor, state, report.at)

@@ -9,6 +9,7 @@ from tocsin.domain.alerts.safety_net import Outcome
 from tocsin.domain.alerts.signal import SignalKind
 from tocsin.domain.duration import format_duration
 from tocsin.domain.instant import HOUR, MINUTE, Millis
+from tocsin.domain.monitors.check_ins import counts_lost_run_as_miss
 from tocsin.domain.monitors.diagnosis import describe_unusual_run
 from tocsin.domain.monitors.due_times import (
     count_due_times,
@@ -221,6 +222,15 @@ def _expire_run(
     was_down, since = state.health is Health.DOWN, deadline
     if outage := _find_outage(outages, run.seen_at, deadline):
         return _handle_run_in_outage(monitor, after, run, outage, now)
+    if counts_lost_run_as_miss(monitor) and not state.alerting:
+        if (state.succeeded_at or 0) > run.started_at:
+            return update_state_only(monitor, state, after)
+        after = replace(after, misses=state.misses + 1)
+        if after.misses < monitor.spec.misses:
+            after = count_unproven_run(
+                monitor.spec, after, run.last_start, Outcome.UNFINISHED, None
+            )
+            return update_state_only(monitor, state, after)
     if deadline == restart_deadline(monitor.spec, run):
         trouble, error = AlertType.FAILED, run.obstacle
     elif deadline < limit:

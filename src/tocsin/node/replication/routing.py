@@ -123,7 +123,7 @@ class LeaderRouter:
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
         """Serve a request locally, or forward it to the leader."""
         path, is_safe = scope["path"], scope["method"] in SAFE_METHODS
-        if path.startswith(ping_urls.PREFIX):
+        if path.startswith(ping_urls.PREFIXES):
             request = _ReplayableRequest(receive, send, repeatable=True)
             with suppress(StoreError, TimeoutError):
                 async with asyncio.timeout(STORE_TIMEOUT):

@@ -9,6 +9,7 @@ import orjson
 from tocsin.domain.duration import MAX_DURATION
 from tocsin.domain.errors import Conflict, FieldProblem, InvalidInput, NotFound
 from tocsin.domain.instant import Millis
+from tocsin.domain.monitors.check_ins import takes_check_ins
 from tocsin.domain.monitors.model import Monitor
 from tocsin.domain.monitors.state import MonitorState, Report, ReportStatus
 from tocsin.services.common.nesting import MAX_DEPTH, nesting_depth
@@ -197,6 +198,7 @@ class RegistrationService(ScopedService):
         return [
             RegisteredProgram(monitor=current.monitor, state=current.state)
             for current in page.items
+            if not takes_check_ins(current.monitor)
         ]
 
     async def history(

@@ -1,0 +1,1 @@
+"""The HTTP side of the check-ins that Sentry's SDKs send: envelopes, and their URLs."""
