@@ -32,6 +32,8 @@ COMMANDS = {
 
 BLOCKS = {
     ("", r"cli +commands"): "diagram of the layers",
+    ("js", r"// tasks\.mjs|const tocsin = new Sentry"): "run by test_sentry.py",
+    ("python", r"import atexit\n(.*\n)+import sentry_sdk"): "run by test_sentry.py",
     ("js", r"// \S+\.mjs"): "run by test_nodejs.py",
     ("ts", r"// \S+\.mts"): "run by test_nodejs.py",
     ("nginx", r"server "): "run by tests/e2e/test_proxy.py",

@@ -286,15 +286,21 @@ class WebUi(Need):
             _succeeds(sys.executable, ui.__file__, "build")
 
 
-class OidcProvider(Need):
+@dataclass(frozen=True)
+class NodePackages(Need):
+    """Packages from npm, each given as ``NAME@VERSION``, in a folder of their own."""
+
+    packages: tuple[str, ...]
+
     def is_present(self) -> bool:
-        module = TOOLS / self.name / "node_modules" / self.name
-        return module.is_dir() and bool(shutil.which("node"))
+        modules = TOOLS / self.name / "node_modules"
+        folders = [modules / package.rpartition("@")[0] for package in self.packages]
+        return all(folder.is_dir() for folder in folders) and bool(shutil.which("node"))
 
     def install(self) -> None:
         print(f"Installing {self.name} from npm", flush=True)
         options = ("--no-audit", "--no-fund", "--prefix", TOOLS / self.name)
-        _succeeds(sys.executable, ui.__file__, "npm", "install", *options, f"{self.name}@9.16.1")
+        _succeeds(sys.executable, ui.__file__, "npm", "install", *options, *self.packages)
 
 
 class Peers(Need):
@@ -392,7 +398,8 @@ NEEDS: dict[str, Need] = {
         Namespaces("root", "--net --mount"),
         Namespaces("user-namespaces", "--map-root-user --mount"),
         WebUi("ui"),
-        OidcProvider("oidc-provider"),
+        NodePackages("oidc-provider", ("oidc-provider@9.16.1",)),
+        NodePackages("sentry-node", ("@sentry/node@11.27.0", "node-cron@4.6.2")),
         Peers("peers"),
         POSTGRES,
         CHROMIUM,

@@ -1,0 +1,146 @@
+"""Requests in the form of Sentry's SDKs for PHP, Ruby and Elixir, written from their sources.
+
+The real SDKs for Node.js and Python run in ``tests/manual/test_sentry.py``.
+"""
+
+import gzip
+import json
+
+import pytest
+
+from tests.api.access.callers import guarded
+from tests.support.build import MINUTE
+
+RUN = "5f0c1e7a9b3d4c62a8e4d17b06c93f21"
+TRACE = {"trace": {"trace_id": "a" * 32, "span_id": "b" * 16}}
+
+
+def lines(*objects):
+    return "\n".join(json.dumps(one, separators=(",", ":")) for one in objects).encode()
+
+
+def laravel(status, schedule, zone=None):
+    """Has null for all that is unset, no length and no final newline, and is always compressed."""
+    unset = ("checkin_margin", "max_runtime", "failure_issue_threshold", "recovery_threshold")
+    check_in = {
+        "check_in_id": RUN,
+        "monitor_slug": "scheduled_artisan-send-invoices",
+        "status": status,
+        "duration": None,
+        "release": None,
+        "environment": "production",
+        "monitor_config": {"schedule": schedule, "timezone": zone, **dict.fromkeys(unset)},
+        "contexts": TRACE,
+    }
+    item = {"type": "check_in", "content_type": "application/json"}
+    headers = {"Content-Type": "application/x-sentry-envelope", "Content-Encoding": "gzip"}
+    return gzip.compress(lines({"event_id": "c" * 32}, item, check_in)), headers
+
+
+def sidekiq(status, schedule, zone=None):
+    """Is a whole event, may have a client report after it, and names an empty encoding."""
+    check_in = {
+        "event_id": "c" * 32,
+        "type": "check_in",
+        "level": "error",
+        "platform": "ruby",
+        "environment": "production",
+        "contexts": TRACE,
+        "check_in_id": RUN,
+        "monitor_slug": "billing-invoice_job",
+        "status": status,
+        "monitor_config": {"schedule": schedule} | ({"timezone": zone} if zone else {}),
+    } | ({} if status == "in_progress" else {"duration": 2})
+    item = {"type": "check_in", "content_type": "application/json"}
+    report = {"type": "client_report"}, {"discarded_events": []}
+    headers = {"Content-Type": "application/x-sentry-envelope", "Content-Encoding": ""}
+    return lines({"event_id": "c" * 32}, item, check_in, *report) + b"\n", headers
+
+
+def oban(status, schedule, zone=None):
+    """Has a length and no content type, and calls production by Mix's name."""
+    check_in = {
+        "check_in_id": RUN,
+        "monitor_slug": "shop-workers-invoices",
+        "status": status,
+        "duration": None if status == "in_progress" else 0.25,
+        "release": None,
+        "environment": "prod",
+        "monitor_config": {"schedule": schedule} | ({"timezone": zone} if zone else {}),
+        "contexts": {},
+    }
+    item = {"type": "check_in", "length": len(lines(check_in))}
+    return lines({"event_id": "c" * 32}, item, check_in) + b"\n", {}
+
+
+def crontab(value):
+    return {"type": "crontab", "value": value}
+
+
+def interval(value, unit):
+    return {"type": "interval", "value": value, "unit": unit}
+
+
+@pytest.fixture
+async def send(store):
+    """Sends a check-in a minute after the last, and returns the only monitor."""
+    async with guarded(store) as gate:
+        key = (await gate.make(name="shop", role="operator", actions=["ping"]))["key"]
+        auth = {"X-Sentry-Auth": f"Sentry sentry_version=7, sentry_client=sdk/1, sentry_key={key}"}
+
+        async def send(body, headers):
+            gate.api.clock.now += MINUTE
+            response = await gate.anonymous.post(
+                "/api/1/envelope/", content=body, headers=headers | auth
+            )
+            # The SDK for Elixir resends unless it gets exactly 200 and a JSON object.
+            assert (response.status_code, type(response.json())) == (200, dict), response.text
+            [monitor] = (await gate.api.get("/api/v1/monitors"))["items"]
+            return monitor
+
+        yield send
+
+
+@pytest.mark.parametrize(
+    ("sdk", "name"),
+    [
+        (laravel, "shop-scheduled_artisan-send-invoices"),
+        (sidekiq, "shop-billing-invoice_job"),
+        (oban, "shop-shop-workers-invoices"),
+    ],
+)
+@pytest.mark.parametrize(("result", "health"), [("ok", "up"), ("error", "down")])
+async def test_a_run_creates_its_monitor_and_sets_its_health(send, sdk, name, result, health):
+    settings = crontab("0 3 * * *"), "Europe/Berlin"
+    monitor = await send(*sdk("in_progress", *settings))
+    assert (monitor["name"], len(monitor["runs"])) == (name, 1)
+    schedule = monitor["schedule"]
+    assert (schedule["cron"], schedule["timezone"]) == ("0 3 * * *", "Europe/Berlin")
+    assert (monitor["grace"], monitor["longest_run"], monitor["failures"]) == (None, None, 1)
+    monitor = await send(*sdk(result, *settings))
+    assert (monitor["health"], monitor["runs"]) == (health, [])
+
+
+@pytest.mark.parametrize(
+    ("sdk", "sent", "wanted"),
+    [
+        (laravel, crontab("*/5 * * * *"), {"cron": "*/5 * * * *", "timezone": "UTC"}),
+        (sidekiq, crontab("0 5 * * * Asia/Tokyo"), {"cron": "0 5 * * *", "timezone": "Asia/Tokyo"}),
+        (sidekiq, interval(45, "minute"), {"every": "45m"}),
+        (oban, interval(1, "month"), {"every": "31d"}),
+    ],
+)
+async def test_each_form_of_a_schedule_is_understood(send, sdk, sent, wanted):
+    schedule = (await send(*sdk("in_progress", sent)))["schedule"]
+    assert {field: schedule[field] for field in wanted} == wanted
+
+
+async def test_a_run_counts_although_sidekiq_rounds_its_interval_down_to_no_minutes(send):
+    monitor = await send(*sidekiq("error", interval(0, "minute")))
+    assert (monitor["health"], monitor["schedule"]) == ("down", None)
+
+
+async def test_a_retry_of_oban_ends_the_alert_although_it_has_the_id_of_the_failed_attempt(send):
+    statuses = ("in_progress", "error", "in_progress", "ok")
+    monitors = [await send(*oban(status, crontab("0 3 * * *"))) for status in statuses]
+    assert [monitor["health"] for monitor in monitors[1:]] == ["down", "down", "up"]
