@@ -119,6 +119,17 @@ def test_show_prints_the_details_of_a_monitor(api: FakeApi, capsys: Captured) ->
         assert text in shown
 
 
+@pytest.mark.parametrize(
+    ("is_terminal", "text"),
+    [(True, "a missed run cannot be noticed"), (False, "only failures and overruns count")],
+)
+def test_show_says_what_a_missing_schedule_means(api, capsys, monkeypatch, is_terminal, text):
+    monkeypatch.setattr("sys.stdout.isatty", lambda: is_terminal)
+    api.on("GET", "/monitors/nightly-import", a_monitor(schedule=None))
+    assert api.tocsin("monitors", "show", "nightly-import") == 0
+    assert capsys.readouterr().out.count(f"none: {text}") == 1
+
+
 def test_create_sends_its_options_as_fields(api: FakeApi, capsys: Captured) -> None:
     api.on("POST", "/monitors", a_monitor(), status=201)
     options = (

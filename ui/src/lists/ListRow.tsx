@@ -30,6 +30,8 @@ export interface RowContent {
   cause: (zone: string, now: number) => string;
   error?: string | null;
   note: ReactNode;
+  /** Shown in place of the next run and the schedule, whatever the health. */
+  caveat?: string;
   nextAt: string | null;
   schedule: string;
 }
@@ -105,15 +107,21 @@ function Row<T extends Listed>(props: Props<T>) {
         {phone && recent?.lastSuccessAt && "Last success "}
         {recent && <RelTime at={recent.lastSuccessAt} none={phone ? "No success" : "none"} />}
       </span>
-      <div role="cell" className="num list-next">
-        {phone && content.nextAt && "Next "}
-        <RelTime at={content.nextAt} none={phone ? "No next run" : "none"} />
-        {!phone && (
-          <div className="cut dim small" data-tip={schedule}>
-            {schedule}
-          </div>
-        )}
-      </div>
+      {content.caveat ? (
+        <div role="cell" className="list-next list-caveat dim" data-tip={schedule}>
+          {content.caveat}
+        </div>
+      ) : (
+        <div role="cell" className="num list-next">
+          {phone && content.nextAt && "Next "}
+          <RelTime at={content.nextAt} none={phone ? "No next run" : "none"} />
+          {!phone && (
+            <div className="cut dim small" data-tip={schedule}>
+              {schedule}
+            </div>
+          )}
+        </div>
+      )}
       <span role="cell" className="list-results">
         {recent && <RecentResults results={recent.results} slots={phone ? 10 : 20} />}
       </span>

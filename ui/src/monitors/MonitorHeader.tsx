@@ -19,6 +19,7 @@ import { PauseNote } from "../components/PauseNote";
 import { usePageShortcuts } from "../components/shortcuts";
 import { SubjectHeader } from "../subject/SubjectHeader";
 import { WorkButton } from "../work/WorkButton";
+import { MISSES_UNNOTICED } from "./labels";
 import { MonitorFacts } from "./MonitorState";
 import { PauseMenu } from "./PauseMenu";
 import { monitorPath } from "./paths";
@@ -58,6 +59,7 @@ export function MonitorHeader({ monitor }: { monitor: MonitorOut }) {
           monitor.title && monitor.name,
           monitor.description,
           monitor.schedule?.description ?? "No schedule",
+          monitor.schedule ? null : MISSES_UNNOTICED,
         ]}
         facts={<MonitorFacts monitor={monitor} />}
       >

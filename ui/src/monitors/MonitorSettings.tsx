@@ -25,15 +25,10 @@ export function MonitorSettings({ monitor }: { monitor: MonitorOut }) {
             </dd>
           </>
         )}
-        {monitor.schedule ? (
+        {monitor.schedule && (
           <>
             <dt>Grace period</dt>
             <dd>{monitor.grace ?? defaultGrace(monitor)}</dd>
-          </>
-        ) : (
-          <>
-            <dt>Alerts on</dt>
-            <dd>Failures and timeouts only, as it has no schedule</dd>
           </>
         )}
         <dt>Maximum duration</dt>

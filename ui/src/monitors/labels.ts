@@ -75,6 +75,9 @@ export function describeHealth(monitor: HealthFields, zone: string, now: number)
   return known[monitor.health as Health]?.() ?? `${capitalize(monitor.health)} since ${since}`;
 }
 
+/** What the row and the page of a monitor without a schedule say. It is no warning. */
+export const MISSES_UNNOTICED = "A missed run cannot be noticed";
+
 /** Whether an overrun's error says that its time limit was only learned from earlier runs. */
 export function isLongerThanUsual(error: string | null | undefined): boolean {
   return error?.startsWith("The run is taking longer than usual") ?? false;

@@ -12,7 +12,7 @@ import { ListTable } from "../lists/ListTable";
 import { ListToolbar } from "../lists/ListToolbar";
 import type { Recent } from "../lists/useRecent";
 import { FirstMonitor } from "../monitors/FirstMonitor";
-import { describeHealth, HEALTHS } from "../monitors/labels";
+import { describeHealth, HEALTHS, MISSES_UNNOTICED } from "../monitors/labels";
 import { MonitorBulkBar } from "../monitors/MonitorBulkBar";
 import "../monitors/monitors.css";
 import { monitorPath } from "../monitors/paths";
@@ -101,6 +101,7 @@ function describe(monitor: MonitorOut): RowContent {
     ) : (
       monitor.description || (title ? name : "")
     ),
+    caveat: monitor.schedule ? undefined : MISSES_UNNOTICED,
     nextAt: monitor.due_at,
     schedule: monitor.schedule?.description ?? "No schedule",
   };
