@@ -31,6 +31,7 @@ PAGES = {
     "start": "/start",
     "import": "/start/import",
     "source": "/start/import?from=celery",
+    "Sentry's SDK": "/start/import?from=sentry",
     "test alert": "/start/job/alert",
     "not there": "/jobs/nobody",
 }

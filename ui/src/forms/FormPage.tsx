@@ -24,10 +24,11 @@ interface Props<F, Out extends Identified> {
 export function FormPage<F, Out extends Identified>({
   editor,
   title,
+  intro,
   aside,
   children,
   actions,
-}: Props<F, Out> & { title?: string; aside?: ReactNode }) {
+}: Props<F, Out> & { title?: string; intro?: ReactNode; aside?: ReactNode }) {
   const { resource, stored } = editor;
   const fields = useRef<HTMLFormElement>(null);
   const heading = title ?? (stored ? `Edit ${stored.name}` : `New ${resource.noun}`);
@@ -35,7 +36,14 @@ export function FormPage<F, Out extends Identified>({
   return (
     <>
       <div className="page-head">
-        <h1>{heading}</h1>
+        {intro ? (
+          <div>
+            <h1>{heading}</h1>
+            <div className="dim">{intro}</div>
+          </div>
+        ) : (
+          <h1>{heading}</h1>
+        )}
         {stored && resource.deletion && (
           <div className="actions">
             <DeleteButton editor={editor} />

@@ -1,5 +1,5 @@
 import { Button, TagsInput, Textarea, TextInput } from "@mantine/core";
-import { useParams, useSearchParams } from "react-router";
+import { Link, useParams, useSearchParams } from "react-router";
 import type { MonitorOut } from "../api/schema";
 import { Panel } from "../components/Panel";
 import { SchedulePreview, useSchedulePreview, withPreviewErrors } from "../editor/Preview";
@@ -43,6 +43,18 @@ function MonitorForm({ editor, title }: { editor: MonitorEditor; title?: string 
     <FormPage
       editor={editor}
       title={title}
+      intro={
+        !editor.stored &&
+        !title && (
+          <>
+            Laravel, Sidekiq, Node.js, Oban and others can create their monitors through Sentry's
+            SDK.{" "}
+            <Link className="link" to="/start/import?from=sentry">
+              Connect the SDK
+            </Link>
+          </>
+        )
+      }
       aside={
         <>
           {form.scheduled && (

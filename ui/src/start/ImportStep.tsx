@@ -1,6 +1,7 @@
 import { Segments } from "../components/Segments";
 import { oneOf, useUrlState } from "../lib/useUrlState";
 import { FileImport } from "./FileImport";
+import { SentrySetup } from "./SentrySetup";
 import { SourceSetup } from "./SourceSetup";
 import { StepPage } from "./StepPage";
 import { STARTS } from "./starts";
@@ -11,6 +12,7 @@ const ORIGINS = [
   { value: "kubernetes", label: "Kubernetes" },
   { value: "celery", label: "Celery" },
   { value: "apscheduler", label: "APScheduler" },
+  { value: "sentry", label: "Sentry" },
 ] as const;
 
 /** Imports a file once, or connects a scheduler whose jobs Tocsin then follows. */
@@ -30,7 +32,13 @@ export function ImportStep() {
           onChange={(from) => change({ from })}
         />
       </div>
-      {origin === "file" ? <FileImport /> : <SourceSetup key={origin} kind={origin} />}
+      {origin === "file" ? (
+        <FileImport />
+      ) : origin === "sentry" ? (
+        <SentrySetup />
+      ) : (
+        <SourceSetup key={origin} kind={origin} />
+      )}
     </StepPage>
   );
 }

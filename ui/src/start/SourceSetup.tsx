@@ -1,14 +1,12 @@
 import { Button } from "@mantine/core";
-import { useMutation, useQuery } from "@tanstack/react-query";
-import { api, unwrap } from "../api/client";
-import { useConnection, useSession } from "../api/session";
+import { useQuery } from "@tanstack/react-query";
+import { useConnection } from "../api/session";
 import { Code } from "../components/Code";
-import { ErrorNote } from "../components/ErrorNote";
-import { Guarded } from "../components/Guarded";
 import { Section } from "../forms";
 import { BASE } from "../lib/base";
 import { count } from "../lib/text";
 import { sourcesQuery } from "../monitors/queries";
+import { CreateKey, usePingKey } from "./PingKey";
 import { StepStatus } from "./StepPage";
 import { useProgress } from "./starts";
 
@@ -47,18 +45,10 @@ const ADAPTERS = {
 /** Creates a key for a scheduler's adapter, shows its one line, and waits for its inventory. */
 export function SourceSetup({ kind }: { kind: keyof typeof ADAPTERS }) {
   const adapter = ADAPTERS[kind];
-  const { refusal } = useSession();
   const { origin, namespace, key: needsKey } = useConnection();
   const { continueTo } = useProgress();
   const source = useQuery(sourcesQuery()).data?.items.find((source) => source.kind === kind);
-  const key = useMutation({
-    mutationFn: () =>
-      unwrap(
-        api.POST("/api/v1/keys", {
-          body: { name: kind, role: "operator", actions: ["ping"], namespace },
-        }),
-      ),
-  });
+  const key = usePingKey();
   const variables = [
     `export TOCSIN_SERVER=${origin}`,
     needsKey ? `export TOCSIN_KEY=${key.data?.key ?? "…"}` : `export TOCSIN_NAMESPACE=${namespace}`,
@@ -76,18 +66,7 @@ export function SourceSetup({ kind }: { kind: keyof typeof ADAPTERS }) {
           plain
         >
           <Code wrap text={variables.join("\n")} label="Environment variables" />
-          {needsKey && !key.data && (
-            <div className="start-actions" style={{ marginTop: 10 }}>
-              <Guarded reason={refusal("admin")}>
-                {(disabled) => (
-                  <Button disabled={disabled} loading={key.isPending} onClick={() => key.mutate()}>
-                    Create a key
-                  </Button>
-                )}
-              </Guarded>
-              {key.error && <ErrorNote error={key.error} />}
-            </div>
-          )}
+          {needsKey && !key.data && <CreateKey creation={key} onClick={() => key.mutate(kind)} />}
         </Section>
         <Section title={`Monitor every ${adapter.entries}`} description={adapter.instruction} plain>
           <Code wrap text={adapter.code} label="Code that connects the scheduler" />
