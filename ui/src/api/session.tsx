@@ -75,13 +75,14 @@ async function fetchSession(): Promise<SessionOut | null> {
 
 /** The server's optional features, from a meta tag that it puts into the page. */
 export const features: ReadonlySet<string> = new Set(
-  (document.querySelector<HTMLMetaElement>('meta[name="tocsin-features"]')?.content ?? "").split(
-    " ",
-  ),
+  (
+    globalThis.document?.querySelector<HTMLMetaElement>('meta[name="tocsin-features"]')?.content ??
+    ""
+  ).split(" "),
 );
 
 export const serverVersion =
-  document.querySelector<HTMLMetaElement>('meta[name="tocsin-version"]')?.content ?? "";
+  globalThis.document?.querySelector<HTMLMetaElement>('meta[name="tocsin-version"]')?.content ?? "";
 
 /** Loads the session. `data` is `undefined` while loading, and `null` if nobody is signed in. */
 export function useSessionQuery() {
