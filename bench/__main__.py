@@ -11,6 +11,7 @@ from pathlib import Path
 
 from bench import (
     burst,
+    check_ins,
     cli,
     cluster,
     commands,
@@ -76,6 +77,7 @@ WORKLOADS: dict[str, tuple[Callable[[Bench], list[Figure]], str]] = {
     "disk": (disk.run, "growth of the database with each run"),
     "pg-disk": (partial(disk.run, postgres=True), "the same on PostgreSQL"),
     "pings": (watch.pings, "pings of 10,000 monitors"),
+    "check-ins": (check_ins.check_ins, "the CPU time of a check-in, beside that of a ping"),
     "pg-pings": (watch.pings_on_postgres, "the same on PostgreSQL, with two processes"),
     "silence": (watch.silence, "from the end of a grace to the message, among 100,000 monitors"),
     "hooks": (hooks.run, "what watch() adds to a task of Celery or APScheduler"),

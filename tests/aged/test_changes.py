@@ -15,6 +15,7 @@ NOT_MEASURED = {
     **dict.fromkeys(NEEDS_ACCOUNT, "it does the work of a sign-in and of a link"),
     f"{API}/jobs/{{ref}}/backfills:resume": "it has work only after a restore",
     f"{API}/cluster/members": "the members are stored in etcd",
+    f"{API}/demo:fail": "it only edits a job, which is measured, and needs --demo",
     f"{API}/session/oidc": "it needs a provider, and stores a session as /session does",
 }
 DELETE_HISTORY = [("delete", f"{API}/monitors/{{ref}}"), ("delete", f"{API}/channels/{{name}}")]

@@ -10,6 +10,7 @@ from tests.cli.importing import units
 from tests.cli.terraform_samples import EXPRESSIONS, MODULE, job
 from tests.inputs import samples
 from tests.support.build import NOW
+from tocsin.api.check_ins.envelope import extract_check_ins
 from tocsin.channels.discord import escape_markdown
 from tocsin.channels.webhook_template import find_template_error
 from tocsin.cli.common.failure import CommandFailed
@@ -37,6 +38,7 @@ from tocsin.importers.errors import InvalidFile
 from tocsin.importers.options import ImportOptions
 from tocsin.importers.reader import import_file
 from tocsin.services.calendars.icalendar_files import parse_icalendar
+from tocsin.services.check_ins.translation import build_definition, read_check_in
 from tocsin.services.hooks.bodies import find_value, parse_body
 from tocsin.services.jobs.parameter_patterns import matches, pattern_problem
 from tocsin.standalone.runner.config import ConfigError, parse_config
@@ -97,6 +99,19 @@ def read_delivery(content_type, text):
     find_value(parse_body(text.encode(), content_type), "a.0.b")
 
 
+def read_envelope(text):
+    for check_in in map(read_check_in, extract_check_ins(text.encode(errors="replace"))):
+        build_definition(check_in.config or {}, NOW)
+
+
+ENVELOPES = [
+    '{}\n{"type":"event","length":3}\na\nb\n{"type":"check_in"}\n{"check_in_id":"a-1","status":"ok",'
+    f'"monitor_slug":"a","duration":1.5,"environment":"prod","monitor_config":{{{config}}}}}\n'
+    for config in (
+        '"schedule":{"type":"crontab","value":"*/5 2 * * * Asia/Tokyo"},"timezone":"UTC"',
+        '"schedule":{"type":"interval","value":2,"unit":"day"},"failure_issue_threshold":"3"',
+    )
+]
 OPTIONS = ImportOptions(now=NOW, base="https://shop.example", zone="UTC")
 COMMANDS = replace(OPTIONS, commands=True, hostname="db", current_user="root")
 IMPORT_ERRORS = (InvalidFile, CommandFailed)
@@ -170,6 +185,7 @@ READERS = {
         IMPORT_ERRORS,
     ),
     "response": Reader(read_response, RESPONSES, (CallFailed,)),
+    "envelope": Reader(read_envelope, ENVELOPES, (InvalidInput,)),
     "output": Reader(read_output, [samples.OUTPUT]),
     "delivery": Reader(
         partial(read_delivery, "application/x-www-form-urlencoded"),
