@@ -355,10 +355,15 @@ class Node:
             by_ping_key=self._sign_in.authenticate_ping
             if settings.auth == "on"
             else _anonymous_scope,
+            by_check_in_key=None if settings.auth == "on" else self._find_application,
             workers=WorkerPool(worker_limits(settings)),
             max_monitors=settings.max_monitors,
             rate=None if rate is None else Rate(amount=rate.amount, seconds=rate.get_expiry()),
         )
+
+    async def _find_application(self, secret: str) -> CallerScope:
+        """Even without authentication, a check-in's key keeps two applications' monitors apart."""
+        return await self._sign_in.authenticate_ping(secret) or CallerScope()
 
     async def _make_test_call(self, claim: Claim) -> Attempt | None:
         if self.engine.is_held:

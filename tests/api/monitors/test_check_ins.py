@@ -13,6 +13,7 @@ from tests.api.access.callers import guarded
 from tests.support.build import HOUR, MINUTE
 from tests.support.stores import InMemory
 from tocsin.domain.monitors.deadlines import check_deadlines
+from tocsin.domain.monitors.state import Outage
 from tocsin.services.monitors import report_batching
 
 MONITORS = "/api/v1/monitors"
@@ -221,3 +222,22 @@ async def test_the_url_of_a_cron_check_in_takes_a_query_or_json(shop):
     monitor = await shop.monitor()
     assert (monitor["health"], monitor["runs"]) == ("down", [])
     assert (await client.get(f"{url}?status=maybe")).status_code == 400
+
+
+async def test_an_outage_of_tocsin_only_delays_the_alert_about_a_task_that_always_hangs(shop):
+    start = shop.api.clock.now
+    outage = Outage(start=start + 4 * MINUTE - 4_000, end=start + 4 * MINUTE + 8_000)
+
+    def check(monitor, state, now, _outages):
+        return check_deadlines(monitor, state, now, [outage] * (now > outage.end))
+
+    await shop.send("ok", cron("* * * * *"))
+    health = []
+    for minute in range(1, 9):
+        shop.api.clock.now = start + minute * MINUTE + 9_000
+        if minute != 4:
+            await shop.send("in_progress", run=str(minute))
+        await shop.api.store.check_monitors(check, now=shop.api.clock.now)
+        health.append((await shop.monitor())["health"])
+    assert "down" not in health[:5]
+    assert health[-2:] == ["down", "down"]
