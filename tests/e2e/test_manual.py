@@ -63,7 +63,7 @@ def test_a_reader_navigates_by_the_sidebar_and_sees_pictures(visit, device, sche
         for entry in entries:
             contents.get_by_text(entry, exact=True).click()
 
-    choose("Monitor", "Reliability")
+    choose("Guides", "Monitor", "Reliability")
     expect(page.get_by_role("heading", level=1)).to_contain_text("Reliability")
     expect(page.locator("main img")).not_to_have_js_property("naturalWidth", 0)
     assert page.evaluate("document.documentElement.scrollWidth <= innerWidth")
