@@ -240,6 +240,8 @@ def test_every_operation_succeeds_with_its_example() -> None:
             continue  # They need an account: tests/api/access/test_second_factor.py
         if "/cluster/members" in operation.path:
             continue  # They need a replicated cluster: tests/replicated/test_members.py
+        if operation.path.endswith("/demo:fail"):
+            continue  # It needs the demonstration: tests/chaos/test_demonstration.py
         if "/backfills" in operation.path:
             continue  # They need a job with past periods: tests/simulation/backfills
         body = examples[operation.method, operation.path]
