@@ -9,7 +9,6 @@ from croniter import croniter
 
 from tests.simulation.alerts.clock import HOUR, MINUTE
 from tests.simulation.month.application import Application
-from tests.simulation.month.check_ins import TASKS, NodeApplication
 from tests.simulation.month.company import CRONTAB, LAPTOP, SCHEDULED, list_job_commands
 from tests.simulation.month.curl import OLD_LINE, read_manual_line
 from tests.simulation.month.record import ZONE, Failure
@@ -68,9 +67,6 @@ class Month:
         await self._set_up()
         for line in CRONTAB:
             world.spawn(self._run_cron(line))
-        node = NodeApplication(world, self.application)
-        for name, (cron, _) in TASKS.items():
-            world.spawn(node.run_task(name, [due for due in list_cron_times(cron) if due > START]))
         stories = self._deploy, self._reboot, self._use_laptop, self._edit_jobs, self._fail_payment
         for story in stories:
             world.spawn(story())
@@ -78,7 +74,7 @@ class Month:
 
     async def _set_up(self):
         jobs = list_job_commands()
-        self.record.names = {*jobs, *(line.name for line in CRONTAB), LAPTOP, *SCHEDULED, *TASKS}
+        self.record.names = {*jobs, *(line.name for line in CRONTAB), LAPTOP, *SCHEDULED}
         self.record.unreliable = {LAPTOP, "devbox-pull", "fx-rates"}
         for command in jobs.values():
             await self.tocsin(command)
