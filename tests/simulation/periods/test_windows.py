@@ -166,7 +166,7 @@ async def test_a_requested_repeat_does_the_whole_uncertain_window_once(site, rem
     elif remedy == "advice":
         call = (await site.executions("pay"))[1]["id"]
         remaining = (await site.repair("pay"))["remaining"]
-        assert [f"executions retry {call}" in left["advice"] for left in remaining] == [True] * 2
+        assert [f"runs retry {call}" in left["advice"] for left in remaining] == [True] * 2
         await site.act(f"/executions/{call}/retry")
     else:
         await site.act(
