@@ -44,10 +44,15 @@ class Application:
         self.payment = None
         """The ``Failure`` of that payment."""
         self._world, self._rng = world, world.rng("application")
+        self.deploys = 0
         self._outage = None
         self._runs = set()
         self._flaky_at = 0
         world.respond = self._respond
+
+    @property
+    def is_down(self):
+        return self._outage is not None
 
     async def _respond(self, name):
         world = self._world
@@ -105,6 +110,7 @@ class Application:
         world.stay_awake(seconds + 2 * MINUTE)
         world.note("A deploy restarts an APScheduler interval", "sync-stock")
         self._outage = outage
+        self.deploys += 1
         self._loop.cancel()
         for run in list(self._runs):
             await run

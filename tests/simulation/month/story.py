@@ -9,6 +9,7 @@ from croniter import croniter
 
 from tests.simulation.alerts.clock import HOUR, MINUTE
 from tests.simulation.month.application import Application
+from tests.simulation.month.check_ins import TASKS, NodeApplication
 from tests.simulation.month.company import CRONTAB, LAPTOP, SCHEDULED, list_job_commands
 from tests.simulation.month.curl import OLD_LINE, read_manual_line
 from tests.simulation.month.record import ZONE, Failure
@@ -67,6 +68,9 @@ class Month:
         await self._set_up()
         for line in CRONTAB:
             world.spawn(self._run_cron(line))
+        node = NodeApplication(world, self.application)
+        for name, (cron, _) in TASKS.items():
+            world.spawn(node.run_task(name, [due for due in list_cron_times(cron) if due > START]))
         stories = self._deploy, self._reboot, self._use_laptop, self._edit_jobs, self._fail_payment
         for story in stories:
             world.spawn(story())
@@ -74,7 +78,7 @@ class Month:
 
     async def _set_up(self):
         jobs = list_job_commands()
-        self.record.names = {*jobs, *(line.name for line in CRONTAB), LAPTOP, *SCHEDULED}
+        self.record.names = {*jobs, *(line.name for line in CRONTAB), LAPTOP, *SCHEDULED, *TASKS}
         self.record.unreliable = {LAPTOP, "devbox-pull", "fx-rates"}
         for command in jobs.values():
             await self.tocsin(command)
@@ -176,6 +180,9 @@ class Month:
                 times.append(time)
         removing = rng.randint(6, 14)
         for number, time in enumerate(sorted(times)):
+            # After skipped time, the idle node calls up to 20 s late, and could miss the deploy.
+            await world.until(time - MINUTE)
+            world.stay_awake(MINUTE)
             await world.until(time)
             if number == removing:
                 del self.application.scheduled["old-report"]

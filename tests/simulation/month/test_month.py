@@ -17,6 +17,9 @@ MUST_HAPPEN = {
     "Blue/green for two hours": {"web-alive", "mail-queue", "make-thumbnails"},
     "Month end: a run takes 11 times as long": {"warehouse-load"},
     "A job is removed from the application": {"old-report"},
+    "A deploy kills a task with check-ins": {"sync-carts"},
+    "A deploy skips a task with check-ins": {"expire-links"},
+    "A reboot loses a check-in": {"sync-carts", "expire-links"},
     "An owed pause": {"ledger-export"},
 }
 """A month that lacks one of these would be quiet for the wrong reason."""
@@ -25,7 +28,7 @@ MUST_HAPPEN = {
 @pytest.mark.parametrize("seed", seeds(5))
 def test_an_ordinary_month_sends_only_the_messages_that_somebody_needs(seed):
     record = live_month(seed)
-    assert (len(record.names), len(record.failures)) == (40 + 30, 3)
+    assert (len(record.names), len(record.failures)) == (40 + 30 + 3, 3)
     for cause, names in MUST_HAPPEN.items():
         assert names <= {event.name for event in record.events if event.cause == cause}, cause
     if violations := oracle.list_violations(record):
