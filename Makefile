@@ -13,7 +13,7 @@ unexport VIRTUAL_ENV PYTHONHOME PYTHONPATH UV_PROJECT_ENVIRONMENT PYTHONDONTWRIT
 
 # $(call python,MODULE) is the first Python that is new enough and has that module. The system's comes first:
 # distributions optimise their builds, pyenv by default does not. `make PYTHON=/path/to/python3 …` names another.
-python = $(or $(PYTHON),$(shell for python in /usr/bin/python3 python3 python3.14 python3.13 python3.12 python3.11 python; do \
+python = $(or $(PYTHON),$(shell for python in /usr/bin/python3 python3 python3.15 python3.14 python3.13 python3.12 python3.11 python; do \
 	"$$python" -c 'import sys, $(1); sys.exit(sys.version_info < (3, 11))' 2>/dev/null \
 	&& echo "$$python" && break; done))
 

@@ -25,12 +25,13 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        python: ["3.11", "3.14"]  # the oldest and the newest supported version
+        # The oldest and the newest supported version. For 3.15, orjson's wheels need Debian 13.
+        python: ["3.11-bookworm", "3.15-trixie"]
         target: ${{ fromJSON(inputs.targets || '["test", "test-slow"]') }}
     # As root on Debian, each target installs what it needs. The chaos tests create network
     # namespaces and mounts, which takes a privileged container.
     container:
-      image: python:${{ matrix.python }}-bookworm
+      image: python:${{ matrix.python }}
       options: --privileged --init
     steps:
       - uses: actions/checkout@v5

@@ -11,9 +11,9 @@ from tests.support.installing import UV, run
 from tests.support.process import INSTALLER_ENVIRONMENT, KEY, Tocsin
 from tests.support.service import Answer, answering
 
-pytestmark = [pytest.mark.exhaustive, pytest.mark.needs("ui", "python311", "python314")]
+pytestmark = [pytest.mark.exhaustive, pytest.mark.needs("ui", "python311", "python315")]
 
-PYTHONS = {"lowest-direct": "python311", "highest": "python314"}
+PYTHONS = {"lowest-direct": "python311", "highest": "python315"}
 
 LIBRARY_TESTS = {
     "aiormq": "queues/test_definitions.py",

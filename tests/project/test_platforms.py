@@ -50,11 +50,13 @@ def locked() -> list[dict[str, Any]]:
     return tomllib.loads(subprocess.check_output(command, cwd=ROOT, text=True))["packages"]
 
 
-@pytest.mark.parametrize("minor", [11, 12, 13, 14])
+@pytest.mark.parametrize("minor", [11, 12, 13, 14, 15])
 @pytest.mark.parametrize(("system", "machine"), PLATFORMS)
 @pytest.mark.smoke
 def test_the_locked_packages_need_no_compiler(locked, system, machine, minor) -> None:
     platforms = PLATFORMS[system, machine]
+    if (system, minor) == ("linux", 15):  # The manual names this exception, which orjson causes.
+        platforms = [*platforms, f"manylinux_2_39_{machine}"]
     usable = {
         *tags.cpython_tags((3, minor), [f"cp3{minor}"], platforms),
         *tags.compatible_tags((3, minor), platforms=platforms),

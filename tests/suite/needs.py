@@ -412,7 +412,7 @@ NEEDS: dict[str, Need] = {
         Pinned("python39", "python3.9", conda="python=3.9"),
         Pinned("python310", "python3.10", conda="python=3.10"),
         Pinned("python311", "python3.11", conda="python=3.11"),
-        Pinned("python314", "python3.14", conda="python=3.14"),
+        Pinned("python315", "python3.15", conda="python=3.15"),
         Pinned("rabbitmq", "rabbitmq-server", conda="rabbitmq-server=4"),
         Cron("cron", apt="cron libfaketime"),
         SystemdHost(
