@@ -78,6 +78,7 @@ PLACES: Sequence[tuple[str, str, str]] = (
     (JUDGE, "delivery/deliver.py", "classify_outcome parse_retry_after"),
     (JUDGE, "domain/executions/after_attempt.py", ""),
     (RECORD, "engine/recorder.py", ""),
+    (RECORD, "engine/result_queue.py", ""),
     (RECORD, "store/sql/claims/store.py", "record"),
     (RECORD, "store/sql/claims/duplicate_results.py", ""),
     (RECORD, "store/sql/results/finished_runs.py", ""),

@@ -84,7 +84,7 @@ def main(arguments: Sequence[str]) -> int:
 def _node_families() -> list[Metric]:
     """A node's metrics, including those that appear only once they have a value."""
     metrics = Metrics(version="", node="")
-    metrics.bind_gauges(
+    metrics.add_gauges(
         in_flight=int, held=int, lease_held=bool, clock_set_back=float, clock_offset=float
     )
     metrics.set_store_gauges(

@@ -221,7 +221,7 @@ def make_api(
         channels=ChannelDependencies(
             kinds=kinds, described=describe_kinds(kinds.values()), test=tell
         ),
-        by_ping_key=sign_in.authenticate_ping,
+        requires_keys=True,
         workers=workers or shared_workers(),
     )
     context = ApiContext(

@@ -162,7 +162,8 @@ async def test_an_alert_uses_the_last_value_however_long_vault_is_down(transport
         with answering(lambda _: Answer(200)) as receiver:
             await api.ask("PUT", CHANNEL, json=hook(receiver.url, "{{ secret.HOOK }}"), status=201)
             expired = asyncio.Event()
-            external.on_change, reader.down = expired.set, True
+            external.changed.add(expired.set)
+            reader.down = True
             await expired.wait()
             assert vault.get("default", "HOOK") is None
             await notifier(api, transport).notify("default", "ops", ALERT)

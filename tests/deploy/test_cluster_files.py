@@ -118,7 +118,7 @@ def series() -> Series:
     metrics.set_alert_gauges(
         {}, open_incidents=1, undeliverable_incidents=1, failing_channels=1, problems={}
     )
-    metrics.bind_gauges(
+    metrics.add_gauges(
         in_flight=lambda: 0,
         held=lambda: 0,
         lease_held=lambda: True,

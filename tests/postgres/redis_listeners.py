@@ -32,8 +32,9 @@ class Ear:
         self.news = RedisTransport(
             server.url, channel=channel, old_channel=OLD, fallback=self.other_way
         )
-        self.news.receive = self._receive
-        self.news.missed = self._miss
+
+    async def start(self) -> None:
+        await self.news.start(self._receive, self._miss)
 
     def _receive(self, message: bytes) -> None:
         self.heard.append(message)
@@ -52,6 +53,6 @@ class Ear:
 
 async def started(*ears: Ear) -> None:
     for ear in ears:
-        await ear.news.start()
+        await ear.start()
     for ear in ears:
         await ear.until(lambda ear=ear: ear.news.up)  # type: ignore[misc]

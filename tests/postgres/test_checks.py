@@ -12,17 +12,13 @@ from tests.postgres.roles import GRANTS, _numbers, as_new_role, sql
 from tests.released.databases import restored
 from tests.released.releases import LAST_WITH_ALEMBIC_TABLE
 from tests.support.build import NO_LIMITS, NOW, at, claim_request, fail, job, new_job, node
-from tests.support.engine_lab import INCARNATION, ManualClock
-from tests.support.no_metrics import NoMetrics
+from tests.support.engine_lab import INCARNATION, Bench
 from tests.support.postgres import shared_server
 from tests.support.process import WAIT_TIMEOUT
 from tocsin.cli.main import run
-from tocsin.cluster.bus import Bus
 from tocsin.domain.claims.misfire_and_overlap import plan_fires
 from tocsin.domain.errors import SchemaMismatch
 from tocsin.domain.instant import DAY
-from tocsin.engine.lease import Lease
-from tocsin.engine.recorder import Recorder
 from tocsin.node import databases
 from tocsin.store import migrations
 from tocsin.store.postgres import PostgresNotifications, PostgresStore, partitions, schema
@@ -108,18 +104,17 @@ def test_a_replaced_table_is_reported(url):
 
 async def record_failures(store, errors):
     """Store a failed run for each error, in one batch of the recorder; return the stored errors."""
-    clock = ManualClock()
-    lease = Lease(clock=clock, ttl=5_000)
-    lease.mark_acquired(INCARNATION, clock.monotonic())
+    bench = Bench()
+    bench.begin()
     await store.register(node(INCARNATION))
     jobs = [new_job(job(f"job-{number}", schedule=at(NOW))) for number in range(len(errors))]
     await store.create_jobs(jobs, limits=NO_LIMITS)
     claims = (await store.claim(claim_request(NOW), plan_fires)).claims
-    recorder = Recorder(store=store, lease=lease, clock=clock, bus=Bus(), meter=NoMetrics())
+    recorder = bench.make_recorder(store)
     stored = {}
     for claim, error in zip(claims, errors, strict=True):
         result = fail(claim, NOW)
-        recorder.put(replace(result, attempts=(replace(result.attempts[-1], error=error),)))
+        bench.queue.put(replace(result, attempts=(replace(result.attempts[-1], error=error),)))
         stored[result.id] = None
     running = asyncio.create_task(recorder.run())
     await asyncio.wait_for(recorder.flush(), WAIT_TIMEOUT)

@@ -24,8 +24,10 @@ class Node:
         self.missed = 0
         self.database = url.rpartition("/")[2]
         self.notices = PostgresNotifications(url)
-        self.notices.receive = self.heard.append
-        self.notices.missed = self._note
+        self.receive = self.heard.append
+
+    async def start(self) -> None:
+        await self.notices.start(lambda message: self.receive(message), self._note)  # noqa: PLW0108  # a test replaces it
 
     def _note(self) -> None:
         self.missed += 1
@@ -42,7 +44,7 @@ async def two() -> AsyncIterator[tuple[Node, Node]]:
     url = new_database()
     nodes = Node(url), Node(url)
     for node in nodes:
-        await node.notices.start()
+        await node.start()
     # Listening begins when a connection is there.
     async with asyncio.timeout(WAIT_TIMEOUT):
         while not (nodes[0].heard and nodes[1].heard):
@@ -70,7 +72,7 @@ async def test_all_nodes_hear_what_one_sends(two: tuple[Node, Node]) -> None:
 
 async def test_nodes_of_other_databases_hear_nothing(two: tuple[Node, Node]) -> None:
     other = Node(new_database())
-    await other.notices.start()
+    await other.start()
     while not other.heard:
         await other.notices.send(b"theirs")
         await asyncio.sleep(0.02)
@@ -126,7 +128,7 @@ async def test_nodes_meet_again_on_the_server_that_can_be_written_to(
 
 async def test_without_a_server_sending_fails_and_stopping_works() -> None:
     node = Node(f"postgresql://postgres@127.0.0.1:{REFUSED}/nowhere")
-    await node.notices.start()
+    await node.start()
     with pytest.raises(StoreUnavailable):
         await node.notices.send(b"hello")
     await node.notices.stop()
@@ -145,7 +147,7 @@ async def test_a_message_that_cannot_be_taken_does_not_end_the_listening(
             raise KeyError("a bug of a listener")
         other.heard.append(message)
 
-    other.notices.receive = take
+    other.receive = take
     await one.notices.send(b"poison")
     async with asyncio.timeout(WAIT_TIMEOUT):
         while other.missed == 0:
@@ -162,7 +164,7 @@ async def test_the_server_hangs_up_on_a_node_that_stands_still(
     monkeypatch.setattr(notices_module, "LISTENER_TIMEOUT", 1_000)
     url = new_database()
     node = Node(url)
-    await node.notices.start()
+    await node.start()
     try:
         while not node.heard:
             await node.notices.send(b"hello")

@@ -79,7 +79,7 @@ async def test_without_redis_news_takes_the_other_way(monkeypatch: pytest.Monkey
 async def test_a_redis_that_was_never_there_stops_nothing() -> None:
     server = RedisServer()
     ear = Ear(server)
-    await ear.news.start()
+    await ear.start()
     await ear.news.send(b"one")
     assert ear.other_way.sent == [b"one"]
     await ear.news.stop()

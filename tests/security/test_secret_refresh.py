@@ -62,8 +62,10 @@ def test_the_halves_of_a_key_change_together_whenever_it_is_rotated(rotated_at):
         source = Source(id={"v": "half-1"}, **filler(8), key={"v": "half-1"})
         await asyncio.sleep(rotated_at)
         seen = set()
-        source.secrets.on_change = lambda: asyncio.get_running_loop().call_soon(
-            lambda: seen.add((source.value("id.v"), source.value("key.v")))
+        source.secrets.changed.add(
+            lambda: asyncio.get_running_loop().call_soon(
+                lambda: seen.add((source.value("id.v"), source.value("key.v")))
+            )
         )
         source.paths |= {"id": {"v": "half-2"}, "key": {"v": "half-2"}}
         await asyncio.sleep(65)

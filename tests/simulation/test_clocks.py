@@ -59,8 +59,8 @@ def test_a_node_with_a_wrong_clock_fires_at_the_right_instants(skew: int) -> Non
         assert all(0 <= late <= 2 for late in lateness(world, job))
         assert all(row.attempts[0].started_at - row.due <= 2 for row in world.rows(job.id))
         assert load(world, node)["clock_offset_ms"] == pytest.approx(-skew, abs=1)
-        assert node.engine.problems() == []
-        assert node.engine.lease.is_stable
+        assert node.engine.core.problems() == []
+        assert node.engine.core.lease.is_stable
         assert not any(one.revoked for one in world.incarnations.values())
         assert world.state.nodes[node.incarnation].started_at == world.instant(1_000)
 
@@ -118,7 +118,7 @@ def test_a_node_that_does_not_know_the_time_neither_claims_nor_rescues() -> None
         await world.sleep(5)
         assert world.claims_asked == 0
         assert world.state.nodes == {}
-        assert node.engine.problems()[0] == f"{TOO_SLOW} count"
+        assert node.engine.core.problems()[0] == f"{TOO_SLOW} count"
         assert node.clock.now() - world.store_now() < 200, "better a bad sample than none"
         dead.kill()
         job = await world.create({"schedule": at(world, 2), "target": URL})
@@ -128,7 +128,7 @@ def test_a_node_that_does_not_know_the_time_neither_claims_nor_rescues() -> None
         healed_at = world.loop.time()
         await world.until(lambda: bool(world.receiver.of(job.id)))
         assert world.loop.time() - healed_at < 3
-        assert node.engine.problems() == []
+        assert node.engine.core.problems() == []
 
     world.run(story)
     assert logged(world, "clock.unknown") == 2, "once by each node"
@@ -142,8 +142,8 @@ def test_the_first_sample_that_counts_is_looked_for_at_once() -> None:
         slow = Fate(before=0.0, after=0.21)
         world.faults.script("a", "time", slow, slow, slow)
         node = world.start_node("a")
-        await world.until(lambda: node.engine.lease.held, within=0.7)
-        assert node.engine.problems() == []
+        await world.until(lambda: node.engine.core.lease.held, within=0.7)
+        assert node.engine.core.problems() == []
 
     world.run(story)
 
@@ -165,12 +165,12 @@ def test_a_node_that_knew_the_time_goes_on_for_ten_minutes_without_comparing() -
         so_far = len(world.receiver.calls)
         await world.sleep(30)
         assert len(world.receiver.calls) == so_far
-        assert node.engine.lease.held, "what is under way keeps its lease"
-        assert node.engine.problems()[0] == f"{TOO_SLOW} count"
+        assert node.engine.core.lease.held, "what is under way keeps its lease"
+        assert node.engine.core.problems()[0] == f"{TOO_SLOW} count"
         world.faults.heal()
         await world.sleep(3)
         assert len(world.receiver.calls) > so_far
-        assert len(node.engine.problems()) == 0
+        assert len(node.engine.core.problems()) == 0
 
     world.run(story)
 

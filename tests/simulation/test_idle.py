@@ -13,7 +13,7 @@ pytestmark = pytest.mark.parametrize("overlap", ["allow", "skip"])
 
 
 async def become_idle(world, node, *, then=0.0):
-    await world.until(node.engine.idleness.is_idle)
+    await world.until(node.engine.core.idleness.is_idle)
     await world.sleep(1 + then)
 
 
@@ -44,7 +44,7 @@ def test_a_run_starts_on_time_although_the_poll_stops_working(overlap, fate):
         await world.sleep(0.1)
         job = await world.create({"schedule": at(world, 25), "target": URL, "overlap": overlap})
         await become_idle(world, node, then=7)
-        assert not node.engine.problems()
+        assert not node.engine.core.problems()
         world.faults.decide = lambda _, name: fate if name == "pending_work" else Fate()
         await world.sleep(20)
         (call,) = world.receiver.of(job.id)

@@ -118,7 +118,7 @@ def test_another_namespace_is_on_time_with_its_fires_triggers_retries_and_result
                 stored, _ = world.history[call.execution_id][-1]
                 assert stored.at - call.ended_at < 0.2
         await asyncio.sleep(8)
-        assert not node.engine.dispatcher.yielding
+        assert not node.engine.core.dispatcher.yielding
 
     World().run(story)
 
@@ -160,7 +160,7 @@ def test_another_namespace_gets_slots_at_a_target_that_one_keeps_busy():
         await world.sleep(START + 1.5)
         settled = world.now()
         await world.sleep(2)
-        assert world.living[0].engine.dispatcher.yielding == {"busy"}
+        assert world.living[0].engine.core.dispatcher.yielding == {"busy"}
         await world.sleep(SECONDS - 2)
         assert max(delays(world, busy)) > 1_000
         calls = [call for job in quiet for call in world.receiver.of(job.id)]
@@ -223,7 +223,7 @@ def test_a_backlog_of_skipped_runs_does_not_take_all_turns(monkeypatch):
         await world.sleep(2)
         first = len(world.receiver.calls)
         await world.sleep(2)
-        assert world.living[0].engine.dispatcher.backlog.behind == {"down", "small"}
+        assert world.living[0].engine.core.dispatcher.backlog.behind == {"down", "small"}
         assert len(world.receiver.calls) - first > 2 * CAPACITY / 3
 
     World().run(story, settle=False)
@@ -256,9 +256,9 @@ def test_a_namespace_with_a_sustainable_load_of_exact_jobs_catches_up_after_a_bu
         await add_quiet_jobs(world)
         slow_down_store(world)
         await world.sleep(START + 1)
-        assert node.engine.dispatcher.yielding == {"busy"}
+        assert node.engine.core.dispatcher.yielding == {"busy"}
         await world.sleep(SECONDS - 1)
-        assert not node.engine.dispatcher.yielding
+        assert not node.engine.core.dispatcher.yielding
 
     World().run(story, settle=False)
 

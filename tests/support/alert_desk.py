@@ -7,6 +7,7 @@ from typing import Any
 
 from tests.support.build import HOUR, job, new_job
 from tests.support.engine_lab import ManualClock
+from tests.support.engines import ignore_pause_request
 from tests.support.monitors import monitor, report
 from tocsin.domain.alerts.codec import rule_to_json, silence_to_json
 from tocsin.domain.alerts.incident import AlertType, SubjectKind
@@ -20,7 +21,7 @@ from tocsin.domain.monitors.apply_report import apply_report
 from tocsin.domain.monitors.model import Monitor
 from tocsin.domain.monitors.pauses_and_edits import apply_edit, initial_state, pause
 from tocsin.domain.monitors.state import ReportStatus
-from tocsin.engine.maintenance.alert_timers import AlertTimers, ignore_pause_request
+from tocsin.engine.maintenance.alert_timers import AlertTimers
 from tocsin.engine.maintenance.monitor_deadlines import MonitorDeadlines
 from tocsin.engine.maintenance.outbox import Outbox
 from tocsin.engine.notifier_port import NotificationError

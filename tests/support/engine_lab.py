@@ -3,9 +3,11 @@
 import asyncio
 from collections.abc import Callable, Coroutine, Iterable, Sequence
 from dataclasses import replace
+from functools import cached_property
 from typing import Any, TypeVar
 
 from tests.support.build import NOW, attempt, execution, job, spec
+from tests.support.no_metrics import NoMetrics
 from tests.support.virtual_loop import VirtualLoop
 from tocsin.cluster.bus import Bus, CallsStarted, ChangeEvent
 from tocsin.domain.executions.model import ErrorKind, Execution, State
@@ -19,10 +21,17 @@ from tocsin.engine.caller_port import (
     NotStarted,
     WaitForSecrets,
 )
+from tocsin.engine.claiming import Claimer
 from tocsin.engine.dispatch import Dispatcher
+from tocsin.engine.exact_demand import ExactDemand
+from tocsin.engine.idleness import Idleness
 from tocsin.engine.lanes import EAGER_LIMIT
 from tocsin.engine.lease import Lease
-from tocsin.store.port import Claim
+from tocsin.engine.options import EngineOptions
+from tocsin.engine.recorder import Recorder
+from tocsin.engine.result_queue import ResultQueue
+from tocsin.engine.work_gate import WorkGate
+from tocsin.store.port import Claim, Store
 
 T = TypeVar("T")
 
@@ -162,6 +171,16 @@ class _Express:
         self._caller.abort(self._id)
 
 
+class _NotedResults(ResultQueue):
+    def __init__(self, exact_demand: ExactDemand, noted: list[Execution]) -> None:
+        super().__init__(exact_demand)
+        self._noted = noted
+
+    def put(self, execution: Execution) -> None:
+        self._noted.append(execution)
+        super().put(execution)
+
+
 class Bench:
     """A dispatcher with everything around it in the test's hands."""
 
@@ -187,9 +206,11 @@ class Bench:
         self.news: list[ChangeEvent] = []
         self.bus.listen(self.news.append)
         self.results: list[Execution] = []
+        self.exact_demand = ExactDemand(self.clock)
+        self.queue = _NotedResults(self.exact_demand, self.results)
         self.dispatcher = Dispatcher(
             caller=self.caller,
-            results=self,
+            results=self.queue,
             lease=self.lease,
             clock=self.clock,
             bus=self.bus,
@@ -202,9 +223,33 @@ class Bench:
             wait_for_secrets=wait_for_secrets,
         )
 
-    def put(self, execution: Execution) -> None:
-        """Take a result, as the recorder does."""
-        self.results.append(execution)
+    @cached_property
+    def idleness(self) -> Idleness:
+        return Idleness(self.clock, EngineOptions(node_name="node-a"))
+
+    def make_claimer(self, store: Store, horizon: Millis = 1_000) -> Claimer:
+        return Claimer(
+            store=store,
+            dispatcher=self.dispatcher,
+            lease=self.lease,
+            allowed=WorkGate().may_claim,
+            exact_demand=self.exact_demand,
+            clock=self.clock,
+            bus=self.bus,
+            meter=NoMetrics(),
+            horizon=horizon,
+        )
+
+    def make_recorder(self, store: Store) -> Recorder:
+        return Recorder(
+            store=store,
+            results=self.queue,
+            dispatcher=self.dispatcher,
+            lease=self.lease,
+            clock=self.clock,
+            bus=self.bus,
+            meter=NoMetrics(),
+        )
 
     def begin(self) -> None:
         """Get a lease that lasts."""

@@ -56,12 +56,12 @@ class RedisTransport:
         self._loss_logged = False
         self.up = False
         """Whether Redis is connected now."""
-        self.receive: Callable[[bytes], None] = lambda _message: None
-        self.missed: Callable[[], None] = lambda: None
 
-    async def start(self) -> None:
+    async def start(self, receive: Callable[[bytes], None], missed: Callable[[], None]) -> None:
         """Start listening, retrying while Redis is down."""
-        self._listening = asyncio.create_task(self._listen_forever(), name="redis-news")
+        self._listening = asyncio.create_task(
+            self._listen_forever(receive, missed), name="redis-news"
+        )
 
     async def stop(self) -> None:
         """Close the connections."""
@@ -90,16 +90,20 @@ class RedisTransport:
         if listening > not_old:
             await self._client.publish(self._old_channel, message)
 
-    async def _listen_forever(self) -> None:
+    async def _listen_forever(
+        self, receive: Callable[[bytes], None], missed: Callable[[], None]
+    ) -> None:
         while True:
             try:
                 async with self._client.pubsub() as listener:
-                    await self._listen(listener)
+                    await self._listen(listener, receive, missed)
             except Exception as error:  # noqa: BLE001  # the listener must survive any error
                 self._on_disconnected(error)
             await asyncio.sleep(PAUSE)
 
-    async def _listen(self, listener: Any) -> None:
+    async def _listen(
+        self, listener: Any, receive: Callable[[bytes], None], missed: Callable[[], None]
+    ) -> None:
         loop = asyncio.get_running_loop()
         channels = self._channel, self._old_channel, self._not_old
         async with asyncio.timeout(TIMEOUT):
@@ -115,23 +119,23 @@ class RedisTransport:
             received_at = loop.time()
             if message["type"] == "subscribe" and message["data"] == len(channels):
                 self._on_connected()
+                missed()
             elif message["type"] == "message":
-                self._on_message(message["channel"].decode(), message["data"])
+                self._on_message(message["channel"].decode(), message["data"], receive)
 
-    def _on_message(self, channel: str, message: bytes) -> None:
+    def _on_message(self, channel: str, message: bytes, receive: Callable[[bytes], None]) -> None:
         """Pass a message to ``receive``, unless it is a duplicate on the legacy Redis channel."""
         if channel == self._channel:
             self._recent.append(hash(message))
         elif hash(message) in self._recent:
             return
-        self.receive(message)
+        receive(message)
 
     def _on_connected(self) -> None:
         self.up = True
         if self._loss_logged:
             log.info("redis.back", what="events")
         self._loss_logged = False
-        self.missed()
 
     def _on_disconnected(self, error: Exception) -> None:
         self.up = False

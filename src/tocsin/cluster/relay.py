@@ -18,7 +18,7 @@ import time
 import uuid
 from collections import deque
 from collections.abc import Awaitable, Callable, Sequence
-from contextlib import suppress
+from contextlib import ExitStack, suppress
 from itertools import groupby
 from typing import Protocol, assert_never
 
@@ -156,11 +156,11 @@ class Relay:
         self._at_transport = asyncio.Lock()
         self._failed = False
         self._tasks: list[asyncio.Task[None]] = []
-        self._stop_listening: Callable[[], None] = lambda: None
+        self._listening = ExitStack()
 
     async def start(self) -> None:
         """Start forwarding local events and processing events from other nodes."""
-        self._stop_listening = self._bus.listen(self._on_event)
+        self._listening.callback(self._bus.listen(self._on_event))
         self._tasks = [
             asyncio.create_task(self._run_send_loop(), name="relay-send"),
             asyncio.create_task(self._run_job_read_loop(), name="relay-read"),
@@ -168,7 +168,7 @@ class Relay:
 
     async def stop(self) -> None:
         """Send queued messages for up to ``FLUSH_TIMEOUT`` seconds, then stop the relay."""
-        self._stop_listening()
+        self._listening.close()
         with suppress(TimeoutError):
             async with asyncio.timeout(FLUSH_TIMEOUT):
                 while (message := self.next_message()) is not None:

@@ -10,7 +10,8 @@ A *fire* is one scheduled run of a job, and a job's *timer* is the stored time o
 Most runs are claimed *ahead*, up to the *horizon* (a second) before they are due. An *exact* job,
 such as one that limits overlap or has a pool, is claimed only when it can start. A node's
 *heartbeat* renews its lease, and is unrelated to the heartbeat of a run. Everything that a node
-does regularly besides claiming, calling and recording is a task in ``maintenance``.
+does regularly besides claiming, calling and recording is a task in ``maintenance/tasks``.
+``EngineCore`` builds the other parts, and ``Engine`` starts and stops them all.
 
 For example, a job is due at 12:00:00. About a second earlier, ``PrefetchLoop`` (``claim_loops``)
 claims its run through ``Claimer``. An exact job would be claimed by ``DueClaimLoop``, at 12:00:00.

@@ -6,7 +6,7 @@ It samples only while something is overdue, so a node that keeps up does nothing
 import asyncio
 import math
 from collections import defaultdict
-from collections.abc import Callable, Hashable, Sequence
+from collections.abc import Hashable, Sequence
 from typing import NamedTuple
 
 from tocsin.domain.claims.overload import find_causes, find_heavy_namespaces
@@ -17,6 +17,7 @@ from tocsin.engine.buffer import ClaimBuffer
 from tocsin.engine.clock import Clock
 from tocsin.engine.lanes import LaneScheduler
 from tocsin.engine.lease import Lease
+from tocsin.listeners import Listeners
 from tocsin.store.port import OVERDUE_AFTER, ClaimResult
 
 INTERVAL = 0.05
@@ -92,8 +93,8 @@ class Backlog:
         """For each namespace that is behind, the lane numbers in which it last had overdue work."""
         self.rates: defaultdict[str, float] = defaultdict(float)
         """Runs claimed or skipped per second, by namespace; measured only during a backlog."""
-        self.on_change: Callable[[], None] = lambda: None
-        """Called when ``behind`` has changed."""
+        self.changed = Listeners[[]]()
+        """Notified when ``behind`` has changed."""
 
     @property
     def is_lagging(self) -> bool:
@@ -161,7 +162,7 @@ class Backlog:
             self.behind = frozenset(self._behind_at)
             if not self.behind:
                 self.rates.clear()
-            self.on_change()
+            self.changed.notify()
         if self.behind or (samples and self._lanes.has_queued):
             self.watch()
 

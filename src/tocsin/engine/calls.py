@@ -4,7 +4,6 @@ import asyncio
 from collections.abc import Awaitable, Callable, Iterable, Iterator
 from functools import partial
 from itertools import islice
-from typing import Protocol
 
 import structlog
 
@@ -24,16 +23,10 @@ from tocsin.engine.caller_port import Caller, CallHandle, CallResult, NotStarted
 from tocsin.engine.clock import Clock
 from tocsin.engine.lanes import LaneScheduler
 from tocsin.engine.lease import Lease
+from tocsin.engine.result_queue import ResultQueue
 from tocsin.store.port import Claim
 
 log = structlog.stdlib.get_logger("tocsin.engine")
-
-
-class ResultSink(Protocol):
-    """Accepts execution results for storage."""
-
-    def put(self, execution: Execution) -> None:
-        """Queue an execution's result to be written to the store."""
 
 
 START_BATCH = 64
@@ -62,7 +55,7 @@ class CallRunner:
         self,
         *,
         caller: Caller,
-        results: ResultSink,
+        results: ResultQueue,
         lanes: LaneScheduler,
         lease: Lease,
         clock: Clock,

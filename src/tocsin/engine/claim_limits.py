@@ -11,6 +11,7 @@ from tocsin.domain.jobs.model import Job
 from tocsin.engine.buffer import BufferedClaim, ClaimBuffer
 from tocsin.engine.held_payloads import HeldPayloads
 from tocsin.engine.lanes import RESERVE, LaneScheduler
+from tocsin.engine.result_queue import ResultQueue
 
 CHECK_INTERVAL = 0.01
 """Seconds between capacity checks while a loop is waiting."""
@@ -54,10 +55,17 @@ class ClaimCapacity:
     """Tracks how many more executions may be claimed, and wakes loops when capacity frees up."""
 
     def __init__(
-        self, claims: ClaimBuffer, lanes: LaneScheduler, *, max_held: int, max_in_flight: int
+        self,
+        claims: ClaimBuffer,
+        lanes: LaneScheduler,
+        results: ResultQueue,
+        *,
+        max_held: int,
+        max_in_flight: int,
     ) -> None:
         self._claims = claims
         self._lanes = lanes
+        self._results = results
         self._max_held = max_held
         self._max_in_flight = max_in_flight
         # One lane may fill half of the buffer, so that a burst to one target can be claimed ahead.
@@ -74,8 +82,6 @@ class ClaimCapacity:
         self._unconfirmed = 0
         self.children_behind = False
         """Whether more jobs with parents were due than the last claim could plan."""
-        self.results_behind: Callable[[], bool] = lambda: False
-        """Returns whether more results wait to be stored than one transaction takes."""
 
     @property
     def remaining(self) -> int:
@@ -87,7 +93,7 @@ class ClaimCapacity:
         While children are behind, there is no room until the backlog of results is stored. A child
         could otherwise give up waiting for a parent that has long succeeded.
         """
-        if self.children_behind and self.results_behind():
+        if self.children_behind and self._results.is_behind():
             return 0
         return max(0, self._room - self._max_held // 8) if self._lanes.yielding else self._room
 

@@ -14,7 +14,7 @@ from zlib import crc32
 from tocsin.domain.errors import LeaseRevoked
 from tocsin.domain.instant import Millis
 from tocsin.engine.claiming import Claimer, ClaimOutcome
-from tocsin.engine.idleness import VALID_FOR
+from tocsin.engine.idleness import VALID_FOR, Idleness
 from tocsin.engine.loop import LoopBackoff
 from tocsin.engine.pace import MIN_STORE_STEP
 from tocsin.engine.turns import Turns
@@ -28,9 +28,6 @@ SMALL_BATCH = 250
 
 NEVER: Millis = 10**15
 
-EXACT_WINDOW: Millis = 1_000
-"""Exact claims are expected if exact work is due within this time, or was claimed within it."""
-
 LEAD_TIME: Millis = 100
 """How long before a run is due its claim should begin, so that the call starts on time."""
 
@@ -42,6 +39,7 @@ class ClaimLoop:
 
     def __init__(self, *, claimer: Claimer, poll: Millis) -> None:
         self._claimer = claimer
+        self._dispatcher = claimer.dispatcher
         self._capacity = claimer.dispatcher.capacity
         self._pace = claimer.dispatcher.pace
         self._backlog = claimer.dispatcher.backlog
@@ -59,9 +57,6 @@ class ClaimLoop:
         self._pool_at = NEVER
         self._is_resting = False
         self._stopping = False
-        self.on_work: Callable[[], None] = lambda: None
-        """Called for each ``notify_due``."""
-        self.on_revoked: Callable[[str], None] = lambda _incarnation: None
 
     @property
     def last_error(self) -> str:
@@ -78,20 +73,9 @@ class ClaimLoop:
         # next claim, `ClockRewind` detects the jump from this value.
         self._claimer.latest = max(self._claimer.latest, now)
         soon = now + max(self._lookahead_ms, self._poll)
-        self.on_work()
         if self._is_resting:
             self._schedule_poll(now + self._poll)
         if due_at <= min(self._next_claim_at, soon) + LEAD_TIME:
-            self._wake.set()
-
-    def note_idleness(self, is_idle: bool) -> None:
-        """Skip the next poll if the node has just been found idle, or else resume polling."""
-        if is_idle and self._timer is not None:
-            self._timer.cancel()
-            delay = max(self._poll, VALID_FOR) / 1_000
-            self._timer = asyncio.get_running_loop().call_later(delay, self._wake.set)
-            self._is_resting, self.last_step = True, self._clock.monotonic()
-        elif self._is_resting:
             self._wake.set()
 
     @property
@@ -155,7 +139,7 @@ class ClaimLoop:
             try:
                 poll_at = await self.step(now)
             except LeaseRevoked as error:
-                self.on_revoked(error.incarnation)
+                self._dispatcher.on_revoked(error.incarnation)
                 await asyncio.sleep(self._poll / 1_000)
                 continue
             except Exception as error:  # noqa: BLE001
@@ -194,7 +178,30 @@ class ClaimLoop:
             self._timer = asyncio.get_running_loop().call_later(delay, self._wake.set)
 
 
-class DueClaimLoop(ClaimLoop):
+class RestingClaimLoop(ClaimLoop):
+    """A claim loop that stops polling while the node is idle."""
+
+    def __init__(self, *, claimer: Claimer, idleness: Idleness, poll: Millis) -> None:
+        super().__init__(claimer=claimer, poll=poll)
+        self._idleness = idleness
+
+    def notify_due(self, due_at: Millis) -> None:
+        """End the node's idleness, and wake the loop if needed."""
+        self._idleness.end()
+        super().notify_due(due_at)
+
+    def note_idleness(self) -> None:
+        """Skip the next poll if the node has just been found idle, or else resume polling."""
+        if self._idleness.is_idle() and self._timer is not None:
+            self._timer.cancel()
+            delay = max(self._poll, VALID_FOR) / 1_000
+            self._timer = asyncio.get_running_loop().call_later(delay, self._wake.set)
+            self._is_resting, self.last_step = True, self._clock.monotonic()
+        elif self._is_resting:
+            self._wake.set()
+
+
+class DueClaimLoop(RestingClaimLoop):
     """Claims executions only when they are due and can start immediately.
 
     This serves exact jobs, which cannot be claimed in advance.
@@ -202,23 +209,16 @@ class DueClaimLoop(ClaimLoop):
 
     name = "fire_exact"
 
-    def __init__(self, *, claimer: Claimer, poll: Millis) -> None:
+    def __init__(self, *, claimer: Claimer, idleness: Idleness, poll: Millis) -> None:
         # ``PrefetchLoop`` usually polls for both loops; this poll is the fallback.
-        super().__init__(claimer=claimer, poll=poll * 3 // 2)
+        super().__init__(claimer=claimer, idleness=idleness, poll=poll * 3 // 2)
         self._slots = BATCH
         """The most runs per claim; reduced after claimed runs were released for lack of a slot."""
-        self._next = NEVER
-        """When the next exact work is due, as the store last reported it."""
         self._earliest_hint = NEVER
         """The earliest due time passed to ``notify_due`` since this loop's last claim.
 
         A result from ``PrefetchLoop`` may predate that work, and must not delay the poll for it.
         """
-
-    def expects_claims(self) -> bool:
-        """Return whether exact work is due soon, or any loop has just claimed some."""
-        now = self._clock.now()
-        return min(self._next - now, now - self._claimer.exact_claimed_at) <= EXACT_WINDOW
 
     def notify_due(self, due_at: Millis) -> None:
         """Remember that work is due at ``due_at``, and wake the loop if needed."""
@@ -235,7 +235,7 @@ class DueClaimLoop(ClaimLoop):
         """Adjust this loop's batch size and next poll time from the result of a claim request."""
         claimed, need_slots, turned_away = result
         self.last_step = self._clock.monotonic()
-        self._next = NEVER if claimed.exact_at is None else claimed.exact_at
+        self._claimer.exact_demand.next_at = claimed.exact_at
         self._pool_at = claimed.pool_at or NEVER
         if turned_away:
             # Some claimed runs found no free slot and had to be released, so their target's lane is
@@ -263,7 +263,7 @@ class DueClaimLoop(ClaimLoop):
         return claimed
 
 
-class PrefetchLoop(ClaimLoop):
+class PrefetchLoop(RestingClaimLoop):
     """Claims executions shortly before they are due.
 
     While ``DueClaimLoop`` is idle and there is spare capacity, each request also covers that loop's
@@ -272,8 +272,10 @@ class PrefetchLoop(ClaimLoop):
 
     name = "fire"
 
-    def __init__(self, *, claimer: Claimer, poll: Millis, exact: DueClaimLoop) -> None:
-        super().__init__(claimer=claimer, poll=poll)
+    def __init__(
+        self, *, claimer: Claimer, idleness: Idleness, poll: Millis, exact: DueClaimLoop
+    ) -> None:
+        super().__init__(claimer=claimer, idleness=idleness, poll=poll)
         self._exact = exact
         self._was_empty = False
         """Whether the last claim found nothing, and the next due work is not of an exact job."""
@@ -290,7 +292,7 @@ class PrefetchLoop(ClaimLoop):
         # Make small claims, and leave exact work to `DueClaimLoop`, if that loop expects work or
         # several namespaces are behind. Such namespaces take turns claim by claim, so small claims
         # share the node more fairly.
-        hurried = self._exact.expects_claims() or len(self._backlog.behind) > 1
+        hurried = self._claimer.exact_demand.expects_claims() or len(self._backlog.behind) > 1
         batch = SMALL_BATCH if hurried or self._claimer.is_shared else BATCH
         ahead = min(batch, capacity.ahead_limit)
         slots = self._exact.claim_limit

@@ -1,11 +1,12 @@
 """Recover claims that the store committed although the request appeared to fail."""
 
 import asyncio
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
 
 from tocsin.domain.errors import LeaseRevoked
 from tocsin.domain.instant import Millis
 from tocsin.engine.claiming import Claimer
+from tocsin.engine.idleness import Idleness
 from tocsin.engine.loop import LoopBackoff
 from tocsin.store.port import Claim, ClaimStore
 
@@ -22,6 +23,7 @@ class ClaimReconciler:
         *,
         store: ClaimStore,
         claimer: Claimer,
+        idleness: Idleness,
         interval: Millis,
         poll: Millis,
     ) -> None:
@@ -31,14 +33,9 @@ class ClaimReconciler:
         self._lease = claimer.lease
         self._interval = interval / 1_000
         self._poll = poll / 1_000
-        self._wake = asyncio.Event()
+        self._idleness = idleness
+        self._wake = claimer.dispatcher.may_have_strays
         self._backoff = LoopBackoff("adopt", claimer.meter)
-        self.is_idle: Callable[[], bool] = lambda: False
-        self.on_revoked: Callable[[str], None] = lambda _incarnation: None
-
-    def wake(self) -> None:
-        """Trigger an immediate check for claims that this node owns but has not buffered."""
-        self._wake.set()
 
     async def step(self) -> int:
         """Load owned claims that are missing or stale in memory; return how many were missing."""
@@ -71,11 +68,11 @@ class ClaimReconciler:
             try:
                 if self._lease.held:
                     held = self._dispatcher.buffered_count + self._dispatcher.capacity.unconfirmed
-                    if held or not self.is_idle():
+                    if held or not self._idleness.is_idle():
                         await self.step()
                     pause = self._interval
             except LeaseRevoked as error:
-                self.on_revoked(error.incarnation)
+                self._dispatcher.on_revoked(error.incarnation)
             except Exception as error:  # noqa: BLE001
                 # No error may end this loop, or lost claims would never run. It is logged and
                 # retried.

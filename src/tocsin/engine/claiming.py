@@ -1,7 +1,7 @@
 """Claiming executions from the store for the dispatcher."""
 
 import asyncio
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import replace
 from typing import NamedTuple, Protocol
@@ -14,6 +14,7 @@ from tocsin.domain.jobs.model import Job, mark_completed
 from tocsin.engine.claim_limits import ClaimFetch
 from tocsin.engine.clock import Clock
 from tocsin.engine.dispatch import Dispatcher
+from tocsin.engine.exact_demand import ExactDemand
 from tocsin.engine.lease import Lease
 from tocsin.engine.metrics import EngineMetrics
 from tocsin.engine.outcome_log import log_outcomes
@@ -47,6 +48,8 @@ class Claimer:
         store: _Store,
         dispatcher: Dispatcher,
         lease: Lease,
+        allowed: asyncio.Event,
+        exact_demand: ExactDemand,
         clock: Clock,
         bus: Bus,
         meter: EngineMetrics,
@@ -55,9 +58,8 @@ class Claimer:
         self._store = store
         self.dispatcher = dispatcher
         self.lease = lease
-        self.allowed = asyncio.Event()
+        self.allowed = allowed
         """Set while this node may claim, which ``WorkGate`` decides."""
-        self.allowed.set()
         self.excluded_jobs: set[str] = set()
         """The ids of jobs that are left to other nodes."""
         self.clock = clock
@@ -67,8 +69,7 @@ class Claimer:
         """How many milliseconds before their due time runs may be claimed."""
         self.latest: Millis = 0
         """The highest clock reading at a claim or ``notify_due``, to detect a clock set back."""
-        self.exact_claimed_at: Millis = 0
-        """When work was last claimed at its due time."""
+        self.exact_demand = exact_demand
         self.pools_waiting = False
         """Whether the last claim left executions waiting for a pool."""
         self.is_alone = False
@@ -78,8 +79,6 @@ class Claimer:
         self._wake_at: Millis | None = None
         self._exact_at: Millis | None = None
         self._in_progress: set[asyncio.Future[None]] = set()
-        self.on_unconfirmed: Callable[[], None] = lambda: None
-        """Called when a request has failed, because it may have committed all the same."""
 
     def note_store_users(self, pending: PendingWork) -> None:
         """Remember whether several nodes, and several namespaces, use the store."""
@@ -154,7 +153,7 @@ class Claimer:
             # The commit may have succeeded; ``ClaimReconciler`` finds out which claims this node
             # owns.
             self.dispatcher.capacity.reserve_unconfirmed(count)
-            self.on_unconfirmed()
+            self.dispatcher.may_have_strays.set()
             raise
         finally:
             self._in_progress.remove(done)
@@ -202,7 +201,7 @@ class Claimer:
             self.dispatcher.capacity.children_behind = claimed.children_behind
         need_slots = [claim for claim in claimed.claims if claim.execution.exact]
         if need_slots:
-            self.exact_claimed_at = request.now
+            self.exact_demand.claimed_at = request.now
         turned_away = self.dispatcher.drop_excess(need_slots)
         if turned_away:
             await self._store.release_claims(incarnation, turned_away, now=self.clock.now())

@@ -39,8 +39,7 @@ class FairClaimLoop(ClaimLoop):
     def __init__(self, *, claimer: Claimer, store: JobStore, poll: Millis) -> None:
         super().__init__(claimer=claimer, poll=min(poll, POLL))
         self._store = store
-        self._dispatcher = claimer.dispatcher
-        self._backlog.on_change = self._wake.set
+        self._backlog.changed.add(self._wake.set)
         self._namespaces: frozenset[str] = frozenset()
         self._listed_at = float("-inf")
         self._since: Millis = 0

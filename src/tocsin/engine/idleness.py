@@ -23,13 +23,12 @@ class Idleness:
         self._lead = max(options.horizon, options.connect_ahead) + options.poll + 2 * SECOND
         self._first_tick = clock.monotonic()
         self._proven_at = self._ended_at = float("-inf")
-        self.is_possible = True
-        """False if processes that are not nodes add work, because they send no event."""
+        self._is_possible = options.may_idle
 
     def note_poll(self, pending: PendingWork, began_at: float) -> None:
         """Take the result of a poll, and the monotonic time at which it began."""
         is_due = pending.runs_at is not None and pending.runs_at <= self._clock.now() + self._lead
-        if is_due or pending.has_several_nodes or pending.operations or not self.is_possible:
+        if is_due or pending.has_several_nodes or pending.operations or not self._is_possible:
             self.end()
         else:
             self._proven_at = began_at

@@ -5,6 +5,7 @@ from collections.abc import Callable
 
 from tocsin.domain.instant import Millis
 from tocsin.engine.clock import Clock
+from tocsin.engine.idleness import Idleness
 from tocsin.engine.loop import LoopBackoff, WorkPredicate
 from tocsin.engine.maintenance.zone_rules import RULES
 from tocsin.engine.metrics import EngineMetrics
@@ -19,7 +20,14 @@ class WorkPoller:
     """Polls the store and wakes the maintenance tasks that have work; wakes all on an error."""
 
     def __init__(
-        self, *, store: MaintenanceStore, clock: Clock, meter: EngineMetrics, interval: Millis
+        self,
+        *,
+        store: MaintenanceStore,
+        clock: Clock,
+        meter: EngineMetrics,
+        idleness: Idleness,
+        interval: Millis,
+        on_result: Callable[[PendingWork], None],
     ) -> None:
         self._store = store
         self._clock = clock
@@ -29,9 +37,8 @@ class WorkPoller:
         self._backoff = LoopBackoff("lookout", meter)
         self._waiting: dict[asyncio.Future[None], WorkPredicate] = {}
         self._wake = asyncio.Event()
-        self.on_result: Callable[[PendingWork, float], None] = lambda _pending, _began_at: None
-        """Takes each result, and the monotonic time at which its poll began."""
-        self.align: Callable[[float], float] = float
+        self._idleness = idleness
+        self._on_result = on_result
         self._pending: PendingWork | None = None
         self._polled_at = float("-inf")
 
@@ -66,7 +73,8 @@ class WorkPoller:
             self._pending, due = None, list(self._waiting)
         else:
             self._backoff.record_success()
-            self.on_result(pending, self._polled_at)
+            self._idleness.note_poll(pending, self._polled_at)
+            self._on_result(pending)
             if pending.outbox_at is not None and pending.outbox_at <= now:
                 self.wake()
         for waiter in due:
@@ -78,7 +86,7 @@ class WorkPoller:
         while True:
             self._wake.clear()
             await self.step(self._clock.now())
-            delay = self.align(self._interval)
+            delay = self._idleness.align(self._interval)
             timer = asyncio.get_running_loop().call_later(delay, self._wake.set)
             try:
                 await self._wake.wait()

@@ -32,3 +32,5 @@ class EngineOptions:
     timezone: str = "UTC"
     """The zone in which alerts give times."""
     retention_interval: Millis = 60_000
+    may_idle: bool = True
+    """False if processes that are not nodes add work, because they send no event."""

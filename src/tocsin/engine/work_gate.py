@@ -8,10 +8,17 @@ from tocsin.engine.loop import MaintenanceTask
 class WorkGate:
     """Lets a node claim while it leads and is not held, and keeps other tasks waiting meanwhile."""
 
-    def __init__(self, may_claim: asyncio.Event) -> None:
+    def __init__(self) -> None:
         self.is_leader = True
+        """Whether this node claims work and runs all maintenance, unless it ``is_held``.
+
+        This is false on the followers of a replicated cluster, and on an embedded node without jobs
+        of its own while it leaves the work to other nodes.
+        """
         self.is_held = False
-        self._may_claim = may_claim
+        """Whether the database was restored, and waits for its release."""
+        self.may_claim = asyncio.Event()
+        self.may_claim.set()
         self._changed = asyncio.Event()
 
     def update(self, *, is_leader: bool | None = None, is_held: bool | None = None) -> None:
@@ -19,9 +26,9 @@ class WorkGate:
         self.is_leader = self.is_leader if is_leader is None else is_leader
         self.is_held = self.is_held if is_held is None else is_held
         if self.is_leader and not self.is_held:
-            self._may_claim.set()
+            self.may_claim.set()
         else:
-            self._may_claim.clear()
+            self.may_claim.clear()
         self._changed.set()
         self._changed.clear()
 

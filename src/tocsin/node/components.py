@@ -3,17 +3,18 @@
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from functools import partial
 from pathlib import Path
+from typing import TypeAlias
 from urllib.parse import urlsplit
 
+from tocsin.delivery.queues.sqs_consumer import SqsConsumer
 from tocsin.domain.access.permissions import DEFAULT_NAMESPACE
 from tocsin.domain.components import problem as kinds
 from tocsin.domain.components.capacity import check_limit
 from tocsin.domain.components.problem import Problem
 from tocsin.domain.instant import Millis
 from tocsin.domain.secrets.references import SIGNING
-from tocsin.engine.engine import Engine
-from tocsin.engine.loop import MaintenanceTask
-from tocsin.engine.maintenance.components import PUBLISHED_AS, ComponentWatcher
+from tocsin.engine.core import EngineCore
+from tocsin.engine.maintenance.components import NodeCheck, StoredCheck
 from tocsin.node.certificates import CertificateFiles, check_stored_certificates
 from tocsin.node.checks.registry import list_checks
 from tocsin.node.checks.repeater import CheckRepeater
@@ -22,7 +23,7 @@ from tocsin.node.databases import database_kind, sqlite_path
 from tocsin.node.outbound import OutboundComponents
 from tocsin.node.saturation import SaturationCheck
 from tocsin.node.settings import Settings
-from tocsin.node.sqs_inputs import FailingQueues, check_consumers
+from tocsin.node.sqs_inputs import check_consumers
 from tocsin.node.sso import check_role_rules
 from tocsin.node.tls import ServerTls
 from tocsin.services.access.left_credentials import check_left_credentials
@@ -54,38 +55,33 @@ _RETENTION_TASKS = {
 """The history that each of these maintenance tasks deletes."""
 
 
-def add_background_checks(
-    watcher: ComponentWatcher,
-    settings: Settings,
-    *,
-    store: Store,
-    now: Callable[[], Millis],
-    out: OutboundComponents,
-) -> list[MaintenanceTask]:
-    """Give a watcher the problems of tasks that run by themselves, and return those tasks."""
-    workers: list[CheckRepeater | DailyBackup] = [
+BackgroundCheck: TypeAlias = CheckRepeater | DailyBackup
+"""Work with a maintenance task of its own, whose ``problems`` are a check of the node."""
+
+
+def list_background_checks(
+    settings: Settings, *, store: Store, now: Callable[[], Millis], out: OutboundComponents
+) -> list[BackgroundCheck]:
+    """Return the checks that take too long for a heartbeat, and so run by themselves."""
+    checks: list[BackgroundCheck] = [
         CheckRepeater(check) for check in list_checks(settings, now, store, out)
     ]
     if settings.backup_dir and (path := sqlite_path(settings.database)):
-        workers.append(DailyBackup(path, Path(settings.backup_dir), store))
-    watcher.node_checks += (worker.problems for worker in workers)
-    return [worker.maintenance_task() for worker in workers]
+        checks.append(DailyBackup(path, Path(settings.backup_dir), store))
+    return checks
 
 
-def add_checks(
-    watcher: ComponentWatcher,
+def list_stored_checks(
     settings: Settings,
     *,
     store: Store,
     now: Callable[[], Millis],
-    engine: Engine,
     out: OutboundComponents,
-    tls: ServerTls | None,
     membership: Membership | None,
     demo: DemoService,
-) -> None:
-    """Give a watcher all checks, and have the node's heartbeats publish its own problems."""
-    watcher.stored_checks += [
+) -> list[StoredCheck]:
+    """Return the checks that any node can make from the database."""
+    return [
         partial(find_runner_problems, store),
         partial(find_source_problems, store),
         CalendarCheck(store),
@@ -106,24 +102,32 @@ def add_checks(
         if membership is None
         else partial(check_members, membership),
     ]
+
+
+def list_node_checks(
+    settings: Settings,
+    *,
+    core: EngineCore,
+    out: OutboundComponents,
+    tls: ServerTls | None,
+    consumers: Sequence[SqsConsumer],
+) -> list[NodeCheck]:
+    """Return the checks of what only this node's memory knows."""
     refused_rules = check_role_rules(settings)
-    watcher.node_checks += [
+    return [
         lambda _: refused_rules,
-        partial(_check_recorder, engine, settings),
+        partial(_check_recorder, core, settings),
         SaturationCheck(
-            engine.dispatcher.backlog,
-            lambda: engine.dispatcher.in_flight / settings.max_in_flight,
+            core.dispatcher.backlog,
+            lambda: core.dispatcher.in_flight / settings.max_in_flight,
             node=settings.node_name,
             scales_out=database_kind(settings.database) == "postgresql",
         ),
-        partial(_check_retention, engine),
-        lambda at: check_consumers(out.sqs_consumers if engine.is_leader else (), at),
+        partial(_check_retention, core),
+        lambda at: check_consumers(consumers if core.gate.is_leader else (), at),
         lambda _: check_secrets(settings, out.vault.external, out.vault.undecryptable),
         CertificateFiles(settings, tls).check,
     ]
-    if settings.sqs_inputs:
-        engine.monitor_deadlines.list_failing_queues = FailingQueues(store).list
-    engine.published[PUBLISHED_AS] = watcher.publish
 
 
 async def _check_limits(
@@ -159,20 +163,20 @@ async def _check_batches(
     ]
 
 
-def _check_recorder(engine: Engine, settings: Settings, _now: Millis) -> Iterator[Problem]:
-    if engine.recorder_health.stuck:
+def _check_recorder(core: EngineCore, settings: Settings, _now: Millis) -> Iterator[Problem]:
+    if core.recorder_health.stuck:
         yield kinds.RECORDER_STUCK.problem(
             settings.node_name,
-            cause=f"Results of runs are not being stored: {engine.recorder_health.reason}",
+            cause=f"Results of runs are not being stored: {core.recorder_health.reason}",
             remedy="Until they are, these runs look unfinished and their failures are not "
             "reported. Run `tocsin doctor`, and look for the error in the node's log. "
             "Restart the node only as a last resort: that loses the results, and may repeat runs.",
         )
 
 
-def _check_retention(engine: Engine, _now: Millis) -> Iterator[Problem]:
+def _check_retention(core: EngineCore, _now: Millis) -> Iterator[Problem]:
     for task, history in _RETENTION_TASKS.items():
-        if error := engine.task_error(task):
+        if error := core.task_runner.error_of(task):
             yield kinds.RETENTION_FAILING.problem(
                 history,
                 cause=f"Expired history is not being deleted, so the database grows: {error}",

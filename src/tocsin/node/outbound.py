@@ -13,7 +13,6 @@ from tocsin.delivery.auth.client import AuthenticatedClient
 from tocsin.delivery.connection_demand import ConnectionDemand
 from tocsin.delivery.deliver import HttpCaller
 from tocsin.delivery.executors.amqp import AmqpExecutor
-from tocsin.delivery.executors.base import Executor
 from tocsin.delivery.executors.registry import ExecutorRouter
 from tocsin.delivery.executors.sqs import SqsExecutor
 from tocsin.delivery.http import EgressGuard, SystemResolver
@@ -26,16 +25,16 @@ from tocsin.domain.executions.model import Attempt
 from tocsin.engine.caller_port import NotStarted
 from tocsin.engine.clock import Clock
 from tocsin.engine.lanes import RESERVE
+from tocsin.engine.lease import Lease
 from tocsin.engine.loop import MaintenanceTask
+from tocsin.node.embedding import Embedding
 from tocsin.node.external_secrets import make_external_secrets
 from tocsin.node.listening import link_base
 from tocsin.node.master_key import make_cipher
 from tocsin.node.options import egress_rules, http_client
 from tocsin.node.settings import Settings
-from tocsin.node.sqs_inputs import make_consumers
 from tocsin.node.sqs_settings import parse_inputs
 from tocsin.node.watchdog_reasons import WatchdogReasons
-from tocsin.services.container import Services
 from tocsin.services.credentials.cache import CredentialCatalog
 from tocsin.services.secrets.cache import Vault
 from tocsin.store.port import Claim, Store  # noqa: TID251
@@ -52,15 +51,16 @@ class OutboundComponents:
         clock: Clock,
         *,
         version: str,
-        alias: tuple[str, str] | None,
-        executors: Callable[[Vault], Sequence[Executor]],
-        may_send: Callable[[], bool],
+        lease: Lease,
+        embedding: Embedding | None = None,
     ) -> None:
+        def may_send() -> bool:
+            return lease.held
+
         self._settings = settings
         self._store = store
         self._url = url
         self._clock = clock
-        self.sqs_consumers: list[SqsConsumer] = []
         self.egress = egress_rules(settings, url, own=settings.demo)
         self.cipher = make_cipher(
             key=settings.secret_key,
@@ -118,10 +118,11 @@ class OutboundComponents:
             vault=self.vault,
         )
         self._amqp = AmqpExecutor(EgressGuard(self.egress), self._resolver, may_send)
+        embedded = () if embedding is None else embedding.executors(self.vault, lease)
         self.router = ExecutorRouter(
             http,
-            [self._amqp, SqsExecutor(self.authenticated, may_send), *executors(self.vault)],
-            alias=alias,
+            [self._amqp, SqsExecutor(self.authenticated, may_send), *embedded],
+            alias=None if embedding is None else embedding.alias,
             may_send=may_send,
             vault=self.vault,
             clock=clock,
@@ -131,14 +132,14 @@ class OutboundComponents:
     def maintenance_tasks(
         self,
         problems: Callable[[], list[str]],
-        services: Callable[[], Services],
+        consumers: Sequence[SqsConsumer],
         *,
         outage: Callable[[], str],
         first: bool,
     ) -> Sequence[MaintenanceTask]:
         """Return the periodic tasks that make outgoing calls.
 
-        Only the node's ``first`` process reports database outages and polls SQS queues.
+        Only the node's ``first`` process reports database outages.
         """
         settings = self._settings
         boards = BoardUpdater(
@@ -170,14 +171,12 @@ class OutboundComponents:
                 timezone=settings.alert_timezone,
                 replicated=settings.replicated,
             ).maintenance_tasks()
-        if first:
-            self.sqs_consumers += make_consumers(settings.sqs_inputs, self.authenticated, services)
-            tasks += (
-                MaintenanceTask(
-                    name=f"sqs {consumer.queue.url}", interval=consumer.interval, step=consumer.step
-                )
-                for consumer in self.sqs_consumers
+        tasks += (
+            MaintenanceTask(
+                name=f"sqs {consumer.queue.url}", interval=consumer.interval, step=consumer.step
             )
+            for consumer in consumers
+        )
         if settings.watchdog_url:
             reasons = WatchdogReasons(
                 store=self._store, notifier=self.notifier, engine_problems=problems
@@ -192,6 +191,11 @@ class OutboundComponents:
                 )
             )
         return tasks
+
+    def count_connections(self) -> tuple[int, int, int]:
+        """Return the numbers of full and resumed TLS handshakes, and of early connections."""
+        handshakes = self.client.handshakes
+        return handshakes.full, handshakes.resumed, self.client.preconnector.opened
 
     def make_hold_reminders(self) -> HoldReminders:
         """Build what alerts while a restored database is held."""

@@ -58,10 +58,7 @@ class PeerEvents:
             claims_alone=claims_alone,
             has_readers=lambda: events.reader_count > 0,
         )
-        events.on_reader = relay.subscribe
-        for way in (self._postgres, self._redis):
-            if way is not None:
-                way.receive, way.missed = relay.receive, relay.report_lost_messages
+        events.reader_starts.add(relay.subscribe)
 
     def receive(self, message: bytes) -> None:
         """Pass an event message from a sibling process or replicated node to the relay."""
@@ -70,9 +67,12 @@ class PeerEvents:
 
     async def start(self) -> None:
         """Start relaying events."""
-        for part in (self._relay, self._postgres, self._redis):
-            if part is not None:
-                await part.start()
+        if (relay := self._relay) is None:
+            return
+        await relay.start()
+        for transport in (self._postgres, self._redis):
+            if transport is not None:
+                await transport.start(relay.receive, relay.report_lost_messages)
 
     async def stop(self) -> None:
         """Flush events and close the connections."""

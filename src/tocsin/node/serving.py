@@ -17,7 +17,7 @@ from tocsin.api.server.ping_fast_path import FastPath
 from tocsin.api.server.request_metrics import MetricsMiddleware
 from tocsin.api.server.server import Config, Server
 from tocsin.domain.restores.model import HELD
-from tocsin.engine.engine import Engine
+from tocsin.engine.core import EngineCore
 from tocsin.node.open_files import api_connection_limit
 from tocsin.node.setting_checks import split_commas
 from tocsin.node.settings import Settings
@@ -136,22 +136,22 @@ def build_compat_config(settings: Settings, sign_in: SignInService) -> CompatCon
 
 async def check_readiness(
     store_probe: StoreProbe,
-    engine: Engine,
+    core: EngineCore,
     participant: "ClusterParticipant | None",
     stopping: asyncio.Event,
 ) -> Sequence[ReadinessCheck]:
     """Check whether this node is ready to serve requests, for the ``/readyz`` endpoint."""
     of_cluster = asyncio.create_task(participant.check_readiness()) if participant else None
     store_problem = await store_probe.check_writable()
-    engine_problems = engine.problems()
+    engine_problems = core.problems()
     engine_detail = "; ".join(engine_problems)
-    set_back = engine.rewind.last_backward_jump
+    set_back = core.rewind.last_backward_jump
     if set_back and not engine_problems:
         engine_detail = (
             f"within the last hour the clock was set back by {set_back / 1000:,.0f} s, and "
             "the next runs were recalculated"
         )
-    if engine.is_held and not engine_problems:
+    if core.gate.is_held and not engine_problems:
         engine_detail = HELD
     return [
         ReadinessCheck(name="store", ok=not store_problem, detail=store_problem),

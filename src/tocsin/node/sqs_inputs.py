@@ -1,6 +1,6 @@
 """Connect the configured SQS queues to the monitor services, and report their trouble."""
 
-from collections.abc import Callable, Collection, Iterable, Iterator
+from collections.abc import Collection, Iterable, Iterator
 from functools import partial
 
 from tocsin.delivery.auth.client import AuthenticatedClient
@@ -25,12 +25,12 @@ DRAIN_TIME: Millis = 2 * MINUTE
 
 
 def make_consumers(
-    setting: str, client: AuthenticatedClient, services: Callable[[], Services]
+    setting: str, client: AuthenticatedClient, services: Services
 ) -> Iterator[SqsConsumer]:
     """Yield one consumer per SQS queue, which records the queue's messages as monitor reports."""
 
     async def ingest(scope: CallerScope, message: QueuedMessage) -> str | None:
-        reports, schedulers = services().reports, services().schedulers
+        reports, schedulers = services.reports, services.schedulers
         return await ingest_message(
             message, reports.with_scope(scope), schedulers.with_scope(scope)
         )

@@ -21,6 +21,7 @@ from tocsin.domain.errors import InvalidInput, StoreFull, StoreUnavailable, Tocs
 from tocsin.engine.clock import SharedClock, SystemClock
 from tocsin.engine.maintenance.clock_sync import create_store_clock
 from tocsin.node import databases
+from tocsin.node.assembly import NodeParts
 from tocsin.node.listening import listen, listener_url
 from tocsin.node.master_key import require_master_key
 from tocsin.node.node import Node
@@ -101,7 +102,7 @@ async def _supervise(settings: Settings, notify_ready: Callable[[], None]) -> in
             # Each shutdown phase is bounded by the shutdown grace or the lease TTL.
             timeout=(3 * settings.shutdown_grace + settings.lease_ttl) / 1_000 + 30,
             on_started=notify_ready,
-        ).run(flush_logging)
+        ).run()
 
 
 async def _serve(
@@ -127,7 +128,7 @@ async def _serve(
             if settings.redis is not None:
                 cluster = await ensure_cluster_id(store, lambda: str(uuid.uuid4()))
             clock = await create_store_clock(store)
-            node = Node(settings, store, url, clock, role, cluster=cluster)
+            node = Node(NodeParts(settings, store, url, clock, role, cluster=cluster))
             await _run_node(node, listener, alone=role is None, on_started=notify_ready)
         finally:
             await store.close()
@@ -140,8 +141,8 @@ async def _serve_replicated(settings: Settings, listener: socket.socket, url: st
         asyncio.get_running_loop().add_signal_handler(number, exit_immediately, number)
     async with join_cluster(settings, listener) as part:
         clock, cluster = SharedClock(SystemClock()), part.replica.copy.cluster
-        node = Node(settings, part.store, url, clock, None, cluster=cluster, participant=part)
-        await _run_node(node, listener, alone=True)
+        parts = NodeParts(settings, part.store, url, clock, None, cluster=cluster, participant=part)
+        await _run_node(Node(parts), listener, alone=True)
 
 
 async def _run_node(

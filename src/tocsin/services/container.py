@@ -43,7 +43,7 @@ from tocsin.services.hooks.service import HookService
 from tocsin.services.jobs.definitions import JobDefaults
 from tocsin.services.jobs.trial_calls import RequestRenderer, TrialCaller, TrialService
 from tocsin.services.monitors.json_reports import ReportService
-from tocsin.services.monitors.ping_urls import PingKeyLookup, PingService
+from tocsin.services.monitors.ping_urls import PingService
 from tocsin.services.monitors.report_batching import ReportIngester
 from tocsin.services.monitors.self_registration import RegistrationService
 from tocsin.services.numbers.service import NumberService
@@ -159,8 +159,7 @@ def make_services(
     retention: Millis,
     sign_in: SignInService,
     channels: ChannelDependencies,
-    by_ping_key: PingKeyLookup,
-    by_check_in_key: PingKeyLookup | None = None,
+    requires_keys: bool,
     workers: WorkerPool,
     max_monitors: int = 100_000,
     monitor_retention: Millis = 30 * DAY,
@@ -301,7 +300,8 @@ def make_services(
             store=store,
             monitors=monitors,
             ingester=ingester,
-            by_key=by_check_in_key or by_ping_key,
+            by_key=sign_in.authenticate_ping,
+            requires_key=requires_keys,
             now=now,
             new_id=new_id,
         ),
@@ -309,7 +309,7 @@ def make_services(
             store=store,
             monitors=monitors,
             ingester=ingester,
-            by_key=by_ping_key,
+            by_key=sign_in.authenticate_ping if requires_keys else None,
             now=now,
             new_id=new_id,
         ),

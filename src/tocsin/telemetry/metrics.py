@@ -45,7 +45,14 @@ class Metrics(Collector):
     Use only on the event loop. Updating a per-execution metric takes under a microsecond.
     """
 
-    def __init__(self, *, version: str, node: str) -> None:
+    def __init__(
+        self,
+        *,
+        version: str,
+        node: str,
+        count_connections: Callable[[], tuple[int, int, int]] = lambda: (0, 0, 0),
+    ) -> None:
+        """``count_connections`` returns the full and resumed handshakes, and early connections."""
         self.registry = CollectorRegistry(auto_describe=False)
         ProcessCollector(registry=self.registry)
         self._node = node
@@ -114,20 +121,11 @@ class Metrics(Collector):
         for limit in ("jobs", "bytes", "disk", "connections", "memory", "time"):
             self._rejections.init_series(limit)
 
-        gauge = partial(Gauge, registry=self.registry)
-        self._in_flight = gauge("tocsin_in_flight", "Calls in progress on this node")
-        self._held = gauge("tocsin_held", "Unfinished executions that this node has claimed")
-        self._lease_held = gauge("tocsin_lease_held", "Whether this node has a valid lease")
-        self._restore_held = gauge(
-            "tocsin_restore_held", "Whether this node starts no work until a restore is released"
+        self._store_up = Gauge(
+            "tocsin_store_up", "Whether this node reached the database", registry=self.registry
         )
-        self._clock_set_back = gauge(
-            "tocsin_clock_set_back_seconds",
-            "How far the scheduling clock was set back within the last hour",
-        )
-        self._store_up = gauge("tocsin_store_up", "Whether this node reached the database")
         self._store_gauges: list[Metric] = []
-        self._connection_counts: tuple[Callable[[], int], ...] = (int, int, int)
+        self._count_connections = count_connections
         Info(
             "tocsin_build",
             "Always 1; the labels give Tocsin's version and the node's name",
@@ -197,7 +195,7 @@ class Metrics(Collector):
 
     # --- gauges
 
-    def bind_gauges(
+    def add_gauges(
         self,
         *,
         in_flight: Callable[[], int],
@@ -207,24 +205,22 @@ class Metrics(Collector):
         clock_offset: Callable[[], float] | None = None,
         restore_held: Callable[[], bool] = bool,
     ) -> None:
-        """Set the callbacks that supply the node's gauges at scrape time."""
-        self._in_flight.set_function(in_flight)
-        self._held.set_function(held)
-        self._lease_held.set_function(lease_held)
-        self._restore_held.set_function(restore_held)
-        self._clock_set_back.set_function(clock_set_back)
+        """Add the node's gauges, whose values are read at scrape time."""
+        gauge = partial(Gauge, registry=self.registry)
+        gauge("tocsin_in_flight", "Calls in progress on this node").set_function(in_flight)
+        gauge("tocsin_held", "Unfinished executions that this node has claimed").set_function(held)
+        gauge("tocsin_lease_held", "Whether this node has a valid lease").set_function(lease_held)
+        gauge(
+            "tocsin_restore_held", "Whether this node starts no work until a restore is released"
+        ).set_function(restore_held)
+        gauge(
+            "tocsin_clock_set_back_seconds",
+            "How far the scheduling clock was set back within the last hour",
+        ).set_function(clock_set_back)
         if clock_offset is not None:
-            Gauge(
-                "tocsin_clock_offset_seconds",
-                "Database clock minus this machine's clock",
-                registry=self.registry,
+            gauge(
+                "tocsin_clock_offset_seconds", "Database clock minus this machine's clock"
             ).set_function(clock_offset)
-
-    def bind_connections(
-        self, *, full: Callable[[], int], resumed: Callable[[], int], ahead: Callable[[], int]
-    ) -> None:
-        """Set the callbacks that count TLS handshakes and connections opened in advance."""
-        self._connection_counts = (full, resumed, ahead)
 
     def set_store_gauges(
         self, stats: Stats, usage: StorageUsage, limits: StorageLimits, *, nodes: int
@@ -317,7 +313,7 @@ class Metrics(Collector):
 
     def collect(self) -> Iterable[Metric]:
         """Yield the counters, histograms and store gauges to the Prometheus registry."""
-        full, resumed, ahead = (count() for count in self._connection_counts)
+        full, resumed, ahead = self._count_connections()
         handshakes = CounterMetricFamily(
             "tocsin_tls_handshakes",
             "TLS handshakes of outgoing calls, `full` or `resumed`",

@@ -110,7 +110,7 @@ def test_executions_that_end_without_a_call_are_counted(metrics: Metrics) -> Non
 
 def test_gauges_are_read_at_each_scrape(metrics: Metrics) -> None:
     level = 3
-    metrics.bind_gauges(
+    metrics.add_gauges(
         in_flight=lambda: level,
         held=lambda: level * 2,
         lease_held=lambda: level > 3,
@@ -130,11 +130,12 @@ def test_the_offset_of_the_clock_is_shown_where_there_is_one(metrics: Metrics) -
         "lease_held": lambda: True,
         "clock_set_back": lambda: 7_200.0,
     }
-    metrics.bind_gauges(**nothing)
+    metrics.add_gauges(**nothing)
     assert values(metrics)["tocsin_clock_set_back_seconds"] == 7_200
     assert "tocsin_clock_offset_seconds" not in values(metrics)
-    metrics.bind_gauges(**nothing, clock_offset=lambda: -600.25)
-    assert values(metrics)["tocsin_clock_offset_seconds"] == -600.25
+    shared = Metrics(version="1", node="b")
+    shared.add_gauges(**nothing, clock_offset=lambda: -600.25)
+    assert values(shared)["tocsin_clock_offset_seconds"] == -600.25
 
 
 def test_two_registries_do_not_share_anything(metrics: Metrics) -> None:

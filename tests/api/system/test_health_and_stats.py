@@ -130,6 +130,9 @@ class TestMetrics:
         for incarnation, ttl in (("inc-a", 5_000), ("inc-b", 5_000), ("inc-c", 500)):
             await api.store.register(build.node(incarnation, ttl=ttl))
         api.clock.now = (await api.store.nodes())[2].lease_until + 1
+        api.context.metrics.add_gauges(
+            in_flight=int, held=int, lease_held=bool, clock_set_back=float
+        )
         answer = await api.ask("GET", "/metrics")
         assert answer.headers["content-type"].startswith("text/plain; version=")
         lines = answer.text.splitlines()

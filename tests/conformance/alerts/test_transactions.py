@@ -69,7 +69,7 @@ async def test_a_failure_and_a_deletion_need_no_second_transaction(
     desk: AlertDesk, fall: Callable[[AlertDesk], Awaitable[None]]
 ) -> None:
     hints = []
-    desk.store.set_alert_listener(lambda: hints.append(1))
+    desk.store.add_alert_listener(lambda: hints.append(1))
     await drive.join(desk.store)
     await fall(desk)
     assert (await desk.down(), await outbox(desk), len(hints)) == ({1: ["it"]}, ["opened"], 1)

@@ -20,10 +20,12 @@ from tests.support.shared_routes import shared_api
 from tests.support.stores import _ByCallersClock
 from tests.support.virtual_loop import PROCESS, Process
 from tocsin.delivery.executors.base import Outcome
+from tocsin.delivery.executors.registry import ExecutorRouter
 from tocsin.delivery.http import HttpOutcome
 from tocsin.domain.executions.model import ErrorKind, Timings
 from tocsin.domain.instant import format_instant
 from tocsin.engine.maintenance.clock_rewind import WATERMARK_KEY
+from tocsin.node.assembly import NodeParts
 from tocsin.node.node import Node
 from tocsin.node.settings import Settings
 from tocsin.services.common.ids import Uuid7
@@ -192,8 +194,9 @@ class Deployment:
         with ExitStack() as stack:
             lower(stack, caps)
             for target, value in {
-                "tocsin.node.node.create_api": shared_api,
-                "tocsin.node.node.make_server": _Server,
+                "tocsin.node.assembly.create_api": shared_api,
+                "tocsin.node.assembly.make_server": _Server,
+                "tocsin.node.outbound.ExecutorRouter": self._make_router,
                 "tocsin.node.outbound.http_client": lambda *_: _HttpClient(self._respond),
                 "tocsin.services.workers.pool.WorkerProcess": WorkerThread,
                 "uuid.uuid4": new_uuid,
@@ -210,6 +213,10 @@ class Deployment:
             if self._kind == "postgres":
                 self._database = new_database()
             yield
+
+    def _make_router(self, http, executors, **options):
+        others = [_Executor(kind, self._respond) for kind in self.replaced_targets]
+        return ExecutorRouter(http, [*executors, *others], **options)
 
     def _log(self, _logger, _level, event):
         if "exception" in event:
@@ -244,10 +251,7 @@ class Deployment:
         async def boot():
             url = "https://tocsin.example.com"
             settings = _settings(name, **self.polling)
-            others = [_Executor(kind, self._respond) for kind in self.replaced_targets]
-            process.node = Node(
-                settings, store, url, self.clock, None, cluster=None, executors=lambda _: others
-            )
+            process.node = Node(NodeParts(settings, store, url, self.clock, None, cluster=None))
             process.main = asyncio.create_task(process.node.run(None))
             await process.node.started.wait()
 

@@ -44,7 +44,7 @@ class Installation:
 
     async def start(self, name):
         await self.deployment.start(name)
-        self.node(name).components.node_checks.append(lambda _: self.memory[name])
+        self.node(name).parts.components.node_checks.append(lambda _: self.memory[name])
 
     def _process(self, name):
         return next(one for one in self.deployment.running if one.name == name)

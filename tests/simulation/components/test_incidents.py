@@ -76,7 +76,7 @@ def test_the_installation_alerts_the_namespace_that_has_a_channel_without_detail
         assert site.events("shop") == ["opened"]
         (problem,) = await site.problems()
         assert (problem["namespace"], problem["cause"]) == ("shop", "It is full")
-        (stored,) = (await site.node()._store.list_problems()).problems
+        (stored,) = (await site.node().parts.store.list_problems()).problems
         seen = [alerting_json(NO_STATUS, 0, [stored], sees_all=False)]
         await site.add_channel()
         await sleep(40)
@@ -145,7 +145,7 @@ def test_a_problem_that_outlasts_a_manual_close_is_reported_again(monkeypatch):
 
 def test_an_error_that_varies_does_not_flood_a_webhook():
     async def story(site):
-        site.node().components.node_checks.append(
+        site.node().parts.components.node_checks.append(
             lambda now: [LIMIT_NEAR.problem("x", cause=f"Request {now} failed", remedy="")]
         )
         await sleep(4 * MINUTE)
@@ -167,7 +167,7 @@ def test_a_check_that_fails_ends_no_problem():
         async def check(_known, _now):
             return answers.pop()
 
-        site.node().components.stored_checks.append(check)
+        site.node().parts.components.stored_checks.append(check)
         await sleep(2 * MINUTE)
         assert site.events() == ["opened"]
         site.deployment.errors.clear()

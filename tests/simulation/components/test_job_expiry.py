@@ -15,7 +15,7 @@ def test_finished_one_off_jobs_expire_if_the_setting_is_on(is_on, monkeypatch):
         async def names():
             return {job["name"] for job in (await site.api("GET", "/jobs"))["items"]}
 
-        now = {"at": format_instant(site.node()._clock.now())}
+        now = {"at": format_instant(site.node().parts.clock.now())}
         job = {"schedule": now, "target": {"log": "x"}}
         for name in ("done", "again"):
             await site.api("PUT", f"/jobs/{name}", job)

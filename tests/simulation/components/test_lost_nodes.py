@@ -15,7 +15,7 @@ WAIT = 3 * MINUTE
 def _as_on_postgresql(monkeypatch):
     """tests/chaos/test_lost_node.py has real nodes on PostgreSQL."""
     databases = SimpleNamespace(database_kind=lambda _: "postgresql")
-    monkeypatch.setattr("tocsin.node.node.databases", databases)
+    monkeypatch.setattr("tocsin.node.assembly.databases", databases)
 
 
 async def start(site, *names):
@@ -55,7 +55,7 @@ def test_a_scale_down_a_restart_and_a_replacement_under_a_new_name_are_quiet():
     async def story(site):
         await start(site, "scaled", "crashed", "replaced", "draining")
         await stop(site, "scaled")
-        site.node("draining").engine.stop = lambda _: sleep(3_600)
+        site.node("draining").parts.engine.stop = lambda _: sleep(3_600)
         site.node("draining").stop()
         await sleep(20)
         for name in ("crashed", "replaced", "draining"):

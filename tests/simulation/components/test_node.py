@@ -40,13 +40,13 @@ def test_a_recorder_that_stores_nothing_opens_an_incident_and_is_not_ready():
             await run_job(site, name)
         await sleep(1.5 * MINUTE)
         assert (await kinds(site), site.events()) == (["recorder_stuck"], ["opened"])
-        (check,) = (one for one in await site.node()._context.readiness() if not one.ok)
+        (check,) = (one for one in await site.node().parts.context.readiness() if not one.ok)
         assert check.detail.startswith("no result has been stored for a minute: ")
         await sleep(2 * MINUTE)
         site.execute("DROP TRIGGER results")
         await sleep(1.5 * MINUTE)
         assert site.events() == ["opened", "closed"]
-        assert site.node().engine.problems() == []
+        assert site.node().parts.engine.core.problems() == []
         site.deployment.errors.clear()
 
     simulate(story, **FAST)
@@ -59,7 +59,10 @@ def test_results_of_one_job_that_cannot_be_stored_are_reported_but_leave_the_nod
             await run_job(site, name)
         await site.api("POST", "/jobs/bad/trigger")
         await sleep(2 * MINUTE)
-        assert (await kinds(site), site.node().engine.problems()) == (["recorder_stuck"], [])
+        assert (await kinds(site), site.node().parts.engine.core.problems()) == (
+            ["recorder_stuck"],
+            [],
+        )
         site.deployment.errors.clear()
 
     simulate(story, **FAST)
@@ -101,7 +104,7 @@ def test_a_vault_login_is_reported_once_it_has_failed_for_a_minute():
     """tests/security/test_vault_client.py has the rejections of a real Vault."""
 
     async def story(site):
-        errors = site.node()._out.vault.external.login_errors
+        errors = site.node().parts.out.vault.external.login_errors
         errors["vault"] = "Vault rejected the approle login"
         await sleep(50)
         errors.clear()
@@ -123,7 +126,7 @@ def test_a_node_with_a_rule_for_any_repository_starts_and_opens_an_incident():
         await sleep(MINUTE)
         assert (await kinds(site), site.events()) == (["sso_rule_refused"], ["opened"])
         assert (await site.problems())[0]["name"] == rule
-        assert [kept.role for kept in site.node()._context.sso.rules] == ["viewer"]
+        assert [kept.role for kept in site.node().parts.context.sso.rules] == ["viewer"]
         site.deployment.errors.clear()
 
     simulate(

@@ -128,9 +128,9 @@ def test_an_sqs_input_that_cannot_be_read_is_reported_by_the_leader_only():
         assert (await kinds(site), site.events()) == ([], ["opened", "closed"])
         site.hosts["sqs.eu-west-1.amazonaws.com"] = deny
         await sleep(30)
-        assert site.node().components.publish()
-        site.node().engine.become_follower()
-        assert site.node().components.publish() == []
+        assert site.node().parts.components.publish()
+        site.node().parts.engine.become_follower()
+        assert site.node().parts.components.publish() == []
 
     simulate(story, sqs_inputs=f"aws={QUEUE}")
 

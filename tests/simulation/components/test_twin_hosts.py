@@ -197,9 +197,9 @@ def test_a_stored_problem_about_a_gone_host_keeps_its_rule_and_ends_without_a_re
             fields = {"name": "backup", "namespace": "default", "since": now}
             return [Problem(kind="twin_host_gone", component="monitor", **text, **fields)]
 
-        site.node().components.stored_checks.append(check_of_version_0_6)
+        site.node().parts.components.stored_checks.append(check_of_version_0_6)
         await sleep(20)
-        site.node().components.stored_checks.pop()
+        site.node().parts.components.stored_checks.pop()
         await sleep(2 * MINUTE)
         (incident,) = await site.incidents()
         assert (incident["severity"], incident["closing"]) == ("info", None)

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Any
 from tests.simulation.copies.faults import SlowRunner, ToEtcd, ToPeers
 from tests.support.build import NOW, attempt
 from tests.support.copies import Rows, rows_in, rows_of
+from tests.support.engines import make_engine
 from tests.support.no_metrics import NoMetrics
 from tests.support.virtual_loop import Process
 from tocsin.cluster.bus import Bus
@@ -83,7 +84,7 @@ class Node(Process):
 
     async def _fire(self) -> None:
         await asyncio.shield(self.opened)
-        engine = Engine(
+        engine = make_engine(
             store=self.store,
             caller=self,
             clock=SharedClock(self),

@@ -121,7 +121,9 @@ class World:
         await store.change_source("default", "shop", keep_in_contact)
         if seconds > 5 * MINUTE:
             (process,) = self._deployment.running
-            await process.ask(partial(process.node.components.step, self._deployment.clock.now()))
+            await process.ask(
+                partial(process.node.parts.components.step, self._deployment.clock.now())
+            )
         self._wake_sleepers()
 
     async def request(self, method, url, body=None, *, headers=None, address=None):

@@ -178,7 +178,7 @@ def test_a_jobs_times_count_from_the_upgrade_to_format_7(monkeypatch):
             found = {one["subjects"][0]["name"] for one in await site.open_incidents()}
             assert found == ({"bill"} if hour > 5 else set())
             if hour == 3:
-                await site.node()._store.raise_format(site.deployment.clock.now())
+                await site.node().parts.store.raise_format(site.deployment.clock.now())
                 await site.api("PUT", "/rules/r", {"on": ["unproven"]})
 
     monkeypatch.setattr(FormatUpgrade, "has_work", lambda *_: False)

@@ -12,7 +12,7 @@ WARNING = "No report while Tocsin was down: backup"
 
 async def count_alerting(site):
     """Count the unknown monitors that the status page and badges show as down."""
-    return (await site.node()._store.count_monitors(None, site.deployment.clock.now())).silent
+    return (await site.node().parts.store.count_monitors(None, site.deployment.clock.now())).silent
 
 
 @pytest.mark.parametrize(

@@ -8,9 +8,18 @@ from typing import Any
 
 import pytest
 
-from tests.support.build import NO_LIMITS, NOW, at, changed, every, new_job, node, triggered
+from tests.support.build import (
+    NO_LIMITS,
+    NOW,
+    at,
+    changed,
+    every,
+    execution,
+    new_job,
+    node,
+    triggered,
+)
 from tests.support.engine_lab import INCARNATION, Bench, play, target_job, turns
-from tests.support.no_metrics import NoMetrics
 from tests.support.stores import InMemory
 from tocsin.cluster.bus import ExecutionsChanged, JobsChanged
 from tocsin.domain.claims.misfire_and_overlap import apply_overlap_policy
@@ -21,7 +30,7 @@ from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.model import Job, JobStatus, Misfire, MisfirePolicy, Overlap
 from tocsin.engine.claim_loops import BATCH, SMALL_BATCH, DueClaimLoop, PrefetchLoop
 from tocsin.engine.claim_recovery import ClaimReconciler
-from tocsin.engine.claiming import BUFFER_BATCH, Claimer, ClaimOutcome
+from tocsin.engine.claiming import BUFFER_BATCH, ClaimOutcome
 from tocsin.store.port import ClaimRequest, ClaimResult, Planner
 from tocsin.store.port.maintenance import PendingWork
 from tocsin.store.sql.claims.candidates import MAX_CHILDREN
@@ -63,21 +72,14 @@ class FireBench(Bench):
     def __init__(self, *, horizon: Millis = 1_000, poll: Millis = 500, **options: Any) -> None:
         super().__init__(**options)
         self.store = Asked()
-        claiming = self.claimer = Claimer(
-            store=self.store,
-            dispatcher=self.dispatcher,
-            lease=self.lease,
-            clock=self.clock,
-            bus=self.bus,
-            meter=NoMetrics(),
-            horizon=horizon,
+        claiming = self.claimer = self.make_claimer(self.store, horizon)
+        self.exact = DueClaimLoop(claimer=claiming, idleness=self.idleness, poll=poll)
+        self.ahead = PrefetchLoop(
+            claimer=claiming, idleness=self.idleness, poll=poll, exact=self.exact
         )
-        self.exact = DueClaimLoop(claimer=claiming, poll=poll)
-        self.ahead = PrefetchLoop(claimer=claiming, poll=poll, exact=self.exact)
         self.adoption = ClaimReconciler(
-            store=self.store, claimer=claiming, interval=10_000, poll=poll
+            store=self.store, claimer=claiming, idleness=self.idleness, interval=10_000, poll=poll
         )
-        claiming.on_unconfirmed = self.dispatcher.on_stray = self.adoption.wake
 
     async def join(self, *jobs: Job, after: Millis = NOW - 1) -> None:
         await self.store.register(node(INCARNATION))
@@ -351,14 +353,14 @@ def test_a_burst_that_can_be_claimed_ahead_keeps_the_full_batch_size() -> None:
         bench = FireBench(max_held=20_000, max_in_flight=1_000, max_per_lane=1_000)
         await bench.join(*jobs_at(NOW + 1_900, 2 * BATCH), *jobs_at(NOW + 9_000, 1, **SKIP))
         await bench.step()  # It looks for both kinds, and finds the burst ahead of it.
-        assert not bench.exact.expects_claims()
+        assert not bench.exact_demand.expects_claims()
         bench.clock.pass_by(1_000)
-        assert not bench.exact.expects_claims()
+        assert not bench.exact_demand.expects_claims()
         await bench.step()
         assert bench.store.requests[-1].ahead_limit == BATCH
         assert bench.dispatcher.buffered_count == BATCH
         bench.clock.pass_by(7_050)
-        assert bench.exact.expects_claims()
+        assert bench.exact_demand.expects_claims()
 
     play(story)
 
@@ -369,13 +371,14 @@ def test_a_backlog_of_children_waits_for_results_and_overtakes_no_write() -> Non
         (parent,) = jobs_at(NOW + 9_000, 1)
         await bench.join(parent, *jobs_at(NOW, MAX_CHILDREN + 1, after=(Parent(name=parent.name),)))
         capacity, asked = bench.dispatcher.capacity, bench.store.requests
-        capacity.results_behind = lambda: True
+        for _ in range(BATCH + 1):
+            bench.queue.put(execution(parent))
         await bench.step()
         await bench.step()
         assert len(asked) == 1
         assert all(capacity.favoured_limits(SMALL_BATCH)), "other namespaces do not wait"
 
-        capacity.results_behind = lambda: False
+        bench.queue.clear()
         for _ in range(2):
             await bench.exact.step(NOW)
         assert [request.overtakes for request in asked] == [True, False, True]
@@ -698,14 +701,12 @@ def test_claims_that_come_after_the_lease_was_lost_are_not_held() -> None:
 def test_a_claim_detects_that_the_node_was_revoked() -> None:
     async def story() -> None:
         bench = FireBench(follows=True)
-        told: list[str] = []
-        bench.exact.on_revoked = bench.ahead.on_revoked = told.append
         bench.lease.mark_acquired("never-registered", bench.clock.monotonic())
         bench.store.fails["claim"] = LeaseRevoked("never-registered")
         bench.run()
         await asyncio.sleep(0.1)
         await bench.stop()
-        assert told[0] == "never-registered"
+        assert (bench.lease.incarnation, bench.lease.held) == ("", False)
 
     play(story)
 
@@ -813,7 +814,7 @@ def test_a_stray_claim_starts_adoption_at_once() -> None:
         )
         row = bench.store.table("executions")[hand.id]._asdict()
         bench.store.put("executions", **row | {"state": "claimed", "owner": INCARNATION})
-        bench.dispatcher.on_stray()
+        bench.dispatcher.may_have_strays.set()
         await asyncio.sleep(0.01)
         assert hand.id in bench.caller.ids
         await bench.stop()

@@ -185,17 +185,16 @@ def test_a_claim_that_comes_back_before_its_result_is_known_to_be_stored_is_a_st
     async def story() -> None:
         bench = Bench()
         bench.begin()
-        strays: list[bool] = []
-        bench.dispatcher.on_stray = lambda: strays.append(True)
+        strays = bench.dispatcher.may_have_strays
         one = claim(JOB)
         await bench.hold(one)
         bench.caller.fail(one.execution.id)
         await turns()
         await bench.hold(claim(JOB, attempts=(failed_attempt(),), available_at=NOW))
-        assert strays == []
+        assert not strays.is_set()
         room = bench.dispatcher.capacity.remaining
         bench.dispatcher.drop_claims([one.execution.id])
-        assert strays == [True]
+        assert strays.is_set()
         assert bench.dispatcher.capacity.remaining == room, "it is owned still, and comes back"
         assert len(bench.caller.ids) == 1
 
@@ -925,10 +924,9 @@ def test_a_call_that_outlasts_a_shutdown_counts_even_if_the_clock_was_set_back()
 
 def test_a_claim_that_this_node_cannot_execute_is_left_to_the_reconciler():
     async def story():
-        bench, strays = Bench(), []
-        bench.dispatcher.on_stray = lambda: strays.append("found")
+        bench = Bench()
         bench.begin()
         await bench.hold(claim(job(target=HttpTarget(url=URL, credential="crm"))))
-        assert (bench.caller.calls, strays) == ([], ["found"])
+        assert (bench.caller.calls, bench.dispatcher.may_have_strays.is_set()) == ([], True)
 
     play(story)

@@ -6,11 +6,9 @@ import pytest
 
 from tests.support.build import DAY, HOUR, NO_LIMITS, NOW, SECOND, at, execution, job, new_job, node
 from tests.support.engine_lab import INCARNATION, Bench, play, turns
-from tests.support.no_metrics import NoMetrics
 from tests.support.stores import InMemory
 from tocsin.domain.jobs.model import Overlap
 from tocsin.engine.backlog import INTERVAL
-from tocsin.engine.claiming import Claimer
 from tocsin.engine.fair_claims import FairClaimLoop
 
 FLOOD = job("flood", namespace="flood")
@@ -21,15 +19,7 @@ class Overload(Bench):
 
     async def start(self, *jobs):
         self.store = InMemory()
-        claimer = Claimer(
-            store=self.store,
-            dispatcher=self.dispatcher,
-            lease=self.lease,
-            clock=self.clock,
-            bus=self.bus,
-            meter=NoMetrics(),
-            horizon=SECOND,
-        )
+        claimer = self.make_claimer(self.store)
         self.fair = FairClaimLoop(claimer=claimer, store=self.store, poll=500)
         await self.store.register(node(INCARNATION))
         self.begin()

@@ -8,6 +8,7 @@ import pytest
 from tests.support.alert_desk import AlertDesk
 from tests.support.build import DAY, MINUTE, NOW, SECOND, every
 from tests.support.engine_lab import HandCaller, ManualClock, play
+from tests.support.engines import make_engine
 from tests.support.monitors import report
 from tests.support.no_metrics import NoMetrics
 from tests.support.stores import InMemory
@@ -32,7 +33,7 @@ async def desk_on(store: InMemory) -> AlertDesk:
 
 async def started(desk: AlertDesk) -> Engine:
     new_id = Uuid7(desk.clock.now)
-    engine = Engine(
+    engine = make_engine(
         store=desk.store,
         caller=HandCaller(desk.clock),
         clock=desk.clock,
@@ -64,7 +65,7 @@ def test_an_idle_node_polls_once_a_second_for_all_its_duties() -> None:
         assert asked.total() < 5, asked
         await desk.rule(late=SECOND)
         await asyncio.sleep(1)
-        assert engine.alert_timers.policies["default"].rules
+        assert engine.maintenance.alert_timers.policies["default"].rules
         await engine.stop()
         await desk.store.close()
 
@@ -81,13 +82,13 @@ def test_a_silent_monitor_alerts_within_two_seconds_of_its_grace(trouble: str) -
         desk = await desk_on(InMemory(before=refuse))
         await desk.monitor("import", schedule=every(MINUTE), grace=10)
         engines = [await started(desk)]
-        if trouble != "no hints":
-            desk.store.set_alert_listener(engines[0].poller.wake)
+        if trouble in {"none", "no outlook"}:
+            desk.store.add_alert_listener(engines[0].core.poller.wake)
         if trouble == "a node dies":
             await asyncio.sleep(0.5)
             engines.append(await started(desk))
             # It looks first, and dies between the commit and the message.
-            desk.store.set_alert_listener(
+            desk.store.add_alert_listener(
                 lambda: [one.cancel() for one in engines[1]._tasks.values()]
             )
         await asyncio.sleep(65)
@@ -105,7 +106,7 @@ def test_a_reported_failure_does_not_wait_for_the_next_poll() -> None:
         desk = await desk_on(InMemory())
         one = await desk.monitor("import")
         engine = await started(desk)
-        desk.store.set_alert_listener(engine.poller.wake)
+        desk.store.add_alert_listener(engine.core.poller.wake)
         await asyncio.sleep(1.3)
         await desk.store.ingest_reports(
             [(one.id, report(ReportStatus.FAILED, desk.clock.now()))], apply_report
@@ -123,7 +124,7 @@ def test_a_secret_from_another_node_is_known_after_the_next_poll() -> None:
         desk = await desk_on(InMemory())
         shared = {"store": desk.store, "cipher": Cipher([b"k" * 32]), "now": desk.clock.now}
         own, engine = Vault(**shared), await started(desk)
-        keeping = asyncio.create_task(own.keep_refreshed(engine.poller.wait_for_work))
+        keeping = asyncio.create_task(own.keep_refreshed(engine.core.poller.wait_for_work))
         await asyncio.sleep(3.3)
         other = SecretService(**shared, vault=Vault(**shared), new_id=Uuid7(desk.clock.now))
         await other.ensure_signing_key("default")

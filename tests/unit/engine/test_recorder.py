@@ -19,21 +19,14 @@ from tests.support.build import (
     node,
     succeed,
 )
-from tests.support.engine_lab import INCARNATION, ManualClock, play, target_job, turns
-from tests.support.no_metrics import NoMetrics
+from tests.support.engine_lab import INCARNATION, Bench, play, target_job, turns
 from tests.support.stores import InMemory
-from tocsin.cluster.bus import Bus, ExecutionsChanged
+from tocsin.cluster.bus import ExecutionsChanged
 from tocsin.domain.claims.misfire_and_overlap import plan_fires
 from tocsin.domain.errors import StoreError, StoreUnavailable
 from tocsin.domain.executions.model import Execution, State
-from tocsin.engine.lease import Lease
-from tocsin.engine.recorder import (
-    BATCH,
-    BUSY_LINGER,
-    LINGER,
-    SMALL_BATCH,
-    Recorder,
-)
+from tocsin.engine.recorder import BUSY_LINGER, LINGER
+from tocsin.engine.result_queue import BATCH, SMALL_BATCH
 from tocsin.store.port import CancelCheck, Claim, RecordResult
 from tocsin.store.sql.common.rows import decode_execution_counts
 
@@ -80,22 +73,16 @@ class Picky(InMemory):
         return RecordResult(stored=recorded.stored, rejected=[*recorded.rejected, *bad])
 
 
-class Desk:
+class Desk(Bench):
     """A recorder, and claims to have results of."""
 
     def __init__(self) -> None:
-        self.clock = ManualClock(follows=True)
+        super().__init__(follows=True)
         self.store = Picky()
-        self.lease = Lease(clock=self.clock, ttl=5_000)
-        self.bus = Bus()
         self.told: list[Execution] = []
         self.forgotten: list[str] = []
-        self.revoked: list[str] = []
-        self.recorder = Recorder(
-            store=self.store, lease=self.lease, clock=self.clock, bus=self.bus, meter=NoMetrics()
-        )
-        self.recorder.forget = self.forgotten.extend
-        self.recorder.on_revoked = self.revoked.append
+        self.recorder = self.make_recorder(self.store)
+        self.dispatcher.drop_claims = self.forgotten.extend  # type: ignore[method-assign,assignment]
 
         def hear(news: object) -> None:
             if isinstance(news, ExecutionsChanged):
@@ -121,7 +108,7 @@ def test_results_of_a_few_milliseconds_are_one_transaction() -> None:
         claims = await desk.claims(30)
         running = asyncio.create_task(desk.recorder.run())
         for one in claims:
-            desk.recorder.put(succeed(one, NOW))
+            desk.queue.put(succeed(one, NOW))
             await asyncio.sleep(0.00005)
         await desk.recorder.flush()
         assert desk.store.batches == [30]
@@ -140,12 +127,12 @@ def test_a_lone_result_is_stored_promptly_and_a_steady_stream_is_batched() -> No
         running = asyncio.create_task(desk.recorder.run())
         for _ in range(3):
             began = loop.time()
-            desk.recorder.put(succeed(claims.pop(), NOW))
+            desk.queue.put(succeed(claims.pop(), NOW))
             await desk.recorder.flush()
             assert loop.time() - began == pytest.approx(LINGER)
         desk.store.batches.clear()
         while claims:
-            desk.recorder.put(succeed(claims.pop(), NOW))
+            desk.queue.put(succeed(claims.pop(), NOW))
             await asyncio.sleep(0.001)
         await desk.recorder.flush()
         first, *others = desk.store.batches
@@ -166,10 +153,10 @@ def test_a_result_that_a_call_waits_for_ends_the_batching_delay(fields: dict[str
         desk = Desk()
         first, *others = await desk.claims(30)
         running = asyncio.create_task(desk.recorder.run())
-        desk.recorder.put(replace(succeed(first, NOW), **fields))
+        desk.queue.put(replace(succeed(first, NOW), **fields))
         for one in others:
             await asyncio.sleep(0.001)
-            desk.recorder.put(succeed(one, NOW))
+            desk.queue.put(succeed(one, NOW))
         assert desk.store.batches[0] == pytest.approx(LINGER * 1_000, abs=1)
         running.cancel()
 
@@ -180,7 +167,7 @@ def test_a_batch_is_bounded() -> None:
     async def story() -> None:
         desk = Desk()
         for one in await desk.claims(BATCH + 5):
-            desk.recorder.put(succeed(one, NOW))
+            desk.queue.put(succeed(one, NOW))
         assert await desk.recorder.step() == BATCH
         assert desk.recorder.waiting == 5
         assert await desk.recorder.step() == 5
@@ -193,10 +180,10 @@ def test_a_batch_is_small_while_another_writer_waits() -> None:
     async def story() -> None:
         desk = Desk()
         for one in await desk.claims(SMALL_BATCH + 5):
-            desk.recorder.put(succeed(one, NOW))
-        desk.recorder.prefers_small_batches = lambda: True
+            desk.queue.put(succeed(one, NOW))
+        desk.exact_demand.next_at = NOW
         assert await desk.recorder.step() == SMALL_BATCH
-        desk.recorder.prefers_small_batches = lambda: False
+        desk.exact_demand.next_at = None
         assert await desk.recorder.step() == 5
 
     play(story)
@@ -208,7 +195,7 @@ def test_results_that_the_next_fire_may_wait_for_go_before_the_others() -> None:
         *others, exact = [succeed(one, NOW) for one in await desk.claims(BATCH + 2)]
         exact = replace(exact, exact=True)
         for one in (*others, exact):
-            desk.recorder.put(one)
+            desk.queue.put(one)
         desk.store.lost = [StoreUnavailable("lost")]
         with pytest.raises(StoreUnavailable):
             await desk.recorder.step()
@@ -226,11 +213,11 @@ def test_an_unconfirmed_batch_is_retried_before_newer_results() -> None:
         desk = Desk()
         first, second = await desk.claims(2)
         desk.store.lost = [StoreUnavailable("lost")]
-        desk.recorder.put(succeed(first, NOW))
+        desk.queue.put(succeed(first, NOW))
         with pytest.raises(StoreUnavailable):
             await desk.recorder.step()
         assert desk.forgotten == []
-        desk.recorder.put(succeed(second, NOW))
+        desk.queue.put(succeed(second, NOW))
         assert await desk.recorder.step() == 2
         assert desk.forgotten == [first.execution.id, second.execution.id]
         assert [row.id for row in desk.told] == desk.forgotten, "and told once"
@@ -246,7 +233,7 @@ def test_recording_is_retried_after_store_errors() -> None:
         (one,) = await desk.claims(1)
         desk.store.errors = [StoreUnavailable("away")] * 5
         running = asyncio.create_task(desk.recorder.run())
-        desk.recorder.put(succeed(one, NOW))
+        desk.queue.put(succeed(one, NOW))
         await asyncio.wait_for(desk.recorder.flush(), 10)
         assert desk.forgotten == [one.execution.id]
         running.cancel()
@@ -263,11 +250,11 @@ def test_a_result_that_fails_its_transaction_holds_back_no_other(failing: Sequen
         running = asyncio.create_task(desk.recorder.run())
         results = [fail(one, NOW) for one in claims]
         for result in results:
-            desk.recorder.put(result)
+            desk.queue.put(result)
         await asyncio.sleep(0.1)
         assert desk.recorder.waiting == len(failing)
         await asyncio.sleep(60)
-        desk.recorder.put(succeed(later, NOW))
+        desk.queue.put(succeed(later, NOW))
         await asyncio.sleep(0.1)
         assert len(desk.forgotten) == 41 - len(failing)
         assert len(desk.store.batches) < 200, "the retries back off"
@@ -286,9 +273,9 @@ def test_recording_detects_that_the_node_was_revoked() -> None:
         desk = Desk()
         (one,) = await desk.claims(1)
         await desk.store.leave(INCARNATION)
-        desk.recorder.put(succeed(one, NOW))
+        desk.queue.put(succeed(one, NOW))
         await desk.recorder.step()
-        assert desk.revoked == [INCARNATION]
+        assert (desk.lease.incarnation, desk.recorder.waiting) == ("", 0)
         assert desk.told == []
 
     play(story)
@@ -301,13 +288,13 @@ def test_results_of_the_incarnation_before_are_not_mixed_up_with_new_ones() -> N
         desk = Desk()
         first, second = await desk.claims(2)
         desk.store.gate = asyncio.Event()
-        desk.recorder.put(succeed(first, NOW))
+        desk.queue.put(succeed(first, NOW))
         stepping = asyncio.create_task(desk.recorder.step())
         await turns()
         desk.lease.mark_lost()
-        desk.recorder.clear()
+        desk.queue.clear()
         desk.lease.mark_acquired("inc-b", desk.clock.monotonic())
-        desk.recorder.put(succeed(second, NOW))
+        desk.queue.put(succeed(second, NOW))
         desk.store.gate.set()
         await stepping
         assert desk.recorder.waiting == 1
@@ -321,7 +308,7 @@ def test_the_result_of_an_execution_no_longer_owned_is_dropped() -> None:
         desk = Desk()
         (one,) = await desk.claims(1)
         await desk.store.release_claims(INCARNATION, [one.execution.id], now=NOW)
-        desk.recorder.put(succeed(one, NOW))
+        desk.queue.put(succeed(one, NOW))
         await desk.recorder.step()
         assert desk.forgotten == [one.execution.id]
         assert desk.told == []
@@ -335,15 +322,15 @@ def test_a_result_that_the_store_cannot_take_is_stored_without_its_details() -> 
         desk = Desk()
         good, bad = await desk.claims(2)
         desk.store.refuses_details = True
-        desk.recorder.put(succeed(good, NOW))
-        desk.recorder.put(fail(bad, NOW))
+        desk.queue.put(succeed(good, NOW))
+        desk.queue.put(fail(bad, NOW))
         await desk.recorder.step()
         assert desk.forgotten == [good.execution.id]
         await desk.recorder.step()
         assert desk.forgotten == [good.execution.id, bad.execution.id]
         (attempt,) = desk.store.executions[bad.execution.id].attempts
         assert (attempt.http_status, attempt.error) == (503, "not storable")
-        assert desk.recorder._stripped == set()
+        assert desk.queue.stripped == set()
 
     play(story)
 
@@ -353,7 +340,7 @@ def test_an_unstorable_result_stays_held_so_that_the_call_is_not_repeated() -> N
         desk = Desk()
         (one,) = await desk.claims(1)
         desk.store.refuses = {one.execution.id}
-        desk.recorder.put(succeed(one, NOW))
+        desk.queue.put(succeed(one, NOW))
         running = asyncio.create_task(desk.recorder.run())
         await asyncio.sleep(10)
         assert (desk.forgotten, desk.recorder.failed) == ([], 1)
@@ -370,11 +357,11 @@ def test_only_the_last_attempt_loses_its_details():
     async def story():
         desk = Desk()
         (claim,) = await desk.claims(1)
-        desk.recorder.put(fail(claim, NOW))
+        desk.queue.put(fail(claim, NOW))
         await desk.recorder.step()
         (retry,) = (await desk.store.claim(claim_request(NOW + 1_000), plan_fires)).claims
         desk.store.refuses_details = True
-        desk.recorder.put(fail(retry, NOW))
+        desk.queue.put(fail(retry, NOW))
         for _ in range(2):
             await desk.recorder.step()
         assert desk.told[-1].attempts == (failed_attempt(), failed_attempt(2, error="not storable"))
@@ -386,9 +373,9 @@ def test_results_of_a_namespace_that_is_behind_go_last_even_if_already_queued() 
     async def story() -> None:
         desk = Desk()
         bulk, other = [succeed(claim, NOW) for claim in await desk.claims(2)]
-        desk.recorder.put(replace(bulk, namespace="bulk", exact=True))
-        desk.recorder.put(other)
-        desk.recorder.yielding = lambda: frozenset({"bulk"})
+        desk.queue.put(replace(bulk, namespace="bulk", exact=True))
+        desk.queue.put(other)
+        desk.dispatcher.set_yielding(frozenset({"bulk"}))
         await desk.recorder.step()
         assert desk.forgotten == [other.id, bulk.id]
 
@@ -399,7 +386,7 @@ def test_a_retry_from_before_the_clock_was_set_back_waits_only_its_delay() -> No
     async def story() -> None:
         desk = Desk()
         [claim] = await desk.claims(1)
-        desk.recorder.put(fail(claim, NOW + HOUR, duration_ms=0))
+        desk.queue.put(fail(claim, NOW + HOUR, duration_ms=0))
         await desk.recorder.step()
         assert desk.told[0].available_at == NOW + SECOND
 

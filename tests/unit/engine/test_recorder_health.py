@@ -5,8 +5,6 @@ import pytest
 from tests.support.build import MINUTE, NOW, SECOND, job, node, succeed
 from tests.support.drive import add, claim_one
 from tests.support.engine_lab import Bench, claim
-from tests.support.no_metrics import NoMetrics
-from tocsin.engine.recorder import Recorder
 from tocsin.engine.recorder_health import RecorderHealth
 
 
@@ -19,14 +17,12 @@ def bench():
 async def recorder(store, bench):
     bench.begin()
     await store.register(node())
-    return Recorder(
-        store=store, lease=bench.lease, clock=bench.clock, bus=bench.bus, meter=NoMetrics()
-    )
+    return bench.make_recorder(store)
 
 
-def finish(recorder, names):
+def finish(bench, names):
     for number, name in enumerate(names):
-        recorder.put(succeed(claim(job(name), NOW + number), NOW))
+        bench.queue.put(succeed(claim(job(name), NOW + number), NOW))
 
 
 @pytest.mark.parametrize(
@@ -44,7 +40,7 @@ async def test_one_result_can_be_stuck_but_a_stall_takes_several_jobs(
     bench, recorder, jobs, seconds, stuck, stalled
 ):
     health = RecorderHealth(recorder, bench.clock)
-    finish(recorder, jobs)
+    finish(bench, jobs)
     assert not health.stuck
     bench.clock.pass_by(seconds * SECOND)
     assert (health.stuck, health.stalled) == (stuck, stalled)
@@ -52,11 +48,11 @@ async def test_one_result_can_be_stuck_but_a_stall_takes_several_jobs(
 
 async def test_a_recorder_that_makes_progress_is_healthy_though_never_idle(store, bench, recorder):
     await add(store, job())
-    recorder.put(succeed(await claim_one(store), NOW))
+    bench.queue.put(succeed(await claim_one(store), NOW))
     health = RecorderHealth(recorder, bench.clock)
-    finish(recorder, "ab")
+    finish(bench, "ab")
     assert not health.stuck
     await recorder.step()
-    finish(recorder, "cd")
+    finish(bench, "cd")
     bench.clock.pass_by(MINUTE)
     assert (health.stuck, health.stalled) == (False, False)

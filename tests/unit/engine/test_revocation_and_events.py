@@ -17,6 +17,7 @@ from tests.support.engine_lab import (
     turns,
     with_version,
 )
+from tests.support.engines import make_engine
 from tests.support.no_metrics import NoMetrics
 from tests.support.printer_target import PrinterTarget
 from tests.support.stores import InMemory
@@ -24,7 +25,6 @@ from tocsin.cluster.bus import Bus, ExecutionsChanged, JobsChanged
 from tocsin.domain.errors import StoreUnavailable
 from tocsin.domain.executions.model import Reason, State, close_execution
 from tocsin.domain.jobs.model import JobStatus
-from tocsin.engine.engine import Engine
 from tocsin.engine.options import EngineOptions
 from tocsin.services.common.ids import Uuid7
 
@@ -40,7 +40,7 @@ class Whole:
         self.store = InMemory() if store is None else store
         self.bus = Bus()
         numbers: Iterator[int] = iter(range(1, 1_000))
-        self.engine = Engine(
+        self.engine = make_engine(
             store=self.store,
             caller=self.caller,
             clock=self.clock,
@@ -52,8 +52,8 @@ class Whole:
         )
 
     async def join(self) -> str:
-        await self.engine.heartbeat.step(self.clock.now())
-        return self.engine.lease.incarnation
+        await self.engine.maintenance.heartbeat.step(self.clock.now())
+        return self.engine.core.lease.incarnation
 
 
 def test_a_revoked_node_drops_everything_and_joins_again() -> None:
@@ -61,15 +61,18 @@ def test_a_revoked_node_drops_everything_and_joins_again() -> None:
         whole = Whole()
         first = await whole.join()
         await whole.store.create_jobs([new_job(target_job("j"))], limits=NO_LIMITS)
-        await whole.engine.fire.step(NOW)
+        await whole.engine.core.fire.step(NOW)
         await turns()
         whole.caller.succeed(whole.caller.ids[0])
         await turns()
-        assert whole.engine.recorder.waiting == 1
+        assert whole.engine.core.recorder.waiting == 1
         await whole.store.leave(first)
-        await whole.engine.recorder.step()
-        assert whole.engine.lease.incarnation == ""
-        assert (whole.engine.dispatcher.buffered_count, whole.engine.recorder.waiting) == (0, 0)
+        await whole.engine.core.recorder.step()
+        assert whole.engine.core.lease.incarnation == ""
+        assert (
+            whole.engine.core.dispatcher.buffered_count,
+            whole.engine.core.recorder.waiting,
+        ) == (0, 0)
         assert await whole.join() != first
 
     play(story)
@@ -82,12 +85,12 @@ def test_a_late_revocation_does_not_affect_the_next_incarnation() -> None:
         whole = Whole()
         first = await whole.join()
         await whole.store.leave(first)
-        whole.engine._on_revoked(first)
+        whole.engine.core.dispatcher.on_revoked(first)
         second = await whole.join()
-        whole.engine.dispatcher.add_claims(many(target_job("j"), 1, NOW + 500))
-        whole.engine._on_revoked(first)
-        assert whole.engine.lease.incarnation == second
-        assert whole.engine.dispatcher.buffered_count == 1
+        whole.engine.core.dispatcher.add_claims(many(target_job("j"), 1, NOW + 500))
+        whole.engine.core.dispatcher.on_revoked(first)
+        assert whole.engine.core.lease.incarnation == second
+        assert whole.engine.core.dispatcher.buffered_count == 1
 
     play(story)
 
@@ -96,11 +99,11 @@ def test_executions_ended_elsewhere_are_dropped() -> None:
     async def story() -> None:
         whole = Whole()
         one, two = many(target_job("j"), 2, NOW + 500)
-        whole.engine.dispatcher.add_claims([one, two])
+        whole.engine.core.dispatcher.add_claims([one, two])
         over = close_execution(one.execution, State.FAILED, Reason.LOST, NOW)
         whole.bus.publish(ExecutionsChanged(executions=[over]))
-        assert not whole.engine.dispatcher.is_buffered(one.execution.id)
-        assert whole.engine.dispatcher.is_buffered(two.execution.id)
+        assert not whole.engine.core.dispatcher.is_buffered(one.execution.id)
+        assert whole.engine.core.dispatcher.is_buffered(two.execution.id)
 
     play(story)
 
@@ -110,10 +113,10 @@ def test_job_changes_reach_buffered_claims(change: str) -> None:
     async def story() -> None:
         whole = Whole()
         job = target_job("j")
-        whole.engine.dispatcher.add_claims(many(job, 1, NOW + 60_000))
+        whole.engine.core.dispatcher.add_claims(many(job, 1, NOW + 60_000))
         paused = with_version(job, 2, status=JobStatus.PAUSED)
         whole.bus.publish(JobsChanged(change=change, jobs=[paused]))
-        assert whole.engine.recorder.waiting == 1
+        assert whole.engine.core.recorder.waiting == 1
 
     play(story)
 
@@ -122,10 +125,10 @@ def test_completing_a_job_does_not_cancel_its_last_claim() -> None:
     async def story() -> None:
         whole = Whole()
         job = target_job("j")
-        whole.engine.dispatcher.add_claims(many(job, 1, NOW + 60_000))
+        whole.engine.core.dispatcher.add_claims(many(job, 1, NOW + 60_000))
         done = with_version(job, 2, status=JobStatus.COMPLETED)
         whole.bus.publish(JobsChanged(change="completed", jobs=[done]))
-        assert whole.engine.recorder.waiting == 0
+        assert whole.engine.core.recorder.waiting == 0
 
     play(story)
 
@@ -133,13 +136,13 @@ def test_completing_a_job_does_not_cancel_its_last_claim() -> None:
 def test_a_node_without_a_lease_says_that_it_does_not_fire() -> None:
     async def story() -> None:
         whole = Whole()
-        assert len(whole.engine.problems()) == 2
+        assert len(whole.engine.core.problems()) == 2
         await whole.join()
-        await whole.engine.fire.step(NOW)
-        await whole.engine.fire_exact.step(NOW)
-        assert whole.engine.problems() == []
+        await whole.engine.core.fire.step(NOW)
+        await whole.engine.core.fire_exact.step(NOW)
+        assert whole.engine.core.problems() == []
         whole.clock.pass_by(6_000)
-        assert len(whole.engine.problems()) == 2
+        assert len(whole.engine.core.problems()) == 2
 
     play(story)
 
@@ -149,7 +152,7 @@ def test_each_heartbeat_reports_the_load_of_the_node() -> None:
         whole = Whole()
         incarnation = await whole.join()
         first, second, third = many(target_job("j"), 3, NOW)
-        whole.engine.dispatcher.add_claims([first, second, third])
+        whole.engine.core.dispatcher.add_claims([first, second, third])
         await turns()
         whole.caller.succeed(first.execution.id)
         await turns()
@@ -174,11 +177,11 @@ def test_a_stopped_node_receives_no_events() -> None:
         await whole.engine.stop()
         assert whole.store.table("nodes") == {}
         job = target_job("j")
-        whole.engine.dispatcher.add_claims(many(job, 1, NOW + 500))
+        whole.engine.core.dispatcher.add_claims(many(job, 1, NOW + 500))
         whole.bus.publish(
             JobsChanged(change="paused", jobs=[with_version(job, 2, status=JobStatus.PAUSED)])
         )
-        assert whole.engine.recorder.waiting == 0
+        assert whole.engine.core.recorder.waiting == 0
 
     play(story)
 
@@ -220,12 +223,12 @@ def test_a_stop_ends_within_its_grace_though_the_store_is_gone(calls: int, silen
         store = Away()
         whole = Whole(store=store, follows=True, shutdown_grace=10_000)
         await whole.join()
-        dispatcher = whole.engine.dispatcher
+        dispatcher = whole.engine.core.dispatcher
         dispatcher.add_claims(many(target_job("called"), calls, NOW))
         dispatcher.add_claims(many(target_job("soon"), 1, NOW + 700))
         dispatcher.add_claims(many(target_job("later"), 1, NOW + 900_000))
         await turns()
-        assert whole.engine.dispatcher.in_flight == calls
+        assert whole.engine.core.dispatcher.in_flight == calls
         store.gone, store.silent = True, silent
         began = asyncio.get_running_loop().time()
         await whole.engine.stop()
@@ -241,16 +244,16 @@ def test_a_claim_is_released_if_an_edit_needs_a_missing_capability(notified: boo
         await whole.join()
         old = build.job("j", build.at(NOW + 500))
         await drive.add(whole.store, old)
-        await whole.engine.fire.step(NOW)
-        assert whole.engine.dispatcher.buffered_count == 1
+        await whole.engine.core.fire.step(NOW)
+        assert whole.engine.core.dispatcher.buffered_count == 1
         new = await drive.change(whole.store, old, target=PrinterTarget("lobby"))
         if notified:
             whole.bus.publish(JobsChanged(change="updated", jobs=[new]))
         else:
-            await whole.engine.reconciler.step()
-        assert whole.engine.dispatcher.buffered_count == 0
-        await whole.engine.reconciler.step()
-        await whole.engine.fire.step(NOW)
+            await whole.engine.core.reconciler.step()
+        assert whole.engine.core.dispatcher.buffered_count == 0
+        await whole.engine.core.reconciler.step()
+        await whole.engine.core.fire.step(NOW)
         (execution,) = whole.store.executions.values()
         assert (execution.state, execution.attempts) == (State.PENDING, ())
 

@@ -7,15 +7,12 @@ import pytest
 from tests.support import drive
 from tests.support.build import NOW, at
 from tests.support.engine_lab import INCARNATION, Bench, ids, kinds, play, target_job
-from tests.support.no_metrics import NoMetrics
 from tests.support.stores import InMemory
 from tocsin.cluster.bus import WorkDue
 from tocsin.domain.errors import StoreUnavailable
 from tocsin.domain.executions.model import ErrorKind, State
 from tocsin.domain.jobs.model import Overlap
-from tocsin.engine.claiming import Claimer
 from tocsin.engine.options import EngineOptions
-from tocsin.engine.recorder import Recorder
 from tocsin.engine.shutdown import Shutdown
 
 
@@ -24,14 +21,13 @@ class StoppingNode(Bench):
         super().__init__(follows=True)
         self.requests, self.failures = [], 0
         self.store = InMemory(before=self.before_request)
-        shared = {"store": self.store, "bus": self.bus}
-        parts = {"lease": self.lease, "clock": self.clock, "meter": NoMetrics(), **shared}
-        self.recorder = Recorder(**parts)
+        self.recorder = self.make_recorder(self.store)
         self.shutdown = Shutdown(
-            claimer=Claimer(dispatcher=self.dispatcher, horizon=1_000, **parts),
+            store=self.store,
+            claimer=self.make_claimer(self.store),
             recorder=self.recorder,
+            bus=self.bus,
             options=EngineOptions(node_name="node-a", **options),
-            **shared,
         )
 
     async def __aenter__(self):
@@ -47,9 +43,6 @@ class StoppingNode(Bench):
         if method == "release_claims" and self.failures:
             self.failures -= 1
             raise StoreUnavailable("down")
-
-    def put(self, execution):
-        self.recorder.put(execution)
 
     async def claim(self, due_in=0):
         job = target_job(None, schedule=at(NOW + due_in), overlap=Overlap.ALLOW)

@@ -145,7 +145,7 @@ SLEEP = 'line.send(b"1")\ntime.sleep(600)'
 
 async def test_a_child_that_is_killed_is_replaced(tmp_path: Path) -> None:
     host = Host(tmp_path / "starts", SLEEP)
-    running = asyncio.create_task(host.supervisor.run(lambda: None))
+    running = asyncio.create_task(host.supervisor.run())
     await host.starts_are(2)
     number, _, pid = host.starts()[0]
     os.kill(int(pid), 9)
@@ -158,7 +158,7 @@ async def test_a_child_that_is_killed_is_replaced(tmp_path: Path) -> None:
 
 async def test_a_child_that_cannot_start_stops_all_processes(tmp_path: Path) -> None:
     host = Host(tmp_path / "starts", "if role['number'] == 2: sys.exit(1)\n" + SLEEP)
-    assert await asyncio.wait_for(host.supervisor.run(lambda: None), WAIT_TIMEOUT) == 1
+    assert await asyncio.wait_for(host.supervisor.run(), WAIT_TIMEOUT) == 1
     assert {number for number, *_ in host.starts()} <= {"1", "2"}
     assert len(host.starts()) <= 2
 
@@ -168,7 +168,7 @@ async def test_a_child_that_exits_after_starting_is_restarted(
 ) -> None:
     monkeypatch.setattr(supervisor_module, "FIRST_PAUSE", 0.01)
     host = Host(tmp_path / "starts", 'line.send(b"1")\nsys.exit(1)')
-    running = asyncio.create_task(host.supervisor.run(lambda: None))
+    running = asyncio.create_task(host.supervisor.run())
     await host.starts_are(6)
     os.kill(os.getpid(), 2)
     assert await asyncio.wait_for(running, WAIT_TIMEOUT) == 0
@@ -176,7 +176,7 @@ async def test_a_child_that_exits_after_starting_is_restarted(
 
 async def test_a_child_that_does_not_stop_is_killed(tmp_path: Path) -> None:
     host = Host(tmp_path / "starts", SLEEP, deaf=True)
-    running = asyncio.create_task(host.supervisor.run(lambda: None))
+    running = asyncio.create_task(host.supervisor.run())
     await host.starts_are(2)
     with manual_clock() as clock:
         os.kill(os.getpid(), 15)

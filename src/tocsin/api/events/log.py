@@ -44,6 +44,7 @@ from tocsin.cluster.bus import (
     WorkDue,
 )
 from tocsin.domain.executions.model import State
+from tocsin.listeners import Listeners
 from tocsin.services.common.slots import SlotLimiter
 
 HEARTBEAT = 15.0
@@ -172,8 +173,8 @@ class EventLog:
         self._slots = SlotLimiter(total=MAX_READERS, per_key=MAX_READERS_PER_KEY)
         self._closed = False
         self._stop = bus.listen(self._on_change)
-        self.on_reader: Callable[[], None] = lambda: None
-        """Called before a reader starts, to subscribe to other nodes' events."""
+        self.reader_starts = Listeners[[]]()
+        """Notified before a reader starts, to subscribe to other nodes' events."""
 
     def close(self) -> None:
         """End all streams so that shutdown does not wait for them."""
@@ -311,7 +312,7 @@ class EventLog:
         with self._slots.reserve(reader):
             self._wakers.add(waker)
             try:
-                self.on_reader()
+                self.reader_starts.notify()
                 yield waker
             finally:
                 self._wakers.discard(waker)

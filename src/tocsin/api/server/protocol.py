@@ -10,7 +10,9 @@ from http import HTTPStatus
 from typing import Any, Final, cast
 
 import httptools
+from uvicorn import Config
 from uvicorn.protocols.http.httptools_impl import HttpToolsProtocol, RequestResponseCycle
+from uvicorn.server import ServerState
 
 from tocsin.api.auth.addresses import unmap_ipv4
 from tocsin.api.server.ping_fast_path import FastPath
@@ -63,11 +65,22 @@ class BoundedHttpProtocol(HttpToolsProtocol):
     """Unparsed input behind pipelined requests."""
     _running: RequestResponseCycle | None = None
     """The request being handled; ``cycle`` is the request received last."""
-    on_lost: "Callable[[BoundedHttpProtocol], None] | None" = None
-    """Called when the connection closes."""
-    fast_path: FastPath | None = None
     _upgrades: bool = False
     """Whether the head that is being read asks for another protocol."""
+
+    def __init__(
+        self,
+        config: Config,
+        server_state: ServerState,
+        app_state: dict[str, Any],
+        *,
+        on_lost: "Callable[[BoundedHttpProtocol], None]",
+        fast_path: FastPath | None,
+    ) -> None:
+        super().__init__(config, server_state, app_state, asyncio.get_running_loop())
+        self._on_lost = on_lost
+        self._fast_path = fast_path
+        self.access_log = False
 
     def connection_made(self, transport: asyncio.Transport) -> None:  # type: ignore[override]
         """Wrap the transport and start the header timeout."""
@@ -80,8 +93,7 @@ class BoundedHttpProtocol(HttpToolsProtocol):
 
     def connection_lost(self, exc: Exception | None) -> None:
         """Cancel timers and release the connection's state."""
-        if self.on_lost is not None:
-            self.on_lost(self)
+        self._on_lost(self)
         for timer in (self._receive_timer, self._send_timer, self._idle_timer):
             if timer is not None:
                 timer.cancel()
@@ -236,7 +248,7 @@ class BoundedHttpProtocol(HttpToolsProtocol):
 
     def _start_asgi_task(self, cycle: RequestResponseCycle, app: Any) -> None:
         self._running = cycle
-        fast_path = self.fast_path
+        fast_path = self._fast_path
         if fast_path is None or not cycle.scope["path"].startswith(fast_path.prefix):
             super()._start_asgi_task(cycle, app)
             return

@@ -172,11 +172,12 @@ class Server(uvicorn.Server):
             self._on_rejected()
             return
         protocol = BoundedHttpProtocol(
-            self.config, self.server_state, self.lifespan.state, asyncio.get_running_loop()
+            self.config,
+            self.server_state,
+            self.lifespan.state,
+            on_lost=self._release_connection,
+            fast_path=self._fast_path,
         )
-        protocol.on_lost = self._release_connection
-        protocol.fast_path = self._fast_path
-        protocol.access_log = False
         self._needs_tick.set()  # The header is refreshed before the task below can read a request.
         self._open[protocol] = network
         self._by_address[network] += 1

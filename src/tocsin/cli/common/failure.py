@@ -39,13 +39,14 @@ class CommandFailed(Exception):
         exit_code: ExitCode = ExitCode.FAILED,
         details: Sequence[str] = (),
         hint: str | None = None,
+        compute_hint: Callable[[], str | None] | None = None,
     ) -> None:
         super().__init__(message)
         self.message = message
         self.exit_code = exit_code
         self.details = tuple(details)
         self.hint = hint
-        self.compute_hint: Callable[[], str | None] | None = None
+        self.compute_hint = compute_hint
         """Computes the hint when the error is printed, for a hint that needs a request."""
         self.problem: Mapping[str, Any] = {"detail": message}
         """The error as an RFC 9457 object, which ``--json`` prints."""

@@ -199,12 +199,15 @@ class Client(Transport):
                 f"{status} {response.reason_phrase} ({kind})",
                 exit_code=ExitCode.UNREACHABLE,
             )
-        error = ApiError(status, problem if isinstance(problem, dict) else {})
-        error.hint = auth_hint(self.server, self.keys, status)
+        suggest = None
         if status == 404 and (named := _requested_resource(response.request.url)):
-            connect = partial(Client, self.server)
-            error.compute_hint = partial(suggest_similar_names, connect, *named)
-        return error
+            suggest = partial(suggest_similar_names, partial(Client, self.server), *named)
+        return ApiError(
+            status,
+            problem if isinstance(problem, dict) else {},
+            hint=auth_hint(self.server, self.keys, status),
+            compute_hint=suggest,
+        )
 
 
 def _requested_resource(url: httpx.URL) -> tuple[str, str] | None:

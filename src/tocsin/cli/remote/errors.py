@@ -1,6 +1,6 @@
 """The server's error responses, as errors that end a command."""
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager
 from typing import Any
 
@@ -23,7 +23,14 @@ _BY_STATUS = {
 class ApiError(CommandFailed):
     """An error response from the server, with its RFC 9457 problem details."""
 
-    def __init__(self, status: int, problem: Mapping[str, Any]) -> None:
+    def __init__(
+        self,
+        status: int,
+        problem: Mapping[str, Any],
+        *,
+        hint: str | None = None,
+        compute_hint: Callable[[], str | None] | None = None,
+    ) -> None:
         message = problem.get("detail") or problem.get("title") or f"the server returned {status}"
         if details := _format_field_errors(problem, {}):
             # The detail repeats the fields in one long line.
@@ -31,7 +38,9 @@ class ApiError(CommandFailed):
         exit_code = _BY_STATUS.get(status, ExitCode.FAILED)
         if problem.get("code") == "idempotency_key_reused":
             exit_code = ExitCode.CONFLICT
-        super().__init__(str(message), exit_code=exit_code, details=details)
+        super().__init__(
+            str(message), exit_code=exit_code, details=details, hint=hint, compute_hint=compute_hint
+        )
         self.status = status
         self.problem = problem
 

@@ -22,10 +22,6 @@ PauseCallback: TypeAlias = Callable[[JobPauseRequest], Awaitable[None]]
 """Pauses a job because an alert rule's ``pause_after`` asks for it."""
 
 
-async def ignore_pause_request(_: JobPauseRequest) -> None:
-    """Ignore an alert rule's request to pause a job; the default pause callback."""
-
-
 class AlertTimers:
     """Runs periodic alert work: checks open incidents, and scans for failures without an alert."""
 

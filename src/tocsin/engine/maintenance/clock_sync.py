@@ -7,6 +7,7 @@ import structlog
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.model import Json
 from tocsin.engine.clock import MAX_ROUND_TRIP, Clock, SharedClock, SystemClock
+from tocsin.engine.idleness import Idleness
 from tocsin.store.port import NodeStore
 
 log = structlog.stdlib.get_logger("tocsin.engine")
@@ -41,7 +42,9 @@ class ClockSync:
     certificate checks use the system time.
     """
 
-    def __init__(self, *, store: NodeStore, clock: Clock, on_moved: Callable[[], None]) -> None:
+    def __init__(
+        self, *, store: NodeStore, clock: Clock, idleness: Idleness, on_moved: Callable[[], None]
+    ) -> None:
         self._store = store
         self._shared = clock if isinstance(clock, SharedClock) else None
         self._on_moved = on_moved
@@ -49,7 +52,7 @@ class ClockSync:
         self._skewed = False
         self._too_slow = False
         self._sampled_at = float("-inf")
-        self.is_idle: Callable[[], bool] = lambda: False
+        self._idleness = idleness
 
     @property
     def is_needed(self) -> bool:
@@ -74,7 +77,7 @@ class ClockSync:
             shared is not None
             and shared.ready
             and shared.monotonic() - self._sampled_at < IDLE_INTERVAL
-            and self.is_idle()
+            and self._idleness.is_idle()
         )
 
     async def step(self, now: Millis) -> Millis:

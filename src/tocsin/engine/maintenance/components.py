@@ -52,12 +52,19 @@ class ComponentWatcher:
     also from a follower, and disappear with its lease.
     """
 
-    def __init__(self, *, store: _Store, clock: Clock) -> None:
+    def __init__(
+        self,
+        *,
+        store: _Store,
+        clock: Clock,
+        stored_checks: Iterable[StoredCheck],
+        node_checks: Iterable[NodeCheck],
+    ) -> None:
         self._store = store
         self._clock = clock
         self._tracker = ProblemTracker()
-        self.stored_checks: list[StoredCheck] = []
-        self.node_checks: list[NodeCheck] = []
+        self.stored_checks = list(stored_checks)
+        self.node_checks = list(node_checks)
         self._unannounced: dict[str, Millis] = {}
         """Since when this node has tried to store the incident of each problem."""
 

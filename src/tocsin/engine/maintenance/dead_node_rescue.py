@@ -42,7 +42,7 @@ class OrphanRescuer:
         meter: EngineMetrics,
         interval: Millis,
         horizon: Millis = SECOND,
-        pending_work: Callable[[], PendingWork | None] = lambda: None,
+        pending_work: Callable[[], PendingWork | None],
     ) -> None:
         self._store = store
         self._lease = lease

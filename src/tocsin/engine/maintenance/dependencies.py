@@ -29,7 +29,7 @@ class DependencyChecker:
         self._bus = bus
         self._meter = meter
         self._wake = wake
-        store.set_dependency_listener(self._announce)
+        store.add_dependency_listener(self._announce)
 
     def has_work(self, pending: PendingWork, now: Millis) -> bool:
         """Return whether a waiting run is due for a check, or an edit has yet to reach a child."""

@@ -2,7 +2,7 @@
 
 from collections.abc import Awaitable, Callable, Collection
 from functools import partial
-from typing import Protocol
+from typing import Protocol, TypeAlias
 
 import structlog
 
@@ -24,6 +24,9 @@ HEARTBEAT_INTERVAL: Millis = 5 * SECOND
 MIN_CLOCK_STEP: Millis = SECOND
 """A clock that goes back by this much was corrected."""
 
+ListFailingQueues: TypeAlias = Callable[[Millis], Awaitable[Collection[str]]]
+"""Returns the URLs of the queues in which reports may be waiting."""
+
 
 class _Store(MetadataReader, MonitorStore, Protocol): ...
 
@@ -31,10 +34,12 @@ class _Store(MetadataReader, MonitorStore, Protocol): ...
 class MonitorDeadlines:
     """Marks monitors down when their deadlines pass."""
 
-    def __init__(self, *, store: _Store, clock: Clock) -> None:
+    def __init__(
+        self, *, store: _Store, clock: Clock, list_failing_queues: ListFailingQueues | None = None
+    ) -> None:
         self._store = store
         self._clock = clock
-        self.list_failing_queues: Callable[[Millis], Awaitable[Collection[str]]] | None = None
+        self._list_failing_queues = list_failing_queues
         self._heartbeat_at: Millis | None = None
         """When this node last recorded that it can receive reports."""
         self._only_records = False
@@ -70,7 +75,7 @@ class MonitorDeadlines:
             await self._record_availability(now)
         due = None if only_records else await self._store.next_monitor_check()
         count = 0
-        failing = await self.list_failing_queues(now) if self.list_failing_queues else ()
+        failing = await self._list_failing_queues(now) if self._list_failing_queues else ()
         check = partial(check_unless_queued, failing)
         while due is not None and due <= now:
             changed, due = await self._store.check_monitors(check, now=now)

@@ -10,6 +10,7 @@ import structlog
 from tocsin.domain.doctor_findings import CheckResult, Finding
 from tocsin.domain.errors import InvalidInput, StoreError, TocsinError
 from tocsin.engine.clock import Clock, SystemClock
+from tocsin.engine.lease import Lease
 from tocsin.node import databases
 from tocsin.node.certificates import CertificateFiles
 from tocsin.node.doctor import addresses
@@ -107,9 +108,7 @@ def _make_outbound(settings: Settings, store: Store, clock: Clock) -> OutboundCo
         f"http://{settings.host}:{settings.port}",
         clock,
         version=version("tocsin"),
-        alias=None,
-        executors=lambda _: (),
-        may_send=lambda: False,
+        lease=Lease(clock=clock, ttl=settings.lease_ttl),  # Never acquired, so no job is called.
     )
 
 

@@ -18,11 +18,24 @@ from tocsin.store.port import Node, NodeReader
 
 log = structlog.stdlib.get_logger("tocsin")
 
+STANDBY = "standby"
+"""The entry of ``Node.load`` in which a node without jobs publishes its ``hash_settings``."""
+
 _COMPARED = {
     *("egress_allow", "egress_deny", "egress_ports"),
     *("retention", "monitor_retention", "audit_retention", "finished_job_retention"),
     "success_retention",
 }
+
+
+def hash_settings(settings: Settings) -> str:
+    """Return a hash of the settings that decide whether two nodes are interchangeable."""
+    compared = (
+        settings.model_dump(include=_COMPARED, exclude_none=True),
+        bool(settings.proxy),
+        bool(settings.secret_key or settings.secret_key_file),
+    )
+    return sha256(repr(compared).encode()).hexdigest()[:12]
 
 
 class Standby:
@@ -35,13 +48,7 @@ class Standby:
         self._interval = settings.heartbeat_interval / 1_000
         self._started_at = now()
         self._suspended = False
-        compared = (
-            settings.model_dump(include=_COMPARED, exclude_none=True),
-            bool(settings.proxy),
-            bool(settings.secret_key or settings.secret_key_file),
-        )
-        self._digest = sha256(repr(compared).encode()).hexdigest()[:12]
-        engine.published["standby"] = lambda: self._digest
+        self._settings_hash = hash_settings(settings)
 
     async def step(self) -> None:
         """Suspend this node's engine while it must yield to another node, and resume it after.
@@ -66,8 +73,8 @@ class Standby:
                 await self.step()
 
     def _must_yield_to(self, node: Node) -> bool:
-        digest = node.load.get("standby") if isinstance(node.load, dict) else None
+        theirs = node.load.get(STANDBY) if isinstance(node.load, dict) else None
         # Workers of an application that declares nothing have equal settings, and share the work.
         return node.lease_until >= self._now() and (
-            digest is None or (digest != self._digest and node.started_at < self._started_at)
+            theirs is None or (theirs != self._settings_hash and node.started_at < self._started_at)
         )

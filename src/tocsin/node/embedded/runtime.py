@@ -20,14 +20,17 @@ from tocsin.client import AsyncClient
 from tocsin.client.receive import own_keys
 from tocsin.client.tls import create_context
 from tocsin.domain.access.permissions import DEFAULT_NAMESPACE
+from tocsin.engine.lease import Lease
 from tocsin.engine.maintenance.clock_sync import create_store_clock
 from tocsin.node import databases
+from tocsin.node.assembly import NodeParts
 from tocsin.node.embedded.declared import Program
 from tocsin.node.embedded.executor import FunctionExecutor
 from tocsin.node.embedded.invoke import FunctionInvoker
 from tocsin.node.embedded.job_sync import JobSync
 from tocsin.node.embedded.overlap import RUNS, wait_for_other_workers
-from tocsin.node.embedded.passive_mode import Standby
+from tocsin.node.embedded.passive_mode import STANDBY, Standby, hash_settings
+from tocsin.node.embedding import Embedding
 from tocsin.node.listening import listen, listener_url
 from tocsin.node.node import Node
 from tocsin.node.serving import KEEP_ALIVE, serve_in_background
@@ -88,7 +91,7 @@ async def running_node(
         clock = await create_store_clock(store)
         executors: list[FunctionExecutor] = []
 
-        def make_executors(vault: Vault) -> list[FunctionExecutor]:
+        def make_executors(vault: Vault, lease: Lease) -> list[FunctionExecutor]:
             executors.append(
                 FunctionExecutor(
                     vault,
@@ -100,25 +103,26 @@ async def running_node(
                         wait_for_other_workers,
                         store,
                         clock.now,
-                        lambda: node.engine.lease.incarnation,
+                        lambda: lease.incarnation,
                     ),
                 )
             )
             return executors
 
-        node: Node = Node(
-            settings,
-            store,
-            endpoints.url,
-            clock,
-            None,
-            cluster=cluster,
+        settings_hash = hash_settings(settings)
+        embedding = Embedding(
             executors=make_executors,
             alias=(program.legacy_url, FunctionExecutor.kind),
+            published={RUNS: lambda: executors[0].running_executions()}  # noqa: PLW0108  # the node makes it
+            if program.jobs
+            else {STANDBY: lambda: settings_hash},
         )
-        own_keys.append(node.signing_keys)
-        stack.callback(own_keys.remove, node.signing_keys)
-        api = _require_bearer_key(node.make_private_api(), endpoints.private_key)
+        parts = NodeParts(
+            settings, store, endpoints.url, clock, None, cluster=cluster, embedding=embedding
+        )
+        own_keys.append(parts.signing_keys)
+        stack.callback(own_keys.remove, parts.signing_keys)
+        api = _require_bearer_key(parts.make_private_api(), endpoints.private_key)
         await stack.enter_async_context(
             serve_in_background(
                 api,
@@ -133,17 +137,17 @@ async def running_node(
             return
         stack.push_async_callback(executors[0].close)
         client = await stack.enter_async_context(endpoints.client())
-        node.engine.idleness.is_possible = False  # The children of process pools add work.
-        firing = _run_in_background(node, public, executors[0].drain)
+        firing = _run_in_background(Node(parts), public, executors[0].drain)
         if program.jobs:
-            node.engine.published[RUNS] = executors[0].running_executions
-            sync = JobSync(program, client, store, clock.now, node.engine.claimer.excluded_jobs)
+            sync = JobSync(
+                program, client, store, clock.now, parts.engine.core.claimer.excluded_jobs
+            )
             await sync.apply()  # Before the first claim, so that overdue fires use today's code.
             await stack.enter_async_context(firing)
             await sync.record_ownership()
             following = asyncio.create_task(sync.sync_after_deploys())
         else:
-            standby = Standby(node.engine, store, settings, clock.now)
+            standby = Standby(parts.engine, store, settings, clock.now)
             await standby.step()
             await stack.enter_async_context(firing)
             following = asyncio.create_task(standby.run())

@@ -20,6 +20,7 @@ from pathlib import Path
 import structlog
 
 from tocsin.node.processes.role import ProcessRole
+from tocsin.telemetry.logging import flush_logging
 
 log = structlog.stdlib.get_logger("tocsin")
 
@@ -73,11 +74,9 @@ class Supervisor:
         self._stopping = asyncio.Event()
         self._directory = ""
         self._exit_code = 0
-        self._flush: Callable[[], None] = lambda: None
 
-    async def run(self, flush_logging: Callable[[], None]) -> int:
+    async def run(self) -> int:
         """Supervise until SIGTERM or SIGINT; returns the exit code."""
-        self._flush = flush_logging
         loop = asyncio.get_running_loop()
         for number in (signal.SIGTERM, signal.SIGINT):
             loop.add_signal_handler(number, self._on_stop_signal, number)
@@ -105,7 +104,7 @@ class Supervisor:
             log.warning("stopped.at_once", signal=number.name)
             self._signal_all(signal.SIGKILL)
             shutil.rmtree(self._directory, ignore_errors=True)
-            self._flush()
+            flush_logging()
             os._exit(128 + number)
         log.info("stopping", processes=len(self._children))
         self._stop_all()

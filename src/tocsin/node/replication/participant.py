@@ -57,7 +57,7 @@ class ClusterParticipant:
         """Register the node's callbacks, and wrap its API to forward writes to the leader."""
         measured = ReplicationMetrics(self.members.overview, node=self.replica.options.name)
         metrics.registry.register(measured)
-        self.replica.on_commit = measured.commits.observe
+        self.replica.committed.add(measured.commits.observe)
         router = LeaderRouter(
             api,
             replica=self.replica,

@@ -5,7 +5,7 @@ import structlog
 from tocsin.channels.hold_reminders import HoldReminders
 from tocsin.domain.instant import Millis
 from tocsin.domain.restores.model import HELD, Restore, RestoreKind
-from tocsin.engine.engine import Engine
+from tocsin.engine.core import EngineCore
 from tocsin.engine.loop import MaintenanceTask
 from tocsin.services.restores.service import RestoreService
 from tocsin.store.port import Store  # noqa: TID251
@@ -20,9 +20,9 @@ class Hold:
     """
 
     def __init__(
-        self, *, engine: Engine, store: Store, restores: RestoreService, reminders: HoldReminders
+        self, *, core: EngineCore, store: Store, restores: RestoreService, reminders: HoldReminders
     ) -> None:
-        self._engine = engine
+        self._core = core
         self._store = store
         self._restores = restores
         self._reminders = reminders
@@ -38,7 +38,7 @@ class Hold:
             log.warning("restore.held", meaning=HELD, remedy=restore.remedy)
             self._restore = restore
         if is_marked or (restore is not None and restore.is_held):
-            self._engine.set_held(True)
+            self._core.set_held(True)
 
     async def accept_backup(self) -> None:
         """Record the restore of a backup that was put in place by hand, which ends its sessions."""
@@ -52,20 +52,20 @@ class Hold:
 
     async def follow(self) -> None:
         """Finish an interrupted review, and end the hold if the database is released."""
-        if not self._engine.is_held:  # A failed poll wakes all tasks.
+        if not self._core.gate.is_held:  # A failed poll wakes all tasks.
             return
-        if self._engine.is_leader:
+        if self._core.gate.is_leader:
             await self.accept_backup()
         elif await self._store.has_backup_mark():
             return
         restore = await self._restores.get()
-        if restore is not None and restore.reviewed is not None and self._engine.is_leader:
+        if restore is not None and restore.reviewed is not None and self._core.gate.is_leader:
             await self._restores.finish_review()
             restore = await self._restores.get()
         self._restore = restore if restore is not None and restore.is_held else None
         if self._restore is None:
             log.info("restore.released")
-            self._engine.set_held(False)
+            self._core.set_held(False)
 
     async def remind(self, now: Millis) -> None:
         """Send the reminders. Of several nodes, the first by name does."""
@@ -75,7 +75,7 @@ class Hold:
         elif restore.kind is RestoreKind.COMMAND:
             live = (node for node in await self._store.nodes() if node.lease_until >= now)
             first = next(live, None)
-            if first is not None and first.incarnation == self._engine.lease.incarnation:
+            if first is not None and first.incarnation == self._core.lease.incarnation:
                 await self._reminders.remind(restore, now)
 
     def maintenance_tasks(self) -> list[MaintenanceTask]:
@@ -84,7 +84,7 @@ class Hold:
         return [
             MaintenanceTask(
                 name="hold",
-                has_work=lambda *_: self._engine.is_held,
+                has_work=lambda *_: self._core.gate.is_held,
                 step=lambda _: self.follow(),
                 on_followers=True,
                 while_held=True,
@@ -92,7 +92,7 @@ class Hold:
             MaintenanceTask(
                 name="hold_reminders",
                 interval=5.0,
-                has_work=lambda *_: self._engine.is_held or not alerts.is_idle,
+                has_work=lambda *_: self._core.gate.is_held or not alerts.is_idle,
                 step=self.remind,
                 on_followers=True,
                 while_held=True,

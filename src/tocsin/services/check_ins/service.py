@@ -51,18 +51,28 @@ class CheckInService:
         monitors: MonitorService,
         ingester: ReportIngester,
         by_key: PingKeyLookup,
+        requires_key: bool,
         now: Callable[[], Millis],
         new_id: Callable[[], str],
     ) -> None:
         self._store = store
         self._monitors = monitors
         self._ingester = ingester
-        self.authenticate = by_key
+        self._by_key = by_key
+        self._requires_key = requires_key
         self._now = now
         self._new_id = new_id
         self._known: dict[tuple[str, str], _Known] = {}
         """By namespace and task id."""
         self._ignored: set[tuple[str, str, str]] = set()
+
+    async def authenticate(self, key: str) -> CallerScope | None:
+        """Return the scope of a check-in's key; ``None`` if a valid one is required and it is not.
+
+        Even without authentication, a valid key keeps two applications' monitors apart.
+        """
+        scope = await self._by_key(key)
+        return CallerScope() if scope is None and not self._requires_key else scope
 
     async def record(
         self, scope: CallerScope, check_in: CheckIn, *, address: str, program: str

@@ -67,7 +67,7 @@ class PingService:
         store: MonitorDefinitionStore,
         monitors: MonitorService,
         ingester: ReportIngester,
-        by_key: PingKeyLookup,
+        by_key: PingKeyLookup | None,
         now: Callable[[], Millis],
         new_id: Callable[[], str],
     ) -> None:
@@ -91,7 +91,7 @@ class PingService:
         """
         if ping.ping_id is not None:
             return await self._ingest_by_ping_id(ping, ping.ping_id)
-        scope = await self._by_key(ping.key)
+        scope = await self._authenticate(ping.key)
         if scope is None:
             return PingResult.NOT_FOUND
         found = await self._find_or_create_by_slug(scope, ping)
@@ -110,9 +110,13 @@ class PingService:
         if ping.ping_id is not None:
             current = await self._finding.submit(ping.ping_id)
             return None if current is None else current.monitor.spec
-        scope = await self._by_key(ping.key)
+        scope = await self._authenticate(ping.key)
         found = [] if scope is None else await self._find_visible_monitors(scope, ping.slug)
         return found[0].monitor.spec if len(found) == 1 else None
+
+    async def _authenticate(self, key: str) -> CallerScope | None:
+        """Return the scope of a ping's key. If authentication is off, any key may do everything."""
+        return CallerScope() if self._by_key is None else await self._by_key(key)
 
     async def _ingest_by_ping_id(self, ping: Ping, ping_id: str) -> PingResult:
         monitor_id = remembered = self._monitor_ids.get(ping_id)

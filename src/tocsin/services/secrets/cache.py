@@ -63,7 +63,7 @@ class Vault:
         external: ExternalSecrets | None = None,
     ) -> None:
         self.external = external or ExternalSecrets()
-        self.external.on_change = self._mark_changed
+        self.external.changed.add(self._mark_changed)
         self._store = store
         self._cipher = cipher
         self._now = now

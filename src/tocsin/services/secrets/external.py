@@ -1,7 +1,7 @@
 """The values of external secrets: read in the background, and held only in memory."""
 
 import asyncio
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, field
 from typing import NamedTuple, TypeAlias
@@ -15,6 +15,7 @@ from tocsin.domain.secrets.external_sources import (
     is_under_roots,
 )
 from tocsin.domain.secrets.references import SecretNotReadYet, SecretUnavailable
+from tocsin.listeners import Listeners
 from tocsin.services.secrets.external_readers import SecretReader, SourceError, SourceOutage
 from tocsin.services.secrets.schemas import MAX_VALUE, MIN_VALUE
 
@@ -116,7 +117,8 @@ class ExternalSecrets:
         self.secrets: dict[SecretKey, ExternalSecret] = {}
         self.login_errors: dict[str, str] = {}
         """Why this process cannot log in or renew its login, by kind of source."""
-        self.on_change: Callable[[], None] = lambda: None
+        self.changed = Listeners[[]]()
+        """Notified when a secret's value has changed or expired."""
         self._sources = {
             kind: _Source(reader, ThreadPoolExecutor(2 * READS + 1, kind))
             for kind, reader in (readers or {}).items()
@@ -296,7 +298,7 @@ class ExternalSecrets:
             secret.value = secret.last_value = result
             secret.error, secret.expires_at = None, secret.read_at + self._max_stale
         if secret.value != before:
-            self.on_change()
+            self.changed.notify()
 
 
 def _is_loading(secret: ExternalSecret) -> bool:

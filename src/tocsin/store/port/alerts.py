@@ -115,8 +115,8 @@ class AlertStore(DeliveryStore, JobAlertStore, Protocol):
     saved for ``process_alerts`` to retry.
     """
 
-    def set_alert_listener(self, listener: Callable[[], None]) -> None:
-        """Set the callback to run after this node queues a notification or a job pause."""
+    def add_alert_listener(self, listener: Callable[[], None]) -> None:
+        """Add a function to call after this node queues a notification or a job pause."""
 
     async def process_alerts(
         self, *, now: Millis, paused: Sequence[str] = ()

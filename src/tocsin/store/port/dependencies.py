@@ -85,8 +85,8 @@ class ChildReader(Protocol):
 class DependencyStore(ChildReader, Protocol):
     """Store methods for dependencies."""
 
-    def set_dependency_listener(self, listener: Callable[[DependencyChanges], None]) -> None:
-        """Set the function that is called after each commit that has affected children."""
+    def add_dependency_listener(self, listener: Callable[[DependencyChanges], None]) -> None:
+        """Add a function to call after each commit that has affected children."""
 
     async def check_dependencies(self, *, now: Millis) -> bool:
         """Handle a batch of due waits, and of children that an edit has yet to reach.

@@ -52,12 +52,10 @@ class PostgresNotifications:
         self._in_use = asyncio.Lock()
         """uvloop aborts the process if a descriptor is closed while it is awaited."""
         self._listening: asyncio.Task[None] | None = None
-        self.receive: Callable[[bytes], None] = lambda _message: None
-        self.missed: Callable[[], None] = lambda: None
 
-    async def start(self) -> None:
+    async def start(self, receive: Callable[[bytes], None], missed: Callable[[], None]) -> None:
         """Start listening, retrying until the server is available."""
-        self._listening = asyncio.create_task(self._listen_forever(), name="notices")
+        self._listening = asyncio.create_task(self._listen_forever(receive, missed), name="notices")
 
     async def stop(self) -> None:
         """Close the connections."""
@@ -103,24 +101,26 @@ class PostgresNotifications:
             raise
         return conn
 
-    async def _listen_forever(self) -> None:
+    async def _listen_forever(
+        self, receive: Callable[[bytes], None], missed: Callable[[], None]
+    ) -> None:
         first = True
         while True:
             try:
                 async with await self._connect() as conn:
                     # Handles notifications that arrive before the response to LISTEN.
                     conn.add_notify_handler(
-                        lambda notification: self.receive(notification.payload.encode())
+                        lambda notification: receive(notification.payload.encode())
                     )
                     await _execute(conn, f"SET tcp_user_timeout = {LISTENER_TIMEOUT}")
                     await _execute(conn, f"LISTEN {self._channel}")
                     if not first:
-                        self.missed()
+                        missed()
                     first = False
                     while True:
                         with suppress(TimeoutError):
                             async with asyncio.timeout(WRITABLE_CHECK_INTERVAL):
-                                await self._dispatch_messages(conn)
+                                await self._dispatch_messages(conn, receive)
                         await _check_writable(conn)
             except Exception as error:  # noqa: BLE001  # the listener must survive any error
                 log.info(
@@ -130,12 +130,14 @@ class PostgresNotifications:
             await self._disconnect_sender()
             await asyncio.sleep(RECONNECT_DELAY)
 
-    async def _dispatch_messages(self, conn: psycopg.AsyncConnection[Any]) -> None:
+    async def _dispatch_messages(
+        self, conn: psycopg.AsyncConnection[Any], receive: Callable[[bytes], None]
+    ) -> None:
         while True:
             await _wait_readable(conn)
             conn.pgconn.consume_input()
             while (notice := conn.pgconn.notifies()) is not None:
-                self.receive(notice.extra)
+                receive(notice.extra)
 
 
 async def _execute(

@@ -20,6 +20,7 @@ from tocsin.domain.errors import (
     StoreError,
     StoreUnavailable,
 )
+from tocsin.listeners import Listeners
 from tocsin.store.port.replication import Consensus, Peers
 from tocsin.store.replicated.checksum_schedule import BackgroundHasher
 from tocsin.store.replicated.decisions import usable_replicas
@@ -84,11 +85,12 @@ class Replica:
         self.readers = ReplicaReaders(path, runner, self._mark_unusable)
         self.status = ReplicaStatus(self.copy, consensus, options, monotonic)
         self.roster = self.status.roster
+        self.rolled_back = Listeners[[]]()
+        """Notified when changes may have been undone, so that caches of them are wrong."""
+        self.committed = Listeners[[float]]()
+        """Notified of the seconds that each of the leader's commits took."""
         self._writer = GroupWriter(
-            self.copy,
-            runner,
-            max_entry=options.max_entry,
-            on_rollback=lambda: self.on_rollback(),  # noqa: PLW0108  # the store sets it later
+            self.copy, runner, max_entry=options.max_entry, on_rollback=self.rolled_back.notify
         )
         self._hashes = BackgroundHasher(self.readers, self.status, monotonic)
         self._following = FollowerLoop(
@@ -111,8 +113,6 @@ class Replica:
         )
         self.fatal_error: Exception | None = None
         """The error that permanently prevents this node from joining."""
-        self.on_rollback: Callable[[], None] = lambda: None
-        self.on_commit: Callable[[float], None] = lambda _seconds: None
 
     async def open(self) -> None:
         """Join the cluster and wait until the replica is readable, which may need peers."""
@@ -207,10 +207,9 @@ class Replica:
     async def _follow_and_lead(self) -> None:
         term = await self._following.run()
         try:
-            # A node may set ``on_commit`` after its first term has begun.
-            await self._leading.run(term, lambda seconds: self.on_commit(seconds))  # noqa: PLW0108
+            await self._leading.run(term, self.committed.notify)
         finally:
-            self.on_rollback()
+            self.rolled_back.notify()
 
     async def _join_cluster(self) -> None:
         """Create a cluster if etcd has none, and check that the local database belongs to it."""
@@ -287,7 +286,7 @@ class Replica:
             await self._runner.write(lambda: copy.replace(incoming))
         finally:
             await self._runner.write(partial(incoming.unlink, missing_ok=True))
-        self.on_rollback()
+        self.rolled_back.notify()
         self.readers.open()
         status.unusable, status.last_error = "", None
         status.notify_waiters()

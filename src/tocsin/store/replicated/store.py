@@ -88,7 +88,7 @@ class ReplicatedStore(SqlStore):
         # The log gets a staged definition three times: stored aside, deleted and inserted. With
         # this margin no section is too large for an entry, which would leave its batch unfinished.
         self._max_staged_bytes = replica.options.max_entry // 4
-        replica.on_rollback = self._cache.clear
+        replica.rolled_back.add(self._cache.clear)
 
     @override
     async def open(self) -> None:

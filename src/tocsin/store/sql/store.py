@@ -9,6 +9,7 @@ from sqlalchemy import Connection
 from typing_extensions import override
 
 from tocsin.domain.errors import StoreError
+from tocsin.listeners import Listeners
 from tocsin.store.port import Store  # noqa: TID251
 from tocsin.store.port.dependencies import DependencyChanges
 from tocsin.store.port.jobs import UnfinishedBatch
@@ -93,8 +94,8 @@ class SqlStore(
         super().__init__(database, statements, JobCache(CACHED_JOBS, CACHED_FREQUENT_JOBS))
         self._finishing = asyncio.Lock()
         self._outdated_users = {}
-        self._on_alert_work: Callable[[], None] = lambda: None
-        self._on_dependency_changes: Callable[[DependencyChanges], None] = lambda _: None
+        self._alert_work = Listeners[[]]()
+        self._dependency_changes = Listeners[[DependencyChanges]]()
 
     @override
     async def _write(self, work: Callable[[Transaction], T], kind: WriteKind = "user") -> T:
@@ -114,18 +115,18 @@ class SqlStore(
 
         result, changes, wake = await self._db.write(run, kind)
         if wake:
-            self._on_alert_work()
+            self._alert_work.notify()
         if changes is not None:
-            self._on_dependency_changes(changes)
+            self._dependency_changes.notify(changes)
         return result
 
     @override
-    def set_alert_listener(self, listener: Callable[[], None]) -> None:
-        self._on_alert_work = listener
+    def add_alert_listener(self, listener: Callable[[], None]) -> None:
+        self._alert_work.add(listener)
 
     @override
-    def set_dependency_listener(self, listener: Callable[[DependencyChanges], None]) -> None:
-        self._on_dependency_changes = listener
+    def add_dependency_listener(self, listener: Callable[[DependencyChanges], None]) -> None:
+        self._dependency_changes.add(listener)
 
     @override
     def time_transactions(

@@ -6,10 +6,11 @@ import pytest
 
 from tests.support.build import NOW
 from tests.support.engine_lab import ManualClock
+from tests.support.engines import ignore_pause_request
 from tests.support.no_metrics import NoMetrics
 from tests.support.stores import InMemory
 from tocsin.cluster.bus import Bus
-from tocsin.engine.maintenance.alert_timers import AlertTimers, ignore_pause_request
+from tocsin.engine.maintenance.alert_timers import AlertTimers
 from tocsin.engine.maintenance.backfills import BackfillStarter
 from tocsin.engine.maintenance.components import ComponentWatcher
 from tocsin.engine.maintenance.dependencies import DependencyChecker
@@ -24,7 +25,7 @@ from tocsin.engine.maintenance.silent_sources import SilentSources
     [
         (AlertTimers, {"pause": ignore_pause_request}),
         (BackfillStarter, {"bus": Bus()}),
-        (ComponentWatcher, {}),
+        (ComponentWatcher, {"stored_checks": [], "node_checks": []}),
         (DependencyChecker, {"bus": Bus(), "meter": NoMetrics(), "wake": lambda: None}),
         (DigestScheduler, {}),
         (MonitorDeadlines, {}),

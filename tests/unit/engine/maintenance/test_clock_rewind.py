@@ -15,6 +15,7 @@ from tests.support.stores import InMemory
 from tocsin.domain.errors import StoreUnavailable
 from tocsin.domain.instant import Millis
 from tocsin.engine.claiming import Claimer
+from tocsin.engine.exact_demand import ExactDemand
 from tocsin.engine.lease import Lease
 from tocsin.engine.maintenance.clock_rewind import (
     LOCK_KEY,
@@ -22,6 +23,7 @@ from tocsin.engine.maintenance.clock_rewind import (
     WATERMARK_KEY,
     ClockRewind,
 )
+from tocsin.engine.work_gate import WorkGate
 
 
 @pytest.fixture(autouse=True)
@@ -37,6 +39,7 @@ class _Dispatcher:
         self.unstarted: list[str] = []
         self.capacity = self
         self.unconfirmed = 0
+        self.may_have_strays = asyncio.Event()
 
     def reserve_unconfirmed(self, count: int) -> None:
         self.unconfirmed += count
@@ -66,6 +69,8 @@ class One:
             store=store,
             dispatcher=self.dispatcher,  # type: ignore[arg-type]  # as much of it as is needed
             lease=lease,
+            allowed=WorkGate().may_claim,
+            exact_demand=ExactDemand(self.clock),
             clock=self.clock,
             bus=None,  # type: ignore[arg-type]  # nothing is claimed by it
             meter=None,  # type: ignore[arg-type]

@@ -11,7 +11,9 @@ from tests.support.engine_lab import ManualClock, play
 from tocsin.domain.errors import StoreUnavailable
 from tocsin.domain.instant import Millis
 from tocsin.engine.clock import SharedClock, SystemClock
+from tocsin.engine.idleness import Idleness
 from tocsin.engine.maintenance.clock_sync import TRIES, ClockSync, create_store_clock
+from tocsin.engine.options import EngineOptions
 
 
 @pytest.fixture(autouse=True)
@@ -47,6 +49,7 @@ class Watch:
         self.keeper = ClockSync(
             store=StoreClock(clock=self._time, before=self._before),
             clock=self.clock,
+            idleness=Idleness(self.clock, EngineOptions(node_name="node")),
             on_moved=self._on_moved,
         )
 
@@ -79,8 +82,12 @@ def test_a_clock_that_needs_no_sync_does_not_query_the_store() -> None:
         def never() -> Millis:
             raise AssertionError("asked")
 
+        clock = ManualClock()
         keeper = ClockSync(
-            store=StoreClock(clock=never), clock=ManualClock(), on_moved=lambda: None
+            store=StoreClock(clock=never),
+            clock=clock,
+            idleness=Idleness(clock, EngineOptions(node_name="node")),
+            on_moved=lambda: None,
         )
         assert await keeper.step(NOW + 7) == NOW + 7
         assert (keeper.is_needed, keeper.problem, keeper.heartbeat_fields) == (False, None, {})

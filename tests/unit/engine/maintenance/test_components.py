@@ -15,7 +15,7 @@ from tocsin.engine.maintenance.components import ComponentWatcher
 
 @pytest.fixture
 def watcher(store):
-    return ComponentWatcher(store=store, clock=ManualClock())
+    return ComponentWatcher(store=store, clock=ManualClock(), stored_checks=[], node_checks=[])
 
 
 def problem(name, kind="worn"):
@@ -68,7 +68,7 @@ async def test_a_node_cannot_alert_once_any_problem_is_unstored_for_three_rounds
 
     store = InMemory(before=refuse)
     clock = ManualClock()
-    watcher = ComponentWatcher(store=store, clock=clock)
+    watcher = ComponentWatcher(store=store, clock=clock, stored_checks=[], node_checks=[])
     for name in "abc":
         watcher.stored_checks.append(finding(name))
         with pytest.raises(StoreUnavailable):

@@ -34,6 +34,7 @@ class Ward:
             clock=self.clock,
             bus=self.bus,
             meter=NoMetrics(),
+            pending_work=lambda: None,
             interval=1_000,
         )
 

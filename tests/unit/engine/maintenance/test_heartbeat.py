@@ -33,7 +33,10 @@ class Beating(Bench):
             dispatcher=self.dispatcher,
             clock=self.clock,
             clock_sync=ClockSync(
-                store=self.store, clock=self.clock, on_moved=self.dispatcher.on_clock_change
+                store=self.store,
+                clock=self.clock,
+                idleness=self.idleness,
+                on_moved=self.dispatcher.on_clock_change,
             ),
             ttl=TTL,
             interval=1_000,

@@ -1,0 +1,21 @@
+"""What a program adds to the node that it embeds."""
+
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import dataclass
+
+from tocsin.delivery.executors.base import Executor
+from tocsin.domain.value import Json
+from tocsin.engine.lease import Lease
+from tocsin.services.secrets.cache import Vault
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class Embedding:
+    """The executors and the status of a program that embeds a node."""
+
+    executors: Callable[[Vault, Lease], Sequence[Executor]]
+    """Creates the program's own executors."""
+    alias: tuple[str, str]
+    """A URL prefix, and the kind of executor that gets the calls to it."""
+    published: Mapping[str, Callable[[], Json]]
+    """Functions, by name, whose results the node adds to the status that it publishes."""
