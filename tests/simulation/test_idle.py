@@ -29,7 +29,7 @@ def test_new_jobs_and_triggers_start_on_time_in_every_phase_of_the_poll(overlap,
             job = await world.create(definition)
             await world.sleep(due_in + 0.1)
             await become_idle(world, node, then=phase)
-            await node.ask(lambda job=job: node.executions.trigger(job.id, {}))
+            await node.ask(lambda job=job: node.triggers.trigger(job.id, {}))
             await world.sleep(0.1)
             delays = [call.left_wall - call.fire_time for call in world.receiver.of(job.id)]
             assert delays == pytest.approx([0, 0], abs=2), (phase, due_in)

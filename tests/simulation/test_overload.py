@@ -98,9 +98,9 @@ def test_another_namespace_is_on_time_with_its_fires_triggers_retries_and_result
         world.receiver.by_job["flaky"] = lambda claim: OK if claim.execution.attempts else BUSY
         slow_down_store(world)
         await world.sleep(START + 3)
-        executions = node.executions.with_scope(CallerScope(namespace="quiet"))
+        triggers = node.triggers.with_scope(CallerScope(namespace="quiet"))
         for _ in range(4):
-            await node.ask(lambda: executions.trigger(manual.id, {}))
+            await node.ask(lambda: triggers.trigger(manual.id, {}))
             await world.sleep(0.4)
         (new,) = await create(world, "quiet", [{"schedule": at(world, 0.15)}])
         await world.sleep(0.7)

@@ -299,7 +299,7 @@ def test_what_is_rescued_after_the_clock_was_set_back_does_not_wait_for_hours() 
         await world.sleep(6)
         job = await world.create(hours(cron="0 12 1 6 *"))
         world.receiver.script = lambda _claim: replace(OK, takes=5.0)
-        await node.ask(lambda: node.executions.trigger(job.id, {}, key=None))
+        await node.ask(lambda: node.triggers.trigger(job.id, {}, key=None))
         await world.sleep(1)
         node.kill()
         world.jump(-2 * HOUR)
@@ -326,7 +326,7 @@ def test_a_retry_that_is_stored_after_the_clock_was_set_back_does_not_wait_for_h
         world.receiver.script = lambda claim: (
             OK if claim.execution.attempts else replace(OK, status=503)
         )
-        await node.ask(lambda: node.executions.trigger(job.id, {}))
+        await node.ask(lambda: node.triggers.trigger(job.id, {}))
         await world.sleep(1)
         world.jump(-2 * HOUR)
         if stops:  # It stores the result, and leaves without replanning.

@@ -35,10 +35,13 @@ from tocsin.services.common.ids import Uuid7
 from tocsin.services.common.scope import CallerScope
 from tocsin.services.credentials.cache import CredentialCatalog
 from tocsin.services.demo.service import DemoService
+from tocsin.services.executions.cancellation import CancellationService
 from tocsin.services.executions.deferred_reports import DeferredService
 from tocsin.services.executions.manual_retries import RetryService
+from tocsin.services.executions.period_retries import PeriodRetries
 from tocsin.services.executions.retry_scheduler import RetryScheduler
 from tocsin.services.executions.service import ExecutionService
+from tocsin.services.executions.triggers import TriggerService
 from tocsin.services.hooks.service import HookService
 from tocsin.services.jobs.definitions import JobDefaults
 from tocsin.services.jobs.trial_calls import RequestRenderer, TrialCaller, TrialService
@@ -78,6 +81,8 @@ class Services(ResourceServices):
     """The container of all services."""
 
     executions: ExecutionService
+    triggers: TriggerService
+    cancellations: CancellationService
     hooks: HookService
     deferred: DeferredService
     runners: RunnerService
@@ -199,7 +204,7 @@ def make_services(
     jobs, monitors = stored.jobs, stored.monitors
     incidents = IncidentService(store=store, now=now, new_id=new_id)
     ingester = ReportIngester(store, now)
-    executions = ExecutionService(store=store, bus=bus, now=now, new_id=new_id)
+    executions = ExecutionService(store=store, now=now)
     deferred = DeferredService(store=store, bus=bus, now=now, vault=vault, cipher=cipher)
     polls = RunnerPolls(store=store, bus=bus, deferred=deferred, now=now, is_held=is_held)
     runs = CommandRunService(
@@ -215,7 +220,10 @@ def make_services(
         drained=runs.drop_waiting_runner,
         schedules=schedules,
     )
-    retry_scheduler = RetryScheduler(store=store, executions=executions, now=now)
+    period_retries = PeriodRetries(
+        store=store, bus=bus, executions=executions, now=now, new_id=new_id
+    )
+    retry_scheduler = RetryScheduler(store=store, periods=period_retries, now=now)
     keys = KeyService(store=store, now=now, new_id=new_id, forget=sign_in.clear_cache, rate=rate)
     directory = Directory(store, sso_user)
     hooks = HookService(store=store, bus=bus, executions=executions, now=now, new_id=new_id)
@@ -229,6 +237,12 @@ def make_services(
     return Services(
         **vars(stored),
         executions=executions,
+        triggers=TriggerService(
+            store=store, bus=bus, executions=executions, now=now, new_id=new_id
+        ),
+        cancellations=CancellationService(
+            store=store, bus=bus, executions=executions, now=now, new_id=new_id
+        ),
         hooks=hooks,
         deferred=deferred,
         runners=runners,
@@ -237,7 +251,11 @@ def make_services(
         runner_polls=polls,
         command_runs=runs,
         retries=RetryService(
-            store=store, executions=executions, jobs=jobs, scheduler=retry_scheduler
+            store=store,
+            executions=executions,
+            periods=period_retries,
+            jobs=jobs,
+            scheduler=retry_scheduler,
         ),
         backfills=backfills,
         periods=PeriodService(store=store, executions=executions, now=now, new_id=new_id),

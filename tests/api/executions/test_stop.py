@@ -9,7 +9,7 @@ from tests.api.single_job import JOB, api, outcomes
 from tests.support.build import HOUR, NOW, SECOND
 from tocsin.cluster.bus import ExecutionsChanged
 from tocsin.domain.instant import format_instant
-from tocsin.services.executions import service
+from tocsin.services.executions import cancellation
 
 __all__ = ["api", "lab"]
 
@@ -56,7 +56,7 @@ async def test_a_run_that_a_node_has_claimed_ahead_is_kept_until_it_is_due(api):
 
 
 async def test_queued_runs_end_before_the_run_that_holds_them_back(api, monkeypatch):
-    monkeypatch.setattr(service, "STOP_PAGE", 2)
+    monkeypatch.setattr(cancellation, "STOP_PAGE", 2)
     await api.create(name="job", overlap="queue", **HOURLY)
     running = await trigger(api)
     await api.claim()

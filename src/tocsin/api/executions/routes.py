@@ -42,8 +42,8 @@ from tocsin.pacing import cooperatively
 from tocsin.services.common.notes import NoteIn
 from tocsin.services.common.validation import validate_input
 from tocsin.services.executions.manual_retries import RetriesIn
+from tocsin.services.executions.requests import RequestedExecution
 from tocsin.services.executions.retry_scheduler import BulkRetryResult
-from tocsin.services.executions.service import RequestedExecution
 from tocsin.services.jobs.schemas import TriggerIn
 from tocsin.store.port import ExecutionQuery
 
@@ -60,6 +60,8 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     """Add the routes that trigger, list, cancel and retry executions."""
     limits = context.body_limits
     scoped = scoped_to_caller(context.services.executions)
+    triggers = scoped_to_caller(context.services.triggers)
+    cancellations = scoped_to_caller(context.services.cancellations)
     scoped_jobs = scoped_to_caller(context.services.jobs)
 
     async def page_response(
@@ -107,7 +109,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     ) -> Response:
         data = await read_optional_json(request, limits.body)
         key = request.headers.get("idempotency-key")
-        requested = await scoped(request).trigger(ref, data, key=key, refuse_repeat=refuse_repeat)
+        requested = await triggers(request).trigger(ref, data, key=key, refuse_repeat=refuse_repeat)
         return await _accepted_response(context, request, requested)
 
     @app.post(
@@ -120,7 +122,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     @requires(Action.CANCEL)
     async def stop_job(ref: JobRef, request: Request, force: _Force = False) -> Response:
         fields = validate_input(NoteIn, await read_optional_json(request, limits.body))
-        service = scoped(request).with_note(select_note(request, fields))
+        service = cancellations(request).with_note(select_note(request, fields))
         runs = await service.stop_job(ref, force=force)
         if runs.has_backfill:
             warn(request, "the job's backfill or repair goes on with its next run; cancel it too")
@@ -241,7 +243,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     async def cancel_execution(
         ref: ExecutionRef, request: Request, force: _Force = False
     ) -> Response:
-        service = scoped(request).with_note(await read_note(request))
+        service = cancellations(request).with_note(await read_note(request))
         return await concealed_response(
             context, request, execution_json(await service.cancel(ref, force=force))
         )

@@ -1,1 +1,1 @@
-"""Executions: reading, cancelling and retrying them."""
+"""Executions: reading, triggering, cancelling and retrying them."""

@@ -21,6 +21,8 @@ from tocsin.services.common.instants import read_instant
 from tocsin.services.common.schemas import Duration, OptionalInstant, RepeatUncertain, Tag
 from tocsin.services.common.scope import ScopedService
 from tocsin.services.common.validation import STRICT, validate_input
+from tocsin.services.executions.period_retries import PeriodRetries
+from tocsin.services.executions.requests import RequestedExecution
 from tocsin.services.executions.retry_scheduler import (
     DEFAULT_INTERVAL,
     MAX_INTERVAL,
@@ -29,7 +31,7 @@ from tocsin.services.executions.retry_scheduler import (
     RetryScheduler,
     RetrySelection,
 )
-from tocsin.services.executions.service import ExecutionService, RequestedExecution
+from tocsin.services.executions.service import ExecutionService
 from tocsin.services.jobs.service import JobService
 from tocsin.store.port import ExecutionQuery, JobStore
 
@@ -71,11 +73,13 @@ class RetryService(ScopedService):
         *,
         store: JobStore,
         executions: ExecutionService,
+        periods: PeriodRetries,
         jobs: JobService,
         scheduler: RetryScheduler,
     ) -> None:
         self._store = store
         self._executions = executions
+        self._periods = periods
         self._jobs = jobs
         self._scheduler = scheduler
 
@@ -108,7 +112,8 @@ class RetryService(ScopedService):
         ``refuse_repeat`` is set and the period of an unsuccessful execution may be done.
         """
         executions = self._executions.with_scope(self._scope)
-        before, job = await executions.prepare_retry(ref)
+        retries = self._periods.with_scope(self._scope)
+        before, job = await retries.prepare_retry(ref)
         namespace, operation = self._scope.namespace, f"executions.retry:{before.id}"
         keyed = IdempotencyKey.for_request(namespace, operation, key, None)
         if keyed and key and (stored := await self._store.find_request(namespace, operation, key)):
@@ -120,7 +125,7 @@ class RetryService(ScopedService):
                 f"that job {job.name!r} no longer has; restore that schedule, or trigger the job",
                 code="schedule_changed",
             )
-        periods = await executions.find_repeats([before], {job.id: job})
+        periods = await retries.find_repeats([before], {job.id: job})
         duplicates = [find_duplicate_run(*repeat) for repeat in periods]
         covering = list(filter(None, duplicates))
         wanted = [repeat for repeat, run in zip(periods, duplicates, strict=True) if run is None]
@@ -128,7 +133,7 @@ class RetryService(ScopedService):
             # To name a success is to ask for its repeat.
             entries = [] if before.state is State.SUCCEEDED else [Entry(job, wanted[0].period)]
             warnings = warn_of_repeats(entries, refuse=refuse_repeat, is_single=True)
-            requested = await executions.retry_period(wanted[0], keyed=keyed)
+            requested = await retries.retry_period(wanted[0], keyed=keyed)
             return replace(requested, warnings=() if requested.replayed else warnings), None
         result, added = await self._scheduler.with_scope(self._scope).schedule(
             RetrySelection(periods=wanted, jobs={job.id: job}),

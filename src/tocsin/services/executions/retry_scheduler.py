@@ -17,7 +17,8 @@ from tocsin.domain.periods.tracking import Entry
 from tocsin.domain.periods.warnings import warn_of_repeats
 from tocsin.services.common.idempotency import IdempotencyKey
 from tocsin.services.common.scope import ScopedService
-from tocsin.services.executions.service import ExecutionService, RequestedExecution, RetryTiming
+from tocsin.services.executions.period_retries import PeriodRetries, RetryTiming
+from tocsin.services.executions.requests import RequestedExecution
 from tocsin.store.port import ExecutionQuery, ExecutionStore
 
 MAX_RETRIED = 1_000
@@ -71,10 +72,10 @@ class RetryScheduler(ScopedService):
     """Creates the executions of a bulk retry."""
 
     def __init__(
-        self, *, store: ExecutionStore, executions: ExecutionService, now: Callable[[], Millis]
+        self, *, store: ExecutionStore, periods: PeriodRetries, now: Callable[[], Millis]
     ) -> None:
         self._store = store
-        self._executions = executions
+        self._periods = periods
         self._now = now
 
     async def select(
@@ -90,7 +91,7 @@ class RetryScheduler(ScopedService):
 
         Uncertain ones are only counted, unless ``repeat_uncertain`` is set.
         """
-        periods = await self._executions.find_repeats(finished, jobs, in_bulk=True)
+        periods = await self._periods.find_repeats(finished, jobs, in_bulk=True)
         consent = Consent(self._now(), uncertain=repeat_uncertain)
         lost = [
             execution for execution in finished if is_range_lost(execution, jobs[execution.job_id])
@@ -211,7 +212,7 @@ class RetryScheduler(ScopedService):
         interval: Millis,
         keyed: IdempotencyKey | None = None,
     ) -> list[RequestedExecution]:
-        executions = self._executions.with_scope(self._scope)
+        retries = self._periods.with_scope(self._scope)
         added = []
         fire_time = due = 0
         for period in periods:
@@ -220,7 +221,7 @@ class RetryScheduler(ScopedService):
             due = max(due, self._now())
             slot = RetryTiming(fire_time=fire_time, due=due)
             try:
-                requested = await executions.retry_period(
+                requested = await retries.retry_period(
                     period,
                     consent=selection.consent,
                     keyed=keyed,

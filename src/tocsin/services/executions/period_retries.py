@@ -1,0 +1,113 @@
+"""Running the period of a finished execution again, which every kind of retry ends in."""
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, replace
+from functools import partial
+
+from tocsin.domain.access.audit import AuditSubject
+from tocsin.domain.dependencies.waits import await_parents
+from tocsin.domain.errors import Conflict
+from tocsin.domain.executions.model import (
+    Execution,
+    TriggerKind,
+)
+from tocsin.domain.instant import Millis
+from tocsin.domain.jobs.model import Job
+from tocsin.domain.periods.parents import needs_parents
+from tocsin.domain.periods.reader import PeriodReader
+from tocsin.domain.periods.repeats import (
+    Repeat,
+    find_covering_run,
+    find_duplicate_run,
+    find_repeats,
+    omit_further_tries,
+)
+from tocsin.domain.periods.reruns import Consent, build_rerun
+from tocsin.services.common.idempotency import IdempotencyKey
+from tocsin.services.executions.manual_runs import retry_context
+from tocsin.services.executions.requests import RequestedExecution, RunRequestService
+from tocsin.store.port.executions import NamedPeriod
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class RetryTiming:
+    """When one execution of a bulk retry is scheduled, so that the retries do not start at once."""
+
+    fire_time: Millis
+    due: Millis
+
+
+class PeriodRetries(RunRequestService):
+    """Finds the periods of finished executions, and retries one at a time."""
+
+    async def find_repeats(
+        self, finished: Sequence[Execution], jobs: Mapping[str, Job], *, in_bulk: bool = False
+    ) -> list[Repeat]:
+        """Return the periods of finished executions, oldest first."""
+
+        def read(reader: PeriodReader) -> list[Repeat]:
+            found = find_repeats(reader, finished, jobs)
+            return omit_further_tries(reader, found, jobs) if in_bulk else found
+
+        return await self._store.read_periods(read, now=self._now())
+
+    async def prepare_retry(self, ref: str) -> tuple[Execution, Job]:
+        """Return a finished execution and its job.
+
+        Raises ``NotFound`` if either no longer exists, and ``Conflict`` (``not_final``) if the
+        execution is unfinished.
+        """
+        executions = self._executions.with_scope(self._scope)
+        before = await executions.get(ref)
+        if before.live:
+            raise Conflict(
+                f"run {before.id} has not ended; only a finished run can be retried",
+                code="not_final",
+            )
+        return before, (await executions.get_job(before.job_id)).job
+
+    async def retry_period(
+        self,
+        repeat: Repeat,
+        *,
+        consent: Consent | None = None,
+        keyed: IdempotencyKey | None = None,
+        slot: RetryTiming | None = None,
+    ) -> RequestedExecution:
+        """Run a period again with the same input, now or in a ``slot``.
+
+        Without ``consent``, the user has named its execution, and the run waits for no parent.
+        If another run makes it needless, that one is returned as replayed. Raises the errors of
+        ``prepare_retry``, and ``Conflict`` if the job is cancelled.
+        """
+        before, job = await self.prepare_retry(repeat.execution.id)
+        period = repeat.period
+        now = self._now()
+        slot = slot or RetryTiming(fire_time=now, due=now)
+        context = retry_context(Repeat(before, period), job)
+        execution = build_rerun(
+            job,
+            period,
+            before,
+            trigger=TriggerKind.RETRY,
+            context=context,
+            salt=self._new_id(),
+            now=slot.fire_time,
+        )
+        execution = replace(execution, due=slot.due, available_at=slot.due)
+        if consent is None:
+            check = NamedPeriod(
+                key=period.key,
+                find_duplicate=partial(find_duplicate_run, before),
+                supersedes=True,
+            )
+        else:
+            find_duplicate = partial(find_covering_run, consent=consent)
+            check = NamedPeriod(key=period.key, find_duplicate=find_duplicate)
+            if needs_parents(job, period):
+                execution = await_parents(execution, now, period.needs)
+        subject = AuditSubject(type="execution", id=before.id, name=before.job_name)
+        entry = self._new_audit_entry(
+            "execution.retry", subject, {"state": before.state}, {"execution": execution.id}
+        )
+        return await self._store_execution(job, execution, keyed, now, entry, period=check)
