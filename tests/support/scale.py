@@ -5,7 +5,7 @@
 
 import os
 import zlib
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable
 from typing import Any
 
 import pytest
@@ -32,7 +32,7 @@ def examples(count: int, **others: object) -> settings:
     )
 
 
-def seeds(count: int, *, first: int = 0, step: int = 1, not_in_ci: Sequence[int] = ()) -> list[Any]:
+def seeds(count: int, *, first: int = 0, step: int = 1) -> list[Any]:
     """Return ``count`` seeds as parameters, of which CI runs the first quarter.
 
     ``TOCSIN_TEST_SEED`` selects a single one instead.
@@ -40,8 +40,7 @@ def seeds(count: int, *, first: int = 0, step: int = 1, not_in_ci: Sequence[int]
     if chosen := os.environ.get("TOCSIN_TEST_SEED"):
         return [int(chosen)]
     every = range(first, first + max(1, round(count * SCALE)), step)
-    in_ci = [seed for seed in every if seed not in not_in_ci]
-    return sampled(every, *in_ci[: max(1, len(every) // 4)])
+    return sampled(every, *every[: max(1, len(every) // 4)])
 
 
 def is_in_sample(name: str, one_in: int) -> bool:

@@ -17,13 +17,8 @@ def simulate(seed, store="sqlite"):
     return world
 
 
-# Seed 2 can show an open fault, depending on the timing of polls: two runs that began under
-# `overlap: allow` go on retrying side by side after an edit to `queue`.
-SEEDS = seeds(12, not_in_ci=[2])
-
-
 @pytest.mark.slow(except_for=["0"])
-@pytest.mark.parametrize("seed", SEEDS)
+@pytest.mark.parametrize("seed", seeds(12))
 def test_what_is_said_about_jobs_is_true_on_sqlite(seed):
     assert judge(simulate(seed).history).violations == {}
 

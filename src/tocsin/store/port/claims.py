@@ -182,7 +182,9 @@ class ClaimStore(Protocol):
         Pending executions are due at ``available_at``, which remains their start time. A queued
         execution is claimed only if the job's other unfinished executions are all queued behind it
         (by id); an older execution planned by this request is claimed instead. Claims carry the
-        current job definition. Executions that the job's status forbids are cancelled.
+        current job definition. Executions that the job's status forbids are cancelled. If an edit
+        has forbidden overlap, a due execution from before it is queued instead of being claimed
+        while the job has another unfinished one that is not queued.
 
         A due execution of a job with a pool joins the pool's queue instead of being claimed. What
         is left of ``exact_limit`` goes to the queues, in order of due time, as far as each pool's

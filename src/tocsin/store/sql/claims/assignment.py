@@ -29,6 +29,7 @@ from tocsin.store.sql.executions.unfinished import (
     MAX_REPLACED,
     existing_execution_ids,
     lock_unfinished_executions,
+    mark_exact,
     write_cancellations,
     write_execution_states,
 )
@@ -144,6 +145,10 @@ class _Assigner:
             cancelled = close_execution(execution, State.CANCELLED, reason, self._request.now)
             write_execution_states(self._tx.conn, [cancelled])
             self.result.closed.append(cancelled)
+            return True
+        if job_id in self._work.overlapping:
+            write_execution_states(self._tx.conn, [replace(execution, queued=True)])
+            mark_exact(self._tx.conn, [execution.id])
             return True
         pool = job.spec.pool
         if pool is None and self.result.free[execution.exact] <= 0:

@@ -9,6 +9,7 @@ from sqlalchemy import Connection
 from tocsin.domain.claims.misfire_and_overlap import (
     LiveCounts,
 )
+from tocsin.domain.executions.model import Execution
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.model import Job, Overlap
 from tocsin.store.port import ClaimRequest
@@ -51,6 +52,8 @@ class LoadedWork(NamedTuple):
     windowed: set[str]
     """The ids of jobs that use ``{{ since }}``. Timers stored in format 4 may not say exact."""
     live: Mapping[str, LiveCounts]
+    overlapping: set[str]
+    """The ids of jobs that forbid overlap, but still have several runs from before that edit."""
     max_runs: Mapping[str, int]
     """For each job with a large definition, the most runs that may be claimed from its timer."""
     plan_until: Mapping[str, Millis]
@@ -78,11 +81,12 @@ def load_due_work(tx: Transaction, request: ClaimRequest, budget: PayloadBudget)
     candidates: list[Candidate] = [
         (timer[2], timer[0], exact, timer) for exact, timer in work.timers
     ]
-    unreadable = []
+    unreadable, pending = [], []
     for row in rows:
         if (execution := try_decode_execution(row)) is None:
             unreadable.append(row[0])
             continue
+        pending.append(execution)
         leaves_at = execution.due if execution.available_at is None else execution.available_at
         candidates.append((leaves_at, execution.id, execution.exact, execution))
     windowed = set(find_windowed(jobs.values()))
@@ -92,6 +96,7 @@ def load_due_work(tx: Transaction, request: ClaimRequest, budget: PayloadBudget)
         lost_jobs={row[1] for row in rows if row[EXECUTION_WIDTH] is None},
         windowed=windowed,
         live=_count_live_runs(tx, work.timers, jobs, windowed, request.now) if work.timers else {},
+        overlapping=_find_overlapping_jobs(tx, pending, jobs),
         max_runs=budget.limit_runs(),
         plan_until=plan_until,
         children_behind=children_behind,
@@ -151,3 +156,24 @@ def _count_live_runs(
     for job_id, times in load_planned_fire_times(conn, statements, timers, jobs, now=now).items():
         live[job_id] = replace(live.get(job_id, NONE_LIVE), planned=times)
     return live
+
+
+def _find_overlapping_jobs(
+    tx: Transaction, pending: Sequence[Execution], jobs: Mapping[str, Job]
+) -> set[str]:
+    """Find the jobs whose due runs would start beside another, although an edit has forbidden it.
+
+    An edit queues only the runs that are waiting at that moment. One that is in a call becomes
+    pending later, after a failure, a release or a rescue, and all of these lead to a claim. Nodes
+    that claim two such runs at once both count two, so both runs queue.
+    """
+    edited = {
+        job.id
+        for run in pending
+        if (job := jobs.get(run.job_id)) is not None
+        and run.job_version < job.version
+        and not run.queued
+        and job.spec.execution_overlap is not _ALLOW
+    }
+    live = tx.statements.count_unfinished(tx.conn, sorted(edited)) if edited else {}
+    return {job_id for job_id, counts in live.items() if counts.running > 1}
