@@ -108,6 +108,20 @@ async def test_a_stopped_run_is_no_proof_but_a_chosen_skip_changes_nothing(api):
     assert [await state(api, name) for name in ("stopped", "skipped")] == ["unknown", "up"]
 
 
+async def test_a_run_that_expired_in_its_pool_is_no_proof(api):
+    await add(api, "sync", True, schedule={"every": "1d"})
+    pool = {"concurrency": 0, "expire_after": "1m"}
+    await api.ask("PUT", "/api/v1/pools/full", status=201, json=pool)
+    await api.ask("PATCH", f"{JOBS}/sync", json={"pool": "full"})
+    for wait in (DAY, MINUTE):
+        api.clock.now += wait
+        assert await api.run() == []
+    assert (await api.get(f"{JOBS}/sync"))["last_execution"]["reason"] == "expired"
+    api.clock.now += MINUTE
+    await close_incidents(api)
+    assert await state(api, "sync") == "unknown"
+
+
 @pytest.mark.parametrize(("ok", "after_run"), [(True, "ended"), (False, "down")])
 async def test_a_one_off_job_is_new_until_its_run_ends_and_a_failure_expires(api, ok, after_run):
     await add(api, "once", schedule={"at": format_instant(api.clock.now + MINUTE)})

@@ -18,6 +18,7 @@ class Office(Installation):
     def __init__(self, store="sqlite"):
         super().__init__(store)
         self.status = 200
+        self.is_chat_down = False
         self.hosts["app.example.com"] = self._respond
         self.heard = []
         """The day, channel and text of each message to a chat."""
@@ -27,6 +28,8 @@ class Office(Installation):
 
     async def _receive(self, url, headers, body):
         if url.startswith("https://chat."):
+            if self.is_chat_down:
+                return 503, None
             message = json.loads(body)
             self.heard.append((int(self.time // DAY), url.rpartition("/")[2], message["text"]))
             return 200, None, "ok"

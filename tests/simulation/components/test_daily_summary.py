@@ -54,6 +54,19 @@ def test_what_has_not_changed_for_a_week_is_repeated_on_mondays_until_it_fails_a
     run(story)
 
 
+def test_a_mondays_summary_that_could_not_be_sent_is_made_up_for_on_tuesday():
+    async def story(site):
+        await site.fail("backup")
+        await site.mornings(9)
+        site.is_chat_down = True
+        await site.mornings(FIRST_MONDAY + 7, FIRST_MONDAY + 8)
+        site.is_chat_down = False
+        await site.go(FIRST_MONDAY + 8, 9, stay=5)
+        assert "backup: failed" in site.summaries()[FIRST_MONDAY + 8]
+
+    run(story)
+
+
 def test_a_week_whose_monday_tocsin_was_down_gets_its_summary_later():
     async def story(site):
         await site.fail("backup")

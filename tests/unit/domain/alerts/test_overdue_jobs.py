@@ -11,6 +11,7 @@ from tocsin.domain.alerts.incident import AlertType, SubjectKind
 from tocsin.domain.alerts.job_deadlines import LostPeriods, TimeBudget
 from tocsin.domain.alerts.overdue_jobs import JobActivity, check_job
 from tocsin.domain.alerts.rules_and_silences import Rule
+from tocsin.domain.alerts.unproven_jobs import ProofHistory, check_proof
 from tocsin.domain.deferred.attempts import DeferredAttempt, Phase
 from tocsin.domain.deferred.settings import Deferral
 from tocsin.domain.dependencies.model import ParentWait
@@ -22,7 +23,7 @@ LATER = NOW + DAY
 DOWN = subject(kind=SubjectKind.JOB, last_at=NOW)
 
 
-def check(now=LATER, **facts):
+def activity(**facts):
     healthy = JobActivity(
         job_id=JOB.id,
         job=JOB,
@@ -37,7 +38,11 @@ def check(now=LATER, **facts):
         unfinished=(),
         recent=(),
     )
-    return check_job(replace(healthy, **facts), now)
+    return replace(healthy, **facts)
+
+
+def check(now=LATER, **facts):
+    return check_job(activity(**facts), now)
 
 
 def ended(minute, state, **fields):
@@ -244,3 +249,14 @@ def test_a_marked_period_recovers_a_job_unless_the_reported_run_awaits_parents(f
     down = replace(DOWN, execution_id=build.execution(JOB).id)
     signal = check(NOW + 2 * MINUTE, subject=down, marked=[succeeded(1)], **facts).signal
     assert (signal and signal.sign) == sign
+
+
+def test_the_safety_net_checks_again_when_the_last_time_that_a_rule_tolerates_has_passed():
+    tolerant = activity(rule=Rule(failures=4))
+    history = ProofHistory(
+        runs=[cancelled(3), *(ended(minute, State.FAILED) for minute in (2, 1, 0))], outages=()
+    )
+    early, check_at = check_proof(JOB, tolerant, history, NOW + 3 * MINUTE + SECOND)
+    assert early is None
+    warning, _ = check_proof(JOB, tolerant, history, check_at)
+    assert (warning.trouble, warning.count) == (AlertType.UNPROVEN, 4)
