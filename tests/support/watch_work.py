@@ -88,6 +88,7 @@ def work(store: Any) -> None:
     assert store.next_alert_due(now) <= now
     assert store.next_message_due() == NOW
     assert store.pending_work(now, key="none").outbox_at == NOW
+    store.retry_failed_channels(now=now)
     for _ in MONITORS:
         (message,) = store.claim_messages(new_id(), now=now, until=now + MINUTE, limit=10)
         store.renew_message(message, until=now + HOUR)

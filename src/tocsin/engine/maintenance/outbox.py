@@ -87,17 +87,21 @@ class Outbox:
         self._public_url = public_url
         self._timezone = timezone
         self._tasks: dict[asyncio.Task[None], _LeasedMessage] = {}
+        self._is_first_step = True
 
     def has_work(self, pending_work: PendingWork, now: Millis) -> bool:
         """Return whether any alert message is due or is being sent."""
-        return bool(self._tasks) or (
-            pending_work.outbox_at is not None and pending_work.outbox_at <= now
-        )
+        due_at = pending_work.outbox_at
+        return bool(self._tasks) or (due_at is not None and (due_at <= now or self._is_first_step))
 
     async def step(self, now: Millis) -> int:
         """Renew the leases of messages being sent and start due ones; return how many started."""
         if not self._clock.ready:
             return 0
+        if self._is_first_step:
+            # The node may have been restarted to repair a channel, such as by allowing its address.
+            await self._store.retry_failed_channels(now=now)
+            self._is_first_step = False
         until = now + LEASE
         for sending in tuple(self._tasks.values()):
             if sending.until - now < LEASE // 2:

@@ -75,6 +75,12 @@ class OutboxStore(Protocol):
         Those channels yield nothing more until the attempt is recorded or ``until`` has passed.
         """
 
+    async def retry_failed_channels(self, *, now: Millis) -> None:
+        """Make the waiting messages of each channel whose last attempt failed due at once.
+
+        A channel that was asked to wait, with ``retry_after``, still does.
+        """
+
     async def renew_message(self, message: Message, *, until: Millis) -> None:
         """Extend the lease of a message that is still being sent."""
 

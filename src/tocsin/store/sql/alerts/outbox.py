@@ -46,6 +46,7 @@ from tocsin.store.sql.alerts.outbox_rows import (
     entry_row,
     load_channels,
     lock_outbox_rows,
+    retry_failed_messages,
     save_channel,
 )
 from tocsin.store.sql.alerts.output_messages import (
@@ -128,6 +129,16 @@ class SqlOutbox(StoreBase, OutboxStore):
                     # transaction, to keep this one short.
                     break
         return messages
+
+    @override
+    @engine_transaction
+    def retry_failed_channels(self, tx: Transaction, *, now: Millis) -> None:
+        lock_incidents(tx.conn)
+        waiting = tx.conn.execute(_DUE_CHANNELS.limit(None), {"now": FOREVER})
+        for namespace in sorted({row.namespace for row in waiting}):
+            for name, channel in load_channels(tx.conn, namespace).items():
+                if channel.error is not None:
+                    retry_failed_messages(tx, namespace, name, now)
 
     @override
     @engine_transaction

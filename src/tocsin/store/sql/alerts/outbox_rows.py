@@ -161,7 +161,7 @@ def schedule_channel_check(
 
 
 def retry_failed_messages(tx: Transaction, namespace: str, name: str, now: Millis) -> None:
-    """Make a channel's failed messages due now, after an edit or a successful test."""
+    """Make a channel's failed messages due now, after an edit, a successful test or a start."""
     conn = tx.conn
     params = {"of": namespace, "to": name, "at": now}
     has_digest = conn.execute(_RETRY_DIGESTS, params).rowcount > 0
