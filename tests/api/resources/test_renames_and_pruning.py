@@ -32,7 +32,7 @@ async def test_a_former_name_serves_one_entry_and_only_while_the_new_name_is_fre
 
 async def test_a_rename_is_suggested_for_a_new_job_with_the_target_of_a_pruned_one(api):
     other = {"target": {"log": "other"}}
-    kept = [job("twin"), job("kept", **other)]
+    kept = [job("copy"), job("kept", **other)]
     await send(api.client, "apply", **PRUNE, jobs=[*kept, job("old")])
     plan = await send(api.client, "plan", **PRUNE, jobs=[*kept, job("added", **other), job("new")])
     (warning,) = [text for text in plan["warnings"] if "renamed_from" in text]

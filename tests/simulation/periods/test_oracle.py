@@ -1,4 +1,4 @@
-"""The oracle finds each kind of violation in a made-up history, and accepts its harmless twin."""
+"""The oracle finds each kind of violation in a made-up history, and accepts a harmless variant."""
 
 import re
 from dataclasses import replace

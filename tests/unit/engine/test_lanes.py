@@ -95,13 +95,13 @@ def test_a_lone_call_waits_neither_for_a_burst_to_start_nor_for_its_slots() -> N
 
 def test_an_origin_does_not_wait_for_another_that_shares_its_lane_in_the_store() -> None:
     origins = (f"http://host-{number}.example" for number in range(100_000))
-    twin = next(
-        job for one in origins if (job := target_job("twin", one)).spec.lane == ONE.spec.lane
+    same = next(
+        job for one in origins if (job := target_job("same", one)).spec.lane == ONE.spec.lane
     )
     lanes = LaneScheduler(max_in_flight=10, max_per_lane=2, max_per_job=100)
     held(lanes, ONE, 5)
-    held(lanes, twin)
-    assert take(lanes) == ["one", "twin", "one"]
+    held(lanes, same)
+    assert take(lanes) == ["one", "same", "one"]
     assert lanes.full_lanes() == {ONE.spec.lane}
 
 
@@ -481,8 +481,8 @@ def test_admit_is_equivalent_to_add_and_take(
     by_long: list[BufferedClaim] = []
     for job in moves:
         if job is not None:
-            twin = BufferedClaim(held(long, job)[0].claim)
-            by_short += [twin] if short.try_acquire_slot(twin) else short.take_startable()
+            same = BufferedClaim(held(long, job)[0].claim)
+            by_short += [same] if short.try_acquire_slot(same) else short.take_startable()
         elif by_long:
             long.release_slot(by_long.pop(0))
             short.release_slot(by_short.pop(0))

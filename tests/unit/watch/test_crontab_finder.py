@@ -52,7 +52,7 @@ def test_every_command_finds_the_files_that_cron_reads(host, monkeypatch, is_cro
         "adopt": [
             table.name for table in found if not obstacles.find_obstacle(table, LINE, named=False)
         ],
-        "drift": [table.name for table, _ in Cron.read().find_twins(moved)],
+        "drift": [table.name for table, _ in Cron.read().find_duplicates(moved)],
     } == {
         command: [f"{host}/etc/cron.d/{name}" for name in names]
         for command in ("discover", "watch", "adopt", "drift")

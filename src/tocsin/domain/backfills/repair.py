@@ -217,11 +217,11 @@ class _Planner:
         chosen, how = (job.id, period.key) in self._selected, _how_to_run(job, period)
         consent = Consent(MAX_INSTANT, uncertain=chosen, unknown=chosen, in_doubt=chosen)
         exclusion = find_exclusion_reason(period, consent)
-        if period.doubt and period.doubt.kind is DoubtKind.TWIN and not chosen:
+        if period.doubt and period.doubt.kind is DoubtKind.COUNTERPART and not chosen:
             # A mark as done would start the children, which the other period starts too.
             return (
-                f"Check whether the run for {period.doubt.twin} does this work. If so, mark this "
-                f"period as skipped, also for the jobs after it. If not, {how}."
+                f"Check whether the run for {period.doubt.counterpart} does this work. "
+                f"If so, mark this period as skipped, also for the jobs after it. If not, {how}."
             )
         if period.may_be_done and not chosen:
             how = self._how_to_repeat(job, period)

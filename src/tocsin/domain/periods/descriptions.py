@@ -47,7 +47,9 @@ _DOUBTS: Mapping[DoubtKind, str] = {
     DoubtKind.LATER_WINDOW: "A later call, whose window included it, may have worked.",
     DoubtKind.EARLIER_SUCCESS: "It was done before that run.",
     DoubtKind.RUN_BY_HAND: "A trigger with the same inputs may have done this work.",
-    DoubtKind.TWIN: "The schedule was edited, and the run for {twin} stands for the same work.",
+    DoubtKind.COUNTERPART: (
+        "The schedule was edited, and the run for {counterpart} stands for the same work."
+    ),
 }
 
 
@@ -66,7 +68,9 @@ def describe_period(period: Period) -> str:
     """Say why a period has its state, and which call may have done its work all the same."""
     doubt = None if period.reason is Cause.EXTRA_RUN else period.doubt
     state = _describe_state(period)
-    return f"{state} {_DOUBTS[doubt.kind].format(twin=doubt.twin)}" if doubt else state
+    return (
+        f"{state} {_DOUBTS[doubt.kind].format(counterpart=doubt.counterpart)}" if doubt else state
+    )
 
 
 def _describe_state(period: Period) -> str:

@@ -23,7 +23,7 @@ from tocsin.domain.periods.descriptions import format_period
 from tocsin.domain.periods.identity import PeriodKey, find_trigger_id
 from tocsin.domain.periods.marks import MarkKind
 from tocsin.domain.periods.reader import PeriodReader
-from tocsin.domain.periods.spans import list_twins
+from tocsin.domain.periods.spans import list_counterparts
 from tocsin.domain.periods.starts import was_scheduled
 from tocsin.domain.periods.state import Cause, Doubt, DoubtKind, Period, PeriodState, Status
 from tocsin.domain.periods.tracking import find_track, is_dated, tracks_schedule
@@ -83,16 +83,19 @@ class _History:
         return list(filter(can_have_worked, self.reader.list_failed_windows(self.job, times)))
 
     @cached_property
-    def twins(self) -> Mapping[PeriodKey, Sequence[Period]]:
+    def counterparts(self) -> Mapping[PeriodKey, Sequence[Period]]:
         """For each scheduled period, those that another of the job's schedules has for its work."""
         keys: dict[PeriodKey, list[PeriodKey]] = {}
         if past := self.reader.list_past_schedules(self.job):
             with suppress(ValueError):  # An unknown time zone must not fail the transaction.
                 for key in (period.key for period in self._periods if period.key.is_regular):
-                    keys[key] = list(map(PeriodKey, list_twins(self.job, past, key.time)))
-        wanted = {twin for twins in keys.values() for twin in twins}
+                    keys[key] = list(map(PeriodKey, list_counterparts(self.job, past, key.time)))
+        wanted = {counterpart for counterparts in keys.values() for counterpart in counterparts}
         found = self.reader.derive_periods(self.job, wanted) if wanted else {}
-        return {key: [found[twin] for twin in twins] for key, twins in keys.items()}
+        return {
+            key: [found[counterpart] for counterpart in counterparts]
+            for key, counterparts in keys.items()
+        }
 
     @cached_property
     def _tracks_schedule(self) -> bool:
@@ -247,22 +250,22 @@ def _find_runs_by_hand(history: _History, period: Period) -> Iterator[Doubt]:
             yield Doubt(DoubtKind.RUN_BY_HAND, run.fire_time)
 
 
-def _find_twins(history: _History, period: Period) -> Iterator[Doubt]:
+def _find_counterparts(history: _History, period: Period) -> Iterator[Doubt]:
     job = history.job
     # The windows of a job with `{{ since }}` do not overlap, whatever its schedule.
     if job.spec.target.uses_since or not (period.is_undone and history.is_strict(period)):
         return
-    for twin in history.twins.get(period.key, ()):
-        runs = (run for run in twin.runs if run.live or can_have_worked(run))
+    for counterpart in history.counterparts.get(period.key, ()):
+        runs = (run for run in counterpart.runs if run.live or can_have_worked(run))
         times = [run.finished_at or min(run.fire_time, history.reader.now) for run in runs]
-        if twin.reason is Cause.EXPECTED:
+        if counterpart.reason is Cause.EXPECTED:
             times.append(history.reader.list_past_schedules(job)[-1].until)
-        elif twin.mark and twin.mark.kind in {MarkKind.DONE, MarkKind.RESTORED}:
-            times.append(twin.mark.at)
-        elif twin.reason is Reason.RESTORED and twin.decided_by:
-            times.append(twin.decided_by.finished_at or 0)
+        elif counterpart.mark and counterpart.mark.kind in {MarkKind.DONE, MarkKind.RESTORED}:
+            times.append(counterpart.mark.at)
+        elif counterpart.reason is Reason.RESTORED and counterpart.decided_by:
+            times.append(counterpart.decided_by.finished_at or 0)
         if times:
-            yield Doubt(DoubtKind.TWIN, max(times), format_period(job, twin))
+            yield Doubt(DoubtKind.COUNTERPART, max(times), format_period(job, counterpart))
 
 
 def _find_new_time(history: _History, period: Period) -> Iterator[Doubt]:
@@ -272,8 +275,8 @@ def _find_new_time(history: _History, period: Period) -> Iterator[Doubt]:
         return
     if not was_scheduled(job, history.reader.list_past_schedules(job), key.time):
         with suppress(ValueError):  # An unknown time zone must not fail the transaction.
-            twin = format_local_time(at, job.spec.schedule.timezone)
-            yield Doubt(DoubtKind.TWIN, job.updated_at, twin)
+            counterpart = format_local_time(at, job.spec.schedule.timezone)
+            yield Doubt(DoubtKind.COUNTERPART, job.updated_at, counterpart)
 
 
 def _identify_inputs(job: Job, run: Execution | None) -> object:
@@ -292,6 +295,6 @@ _FINDERS: Sequence[Callable[[_History, Period], Iterator[Doubt]]] = (
     _find_later_windows,
     _find_earlier_success,
     _find_runs_by_hand,
-    _find_twins,
+    _find_counterparts,
     _find_new_time,
 )

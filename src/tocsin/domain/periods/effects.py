@@ -16,7 +16,7 @@ from tocsin.domain.periods.identity import PeriodKey
 from tocsin.domain.periods.listing import find_unsettled, list_scheduled_keys
 from tocsin.domain.periods.marking import find_next_time
 from tocsin.domain.periods.reader import PeriodReader
-from tocsin.domain.periods.spans import MAX_RUNS, Span, find_date, find_span, list_twins
+from tocsin.domain.periods.spans import MAX_RUNS, Span, find_date, find_span, list_counterparts
 from tocsin.domain.periods.starts import find_timezone_of, was_scheduled
 from tocsin.domain.periods.state import Cause, DoubtKind, Period, PeriodState, Status
 from tocsin.domain.periods.tracking import MAX_ENTRIES
@@ -101,13 +101,19 @@ def find_next_repeat(reader: PeriodReader, job: Job) -> Millis | None:
     keys = [PeriodKey(time)]
     with suppress(ValueError):  # An unknown time zone must not fail the request.
         keys += (
-            PeriodKey(twin)
-            for twin in list_twins(job, past, time)
-            if twin <= reader.now and was_scheduled(job, past, twin)
+            PeriodKey(counterpart)
+            for counterpart in list_counterparts(job, past, time)
+            if counterpart <= reader.now and was_scheduled(job, past, counterpart)
         )
-    own, *twins = reader.load_periods(job, keys).values()
-    has_twin = own.is_held or any(twin.status is not Status.SKIPPED for twin in twins)
-    return time if has_twin and not own.is_marked and own.state is not PeriodState.WAIVED else None
+    own, *counterparts = reader.load_periods(job, keys).values()
+    has_counterpart = own.is_held or any(
+        counterpart.status is not Status.SKIPPED for counterpart in counterparts
+    )
+    return (
+        time
+        if has_counterpart and not own.is_marked and own.state is not PeriodState.WAIVED
+        else None
+    )
 
 
 def predict_ended(reader: PeriodReader, old: Job, new: Job) -> list[Execution]:
@@ -176,7 +182,7 @@ def _may_do_work(period: Period, edited: Job) -> bool:
     """Whether a period may have done its work, or has a run that goes on after an edit."""
     if period.state in {PeriodState.DONE, PeriodState.UNCERTAIN, PeriodState.UNKNOWN}:
         return True
-    if period.doubt is not None and period.doubt.kind is not DoubtKind.TWIN:
+    if period.doubt is not None and period.doubt.kind is not DoubtKind.COUNTERPART:
         return True
     return any(
         can_have_worked(run) or (run.live and (run.owner or not was_rescheduled(run, edited)))

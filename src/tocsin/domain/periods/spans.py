@@ -61,7 +61,7 @@ def find_date(time: Millis, timezone: str) -> date:
     return to_local_datetime(time, timezone).date()
 
 
-def list_twins(job: Job, past: Sequence[PastSchedule], time: Millis) -> Iterator[Millis]:
+def list_counterparts(job: Job, past: Sequence[PastSchedule], time: Millis) -> Iterator[Millis]:
     """Yield the times at which a job's other schedules do the same work as its period at ``time``.
 
     Raises ``ValueError`` for an unknown time zone.
@@ -72,9 +72,9 @@ def list_twins(job: Job, past: Sequence[PastSchedule], time: Millis) -> Iterator
             others.append(schedule)
         since = until
     for other in others:
-        for twin in _pair(job, time, own, other) if other != own else ():
-            if twin != time and find_schedule_of(job, past, twin) == other:
-                yield twin
+        for counterpart in _pair(job, time, own, other) if other != own else ():
+            if counterpart != time and find_schedule_of(job, past, counterpart) == other:
+                yield counterpart
 
 
 def _pair(job: Job, time: Millis, own: Schedule, other: Schedule) -> list[Millis]:

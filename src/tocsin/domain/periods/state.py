@@ -87,7 +87,7 @@ class DoubtKind(Enum):
     LATER_WINDOW = auto()
     EARLIER_SUCCESS = auto()
     RUN_BY_HAND = auto()
-    TWIN = auto()
+    COUNTERPART = auto()
     """After an edit of the schedule, another period has done the same work, or is going to."""
 
 
@@ -96,8 +96,8 @@ class Doubt(NamedTuple):
 
     kind: DoubtKind
     at: Millis
-    twin: str = ""
-    """The local time of the other period, for ``DoubtKind.TWIN``."""
+    counterpart: str = ""
+    """The local time of the other period, for ``DoubtKind.COUNTERPART``."""
 
 
 class Evidence(Value, frozen=True, kw_only=True):

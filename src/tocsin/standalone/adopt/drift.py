@@ -42,7 +42,7 @@ class Cron:
                 texts[crontab] = "" if is_stale else crontab.read()
         return cls(texts)
 
-    def find_twins(self, origin: Origin) -> list[tuple[HostCrontab, CronLine]]:
+    def find_duplicates(self, origin: Origin) -> list[tuple[HostCrontab, CronLine]]:
         """Return the lines that seem to do an adopted line's work, and were not there before."""
         return [
             (crontab, line)
@@ -72,8 +72,8 @@ def _compare(origins: Mapping[str, Origin], cron: Cron) -> Iterator[str]:
     }
     for name, origin in origins.items():
         user = next((line.user for line in read_lines(origin.line, origin.crontab.user)), "root")
-        if twins := cron.find_twins(origin):
-            crontab, line = twins[0]
+        if duplicates := cron.find_duplicates(origin):
+            crontab, line = duplicates[0]
             yield f"{name} runs twice, because cron has it again ({crontab}, line {line.number})"
         elif user in expired or find_uid(user) is None:
             yield f"{name} still has a job, although the account {user} has expired or is gone"

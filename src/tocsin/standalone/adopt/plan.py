@@ -110,7 +110,7 @@ def plan_adoption(
         (crontab, line.number): name
         for name, origin in origins.items()
         if not origin.staged
-        for crontab, line in cron.find_twins(origin)
+        for crontab, line in cron.find_duplicates(origin)
     }
     for plan in plans:
         plan.obstacle = find_obstacle(plan.crontab, plan.text, named=bool(names))
@@ -130,11 +130,11 @@ def plan_adoption(
             draft.config = parse_config(line.table)
             command = draft.config.commands[name]
             _describe(line, plan, command, cron, find_shell(parsed[line.number]))
-            if twin := returned.get((plan.crontab, line.number)) or _find_twin(
+            if other := returned.get((plan.crontab, line.number)) or _find_duplicate(
                 command, files, origins
             ):
                 line.fail(
-                    f"it may run twice, here and as {twin} in {files.locate(twin)}; remove one, "
+                    f"it may run twice, here and as {other} in {files.locate(other)}; remove one, "
                     "or end this line with '# other work'"
                 )
             elif name not in plan.staged and file_path(files, name).exists():
@@ -221,14 +221,14 @@ def _describe(line: Line, plan: CrontabPlan, command: Command, cron: Cron, shell
     line.has_misleading_status = bool(problems)
     line.siblings = [
         other.summary
-        for crontab, other in cron.find_twins(plan.origin_of(line))
+        for crontab, other in cron.find_duplicates(plan.origin_of(line))
         if (crontab, other.number) != (plan.crontab, line.number)
     ]
     if above and above[-1].startswith("#") and above[-1].isprintable():
         line.table = f"{above[-1]}\n{line.table}"
 
 
-def _find_twin(new: Command, files: ConfigFiles, origins: Mapping[str, Origin]) -> str:
+def _find_duplicate(new: Command, files: ConfigFiles, origins: Mapping[str, Origin]) -> str:
     """Return a command of the runner that may already do the work of a line."""
     for name, old in files.config.commands.items():
         if name in origins and origins[name].staged:

@@ -32,7 +32,7 @@ def plan_undo(names: Sequence[str], files: ConfigFiles) -> list[CrontabPlan]:
         text = enable_lines(plan.text, {line.command for line in plan.lines})
         restored = {line.number: line for line in read_lines(text, plan.crontab.user)}
         for line in plan.moving:
-            line.has_returned = bool(cron.find_twins(origins[line.command]))
+            line.has_returned = bool(cron.find_duplicates(origins[line.command]))
             _compare(line, restored.get(line.number), files)
     _keep_parents([line for plan in plans.values() for line in plan.moving], files)
     return list(plans.values())

@@ -59,7 +59,7 @@ class CronRuns:
         self._early_results: dict[tuple[str, str], tuple[Result, float]] = {}
 
     def set_entries(self, entries: Iterable[Entry]) -> None:
-        """Replace the watched lines. Cron's log cannot separate twins, so they share their runs."""
+        """Replace the watched lines. Duplicates share their runs: cron logs them alike."""
         self._former_lines, self._lines = self._lines, {}
         for entry in entries:
             self._lines.setdefault((entry.user, _as_logged(entry.command)), []).append(entry)
@@ -76,18 +76,18 @@ class CronRuns:
             if event == "END":
                 yield from self._finish(run_id, at) if is_root else ()
             elif is_root or message["_UID"] == str(find_uid(user)):
-                twins = self._find_entries(user, command)
+                duplicates = self._find_entries(user, command)
                 if event == "CMDEND":
-                    yield from self._read_end(twins, message)
-                elif twins:
-                    yield from self._read_start(run_id, twins, child, message)
+                    yield from self._read_end(duplicates, message)
+                elif duplicates:
+                    yield from self._read_start(run_id, duplicates, child, message)
         elif is_root and (error := _ERROR.match(text)):
             self.running.get(f"{process}-{error[1]}", {})[error[2]] = int(error[3])
         elif is_root and (job := _ANACRON.match(text)):
             run_id = f"{process}-{job[1]}"
             if job[2] == "started":
-                if twins := self._find_entries("root", job[1]):
-                    yield from self._start(run_id, twins, message)
+                if duplicates := self._find_entries("root", job[1]):
+                    yield from self._start(run_id, duplicates, message)
                 return
             if cause := re.search(r"(status|signal):? (\d+)|abnormally", job[3]):
                 self.running.get(run_id, {})[cause[1] or "status"] = int(cause[2] or 1)
@@ -118,13 +118,16 @@ class CronRuns:
         return self._lines.get(line) or self._former_lines.get(line) or []
 
     def _read_start(
-        self, run_id: str, twins: list[Entry], child: str | None, message: Message
+        self, run_id: str, duplicates: list[Entry], child: str | None, message: Message
     ) -> Iterator[Report]:
         """With ``-L 15``, the job's parent logs the start, and names the job as its ``child``."""
-        yield from self._start(run_id, twins, message)
+        yield from self._start(run_id, duplicates, message)
         run, at = self.running[run_id], logged_at(message)
-        run["job"], run["uid"] = child or message["_PID"], str(find_uid(twins[0].user))
-        shell = next((twin.shell for twin in twins if is_script(twin.shell)), twins[0].shell)
+        run["job"], run["uid"] = child or message["_PID"], str(find_uid(duplicates[0].user))
+        shell = next(
+            (duplicate.shell for duplicate in duplicates if is_script(duplicate.shell)),
+            duplicates[0].shell,
+        )
         run["has_script"] = is_script(shell)
         if not (child and self.logs_results and message["_UID"] == "0"):
             run["unlogged"] = explain_no_result(shell)
@@ -134,9 +137,9 @@ class CronRuns:
         elif "unlogged" in run and not (run["has_script"] or self.logs_ends):
             yield from self._finish(run_id, at)
 
-    def _read_end(self, twins: list[Entry], message: Message) -> Iterator[Report]:
+    def _read_end(self, duplicates: list[Entry], message: Message) -> Iterator[Report]:
         """Cronie's message has only the process id of the job's parent, which is a little lower."""
-        keys, parent = [entry.key for entry in twins], int(message["_PID"])
+        keys, parent = [entry.key for entry in duplicates], int(message["_PID"])
         distances = {
             run_id: (int(run["pid"]) - parent) % _MAX_PID
             for run_id, run in self.running.items()
@@ -171,9 +174,9 @@ class CronRuns:
         output = take_output(result.output, int(run["uid"]))
         return self._finish(run_id, at, output if self._output else "")
 
-    def _start(self, run_id: str, twins: list[Entry], message: Message) -> Iterator[Report]:
-        keys, at = [entry.key for entry in twins], logged_at(message)
-        command, shell = twins[0].command, twins[0].shell
+    def _start(self, run_id: str, duplicates: list[Entry], message: Message) -> Iterator[Report]:
+        keys, at = [entry.key for entry in duplicates], logged_at(message)
+        command, shell = duplicates[0].command, duplicates[0].shell
         meaning = find_meaning(command, shell)
         run = self.running[run_id] = {
             "keys": keys,

@@ -53,7 +53,7 @@ async def test_a_failed_month_needs_a_check_until_its_new_run_is_skipped(site):
 
 
 @story
-async def test_another_day_or_another_run_of_the_day_is_no_twin(site):
+async def test_another_day_or_another_run_of_the_day_is_no_counterpart(site):
     await site.add_job("bill", "0 2,14 * * *", **DATED)
     await fail(site, "bill", 12)
     await move(site, "0 3,15 * * *")
