@@ -271,18 +271,18 @@ async def test_an_overrun_that_crashes_notifies_as_a_failure(recipient):
     assert_mentions(texts, "Failed: nightly-import", "disk full")
 
 
-async def test_a_digest_notifies_and_ends_quietly(recipient):
+async def test_a_combined_message_notifies_and_ends_quietly(recipient):
     down = [subject("payroll"), subject("backup")]
-    digest = tuple(incident(one, number=number) for number, one in enumerate(down, 1))
+    combined = tuple(incident(one, number=number) for number, one in enumerate(down, 1))
     texts = await recipient.receives(
-        notice(NotificationType.OPENED, *down, number=0, digest=digest)
+        notice(NotificationType.OPENED, *down, number=0, combined=combined)
     )
     if recipient.kind.name == "webhook":
         assert [one["number"] for one in json.loads(texts[0])["data"]["digest"]] == [1, 2]
         return
     assert_mentions(texts, "2 incidents combined", "payroll", "backup")
     recipient.reference = None
-    end = notice(NotificationType.CHANGED, subjects=(), number=0, closed_at=NOW, ends_digest=True)
+    end = notice(NotificationType.CHANGED, subjects=(), number=0, closed_at=NOW, ends_combined=True)
     assert await recipient.receives(end) == []
     assert recipient.open_alerts == set()
 

@@ -71,14 +71,14 @@ async def test_each_trouble_is_told_once_by_one_node(
     assert {
         subject.name
         for notice in told
-        for one in notice.digest or [notice.incident]
+        for one in notice.combined or [notice.incident]
         for subject in one.down
     } == {one.name for one in monitors}
     opened = Counter(
         one.id
         for notice in told
         if notice.notification_type == "opened"
-        for one in notice.digest or [notice.incident]
+        for one in notice.combined or [notice.incident]
     )
     assert max(opened.values()) == 1
     assert len(opened) == len(failing) + 1, "all that are silent are one incident"

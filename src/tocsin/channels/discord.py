@@ -67,7 +67,7 @@ class DiscordChannel:
         Edits alert nobody, so an urgent update is also posted as a new message.
         """
         first = notice.reference
-        if notice.ends_digest:
+        if notice.ends_combined:
             return first
         if notice.is_test_or_report:
             await self._post(notice, _render_message(notice))

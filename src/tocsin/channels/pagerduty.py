@@ -109,7 +109,7 @@ def _build_alert(notice: Notification) -> Mapping[str, Json]:
     if labelled := alert_body.get_output_excerpt(notice, MAX_OUTPUT):
         details[labelled[0]] = labelled[1]
     if lines := [
-        *([texts.format_incident_label(notice)] if notice.digest else []),
+        *([texts.format_incident_label(notice)] if notice.combined else []),
         *alert_body.format_context(notice),
         *alert_body.format_channel_errors(notice),
     ]:

@@ -85,7 +85,7 @@ class SlackChannel:
 
         A retry first searches for an earlier post, to avoid a duplicate.
         """
-        if notice.ends_digest:
+        if notice.ends_combined:
             return notice.reference
         message = incident_message(notice, self._mention)
         if notice.is_test_or_report:

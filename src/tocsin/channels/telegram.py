@@ -57,7 +57,7 @@ class TelegramChannel:
 
         Edits alert nobody, so an urgent update is also posted as a reply.
         """
-        if notice.ends_digest:
+        if notice.ends_combined:
             return notice.reference
         if notice.is_test_or_report:
             await self._post(notice, _render_message(notice))

@@ -398,7 +398,7 @@ def _summarize_incident(notice: Notification) -> str:
             text += "," * _is_about_components(notice) + f" and {count - 1:,} more"
     if incident.open and 0 < (paused := _count_paused(notice)) < count:
         text += f", {paused:,} paused by a rule"
-    if notice.digest or notice.superseded:
+    if notice.combined or notice.superseded:
         return text
     if not incident.open:
         period = incident.opened_at, incident.closed_at or notice.at, incident.relapse_offset
@@ -416,7 +416,7 @@ def _summarize_incident(notice: Notification) -> str:
 def format_incident_label(notice: Notification) -> str:
     """Return a label such as ``Incident 7, namespace default`` for a notification."""
     incident = notice.incident
-    if count := len(notice.digest):
+    if count := len(notice.combined):
         what = f"{count:,} incident{'s' if count > 1 else ''} combined"
     else:
         what = f"Incident {incident.number}" if incident.number else "Tocsin"

@@ -253,11 +253,11 @@ def build_payload(notice: Notification) -> dict[str, Json]:
         "text": format_headline(notice),
         "incident": _render_incident(notice, notice.incident, notice.url),
     }
-    if notice.digest:
-        # The URL of a digest is that of the incident list.
+    if notice.combined:
+        # The URL of a combined message is that of the incident list.
         data["digest"] = [
             _render_incident(notice, grouped, notice.url and f"{notice.url}/{grouped.number}")
-            for grouped in notice.digest
+            for grouped in notice.combined
         ]
     return {
         "type": event_type(notice),
@@ -267,7 +267,7 @@ def build_payload(notice: Notification) -> dict[str, Json]:
 
 
 def _render_incident(notice: Notification, incident: Incident, url: str | None) -> Json:
-    with_output = incident is notice.incident  # Not for each incident of a digest.
+    with_output = incident is notice.incident  # Not for each incident of a combined message.
     subjects = sorted(incident.subjects, key=lambda subject: subject.recovered_at is not None)
     return {
         "id": incident.id,

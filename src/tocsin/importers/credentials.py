@@ -11,10 +11,10 @@ from typing import Any
 from tocsin.domain.credentials.model import origin_of
 from tocsin.domain.errors import InvalidInput
 from tocsin.importers.errors import Untranslatable
-from tocsin.importers.names import SecretNameAllocator, append_digest, make_name
+from tocsin.importers.names import SecretNameAllocator, append_hash, make_name
 from tocsin.importers.options import ImportOptions
 from tocsin.importers.references import TEMPLATE_SYNTAX, format_placeholders, require_resolved
-from tocsin.importers.stable_names import NameRequest, assign_names, make_key, strip_digest
+from tocsin.importers.stable_names import NameRequest, assign_names, make_key, strip_hash
 from tocsin.services.credentials.validation import read_credential
 
 _SECRET = re.compile(r"\{\{ *secret\.([\w-]+) *\}\}")
@@ -120,8 +120,7 @@ class CredentialSet:
         keys = {
             # Earlier versions numbered the credentials that shared a name.
             name: [
-                _key(plain, credential)
-                for plain in (strip_digest(name), re.sub(r"-\d+$", "", name))
+                _key(plain, credential) for plain in (strip_hash(name), re.sub(r"-\d+$", "", name))
             ]
             for name, credential in existing.items()
         }
@@ -132,7 +131,7 @@ class CredentialSet:
     ) -> dict[str, str]:
         """Keep the secrets of recognized credentials, and avoid those of all others."""
         renamed = {
-            secret: append_digest(secret, self._options.source)
+            secret: append_hash(secret, self._options.source)
             for secret in _SECRET.findall(str(existing))
         }
         for name, credential in named.items():

@@ -8,7 +8,7 @@ from tocsin.domain.resources.import_source import SOURCE_KEY
 from tocsin.importers.commands.runner_file import CommandTable, command_keys, rescheduled_keys
 from tocsin.importers.names import make_name
 from tocsin.importers.options import ImportOptions
-from tocsin.importers.stable_names import NameRequest, assign_names, definition_keys, strip_digest
+from tocsin.importers.stable_names import NameRequest, assign_names, definition_keys, strip_hash
 
 NAME_MARKER = "\0name\0"
 """A placeholder in a comment, replaced with the job's or monitor's name once that is chosen."""
@@ -61,7 +61,7 @@ def name_entries(
             if options.is_foreign(stored)
         }
         existing = {
-            stored["name"]: definition_keys(strip_digest(stored["name"]), stored)
+            stored["name"]: definition_keys(strip_hash(stored["name"]), stored)
             if stored["name"].startswith(options.prefix) and stored["name"] not in foreign
             else []
             for stored in options.existing.get(kind, ())

@@ -29,17 +29,17 @@ _GENERIC_SEGMENT = re.compile(
 
 
 def make_name(prefix: str, name_hint: str, *, keep_distinct: bool = False) -> str:
-    """Return a valid name; with ``keep_distinct``, one that is too long ends in a digest."""
+    """Return a valid name; with ``keep_distinct``, one that is too long ends in a hash."""
     name = "-".join(filter(None, [slugify(prefix), slugify(name_hint) or "job"]))
     if keep_distinct and len(name) > _MAX_STEM_LENGTH:
-        return append_digest(name, name)
+        return append_hash(name, name)
     return name[:_MAX_STEM_LENGTH].rstrip("-._")
 
 
-def append_digest(name: str, identity: str) -> str:
+def append_hash(name: str, identity: str) -> str:
     """Return a name followed by six characters that are derived from ``identity``."""
-    digest = sha256(identity.encode(errors="replace")).hexdigest()[:6]
-    return f"{name[: _MAX_STEM_LENGTH - 7]}-{digest}"
+    hashed = sha256(identity.encode(errors="replace")).hexdigest()[:6]
+    return f"{name[: _MAX_STEM_LENGTH - 7]}-{hashed}"
 
 
 class NameAllocator:
@@ -74,7 +74,7 @@ class SecretNameAllocator:
     """Generates names for imported secrets, so that different secrets never get the same name."""
 
     def __init__(self, prefix: str, contested: Collection[str] = ()) -> None:
-        """Names in ``contested`` get a digest, so that none depends on the order of the entries."""
+        """Names in ``contested`` get a hash, so that none depends on the order of the entries."""
         self._prefix = prefix
         self._contested = contested
         self._names: dict[Hashable, str] = {}
@@ -93,7 +93,7 @@ class SecretNameAllocator:
             stem = (stem if stem[:1].isalpha() else f"secret-{stem}")[: MAX_NAME_LENGTH - 10]
             self._identities.setdefault(stem, set()).add(identity)
             if stem in self._contested:
-                stem = append_digest(stem[:-7] if len(stem) > 80 else stem, repr(identity))
+                stem = append_hash(stem[:-7] if len(stem) > 80 else stem, repr(identity))
             number = self._uses[stem] = self._uses.get(stem, 0) + 1
             # No stem contains two hyphens in a row.
             self._names[identity, value] = stem if number == 1 else f"{stem}--{number}"

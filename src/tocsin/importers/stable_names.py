@@ -1,7 +1,7 @@
 """Choose names that do not depend on the order of the entries, or on what is imported later.
 
 An entry that an earlier import named keeps that name. Any other gets its plain name if nothing
-else has or wants it, and otherwise that name with a digest of the entry.
+else has or wants it, and otherwise that name with a hash of the entry.
 """
 
 import json
@@ -15,9 +15,9 @@ from typing import Any
 from tocsin.domain.errors import InvalidInput
 from tocsin.domain.schedule import parse_schedule
 from tocsin.domain.schedule.kinds import Every
-from tocsin.importers.names import NameAllocator, append_digest
+from tocsin.importers.names import NameAllocator, append_hash
 
-_DIGEST = re.compile(r"-[0-9a-f]{6}$")
+_HASH_SUFFIX = re.compile(r"-[0-9a-f]{6}$")
 
 
 @dataclass(frozen=True, slots=True)
@@ -34,16 +34,14 @@ def assign_names(
     requests: Sequence[NameRequest], existing: Mapping[str, Collection[str]]
 ) -> list[str]:
     """Return a different name for each request; ``existing`` has the keys of the names in use."""
-    with_digest = [append_digest(request.plain, request.keys[0]) for request in requests]
+    with_hash = [append_hash(request.plain, request.keys[0]) for request in requests]
     owners: dict[str, list[str]] = defaultdict(list)
     for name, keys in existing.items():
         for key in (name, *keys):
             owners[key].append(name)
     names: dict[int, str] = {}
     kept: set[str] = set()
-    candidates = [
-        (name, *request.keys) for name, request in zip(with_digest, requests, strict=True)
-    ]
+    candidates = [(name, *request.keys) for name, request in zip(with_hash, requests, strict=True)]
     for rank in range(max(map(len, candidates), default=0) if existing else 0):
         wanted: dict[str, list[int]] = defaultdict(list)
         for index, keys in enumerate(candidates):
@@ -51,7 +49,7 @@ def assign_names(
                 wanted[keys[rank]].append(index)
         for key, indexes in wanted.items():
             # A key that fits different entries does not say whose name it is.
-            if len({with_digest[index] for index in indexes}) == 1:
+            if len({with_hash[index] for index in indexes}) == 1:
                 free = [name for name in owners.get(key, ()) if name not in kept]
                 names.update(zip(indexes, free, strict=False))
                 kept.update(free[: len(indexes)])
@@ -59,11 +57,11 @@ def assign_names(
     for name in existing:
         allocator.reserve(name)
     others = [index for index in range(len(requests)) if index not in names]
-    variants = Counter(plain for plain, _ in {(requests[i].plain, with_digest[i]) for i in others})
+    variants = Counter(plain for plain, _ in {(requests[i].plain, with_hash[i]) for i in others})
     for index in others:
         plain = requests[index].plain
         is_contested = variants[plain] > 1 or plain in existing
-        names[index] = allocator.allocate(with_digest[index] if is_contested else plain)
+        names[index] = allocator.allocate(with_hash[index] if is_contested else plain)
     return [names[index] for index in range(len(requests))]
 
 
@@ -72,9 +70,9 @@ def make_key(*parts: object) -> str:
     return json.dumps(parts, sort_keys=True, default=str)
 
 
-def strip_digest(name: str) -> str:
+def strip_hash(name: str) -> str:
     """Return the plain name from which a name was made."""
-    return _DIGEST.sub("", name)
+    return _HASH_SUFFIX.sub("", name)
 
 
 def definition_keys(plain: str, definition: Mapping[str, Any]) -> list[str]:

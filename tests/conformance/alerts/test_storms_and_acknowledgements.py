@@ -60,7 +60,7 @@ async def test_a_storm_is_bounded_names_an_unrelated_alert_and_resolves(desk):
     assert first.at - failed_at <= 30 * SECOND
     assert first.notice.incident.subjects[0].name == "payroll"
     assert sum(one.notice.incident.down_count for one in desk.channels.news) == 121
-    view = await desk.store.find_incident("default", first.notice.digest[0].id)
+    view = await desk.store.find_incident("default", first.notice.combined[0].id)
     assert [one.at for one in await desk.store.incident_deliveries(view.state)] == [first.at]
     await desk.succeed(*names)
     await desk.wait(3 * MINUTE)

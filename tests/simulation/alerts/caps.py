@@ -16,7 +16,7 @@ LOWERED = {
         "domain.alerts.grouping:MAX_SUBJECTS",
         "store.sql.alerts.incident_review:MAX_SUBJECTS",
     ),
-    "incidents per digest": (
+    "incidents per combined message": (
         (7, 10),
         "store.sql.alerts.outbox:MAX_INCIDENTS",
         "store.sql.alerts.outbox:_NEWEST",

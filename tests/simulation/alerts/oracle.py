@@ -15,7 +15,7 @@ AT_ONCE = 2.5
 SWEEP = 30
 JOIN = 60
 TAKEOVER = 10
-DIGEST_INTERVAL = 15
+COMBINED_INTERVAL = 15
 DETECT = SWEEP + 5
 NOTIFY = DETECT + JOIN
 """The longest time in any case. ``_check_alert`` applies the shorter ones."""
@@ -132,8 +132,8 @@ class Oracle:
 
     def check_delay(self, namespace, channel, messages, known):
         """Only a subject that joins an incident ``known`` to the channel may have waited."""
-        if len(messages) == self._caps.get("incidents per digest"):
-            self.checked["limit of incidents per digest"] += 1
+        if len(messages) == self._caps.get("incidents per combined message"):
+            self.checked["limit of incidents per combined message"] += 1
         for message in messages:
             if len(message.down) == self._caps.get("subjects per incident"):
                 self.checked["limit of subjects per incident"] += 1
@@ -159,9 +159,9 @@ class Oracle:
         return JOIN * may_join + sum(self._at_once(namespace, channel) for channel in channels)
 
     def _excess(self, namespace):
-        """Return the time for further digests, if one cannot hold all incidents."""
-        size = self._caps.get("incidents per digest", 5_000)
-        return (len(namespace.subjects) - 1) // size * (DIGEST_INTERVAL + 1)
+        """Return the time for further combined messages, if one cannot hold all incidents."""
+        size = self._caps.get("incidents per combined message", 5_000)
+        return (len(namespace.subjects) - 1) // size * (COMBINED_INTERVAL + 1)
 
     def _awaits_timer(self, subject, rule):
         """Whether the manual still allows time to notice that a subject is down."""
@@ -266,13 +266,13 @@ class Oracle:
             return
         backlog = 15 * len(namespace.subjects)
         for message in channel.incidents.values():
-            if message.down and not message.in_digest and not message.unnamed:
+            if message.down and not message.is_combined and not message.unnamed:
                 over = message.incident not in namespace.open_incidents and all(
                     namespace.subjects[name].healthy_since < now()
                     for name in message.down - {"tocsin"}
                     if not name.startswith(COMPONENT + OUTAGE + UNDONE)
                 )
-                # A pager cannot distinguish a digest, which lasts as long as any of its incidents.
+                # A pager cannot tell a combined message, which lasts as long as any incident in it.
                 over &= channel.kind == "webhook" or not namespace.open_incidents
                 about = (channel, message.incident[-6:])
                 self._require("never resolved", about, not over, RECOVERY + NOTIFY + backlog)

@@ -20,10 +20,10 @@ class Message:
     unnamed: int = 0
     """Subjects that are down and only counted."""
     acknowledged: bool = False
-    in_digest: bool = False
+    is_combined: bool = False
     is_open: bool = True
     names_known: bool = False
-    """For a pager, whose digests do not identify their incidents: it repeats a known subject."""
+    """For a pager, whose combined messages name no incidents: it repeats a known subject."""
 
     @classmethod
     def of(cls, incident, event=""):
@@ -39,7 +39,7 @@ class Message:
         return (
             f"{self.event} {self.incident[-6:]} down={sorted(self.down)[:8]}"
             f"+{max(0, len(self.down) - 8) + self.unnamed} recovered={sorted(self.recovered)[:8]}"
-            f"{' acknowledged' * self.acknowledged}{' (digest)' * self.in_digest}"
+            f"{' acknowledged' * self.acknowledged}{' (combined)' * self.is_combined}"
         )
 
 
@@ -100,13 +100,13 @@ class Webhook(Receiver):
         return {"url": f"https://{self.host}/"}
 
     def accept(self, body):
-        digest = body["data"].get("digest")
-        messages = [Message.of(one, body["type"]) for one in digest or [body["data"]["incident"]]]
+        combined = body["data"].get("digest")
+        messages = [Message.of(one, body["type"]) for one in combined or [body["data"]["incident"]]]
         recovered = set().union(*(message.recovered for message in messages))
         for earlier in self.incidents.values():
             earlier.down -= recovered
         for message in messages:
-            message.in_digest = bool(digest)
+            message.is_combined = bool(combined)
             self.incidents[message.incident] = message
         return messages
 

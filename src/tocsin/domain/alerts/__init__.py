@@ -4,7 +4,7 @@ A *subject* is a job, a monitor or a component such as a runner. A *signal* says
 gone down or recovered. Signals open, extend and close *incidents*, each of which has one cause and
 one or more subjects. A namespace's *policy* consists of its rules, silences and channels. The
 *outbox* has one entry for each incident and channel, with what that channel last received and what
-it is to receive next. A *digest* is one message about many incidents. The *sweep* is a periodic
+it is to receive next. A *combined* message is about many incidents. The *sweep* is a periodic
 search for subjects that are down or overdue but have no incident.
 
 For example, three jobs that call one host fail within a minute. The first signal opens an incident,
@@ -41,6 +41,6 @@ The main modules are:
 - ``rules_and_silences``: rules, silences and routing
 - ``incident_lifecycle``: reminders, escalation, acknowledgement and expiry
 - ``due_notifications``: compares an incident with the last message that each channel received
-- ``channel_rate_limit``, ``incident_digest``: rate limits, and summary messages for a backlog
+- ``channel_rate_limit``, ``combined_notification``: rate limits, and summary messages for a backlog
 - ``incident``, ``notification``: the data that channels render
 """

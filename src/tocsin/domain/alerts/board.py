@@ -303,7 +303,7 @@ def _completed_in_window(row: BoardRow, opened_at: Millis) -> bool:
 
 
 def _hash_rows(rows: Iterable[BoardRow]) -> str:
-    digest = blake2b(digest_size=8)
+    hashed = blake2b(digest_size=8)
     for row in rows:
-        digest.update(f"{row.id}\0{row.status}\0{row.since}\0".encode("utf-8", "replace"))
-    return digest.hexdigest()
+        hashed.update(f"{row.id}\0{row.status}\0{row.since}\0".encode("utf-8", "replace"))
+    return hashed.hexdigest()

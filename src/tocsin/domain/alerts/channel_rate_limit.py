@@ -1,4 +1,4 @@
-"""Per-channel rate limiting of notifications, which merges a backlog into a digest.
+"""Per-channel rate limiting of notifications, which merges a backlog into a combined message.
 
 All kinds of channel share these limits, so that the guarantee is the same everywhere.
 """
@@ -6,6 +6,7 @@ All kinds of channel share these limits, so that the guarantee is the same every
 from collections.abc import Mapping
 from dataclasses import dataclass
 
+import msgspec
 from msgspec.structs import replace
 
 from tocsin.domain.alerts.due_notifications import MessagePriority
@@ -20,26 +21,26 @@ PER_MINUTE: Mapping[MessagePriority, int] = {
     MessagePriority.RESOLVE: 16,
     MessagePriority.RECOVERY: 10,
     MessagePriority.REMINDER: 10,
-    MessagePriority.DIGEST_END: 16,
+    MessagePriority.COMBINED_END: 16,
     MessagePriority.UPDATE: 8,
     MessagePriority.SUMMARY: 4,
 }
 """A message is sent only if the channel sent fewer than its priority's limit in the last minute.
 
-Digests are not counted. At most four of them fit in a minute, which makes a total of 20, the limit
-of a Telegram group. Messages that close or acknowledge an alert cannot be merged into a digest, and
+Combined messages are not counted. At most four of them fit in a minute, which makes a total of 20,
+the limit of a Telegram group. Messages that close or acknowledge an alert cannot be combined, and
 have the highest limit so that alerts cannot starve them.
 """
 
-DIGEST_INTERVAL: Millis = 15 * SECOND
+COMBINED_INTERVAL: Millis = 15 * SECOND
 
 MAX_BACKLOG = 10
 MAX_BACKLOG_TIME: Millis = 12 * SECOND
-"""A backlog of more than ``MAX_BACKLOG`` messages, or slower to send than this, is one digest."""
+"""A backlog of more than ``MAX_BACKLOG`` messages, or slower to send than this, is combined."""
 
 MAX_RETRY_AFTER: Millis = HOUR
 
-_DIGESTIBLE = frozenset({MessagePriority.ALERT, MessagePriority.RECOVERY, MessagePriority.REMINDER})
+_COMBINABLE = frozenset({MessagePriority.ALERT, MessagePriority.RECOVERY, MessagePriority.REMINDER})
 
 
 class ChannelState(Value, frozen=True, kw_only=True, omit_defaults=True):
@@ -50,25 +51,25 @@ class ChannelState(Value, frozen=True, kw_only=True, omit_defaults=True):
     blocked_until: Millis = 0
     """When sending may resume: the end of the current attempt's lease or of a ``Retry-After``."""
     recent: tuple[tuple[Millis, bool], ...] = ()
-    """The time of each delivery attempt in the last minute, and whether it sent a digest."""
+    """The time of each delivery attempt in the last minute, and whether it was combined."""
     duration: Millis = 0
     """How long the last delivered alert took."""
     error: str | None = None
     """The error of the last attempt."""
-    open_digests: tuple[str, ...] = ()
-    """The ids of the digests for which a paging service may still have an open alert."""
-    unconfirmed_digest: str | None = None
-    """The id of a digest whose delivery is unconfirmed. The next digest of alerts reuses it."""
-    digest_end_at: Millis = 0
-    """When to retry closing the alert that a digest opened at a paging service."""
+    open_combined: tuple[str, ...] = msgspec.field(default=(), name="open_digests")
+    """The ids of the combined messages for which a paging service may still have an open alert."""
+    unconfirmed_combined: str | None = msgspec.field(default=None, name="unconfirmed_digest")
+    """The id of a combined message whose delivery is unconfirmed. The next with alerts reuses it."""
+    combined_end_at: Millis = msgspec.field(default=0, name="digest_end_at")
+    """When to retry closing the alert that a combined message opened at a paging service."""
 
 
 @dataclass(frozen=True, slots=True)
 class MessageBatch:
-    """The choice of a channel's next message: one queued message, or a digest of several."""
+    """The choice of a channel's next message: one queued message, or several combined."""
 
     priority: MessagePriority
-    digest: bool
+    is_combined: bool
 
 
 def next_batch(
@@ -83,19 +84,21 @@ def next_batch(
     recent = _attempts_in_last_minute(channel, now)
     if len(recent) >= PER_SECOND and now - recent[-PER_SECOND][0] <= SECOND:
         return recent[-PER_SECOND][0] + SECOND + 1
-    singles = [time for time, digest in recent if not digest]
-    digest_at = max((time + DIGEST_INTERVAL + 1 for time, digest in recent if digest), default=now)
+    singles = [time for time, is_combined in recent if not is_combined]
+    combined_at = max(
+        (time + COMBINED_INTERVAL + 1 for time, is_combined in recent if is_combined), default=now
+    )
     waits = []
     for priority, count in sorted(due.items()):
         limit = PER_MINUTE[priority]
         free = limit - len(singles)
         slow = count > 1 and count * channel.duration > MAX_BACKLOG_TIME
-        if priority in _DIGESTIBLE and (slow or count > min(free, MAX_BACKLOG)):
-            if digest_at <= now:
-                return MessageBatch(priority, digest=True)
-            waits.append(digest_at)
+        if priority in _COMBINABLE and (slow or count > min(free, MAX_BACKLOG)):
+            if combined_at <= now:
+                return MessageBatch(priority, is_combined=True)
+            waits.append(combined_at)
         elif free > 0:
-            return MessageBatch(priority, digest=False)
+            return MessageBatch(priority, is_combined=False)
         else:
             waits.append(singles[-limit] + MINUTE + 1)
     return min(waits)
@@ -105,7 +108,7 @@ def acquire_channel(
     channel: ChannelState, batch: MessageBatch, lease: str, *, now: Millis, until: Millis
 ) -> ChannelState:
     """Lease the channel for one delivery attempt, and count the attempt in the rate limits."""
-    recent = (*_attempts_in_last_minute(channel, now), (now, batch.digest))
+    recent = (*_attempts_in_last_minute(channel, now), (now, batch.is_combined))
     return replace(channel, lease=lease, blocked_until=until, recent=recent)
 
 

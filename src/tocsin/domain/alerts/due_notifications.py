@@ -7,6 +7,7 @@ notified state, not on the events between them.
 from collections.abc import Mapping
 from enum import IntEnum
 
+import msgspec
 from msgspec.structs import replace
 
 from tocsin.domain.alerts.incident import Closing, Severity
@@ -46,7 +47,7 @@ class MessagePriority(IntEnum):
     """Closes or acknowledges an earlier message, and so cannot be merged with other messages."""
     RECOVERY = 2
     REMINDER = 3
-    DIGEST_END = 4
+    COMBINED_END = 4
     UPDATE = 5
     SUMMARY = 6
     """A periodic reliability report, or the output of a run."""
@@ -57,7 +58,7 @@ class NotifiedState(Value, frozen=True, kw_only=True, omit_defaults=True):
 
     sequence: int
     notification_type: NotificationType
-    in_digest: bool = False
+    is_combined: bool = msgspec.field(default=False, name="in_digest")
     open: bool
     revision: int
     severity: Severity
@@ -85,8 +86,8 @@ class OutboxEntry(Value, frozen=True, kw_only=True, omit_defaults=True):
     has_message: bool = False
     """Whether the channel received a message about this incident alone."""
     reference: str | None = None
-    digest: str | None = None
-    """The id of the last digest that reported the incident as open."""
+    combined_id: str | None = msgspec.field(default=None, name="digest")
+    """The id of the last combined message that reported the incident as open."""
     alerted_at: Millis = 0
     updated_at: Millis = 0
     reopened_at: Millis = 0
@@ -171,10 +172,10 @@ def schedule_notification(
     else:
         message = _message_for_closed_incident(state, entry, state.closed_at, now)
     if message is None:
-        if not state.open and entry.digest is not None:
+        if not state.open and entry.combined_id is not None:
             # The channel knew of this incident only through a combined message, and gets no message
             # about its end. Forget what it received, so that a relapse is announced as a new alert.
-            entry = replace(entry, digest=None, received=None, unconfirmed=None)
+            entry = replace(entry, combined_id=None, received=None, unconfirmed=None)
         return replace(entry, pending=None, priority=None)
     notification_type, due_at = message
     priority = _message_priority(state, entry, notification_type)
@@ -214,14 +215,14 @@ def begin_delivery(
     state: IncidentState,
     entry: OutboxEntry,
     notification_type: NotificationType,
-    digest: str | None,
+    combined_id: str | None,
 ) -> tuple[OutboxEntry, NotifiedState]:
-    """Record that a message is about to be sent, alone or as part of a digest."""
-    last, alone = entry.unconfirmed, digest is None
+    """Record that a message is about to be sent, alone or as part of a combined message."""
+    last, alone = entry.unconfirmed, combined_id is None
     if (
         alone
         and last
-        and (last.notification_type, last.open, last.in_digest)
+        and (last.notification_type, last.open, last.is_combined)
         == (notification_type, state.open, False)
     ):
         # A retry has the idempotency key of the first attempt, so the receiver may drop it as a
@@ -230,7 +231,7 @@ def begin_delivery(
     else:
         receipt = replace(
             build_notified_state(state, notification_type, (last or entry).sequence + 1),
-            in_digest=not alone,
+            is_combined=not alone,
         )
         if (
             state.open
@@ -244,7 +245,7 @@ def begin_delivery(
                 entry.received,
                 sequence=receipt.sequence,
                 notification_type=notification_type,
-                in_digest=False,
+                is_combined=False,
                 revision=state.revision,
                 acknowledged_at=state.acknowledged_at,
             )
@@ -253,7 +254,7 @@ def begin_delivery(
         unconfirmed=receipt,
         tries=entry.tries + 1,
         needs_resolve=entry.needs_resolve or alone,
-        digest=digest if state.open and not alone else entry.digest,
+        combined_id=combined_id if state.open and not alone else entry.combined_id,
     )
     return entry, receipt
 
@@ -272,9 +273,9 @@ def confirm_delivery(entry: OutboxEntry, receipt: NotifiedState, now: Millis) ->
         sequence=max(entry.sequence, receipt.sequence),
         received=receipt,
         needs_resolve=entry.needs_resolve and receipt.open,
-        has_message=entry.has_message or not receipt.in_digest,
+        has_message=entry.has_message or not receipt.is_combined,
         reference=entry.reference,
-        digest=entry.digest if receipt.open else None,
+        combined_id=entry.combined_id if receipt.open else None,
         alerted_at=now if alerted else entry.alerted_at,
         updated_at=now
         if notification_type in {NotificationType.CHANGED, NotificationType.GREW}

@@ -88,10 +88,10 @@ class Notification:
     """Whether an earlier attempt may have delivered this notification."""
     worsened: bool = False
     """Whether this reminder is sent because the severity rose."""
-    digest: tuple[Incident, ...] = ()
+    combined: tuple[Incident, ...] = ()
     """The incidents that this message summarizes; ``incident`` is then their merged summary."""
-    ends_digest: bool = False
-    """Whether this only closes the alert that a digest opened. Only paging services need that."""
+    ends_combined: bool = False
+    """Whether this only closes the alert of a combined message, which paging services need."""
     summary: ReportSummary | None = None
     """The content, if this message is a reliability report or a daily summary."""
     output: RunOutput | None = None
@@ -110,7 +110,7 @@ class Notification:
     @property
     def superseded(self) -> bool:
         """Whether every job and monitor of this closed incident is down again in a newer one."""
-        return not (self.incident.open or self.incident.subject_count or self.ends_digest)
+        return not (self.incident.open or self.incident.subject_count or self.ends_combined)
 
     @property
     def quiet(self) -> bool:

@@ -323,8 +323,8 @@ def execution_id(job_id: str, fire_time: Millis, salt: str = "") -> str:
     prevents duplicate executions, sorts by time and gives receivers a stable key. Manual triggers
     and retries pass a ``salt``.
     """
-    digest = blake2b(f"{job_id}{salt}".encode(), digest_size=10).hexdigest()
-    return f"{_id_prefix(fire_time)}{digest[:3]}-{_VARIANT[digest[3]]}{digest[4:7]}-{digest[7:19]}"
+    hashed = blake2b(f"{job_id}{salt}".encode(), digest_size=10).hexdigest()
+    return f"{_id_prefix(fire_time)}{hashed[:3]}-{_VARIANT[hashed[3]]}{hashed[4:7]}-{hashed[7:19]}"
 
 
 def unread_body(size: int) -> str:

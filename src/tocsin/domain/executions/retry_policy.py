@@ -57,8 +57,8 @@ class RetryPolicy(Value, frozen=True, kw_only=True):
             growth = sys.float_info.max
         plain = min(self.initial * growth, float(self.max))
         if self.jitter:
-            digest = hashlib.blake2b(f"{execution_id}/{retry}".encode(), digest_size=8).digest()
-            unit = int.from_bytes(digest, "big") / 2**64
+            hashed = hashlib.blake2b(f"{execution_id}/{retry}".encode(), digest_size=8).digest()
+            unit = int.from_bytes(hashed, "big") / 2**64
             plain *= 1 + self.jitter * (2 * unit - 1)
         wait = min(round(plain), self.max)
         if retry_after is not None:

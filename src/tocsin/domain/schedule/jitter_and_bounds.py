@@ -194,8 +194,8 @@ class Schedule(Value, frozen=True, kw_only=True, cache_hash=True, gc=False):
             return fire_time
         gap = self.interval_at(fire_time)
         bound = self.jitter if gap is None else min(self.jitter, gap)
-        digest = blake2b(f"{job_id}:{fire_time}".encode(), digest_size=8).digest()
-        return fire_time + (int.from_bytes(digest, "big") * bound >> 64)
+        hashed = blake2b(f"{job_id}:{fire_time}".encode(), digest_size=8).digest()
+        return fire_time + (int.from_bytes(hashed, "big") * bound >> 64)
 
     def default_grace(self, fire_time: Millis) -> Millis:
         """Return the default misfire grace: the interval clamped to 5-60 s, or 60 s if one-off."""

@@ -36,19 +36,23 @@ def is_leading(source: Source, instance_id: str, now: Millis) -> bool:
     return [instance.id for instance in source.live_instances(now)[-1:]] == [instance_id]
 
 
-def has_inventory(source: Source, digest: str | None) -> bool:
-    """Whether the monitors match the entries that have this digest."""
-    return digest is not None and source.inventory is not None and source.inventory.digest == digest
+def has_inventory(source: Source, entries_hash: str | None) -> bool:
+    """Whether the monitors match the entries that have this hash."""
+    return (
+        entries_hash is not None
+        and source.inventory is not None
+        and source.inventory.digest == entries_hash
+    )
 
 
-def needs_entries(source: Source, digest: str | None, now: Millis) -> bool:
+def needs_entries(source: Source, entries_hash: str | None, now: Millis) -> bool:
     """Whether the leading instance must send its entries."""
     review_at = None if source.inventory is None else source.inventory.review_at
-    return not has_inventory(source, digest) or (review_at is not None and review_at <= now)
+    return not has_inventory(source, entries_hash) or (review_at is not None and review_at <= now)
 
 
 def begin_inventory(source: Source) -> Source:
-    """Record that monitors are about to change, so that no digest describes them."""
+    """Record that monitors are about to change, so that no hash describes them."""
     inventory = source.inventory and replace(source.inventory, digest=None)
     return replace(source, revision=source.revision + 1, inventory=inventory)
 

@@ -31,5 +31,5 @@ def monitor_name(source: str, key: str) -> str:
     if re.fullmatch(r"[a-z0-9]([a-z0-9._-]*[a-z0-9])?", key) and len(prefix + key) <= _MAX_NAME:
         return prefix + key
     words = re.sub(r"[^a-z0-9._]+", "-", key.lower())[:48].strip("-._")
-    digest = hashlib.sha256(key.encode("utf-8", "replace")).hexdigest()[:8]
-    return f"{prefix}{words}-{digest}" if words else prefix + digest
+    hashed = hashlib.sha256(key.encode("utf-8", "replace")).hexdigest()[:8]
+    return f"{prefix}{words}-{hashed}" if words else prefix + hashed

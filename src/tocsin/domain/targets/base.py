@@ -214,5 +214,5 @@ class Target(Value, frozen=True, gc=False):
 @lru_cache(maxsize=8_192)  # Called for each fire.
 def lane_for_key(concurrency_key: str) -> int:
     """Hash a concurrency key to a group number (lane); 0 is reserved for targets without a key."""
-    digest = blake2b(concurrency_key.encode("utf-8", "surrogatepass"), digest_size=4).digest()
-    return 1 + int.from_bytes(digest, "big") % (LANES - 1)
+    hashed = blake2b(concurrency_key.encode("utf-8", "surrogatepass"), digest_size=4).digest()
+    return 1 + int.from_bytes(hashed, "big") % (LANES - 1)

@@ -9,9 +9,9 @@ from typing import Protocol
 
 import structlog
 
+from tocsin.domain.alerts.combined_notification import sort_rarest_first, summarize_incidents
 from tocsin.domain.alerts.due_notifications import MessagePriority, has_severity_risen, retry_delay
 from tocsin.domain.alerts.incident import AlertType, Incident, SubjectKind
-from tocsin.domain.alerts.incident_digest import sort_rarest_first, summarize_incidents
 from tocsin.domain.alerts.incident_state import build_incident
 from tocsin.domain.alerts.notification import Notification, NotificationType, make_test_notification
 from tocsin.domain.errors import StoreError
@@ -43,7 +43,7 @@ TIMEOUT: float = 45.0
 MAX_CHANNELS = 200
 """The channels that one node sends to at the same time."""
 
-_DIGEST_TYPES: dict[MessagePriority | None, NotificationType] = {
+_COMBINED_TYPES: dict[MessagePriority | None, NotificationType] = {
     MessagePriority.ALERT: NotificationType.OPENED,
     MessagePriority.RECOVERY: NotificationType.CLOSED,
     MessagePriority.REMINDER: NotificationType.REMINDER,
@@ -126,7 +126,7 @@ class Outbox:
                 task.cancel()
 
     async def _send(self, message: Message) -> None:
-        single = message.digest is None and message.summary is None
+        single = message.combined_id is None and message.summary is None
         if single:
             notification = self._build_incident_notification(message.parts[0])
         elif isinstance(message.summary, QueuedOutput):
@@ -134,7 +134,7 @@ class Outbox:
         elif message.summary is not None:
             notification = self._build_scheduled_message(message.namespace, message.summary)
         else:
-            notification = self._build_incident_digest(message)
+            notification = self._build_combined(message)
         incident = await self._add_open_periods(notification.incident)
         notification = replace(notification, incident=await self._add_last_successes(incident))
         started = self._clock.monotonic()
@@ -147,7 +147,7 @@ class Outbox:
             notification_type=notification.notification_type,
             incident_id=notification.incident.id if single else None,
             incident_number=notification.incident.number if single else None,
-            digest_of=tuple(incident.number for incident in notification.digest),
+            combined_numbers=tuple(incident.number for incident in notification.combined),
             duration=round(1_000 * (self._clock.monotonic() - started)),
         )
         fields = {"channel": message.channel, "incident": notification.incident.number}
@@ -263,7 +263,7 @@ class Outbox:
             and has_severity_risen(state, entry),
         )
 
-    def _build_incident_digest(self, message: Message) -> Notification:
+    def _build_combined(self, message: Message) -> Notification:
         now, parts = self._clock.now(), message.parts
         incidents = sort_rarest_first([_incident_for_recipient(part) for part in parts])
         # The idempotency key depends on the content. Otherwise a receiver would drop a retry as a
@@ -273,20 +273,24 @@ class Outbox:
         )
         fingerprint = blake2b(repr(content).encode(), digest_size=8).hexdigest()
         return Notification(
-            notification_type=_DIGEST_TYPES[parts[0].entry.priority]
+            notification_type=_COMBINED_TYPES[parts[0].entry.priority]
             if parts
             else NotificationType.CHANGED,
             incident=summarize_incidents(
-                str(message.digest), message.namespace, incidents, now, listed=MAX_LISTED_SUBJECTS
+                str(message.combined_id),
+                message.namespace,
+                incidents,
+                now,
+                listed=MAX_LISTED_SUBJECTS,
             ),
-            key=f"{message.digest}.{message.channel}.{fingerprint}",
+            key=f"{message.combined_id}.{message.channel}.{fingerprint}",
             at=now,
             url=page_url(self._public_url, message.namespace, "/incidents"),
             public_url=self._public_url,
             timezone=self._timezone,
             notified=not parts,
-            digest=incidents,
-            ends_digest=not parts,
+            combined=incidents,
+            ends_combined=not parts,
         )
 
     def _build_scheduled_message(self, namespace: str, queued: QueuedSummary) -> Notification:

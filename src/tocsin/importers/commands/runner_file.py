@@ -11,7 +11,7 @@ from tocsin.domain.control_characters import CONTROL_CHARACTERS
 from tocsin.domain.resources.import_source import PIPE
 from tocsin.importers.errors import InvalidFile, Untranslatable
 from tocsin.importers.references import looks_like_credential
-from tocsin.importers.stable_names import make_key, strip_digest
+from tocsin.importers.stable_names import make_key, strip_hash
 from tocsin.standalone.runner.config import ConfigError, parse_config
 
 Command = Mapping[str, Any]
@@ -81,7 +81,7 @@ def command_keys(name: str, table: CommandTable) -> list[str]:
     surroundings = [table.settings.get(key) for key in ("env", "shell", "directory")]
     return [
         make_key(table.cron, program, surroundings),
-        make_key(table.cron, program, strip_digest(name)),
+        make_key(table.cron, program, strip_hash(name)),
     ]
 
 

@@ -120,8 +120,8 @@ class Program:
         urls = [job["target"]["url"] for job in self.jobs.values() if "url" in job["target"]]
         self.own_urls = [*filter(is_this_machine, urls), *filter(None, [address])]
         """URLs that need no ``egress_allow``."""
-        digest = sha256(json.dumps(sorted(self.jobs.items()), default=str).encode()).hexdigest()
-        self._release = f"release:{name}/{digest[:12]}"
+        hashed = sha256(json.dumps(sorted(self.jobs.items()), default=str).encode()).hexdigest()
+        self._release = f"release:{name}/{hashed[:12]}"
         self.capabilities = frozenset(
             [self._release, *map(self.job_capability, self.jobs)] if self.jobs else ()
         )

@@ -177,7 +177,7 @@ class DivergenceCheck:
 
 
 def _hash_state(state: ConsensusResponse) -> str:
-    digest = hashlib.sha256()
+    hashed = hashlib.sha256()
     for value in state.found:
-        digest.update(b"%b %d %b\n" % (value.key.encode(), value.revision, value.data))
-    return digest.hexdigest()
+        hashed.update(b"%b %d %b\n" % (value.key.encode(), value.revision, value.data))
+    return hashed.hexdigest()

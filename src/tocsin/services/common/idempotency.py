@@ -37,8 +37,8 @@ class IdempotencyKey:
         if key is None:
             return None
         _require_valid_key(key)
-        digest = hashlib.blake2b(_encode(data), digest_size=16).hexdigest()
-        return cls(namespace=namespace, operation=operation, key=key, fingerprint=digest)
+        hashed = hashlib.blake2b(_encode(data), digest_size=16).hexdigest()
+        return cls(namespace=namespace, operation=operation, key=key, fingerprint=hashed)
 
     @classmethod
     async def for_batch(

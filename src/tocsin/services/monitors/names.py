@@ -26,8 +26,8 @@ def resolve_reported_name(text: str) -> str:
     if found := parse_id_or_name(text.lower()):
         return found
     # Names that differ only in what is dropped must not share a monitor.
-    digest = blake2b(text.encode("utf-8", "replace"), digest_size=4).hexdigest()
-    return f"{derive_name(text, 'monitor')[:90]}-{digest}"
+    hashed = blake2b(text.encode("utf-8", "replace"), digest_size=4).hexdigest()
+    return f"{derive_name(text, 'monitor')[:90]}-{hashed}"
 
 
 def candidate_names(name: str) -> Iterator[str]:

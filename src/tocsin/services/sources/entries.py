@@ -48,7 +48,7 @@ class EntryDefinition:
     ignored_fields: list[str]
 
 
-def entry_digest(sent: EntryIn) -> str:
+def hash_entry(sent: EntryIn) -> str:
     """Return a fingerprint, with which an unchanged entry needs no validation."""
     lasting = {name: value for name, value in sent.items() if name != "last_run"}
     return blake2b(json_text(lasting).encode(), digest_size=8).hexdigest()
@@ -123,7 +123,7 @@ def read_entry(
         tags=tuple(dict.fromkeys([tag, *own_tags])),
         enabled=sent.get("enabled") is not False,
         user_pause=None if before is None or before.entry is None else before.entry.user_pause,
-        digest="" if warnings or overridden or sent.get("problem") else entry_digest(sent),
+        digest="" if warnings or overridden or sent.get("problem") else hash_entry(sent),
     )
     ignored = [name for name in _monitor_fields(sent) if name not in own]
     spec = replace(spec, **limits)

@@ -32,7 +32,7 @@ from tocsin.services.monitors.changes import audit_fields
 from tocsin.services.sources.entries import (
     MAX_KEY,
     EntryDefinition,
-    entry_digest,
+    hash_entry,
     read_entry,
     read_last_run,
 )
@@ -128,7 +128,7 @@ class InventoryWriter(AuditedService[InventoryStore]):
         self._deleted: list[tuple[str, AuditEntry]] = []
 
     async def apply(
-        self, entries: Sequence[EntryIn], digest: str | None, *, complete: bool
+        self, entries: Sequence[EntryIn], entries_hash: str | None, *, complete: bool
     ) -> Inventory:
         """Create, update and pause monitors, and delete those whose retention has ended."""
         wanted = await self._name_entries(entries)
@@ -156,7 +156,7 @@ class InventoryWriter(AuditedService[InventoryStore]):
             reviews.append(now + RETRY_AFTER * self._source.interval)
         return Inventory(
             size=len(wanted),
-            digest=digest,
+            digest=entries_hash,
             is_emptied=complete and not entries and bool(removed),
             aliases=aliases,
             warnings=tuple(self._warnings),
@@ -194,7 +194,7 @@ class InventoryWriter(AuditedService[InventoryStore]):
     ) -> None:
         key, before = sent["key"], None if current is None else current.monitor
         last = self._read_last_run(sent)
-        if current and before and before.entry and before.entry.digest == entry_digest(sent):
+        if current and before and before.entry and before.entry.digest == hash_entry(sent):
             self._note_last_run(last, current.monitor, current.state)
             return
         if current and not self._may_adopt(current):

@@ -52,7 +52,7 @@ class EntryIn(TypedDict, total=False):
 
 @with_config(STRICT)
 class SourceIn(TypedDict, total=False):
-    """An inventory, its digest, or an error. A request with none of them changes nothing."""
+    """An inventory, its hash, or an error. A request with none of them changes nothing."""
 
     kind: Required[
         Annotated[str, Field(pattern=SOURCE_PATTERN, description="Such as `celery`, for display.")]

@@ -121,7 +121,7 @@ class SourceService(AuditedService[_Store]):
         Raises ``Conflict`` if another key owns the source, or if a newer inventory has begun.
         """
         request, interval = _read_request(name, data)
-        instance, digest, entries = (
+        instance, entries_hash, entries = (
             request["instance"],
             request.get("digest"),
             request.get("entries"),
@@ -139,7 +139,10 @@ class SourceService(AuditedService[_Store]):
             interval=interval,
         )
         owner, now = await self._find_owner(known), self._now()
-        error, has_inventory = _read_error(request, now), entries is not None or digest is not None
+        error, has_inventory = (
+            _read_error(request, now),
+            entries is not None or entries_hash is not None,
+        )
         environment = request.get("environment") or ""
         note_environment = partial(
             record_environment,
@@ -180,7 +183,7 @@ class SourceService(AuditedService[_Store]):
                 return contacts.begin_inventory(source)
             return (
                 contacts.confirm(source, instance, now)
-                if contacts.has_inventory(source, digest)
+                if contacts.has_inventory(source, entries_hash)
                 else source
             )
 
@@ -190,7 +193,7 @@ class SourceService(AuditedService[_Store]):
             await self._writer(source).update_states(partial(count_from_restart, source))
         leading = contacts.is_leading(source, instance, now)
         if entries is None or not leading:
-            needed = leading and contacts.needs_entries(source, digest, now)
+            needed = leading and contacts.needs_entries(source, entries_hash, now)
             names = {sent["key"]: monitor_name(name, sent["key"]) for sent in entries or ()}
             return Contact(source=source, leading=leading, entries_needed=needed, monitors=names)
         contact = await self._apply(source, request, entries)

@@ -85,7 +85,7 @@ def describe_shared_name(name: str) -> str:
 
 
 def read_machine() -> str:
-    """Return a digest of the machine id, which systemd says not to show."""
+    """Return a hash of the machine id, which systemd says not to show."""
     return hashlib.sha256(Path("/etc/machine-id").read_bytes()).hexdigest()[:32]
 
 

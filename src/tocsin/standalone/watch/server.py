@@ -32,7 +32,7 @@ class SourceClient:
             "Tocsin-Host": settings.name,
             **({"Tocsin-Namespace": settings.namespace} if settings.namespace else {}),
         }
-        machine = _digest([default_name(), read_machine()])
+        machine = _hash([default_name(), read_machine()])
         self._envelope = {"kind": "host", "instance": os.urandom(8).hex(), "environment": machine}
 
     def put(self, **fields: object) -> dict[str, Any]:
@@ -46,9 +46,9 @@ class SourceClient:
         return response
 
     def send_inventory(self, entries: Sequence[Mapping[str, Any]], error: str) -> None:
-        """Send the entries' digest, and the entries if the server lacks them."""
+        """Send the entries' hash, and the entries if the server lacks them."""
         # Any cursor marks the source as a watcher. The real one belongs with the unfinished runs.
-        body = {"digest": _digest(entries), "cursor": "-", "complete": True, "error": error or None}
+        body = {"digest": _hash(entries), "cursor": "-", "complete": True, "error": error or None}
         if self.put(**body)["entries_needed"]:
             self.put(**body, entries=entries)
 
@@ -102,5 +102,5 @@ def format_time(at: float) -> str:
     return time.strftime("%Y-%m-%dT%H:%M:%S", time.gmtime(at)) + f".{int(at % 1 * 1_000):03}Z"
 
 
-def _digest(value: object) -> str:
+def _hash(value: object) -> str:
     return hashlib.sha256(json.dumps(value).encode()).hexdigest()[:32]

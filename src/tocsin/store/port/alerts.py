@@ -58,7 +58,11 @@ class AlertProcessingResult:
 
 # `rename` keeps the stored format.
 class Delivery(
-    Value, frozen=True, kw_only=True, omit_defaults=True, rename={"notification_type": "telling"}
+    Value,
+    frozen=True,
+    kw_only=True,
+    omit_defaults=True,
+    rename={"notification_type": "telling", "combined_numbers": "digest_of"},
 ):
     """The result of one attempt to send an alert message to a channel."""
 
@@ -71,8 +75,8 @@ class Delivery(
     incident_number: int | None
     duration: Millis
     error: str | None = None
-    digest_of: tuple[int, ...] = ()
-    """The numbers of the incidents in a digest."""
+    combined_numbers: tuple[int, ...] = ()
+    """The numbers of the incidents in a combined message."""
     partial: bool = False
     """Whether ``error`` concerns only some recipients, so that the message counts as sent."""
 

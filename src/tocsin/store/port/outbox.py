@@ -48,15 +48,15 @@ class QueuedOutput:
 class Message:
     """An alert message that one node has claimed for sending.
 
-    It reports one incident, or several as a digest, or that all incidents of a digest have ended.
+    It reports one incident, or several combined, or that all of a combined message have ended.
     """
 
     namespace: str
     channel: str
     lease: str
     parts: Sequence[MessagePart]
-    """Empty for the end of a digest."""
-    digest: str | None
+    """Empty for the end of a combined message."""
+    combined_id: str | None
     summary: QueuedSummary | QueuedOutput | None = None
     """Set instead of ``parts`` for a report, a daily summary or the output of a run."""
 

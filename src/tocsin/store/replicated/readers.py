@@ -82,7 +82,7 @@ class ReplicaReaders:
                 return hash_all_rows(reader, wanted=lambda: self.is_open)
 
         reader = await self._runner.write(open_snapshot)
-        return asyncio.create_task(self._run(hash_all), name="digest")
+        return asyncio.create_task(self._run(hash_all), name="checksum")
 
     def _open_long_reader(self) -> sqlite3.Connection:
         driver = open_reader(self._path)

@@ -25,12 +25,12 @@ class _RowChecksum:
     """An order-independent row checksum, since the databases sort text differently."""
 
     count: int = 0
-    digest: int = 0
+    total: int = 0
 
     def add(self, batch: Batch) -> None:
         self.count += len(batch)
         for row in batch:
-            self.digest += int.from_bytes(hashlib.sha256(repr(row).encode()).digest())
+            self.total += int.from_bytes(hashlib.sha256(repr(row).encode()).digest())
 
 
 def copy_all_tables(

@@ -26,7 +26,7 @@ class TracedNotifier:
                 "tocsin.channel": channel,
                 "tocsin.notification.type": notice.notification_type.value,
                 "tocsin.incidents": [
-                    incident.number for incident in notice.digest or [notice.incident]
+                    incident.number for incident in notice.combined or [notice.incident]
                 ],
             },
         )

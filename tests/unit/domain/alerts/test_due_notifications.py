@@ -12,6 +12,7 @@ from tocsin.domain.alerts.channel_rate_limit import (
     next_batch,
     release_channel,
 )
+from tocsin.domain.alerts.combined_notification import summarize_incidents
 from tocsin.domain.alerts.due_notifications import (
     MessagePriority,
     OutboxEntry,
@@ -21,7 +22,6 @@ from tocsin.domain.alerts.due_notifications import (
     schedule_notification,
 )
 from tocsin.domain.alerts.incident import Closing, Severity
-from tocsin.domain.alerts.incident_digest import summarize_incidents
 from tocsin.domain.alerts.incident_lifecycle import close_incident
 from tocsin.domain.alerts.incident_state import IncidentState
 from tocsin.domain.alerts.notification import NotificationType
@@ -70,9 +70,11 @@ def test_a_short_failure_is_reported_even_if_recoveries_are_not():
     )
 
 
-def test_an_incident_that_closes_without_a_message_leaves_its_digest():
-    entry = schedule(close_incident(OPEN, Closing.PAUSED, NOW), received=ALERTED, digest="storm")
-    assert (entry.pending, entry.digest, entry.received) == (None, None, None)
+def test_an_incident_that_closes_without_a_message_leaves_its_combined_message():
+    entry = schedule(
+        close_incident(OPEN, Closing.PAUSED, NOW), received=ALERTED, combined_id="storm"
+    )
+    assert (entry.pending, entry.combined_id, entry.received) == (None, None, None)
 
 
 @pytest.mark.parametrize(("subjects", "priority"), [(1, MessagePriority.REMINDER), (2, ALERT)])
@@ -92,19 +94,19 @@ def test_new_subjects_wait_a_minute_unless_the_clock_was_set_back(alerted_at, du
 
 
 @pytest.mark.parametrize(
-    ("count", "duration", "digest"),
+    ("count", "duration", "combined"),
     [(10, 0, False), (11, 0, True), (2, 6_000, False), (2, 6_001, True), (1, MINUTE, False)],
 )
-def test_a_backlog_of_over_ten_messages_or_twelve_seconds_is_merged(count, duration, digest):
-    assert next_batch(ChannelState(duration=duration), {ALERT: count}, NOW).digest is digest
+def test_a_backlog_of_over_ten_messages_or_twelve_seconds_is_merged(count, duration, combined):
+    assert next_batch(ChannelState(duration=duration), {ALERT: count}, NOW).is_combined is combined
 
 
-def test_a_digest_follows_the_last_one_after_fifteen_seconds():
+def test_a_combined_message_follows_the_last_one_after_fifteen_seconds():
     singles = ((NOW - 30 * SECOND, False),) * 8
     channel = ChannelState(recent=(*singles, (NOW - 20 * SECOND, True), (NOW, True)))
     due, allowed = {ALERT: 11, UPDATE: 1}, NOW + 15 * SECOND + 1
     assert next_batch(channel, due, NOW) == allowed
-    assert next_batch(channel, due, allowed) == MessageBatch(ALERT, digest=True)
+    assert next_batch(channel, due, allowed) == MessageBatch(ALERT, is_combined=True)
 
 
 def test_a_service_can_block_its_channel_for_an_hour_at_most():
@@ -112,14 +114,16 @@ def test_a_service_can_block_its_channel_for_an_hour_at_most():
     assert release_channel(channel, NOW, error="429", retry_after=DAY).blocked_until == NOW + HOUR
 
 
-def test_a_digest_has_the_highest_severity_and_the_earliest_start():
+def test_a_combined_message_has_the_highest_severity_and_the_earliest_start():
     incidents = incident(severity=Severity.WARNING, opened_at=1), incident(opened_at=2)
     summary = summarize_incidents("storm", "default", incidents, NOW, listed=1)
     assert (summary.severity, summary.opened_at, summary.down_count) == ("critical", 1, 2)
 
 
 @pytest.mark.parametrize(("closing", "more_down"), [(Closing.RECOVERED, 0), (Closing.BY_HAND, 1)])
-def test_a_digest_is_a_recovery_only_if_no_incident_was_closed_by_hand(closing, more_down):
+def test_a_combined_message_is_a_recovery_only_if_no_incident_was_closed_by_hand(
+    closing, more_down
+):
     incidents = [incident(closed_at=NOW, closing=why) for why in (Closing.RECOVERED, closing)]
     summary = summarize_incidents("storm", "default", incidents, NOW, listed=1)
     assert (summary.open, summary.closing, summary.more_down) == (False, closing, more_down)
@@ -156,7 +160,7 @@ def test_a_message_that_notifies_nobody_leaves_a_reminder_due(message, pending):
 
 
 @pytest.mark.parametrize(
-    ("first_digest", "message", "digest", "sequence"),
+    ("first_combined_id", "message", "combined", "sequence"),
     [
         (None, "opened", None, 1),
         (None, "escalated", None, 2),
@@ -164,9 +168,11 @@ def test_a_message_that_notifies_nobody_leaves_a_reminder_due(message, pending):
         ("storm", "opened", None, 2),
     ],
 )
-def test_only_a_repeated_single_message_keeps_its_key(first_digest, message, digest, sequence):
-    entry, _ = begin_delivery(OPEN, schedule(OPEN), NotificationType.OPENED, first_digest)
-    entry, receipt = begin_delivery(OPEN, entry, NotificationType(message), digest)
+def test_only_a_repeated_single_message_keeps_its_key(
+    first_combined_id, message, combined, sequence
+):
+    entry, _ = begin_delivery(OPEN, schedule(OPEN), NotificationType.OPENED, first_combined_id)
+    entry, receipt = begin_delivery(OPEN, entry, NotificationType(message), combined)
     assert (receipt.sequence, entry.tries) == (sequence, 2)
 
 

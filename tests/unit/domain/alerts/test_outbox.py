@@ -224,7 +224,7 @@ async def test_a_channel_that_hangs_is_left_to_its_node_and_holds_up_no_other(
     desk.outbox_sleeps = False
     await desk.wait(MINUTE)
     slow = [one.notice for one in desk.channels.news if one.channel == "slow"]
-    assert [len(one.digest) for one in slow] == [0, 7]
+    assert [len(one.combined) for one in slow] == [0, 7]
     keys = [one.notice.key for one in desk.channels.news]
     assert len(keys) == len(set(keys)) == 10
 
@@ -247,19 +247,19 @@ async def test_a_join_is_reported_within_a_minute_on_a_channel_too_busy_for_edit
 STORM = [f"shard-{number}" for number in range(11)]
 
 
-async def test_a_digest_is_ended_once_after_the_last_of_its_incidents(desk):
+async def test_a_combined_message_is_ended_once_after_the_last_of_its_incidents(desk):
     await desk.fail(*STORM, "last")
     await desk.succeed(*STORM)
     await desk.wait(MINUTE)
     opened, recovered = (news.notice for news in desk.channels.news)
-    assert (recovered.notification_type, len(recovered.digest)) == ("closed", 11)
+    assert (recovered.notification_type, len(recovered.combined)) == ("closed", 11)
     await desk.pause("last")
     await desk.wait(10 * MINUTE)
     [end] = (news.notice for news in desk.channels.news[2:])
-    assert (end.ends_digest, end.incident.id) == (True, opened.incident.id)
+    assert (end.ends_combined, end.incident.id) == (True, opened.incident.id)
 
 
-async def test_the_end_of_a_digest_is_retried_after_five_minutes(desk):
+async def test_the_end_of_a_combined_message_is_retried_after_five_minutes(desk):
     await desk.fail(*STORM)
     await desk.succeed(*STORM[1:])
     await desk.wait(2 * MINUTE)
@@ -268,18 +268,18 @@ async def test_the_end_of_a_digest_is_retried_after_five_minutes(desk):
     assert await desk.store.failing_channels("default") == {("default", "ops"): "503"}
     desk.channels.broken.clear()
     await desk.wait(20 * MINUTE)
-    assert [news.at for news in desk.channels.news if news.notice.ends_digest] == [
+    assert [news.at for news in desk.channels.news if news.notice.ends_combined] == [
         failed_at + 5 * MINUTE
     ]
 
 
-async def test_a_digest_keeps_its_id_when_another_node_takes_it_over(desk):
+async def test_a_combined_message_keeps_its_id_when_another_node_takes_it_over(desk):
     desk.outbox_sleeps = True
     await desk.fail(*STORM)
     [first] = await desk.claim_messages(MINUTE)
     desk.clock.pass_by(MINUTE)
     [second] = await desk.claim_messages(MINUTE)
-    assert second.digest == first.digest is not None
+    assert second.combined_id == first.combined_id is not None
 
 
 async def test_a_lease_that_was_taken_over_cannot_be_renewed(desk):

@@ -4,7 +4,7 @@ import pytest
 
 from tests.support.build import HOUR, MINUTE, NOW
 from tocsin.domain.instant import format_instant
-from tocsin.services.sources.entries import entry_digest, read_entry, read_last_run
+from tocsin.services.sources.entries import hash_entry, read_entry, read_last_run
 
 HOURLY = {"schedule": {"every": "1h"}}
 
@@ -48,7 +48,7 @@ def test_a_null_field_counts_as_omitted():
 
 
 def test_a_new_last_run_is_no_change_of_the_entry():
-    assert entry_digest(HOURLY | {"last_run": {"status": "idle"}}) == entry_digest(HOURLY)
+    assert hash_entry(HOURLY | {"last_run": {"status": "idle"}}) == hash_entry(HOURLY)
 
 
 @pytest.mark.parametrize(("sent", "stored"), [(NOW - HOUR, NOW - HOUR), (NOW + HOUR, NOW)])

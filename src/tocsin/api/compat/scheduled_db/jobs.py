@@ -113,9 +113,9 @@ def derive_job_name(job_id: str) -> str:
     """Derive a job name from a client's id, adding a hash if the id is not a valid name."""
     if is_name(job_id):
         return job_id
-    digest = hashlib.blake2b(job_id.encode("utf-8", "surrogatepass"), digest_size=8).hexdigest()
+    hashed = hashlib.blake2b(job_id.encode("utf-8", "surrogatepass"), digest_size=8).hexdigest()
     start = "job" if looks_like_uuid(job_id) else derive_name(job_id, "job")
-    return f"{start[:80]}-{digest}"
+    return f"{start[:80]}-{hashed}"
 
 
 def epoch_seconds(instant: Millis | None) -> int | None:

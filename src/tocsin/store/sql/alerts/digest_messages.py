@@ -1,6 +1,6 @@
 """The outbox entries of scheduled messages: reliability digests and daily summaries.
 
-They are unrelated to the digests that combine incidents. Every write holds the incident lock.
+Every write holds the incident lock.
 """
 
 from collections.abc import Mapping

@@ -166,8 +166,8 @@ def _load_view_filtered_by_tags(
 def find_deliveries(conn: Connection, state: IncidentState, limit: int) -> Sequence[Delivery]:
     """Return an incident's deliveries, newest first."""
     table = deliveries.c
-    in_digest = json_includes(table.data, "digest_of", state.number)
-    mentions = json_equals(table.data, "incident_id", state.id) | in_digest
+    is_combined = json_includes(table.data, "digest_of", state.number)
+    mentions = json_equals(table.data, "incident_id", state.id) | is_combined
     rows = select(notices.c.channel, notices.c.due_at).where(notices.c.incident_id == state.id)
     found: list[Row[Any]] = []
     for channel, due_at in conn.execute(rows).all():

@@ -14,6 +14,7 @@ from tocsin.domain.alerts.channel_rate_limit import (
     next_batch,
     release_channel,
 )
+from tocsin.domain.alerts.combined_notification import MAX_INCIDENTS
 from tocsin.domain.alerts.due_notifications import (
     PERMANENT_ERROR_RETRY,
     MessagePriority,
@@ -24,7 +25,6 @@ from tocsin.domain.alerts.due_notifications import (
     retry_delay,
     schedule_notification,
 )
-from tocsin.domain.alerts.incident_digest import MAX_INCIDENTS
 from tocsin.domain.alerts.notification import NotificationType
 from tocsin.domain.alerts.rules_and_silences import FOREVER, AlertPolicy
 from tocsin.domain.instant import MINUTE, Millis
@@ -92,7 +92,7 @@ _DUE = (
 )
 _OLDEST = _DUE.order_by(notices.c.due_at, notices.c.incident_id).limit(1)
 _NEWEST = _DUE.order_by(notices.c.due_at.desc()).limit(MAX_INCIDENTS)
-_DIGEST_MEMBER = select(notices.c.digest).where(notices.c.digest == bindparam("of")).limit(1)
+_COMBINED_MEMBER = select(notices.c.digest).where(notices.c.digest == bindparam("of")).limit(1)
 _POSTPONE = (
     update(notices)
     .where(notices.c.incident_id == bindparam("of"), notices.c.channel == bindparam("to"))
@@ -174,7 +174,7 @@ class SqlOutbox(StoreBase, OutboxStore):
             and error is None
         )
         retried = any(part.entry.tries for part in message.parts)
-        if not skipped or retried or (channel and channel.digest_end_at and not message.parts):
+        if not skipped or retried or (channel and channel.combined_end_at and not message.parts):
             store_delivery(conn, delivery)
         if channel is None:
             return
@@ -202,7 +202,7 @@ class SqlOutbox(StoreBase, OutboxStore):
         updated = []
         for state in states:
             part, entry = parts[state.id], entry_from_row(rows[state.id][message.channel], state)
-            if reference is not None and message.digest is None:
+            if reference is not None and message.combined_id is None:
                 entry = replace(entry, reference=reference)
             if error is None:
                 updated.append(confirm_delivery(entry, part.receipt, now))
@@ -239,21 +239,21 @@ class _ChannelQueue:
         if enabled is None:
             delete_channel_state(self._conn, self._namespace, self._name)
             return None
-        ended = next(filter(self._digest_has_ended, self._state.open_digests), None)
-        batch = self._next_batch(digest_ended=ended is not None) if enabled else FOREVER
+        ended = next(filter(self._combined_has_ended, self._state.open_combined), None)
+        batch = self._next_batch(combined_ended=ended is not None) if enabled else FOREVER
         if not isinstance(batch, MessageBatch):
             self._save_channel_state(batch)
             return None
         parts: Sequence[MessagePart] = ()
-        digest, summary = ended, None
+        combined_id, summary = ended, None
         if batch.priority is MessagePriority.SUMMARY and self._summary is not None:
-            digest, summary = None, self._summary
+            combined_id, summary = None, self._summary
             if isinstance(summary, QueuedOutput):
                 begin_output_attempt(self._conn, self._namespace, self._name, summary)
             else:
                 begin_attempt(self._conn, self._namespace, summary)
-        elif batch.priority is not MessagePriority.DIGEST_END:
-            parts, digest = self._claim_entries(batch, lease, until)
+        elif batch.priority is not MessagePriority.COMBINED_END:
+            parts, combined_id = self._claim_entries(batch, lease, until)
             if not parts:
                 return None
         self._state = acquire_channel(self._state, batch, lease, now=self._now, until=until)
@@ -263,21 +263,21 @@ class _ChannelQueue:
             channel=self._name,
             lease=lease,
             parts=parts,
-            digest=digest,
+            combined_id=combined_id,
             summary=summary,
         )
 
-    def _digest_has_ended(self, digest: str) -> bool:
-        return self._conn.scalar(_DIGEST_MEMBER, {"of": digest}) is None
+    def _combined_has_ended(self, combined_id: str) -> bool:
+        return self._conn.scalar(_COMBINED_MEMBER, {"of": combined_id}) is None
 
-    def _next_batch(self, *, digest_ended: bool) -> MessageBatch | Millis | None:
+    def _next_batch(self, *, combined_ended: bool) -> MessageBatch | Millis | None:
         backlog = self._conn.execute(_BACKLOG, self._params).all()
         due = {MessagePriority(row.priority): row.due for row in backlog if row.due}
         later: list[Millis | None] = [row.next_at for row in backlog]
-        if digest_ended and self._state.digest_end_at <= self._now:
-            due[MessagePriority.DIGEST_END] = 1
-        elif digest_ended:
-            later.append(self._state.digest_end_at)
+        if combined_ended and self._state.combined_end_at <= self._now:
+            due[MessagePriority.COMBINED_END] = 1
+        elif combined_ended:
+            later.append(self._state.combined_end_at)
         if self._summary is not None and self._summary.due_at <= self._now:
             due[MessagePriority.SUMMARY] = 1
         elif self._summary is not None:
@@ -291,10 +291,10 @@ class _ChannelQueue:
         self, batch: MessageBatch, lease: str, until: Millis
     ) -> tuple[list[MessagePart], str | None]:
         conn, params = self._conn, {**self._params, "rank": batch.priority.value}
-        query = _NEWEST if batch.digest else _OLDEST
+        query = _NEWEST if batch.is_combined else _OLDEST
         rows = {row.incident_id: row for row in conn.execute(query, params)}
         states = load_incidents(conn, rows)
-        digest = self._assign_digest_id(batch, lease) if len(states) > 1 else None
+        combined_id = self._assign_combined_id(batch, lease) if len(states) > 1 else None
         parts, entries = [], []
         views = omit_relapsed_subjects(conn, load_incident_views(conn, states))
         for state, view in zip(states, views, strict=True):
@@ -309,22 +309,24 @@ class _ChannelQueue:
                     sequence=(entry.unconfirmed or entry).sequence,
                 )
             elif entry.pending is not None and entry.priority is batch.priority:
-                after, receipt = begin_delivery(state, entry, entry.pending, digest)
+                after, receipt = begin_delivery(state, entry, entry.pending, combined_id)
                 after = replace(after, due_at=until)
                 parts.append(MessagePart(view=view, entry=entry, receipt=receipt))
             entries.append(entry_row(after, self._namespace))
         upsert_rows(conn, notices, entries)
         # The rows that remain belong to incidents that cannot be decoded. Try them again later.
         _postpone_messages(conn, self._name, list(rows), self._now + MINUTE)
-        return parts, digest
+        return parts, combined_id
 
-    def _assign_digest_id(self, batch: MessageBatch, lease: str) -> str:
-        digest = str(uuid5(UUID(lease), f"{self._namespace}/{self._name}"))
+    def _assign_combined_id(self, batch: MessageBatch, lease: str) -> str:
+        combined_id = str(uuid5(UUID(lease), f"{self._namespace}/{self._name}"))
         if batch.priority is not MessagePriority.RECOVERY:
-            digest = self._state.unconfirmed_digest or digest
-            digests = tuple(dict.fromkeys((*self._state.open_digests, digest)))
-            self._state = replace(self._state, open_digests=digests, unconfirmed_digest=digest)
-        return digest
+            combined_id = self._state.unconfirmed_combined or combined_id
+            open_ids = tuple(dict.fromkeys((*self._state.open_combined, combined_id)))
+            self._state = replace(
+                self._state, open_combined=open_ids, unconfirmed_combined=combined_id
+            )
+        return combined_id
 
     def _save_channel_state(self, due_at: Millis | None) -> None:
         save_channel(self._conn, self._namespace, self._name, self._state, due_at)
@@ -377,12 +379,14 @@ def _update_channel_after_attempt(
     """Return a channel's sending state, updated with the result of an attempt to send a message."""
     if delivery.error is not None and not delivery.partial:
         retry_at = delivery.at + PERMANENT_ERROR_RETRY
-        return channel if message.parts else replace(channel, digest_end_at=retry_at)
-    if message.digest == channel.unconfirmed_digest:
-        channel = replace(channel, unconfirmed_digest=None)
+        return channel if message.parts else replace(channel, combined_end_at=retry_at)
+    if message.combined_id == channel.unconfirmed_combined:
+        channel = replace(channel, unconfirmed_combined=None)
     if not message.parts:
-        others = tuple(digest for digest in channel.open_digests if digest != message.digest)
-        return replace(channel, open_digests=others, digest_end_at=0)
+        others = tuple(
+            open_id for open_id in channel.open_combined if open_id != message.combined_id
+        )
+        return replace(channel, open_combined=others, combined_end_at=0)
     alert = message.parts[0].entry.priority is MessagePriority.ALERT
     return replace(channel, duration=delivery.duration) if alert else channel
 

@@ -104,7 +104,7 @@ def entry_row(entry: OutboxEntry, namespace: str) -> dict[str, object]:
         "error": entry.error and sanitize_text(entry.error),
         "namespace": namespace,
         "priority": None if entry.priority is None else entry.priority.value,
-        "digest": entry.digest,
+        "digest": entry.combined_id,
         "data": _ENTRY.dump(entry),
     }
 
@@ -203,7 +203,7 @@ def _decode_legacy_entry(row: Any, stored: IncidentState) -> OutboxEntry:
         needs_resolve=bool(row.told or row.tries),
         has_message=row.told > 0,
         reference=row.reference,
-        digest=row.digest,
+        combined_id=row.digest,
         pending=owed if queued else None,
         due_at=row.due_at,
         since=row.since,

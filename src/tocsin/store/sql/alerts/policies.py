@@ -114,8 +114,8 @@ def _load_policy(conn: Connection, cache: PolicyCache, namespace: str) -> AlertP
                 RoutableChannel(name=name, default=is_default, enabled=bool(enabled)),
             )
         elif enabled:
-            digest, part = known.get((kind, name), (None, None))
-            if digest == hash(data) or (part := _parse_document(kind, name, data)) is not None:
+            hashed, part = known.get((kind, name), (None, None))
+            if hashed == hash(data) or (part := _parse_document(kind, name, data)) is not None:
                 parts[kind, name] = hash(data), part
     if not parts and not rows:
         cache.pop(namespace, None)

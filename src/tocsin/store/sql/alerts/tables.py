@@ -92,7 +92,7 @@ notices = Table(
     # NULL in rows that version 0.1 inserted. `priority` is also NULL while nothing is pending.
     Column("namespace", Name),
     Column("priority", Integer),
-    Column("digest", Id),
+    Column("digest", Id),  # The id of a combined message.
     Column("data", Text),
     sqlite_with_rowid=False,
 )
@@ -106,8 +106,8 @@ partial_index(
     notices.c.incident_id,
     where=HAS_PENDING,
 )
-IN_DIGEST = "digest IS NOT NULL"
-partial_index("notices_digest", notices.c.digest, where=IN_DIGEST)
+IS_COMBINED = "digest IS NOT NULL"
+partial_index("notices_digest", notices.c.digest, where=IS_COMBINED)
 
 HAS_WORK = "due_at IS NOT NULL"
 

@@ -157,5 +157,5 @@ def _newest_rows(
 def _transition_id(change: Transition, number: int, data: str) -> str:
     """Build a deterministic id that sorts by time, then by order within the transaction."""
     start = min_id_at_time(change.at)
-    digest = blake2b(data.encode(), digest_size=6).hexdigest()
-    return f"{start[:14]}8{number & 0xFFF:03x}-8000-{digest}"
+    hashed = blake2b(data.encode(), digest_size=6).hexdigest()
+    return f"{start[:14]}8{number & 0xFFF:03x}-8000-{hashed}"

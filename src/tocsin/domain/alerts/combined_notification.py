@@ -1,4 +1,4 @@
-"""Digests: single messages that summarize many incidents."""
+"""Combined messages: single messages that summarize many incidents."""
 
 import re
 from collections import Counter
@@ -10,7 +10,7 @@ from tocsin.domain.alerts.rules_and_silences import SEVERITY_RANK
 from tocsin.domain.instant import Millis
 
 MAX_INCIDENTS = 5_000
-"""The maximum number of incidents in one digest, because one transaction writes them all."""
+"""The most incidents in one combined message, because one transaction writes them all."""
 
 _VARIABLE_WORD = re.compile(r"\b[^\W\d]*\d\w*")
 
@@ -28,7 +28,7 @@ def sort_rarest_first(incidents: Sequence[Incident]) -> tuple[Incident, ...]:
 
 
 def summarize_incidents(
-    digest_id: str, namespace: str, incidents: Sequence[Incident], now: Millis, *, listed: int
+    combined_id: str, namespace: str, incidents: Sequence[Incident], now: Millis, *, listed: int
 ) -> Incident:
     """Merge incidents into one summary that names at most ``listed`` jobs or monitors.
 
@@ -47,7 +47,7 @@ def summarize_incidents(
     closing = Closing.BY_HAND if by_hand else Closing.MARKED if marked else Closing.RECOVERED
     severities = (incident.severity for incident in incidents)
     return Incident(
-        id=digest_id,
+        id=combined_id,
         namespace=namespace,
         number=0,
         severity=max(severities, key=SEVERITY_RANK.__getitem__, default=Severity.INFO),
