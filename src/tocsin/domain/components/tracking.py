@@ -85,6 +85,7 @@ class OpenProblem(Value, frozen=True, kw_only=True, omit_defaults=True):
             id=self.problem.id,
             sign=SignalKind.DOWN,
             at=now,
+            # Any problem that is not critical is stored and sent as `degraded`.
             trouble=AlertType.UNAVAILABLE if problem.critical else AlertType.DEGRADED,
             since=self.since,
             error=problem.cause,

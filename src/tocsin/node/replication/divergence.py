@@ -150,7 +150,7 @@ class DivergenceCheck:
         responses = await self._fetch_fingerprints(nodes - {status.options.address})
         left_out = 2 * sum(theirs["verified"] for theirs in responses.values()) > len(nodes)
         if status.etcd_error or status.last_error:
-            explained = status.degraded or isinstance(status.last_error, StoreFull)
+            explained = status.impairment or isinstance(status.last_error, StoreFull)
             problem = LEFT_OUT if left_out and not explained else ""
             self._set_status(verified=status.verified, problem=problem)
         return left_out and self._raft_log_lost()

@@ -22,7 +22,7 @@ SLOW_SYNC = 0.2
 SAMPLES = 5
 
 LEASE_PENALTY = 30.0
-"""Seconds for which a leader that could not renew its lease counts as degraded."""
+"""Seconds for which a leader that could not renew its lease counts as impaired."""
 
 
 class DiskProbe:

@@ -128,11 +128,11 @@ class ClusterParticipant:
                 writing_for=status.write_duration,
             )
             problem = disk.problem or lease.problem
-            if problem and not status.degraded:
+            if problem and not status.impairment:
                 log.warning("node.degraded", reason=problem, remedy="a healthy node leads, if any")
-            elif status.degraded and not problem:
+            elif status.impairment and not problem:
                 log.info("node.recovered")
-            status.degraded = problem
+            status.impairment = problem
             if status.should_step_down:
                 await self._step_down(problem)
 

@@ -95,7 +95,7 @@ class ReplicaInfo:
     """The hash of all rows at the log position ``checked``."""
     stopping: bool = False
     degraded: str = ""
-    """Why the node should lead only as a last resort. Unlike a ``problem``, it stays ready."""
+    """Its impairment: why it should lead only as a last resort. The node stays ready."""
     has_fingerprint: bool = False
     """Whether the node's version supports comparing the histories of etcd members."""
 

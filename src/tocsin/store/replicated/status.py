@@ -82,7 +82,7 @@ class ReplicaStatus:
         """Whether a majority shares the history of this node's etcd member; required to lead."""
         self.divergence = ""
         """How this node's etcd member differs from the other members or from the replica."""
-        self.degraded = ""
+        self.impairment = ""
         """The reason this node is too slow to lead, if any."""
         self.awaited = 0
         """The number of callers in ``wait_for_position``."""
@@ -165,14 +165,14 @@ class ReplicaStatus:
 
     @property
     def healthy_successors(self) -> list[ReplicaInfo]:
-        """The other nodes that could take over and are not degraded."""
+        """The other nodes that could take over and have no impairment."""
         others = leader_candidates(self.roster.replicas(), self.options.address)
         return [copy for copy in others if not copy.degraded]
 
     @property
     def should_step_down(self) -> bool:
         """Whether this node is too slow to lead, and a healthy node could take over."""
-        return bool(self.degraded and self.healthy_successors)
+        return bool(self.impairment and self.healthy_successors)
 
     @property
     def write_duration(self) -> float:
@@ -227,7 +227,7 @@ class ReplicaStatus:
             checked=self.checked[0],
             digest=self.checked[1],
             stopping=self.stopping,
-            degraded=self.degraded,
+            degraded=self.impairment,
             has_fingerprint=True,
         )
 
