@@ -26,6 +26,7 @@ from tocsin.channels.texts import (
 from tocsin.domain.alerts.incident import AlertType, Subject, SubjectKind
 from tocsin.domain.alerts.notification import Notification, NotificationType, RunOutput
 from tocsin.domain.instant import parse_instant
+from tocsin.domain.sentences import capitalize
 
 _MAX_NOTE = 500
 _MAX_DESCRIPTIONS = 5
@@ -189,7 +190,7 @@ def describe_last_edit(subject: Subject, notice: Notification) -> str:
 
 def _single_subject_lines(subject: Subject, notice: Notification, error: int) -> list[str]:
     description = describe_subject_status(subject, notice)
-    lines = [_append_error(description[0].upper() + description[1:], subject, notice, error)]
+    lines = [_append_error(capitalize(description), subject, notice, error)]
     if subject.recovered_at is not None and subject.kind is not SubjectKind.COMPONENT:
         lines.append(f"Before: {describe_failure(subject, notice)}")
     failed_once = subject.trouble is AlertType.FAILED and subject.count == 1

@@ -31,6 +31,7 @@ from tocsin.domain.executions.error_line import summary_line
 from tocsin.domain.instant import DAY, HOUR, MINUTE, SECOND, Millis
 from tocsin.domain.schedule.zones import to_local_datetime
 from tocsin.domain.secrets.credential_patterns import mask_credentials
+from tocsin.domain.sentences import capitalize
 from tocsin.domain.sources.names import source_of, source_tag
 
 MAX_NAME: Final = 80
@@ -344,7 +345,7 @@ def get_status_label(notice: Notification) -> str:
         return "Longer than usual"
     alert_types = {subject.trouble for subject in subjects}
     label = ALERT_LABELS[alert_types.pop()] if len(alert_types) == 1 else "down"
-    return label[0].upper() + label[1:]
+    return capitalize(label)
 
 
 def _is_about_components(notice: Notification) -> bool:

@@ -3,7 +3,6 @@
 from collections.abc import Mapping
 
 KEY_VARIABLE = "TOCSIN_KEY"
-NAMESPACE_VARIABLE = "TOCSIN_NAMESPACE"
 
 _option_values: dict[str, str] = {}
 

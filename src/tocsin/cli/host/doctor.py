@@ -13,6 +13,7 @@ from tocsin.cli.display.output import DetailView, Item, print_json, print_line, 
 from tocsin.cli.remote.api import connect
 from tocsin.domain.doctor_findings import CheckResult, Finding
 from tocsin.domain.instant import SECOND, parse_instant
+from tocsin.domain.sentences import capitalize
 
 MAX_CLOCK_OFFSET = 5 * SECOND
 """Between the server and this machine; generous, because the response takes time to arrive."""
@@ -112,7 +113,7 @@ def _print_report(report: Item) -> None:
         line = Text("needs attention" if findings else status, style=_STATUS_STYLES[status])
         if check["detail"] and not findings:
             line = Text.assemble(line, (f"  {single_line(check['detail'])}", "dim"))
-        table.add(check["name"][0].upper() + check["name"][1:], line)
+        table.add(capitalize(check["name"]), line)
         for finding in findings[:LISTED_FINDINGS]:
             table.add("", single_line(f"- {finding['problem']}"))
             table.add("", Text(single_line(f"Remedy: {finding['remedy']}"), style="yellow"))

@@ -58,10 +58,9 @@ from tocsin.cli.jobs.stop import confirm_end_of_schedules, stop
 from tocsin.cli.jobs.trigger_url import trigger_url
 from tocsin.cli.jobs.update import update
 from tocsin.cli.remote.api import connect, resource_path
-from tocsin.cli.remote.conditions import CellFormatter, list_by_health
+from tocsin.cli.remote.conditions import FIRST_NOTE, CellFormatter, list_by_health
 from tocsin.cli.remote.errors import errors_with_option_names
 from tocsin.cli.remote.operations import (
-    FIRST_NOTE,
     delete_resources,
     is_interactive,
     list_items,

@@ -40,10 +40,9 @@ from tocsin.cli.monitors.ndjson_import import import_monitors
 from tocsin.cli.monitors.parameters import MonitorRef, MonitorRefs
 from tocsin.cli.monitors.reports import output, reports, transitions
 from tocsin.cli.remote.api import connect, resource_path
-from tocsin.cli.remote.conditions import CellFormatter, list_by_health
+from tocsin.cli.remote.conditions import FIRST_NOTE, CellFormatter, list_by_health
 from tocsin.cli.remote.errors import errors_with_option_names
 from tocsin.cli.remote.operations import (
-    FIRST_NOTE,
     delete_resources,
     list_items,
     run_for_each_resource,

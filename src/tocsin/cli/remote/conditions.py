@@ -18,6 +18,8 @@ from tocsin.domain.jobs.health import UNHEALTHY
 if TYPE_CHECKING:
     from tocsin.cli.remote.client import Client
 
+FIRST_NOTE = "the first {}; --all shows all"
+
 CellFormatter: TypeAlias = Callable[[Item, int], str | Text]
 
 _INCLUDE = {"jobs": "health", "monitors": "condition"}
@@ -57,7 +59,7 @@ def list_by_health(
         table.add(condition.format_label(), item["name"], *cells, condition.format_cause())
     table.print(f"there are no such {collection}")
     if len(rows) == limit:
-        print_note(f"the first {limit}; --all shows all")
+        print_note(FIRST_NOTE.format(limit))
     return True
 
 

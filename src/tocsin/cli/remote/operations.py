@@ -22,7 +22,6 @@ from tocsin.cli.remote.api import call_api, connect, resource_path
 from tocsin.cli.remote.conditions import get_with_condition
 from tocsin.cli.remote.errors import ApiError
 
-FIRST_NOTE = "the first {}; --all shows all"
 NEWEST_NOTE = "the newest {}; -n or --all show more"
 
 

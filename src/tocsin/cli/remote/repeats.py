@@ -8,6 +8,7 @@ from tocsin.cli.common.failure import CommandFailed
 from tocsin.cli.display.output import error_console, single_line
 from tocsin.cli.remote.errors import ApiError
 from tocsin.cli.remote.operations import is_interactive
+from tocsin.domain.sentences import capitalize
 
 if TYPE_CHECKING:
     from tocsin.cli.remote.client import Client
@@ -30,6 +31,6 @@ def post_after_asking(client: "Client", path: str, **options: Any) -> Any:
 
 
 def _confirm(risk: str) -> None:
-    error_console().print(f"{risk[:1].upper()}{risk[1:]}.", markup=False, highlight=False)
+    error_console().print(f"{capitalize(risk)}.", markup=False, highlight=False)
     if not typer.confirm("The work may be done twice. Run it anyway?", err=True):
         raise CommandFailed("nothing was started")

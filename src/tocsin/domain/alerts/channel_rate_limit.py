@@ -59,7 +59,7 @@ class ChannelState(Value, frozen=True, kw_only=True, omit_defaults=True):
     open_combined: tuple[str, ...] = msgspec.field(default=(), name="open_digests")
     """The ids of the combined messages for which a paging service may still have an open alert."""
     unconfirmed_combined: str | None = msgspec.field(default=None, name="unconfirmed_digest")
-    """The id of a combined message whose delivery is unconfirmed. The next with alerts reuses it."""
+    """The id of a combined message whose delivery is unconfirmed. The next alerts reuse it."""
     combined_end_at: Millis = msgspec.field(default=0, name="digest_end_at")
     """When to retry closing the alert that a combined message opened at a paging service."""
 

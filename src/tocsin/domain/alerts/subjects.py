@@ -198,14 +198,16 @@ def own_timezone(schedule: Schedule | None) -> str | None:
 
 def as_subject(owner: Job | Monitor) -> Subject:
     """Convert a job or monitor to the form that the filters of rules and silences match against."""
+    kind = SubjectKind.JOB if isinstance(owner, Job) else SubjectKind.MONITOR
+    return named_subject(kind, owner.id, owner.name, owner.spec.tags)
+
+
+def named_subject(
+    kind: SubjectKind, subject_id: str, name: str, tags: tuple[str, ...] = ()
+) -> Subject:
+    """Return a subject that serves only to be matched against rules and silences."""
     return Subject(
-        kind=SubjectKind.JOB if isinstance(owner, Job) else SubjectKind.MONITOR,
-        id=owner.id,
-        name=owner.name,
-        trouble=AlertType.FAILED,
-        since=0,
-        last_at=0,
-        tags=owner.spec.tags,
+        kind=kind, id=subject_id, name=name, trouble=AlertType.FAILED, since=0, last_at=0, tags=tags
     )
 
 

@@ -12,6 +12,7 @@ from tocsin.domain.jobs.health import UNDONE, JobCondition, JobHealth
 from tocsin.domain.monitors.due_times import report_deadline
 from tocsin.domain.monitors.model import Health, MonitorSpec
 from tocsin.domain.monitors.state import MonitorState
+from tocsin.domain.sentences import capitalize
 
 WARNING_LABELS: Mapping[str, str] = {
     problem.BACKFILL_FAILING.name: "Backfill failed or stalled",
@@ -64,7 +65,7 @@ def as_warning(subject: Subject, incident: int) -> OpenWarning | None:
         kind = subject.tags[0]
         title = WARNING_LABELS.get(kind) or problem.format_title(subject)
     elif kind in _OWN_WARNINGS:
-        title = _capitalize(label_alert_type(kind))
+        title = capitalize(label_alert_type(kind))
     else:
         return None
     return OpenWarning(
@@ -86,7 +87,7 @@ def explain_job(
         summary = f"{count_noun(condition.undone, 'run')} undone"
     elif condition.reason == AlertType.LATE:
         is_waiting = condition.waits_for_parent and condition.error
-        summary = _capitalize(condition.error or "") if is_waiting else "Run overdue"
+        summary = capitalize(condition.error or "") if is_waiting else "Run overdue"
     elif condition.reason is not None:
         summary = _describe_alert(
             condition.reason, failures, has_stopped=bool(condition.missed_since)
@@ -120,7 +121,7 @@ def explain_monitor(
         summary = "Running" if state.runs else "Report due"
     elif health is Health.UNKNOWN and not warnings:
         reason, _, error = (state.no_result or "waiting for the next report").partition(": ")
-        summary = _capitalize(reason)
+        summary = capitalize(reason)
     elif state.failures and health is not Health.PAUSED:
         summary, error = "The last run failed", state.error
     return _explain(health, summary, error, warnings, is_label=health is Health.LATE)
@@ -147,8 +148,4 @@ def _describe_alert(trouble: str, failures: int, *, has_stopped: bool = False) -
         return "Failed, then stopped running"
     if trouble == AlertType.FAILED:
         return f"Failed {failures:,} runs in a row" if failures > 1 else "The last run failed"
-    return "Missed a run" if trouble == AlertType.MISSED else _capitalize(label_alert_type(trouble))
-
-
-def _capitalize(text: str) -> str:
-    return text[:1].upper() + text[1:]
+    return "Missed a run" if trouble == AlertType.MISSED else capitalize(label_alert_type(trouble))

@@ -11,6 +11,7 @@ from tocsin.domain.schedule.kinds import At, Cron, Every, OnCalendar, OnDemand, 
 from tocsin.domain.schedule.oncalendar import parse_calendar_line
 from tocsin.domain.schedule.when_closed_and_repeat import DayFilter, WhenClosed
 from tocsin.domain.schedule.zones import to_local_datetime
+from tocsin.domain.sentences import capitalize
 
 _UNITS = (
     ("day", 86_400_000),
@@ -34,14 +35,14 @@ def describe(
     match kind:
         case Cron(expression=expression):
             phrase = describe_cron(parse_cron(expression), clock_changes(timezone))
-            text = f"{_capitalize(_describe_days(phrase, days))}, {timezone}"
+            text = f"{capitalize(_describe_days(phrase, days))}, {timezone}"
         case OnCalendar(expression=expression):
             phrase = "; ".join(
                 parse_calendar_line(line).description for line in expression.splitlines()
             )
-            text = f"{_capitalize(_describe_days(phrase, days))}, {timezone}"
+            text = f"{capitalize(_describe_days(phrase, days))}, {timezone}"
         case Every(interval=interval):
-            text = _capitalize(_describe_interval(interval, clock_changes(timezone)))
+            text = capitalize(_describe_interval(interval, clock_changes(timezone)))
         case At(instant=instant):
             text = describe_once(instant, timezone)
         case OnDemand():
@@ -125,7 +126,3 @@ def _format_moment(instant: Millis, timezone: str) -> str:
     if ms := instant % 1_000:
         return f"{text}:{local.second:02}.{ms:03}"
     return f"{text}:{local.second:02}" if local.second else text
-
-
-def _capitalize(text: str) -> str:
-    return text[0].upper() + text[1:]

@@ -9,6 +9,7 @@ from tocsin.domain.doctor_findings import Finding
 from tocsin.domain.errors import StoreError
 from tocsin.domain.instant import MINUTE, SECOND, Millis
 from tocsin.domain.secrets.credential_patterns import mask_credentials
+from tocsin.domain.sentences import capitalize
 from tocsin.engine.loop import MaintenanceTask
 from tocsin.node.checks.registry import Check
 
@@ -52,12 +53,8 @@ class CheckRepeater:
         if now - since < check.after or len(findings) == len(self._reported):
             return
         cause = mask_credentials("; ".join(finding.problem for finding in findings))
-        remedy = f"{_capitalize(findings[0].remedy)}."
+        remedy = f"{capitalize(findings[0].remedy)}."
         self._reported = findings
         self._problems = [
-            check.kind.problem(check.name, cause=_capitalize(cause), remedy=remedy, since=since)
+            check.kind.problem(check.name, cause=capitalize(cause), remedy=remedy, since=since)
         ]
-
-
-def _capitalize(text: str) -> str:
-    return text[:1].upper() + text[1:]

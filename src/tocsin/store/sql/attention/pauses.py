@@ -5,8 +5,9 @@ from typing import Any
 
 from sqlalchemy import Connection, delete, func, select, text
 
-from tocsin.domain.alerts.incident import AlertType, Subject, SubjectKind
+from tocsin.domain.alerts.incident import Subject, SubjectKind
 from tocsin.domain.alerts.rules_and_silences import FOREVER, AlertPolicy, Silence
+from tocsin.domain.alerts.subjects import named_subject
 from tocsin.domain.attention.items import Named
 from tocsin.domain.attention.pauses import (
     LISTED_AFTER,
@@ -83,10 +84,10 @@ def list_routed_subjects(
     """
     kind, subject_id, name, _ = pause.subject
     if kind != SILENCE:
-        return [_as_subject(SubjectKind(kind), subject_id, name)]
+        return [named_subject(SubjectKind(kind), subject_id, name)]
     silence = next(silence for silence in policy.silences if silence.name == name)
     return _load_named(conn, namespace, silence) or [
-        _as_subject(kind, "", name, silence.scope.tags)
+        named_subject(kind, "", name, silence.scope.tags)
         for kind in silence.scope.kinds or (SubjectKind.JOB, SubjectKind.MONITOR)
         for name in silence.scope.names or ("",)
     ]
@@ -98,7 +99,7 @@ def _load_named(conn: Connection, namespace: str, silence: Silence) -> list[Subj
         SubjectKind.MONITOR: (monitors,),
     }
     return [
-        _as_subject(kind, *row)
+        named_subject(kind, *row)
         for kind, (table, *conditions) in queries.items()
         if silence.scope.names and kind in (silence.scope.kinds or SubjectKind)
         for row in conn.execute(
@@ -107,14 +108,6 @@ def _load_named(conn: Connection, namespace: str, silence: Silence) -> list[Subj
             )
         )
     ]
-
-
-def _as_subject(
-    kind: SubjectKind, subject_id: str, name: str, tags: tuple[str, ...] = ()
-) -> Subject:
-    return Subject(
-        kind=kind, id=subject_id, name=name, tags=tags, trouble=AlertType.FAILED, since=0, last_at=0
-    )
 
 
 def _load_intended(conn: Connection, namespace: str) -> dict[str, Millis]:
