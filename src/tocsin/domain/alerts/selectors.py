@@ -58,16 +58,23 @@ class SelectorIndex:
     def __init__(self, selectors: Sequence[SubjectSelector]) -> None:
         self._selectors = selectors
         self._by_literal: dict[str, list[int]] = defaultdict(list)
+        self._by_tag: dict[str | None, list[int]] = defaultdict(list)
+        """The filters without names; under ``None``, those that have no tags either."""
         for position, selector in enumerate(selectors):
-            for literal in set(map(required_literal, selector.names or ["*"])):
+            for literal in set(map(required_literal, selector.names)):
                 self._by_literal[literal].append(position)
+            if not selector.names:
+                for tag in selector.tags or [None]:
+                    self._by_tag[tag].append(position)
 
     def find_matching(self, subject: Subject) -> list[int]:
         """Return the positions of the filters that a subject matches, in order."""
         if not self._selectors:
             return []
-        # The name of a job's component, such as `backfill/load`, contains the job's name. Looking
-        # up its substrings therefore also finds the filters that name the job.
-        literals = filter(self._by_literal.__contains__, list_literals(subject.name))
-        candidates = {position for literal in literals for position in self._by_literal[literal]}
+        candidates = {at for tag in (None, *subject.tags) for at in self._by_tag.get(tag, ())}
+        if self._by_literal:
+            # The name of a job's component, such as `backfill/load`, contains the job's name.
+            # Looking up its substrings therefore also finds the filters that name the job.
+            for literal in self._by_literal.keys() & list_literals(subject.name):
+                candidates.update(self._by_literal[literal])
         return [at for at in sorted(candidates) if self._selectors[at].matches(subject)]

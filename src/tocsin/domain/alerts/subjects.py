@@ -196,18 +196,22 @@ def own_timezone(schedule: Schedule | None) -> str | None:
     return None if schedule is None or schedule.timezone == "UTC" else schedule.timezone
 
 
-def as_subject(owner: Job | Monitor) -> Subject:
+def as_subject(owner: Job | Monitor, trouble: AlertType = AlertType.FAILED) -> Subject:
     """Convert a job or monitor to the form that the filters of rules and silences match against."""
     kind = SubjectKind.JOB if isinstance(owner, Job) else SubjectKind.MONITOR
-    return named_subject(kind, owner.id, owner.name, owner.spec.tags)
+    return named_subject(kind, owner.id, owner.name, owner.spec.tags, trouble)
 
 
 def named_subject(
-    kind: SubjectKind, subject_id: str, name: str, tags: tuple[str, ...] = ()
+    kind: SubjectKind,
+    subject_id: str,
+    name: str,
+    tags: tuple[str, ...] = (),
+    trouble: AlertType = AlertType.FAILED,
 ) -> Subject:
     """Return a subject that serves only to be matched against rules and silences."""
     return Subject(
-        kind=kind, id=subject_id, name=name, trouble=AlertType.FAILED, since=0, last_at=0, tags=tags
+        kind=kind, id=subject_id, name=name, trouble=trouble, since=0, last_at=0, tags=tags
     )
 
 

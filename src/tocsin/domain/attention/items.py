@@ -1,9 +1,10 @@
 """The items of the list of what needs attention, and their order."""
 
-from collections.abc import Iterable, Sequence
-from dataclasses import dataclass, replace
+from collections.abc import Container, Iterable, Sequence
 from enum import StrEnum
 from typing import NamedTuple
+
+from msgspec.structs import replace
 
 from tocsin.domain.alerts.incident import AlertType, Severity, Subject, SubjectKind
 from tocsin.domain.alerts.incident_lifecycle import ACKNOWLEDGED_FOR
@@ -19,6 +20,7 @@ from tocsin.domain.periods.descriptions import describe_period, describe_range
 from tocsin.domain.periods.state import Period
 from tocsin.domain.periods.tracking import OwedRange
 from tocsin.domain.targets.description import one_line_cause
+from tocsin.domain.value import Value
 
 MAX_NAMES = 3
 
@@ -54,8 +56,7 @@ def as_named(owner: Job | Monitor) -> Named:
     return Named(kind, owner.id, owner.name)
 
 
-@dataclass(frozen=True, kw_only=True, slots=True)
-class AttentionItem:
+class AttentionItem(Value, frozen=True, kw_only=True):
     """One thing that needs attention."""
 
     kind: AttentionKind
@@ -141,8 +142,8 @@ def sort_by_urgency(items: Iterable[AttentionItem]) -> list[AttentionItem]:
     return sorted(items, key=lambda item: item.urgency)
 
 
-def incident_item(state: IncidentState, now: Millis) -> AttentionItem:
-    """Build the item of an open incident, without its subjects."""
+def incident_item(state: IncidentState, covers: Iterable[str], now: Millis) -> AttentionItem:
+    """Build the item of an open incident, with only the ids of its subjects."""
     acknowledged_at = state.acknowledged_at
     return AttentionItem(
         kind=AttentionKind.INCIDENT,
@@ -154,6 +155,7 @@ def incident_item(state: IncidentState, now: Millis) -> AttentionItem:
         silenced=state.silenced,
         muted=state.muted,
         channels=state.channels,
+        covers=frozenset(covers),
         unreached=tuple(name for name, _ in state.unreached),
     )
 
@@ -171,20 +173,22 @@ def down_item(alert: Alert, edited_at: Millis | None) -> AttentionItem:
         silenced=alert.silenced,
         muted=alert.muted,
         channels=alert.channels,
+        covers=frozenset({alert.subject.id}),
     )
-    item = add_subjects(item, [alert], 1)
+    item = add_subjects(item, [alert.subject], 1)
     return replace(item, changed_at=max(item.changed_at, edited_at or 0))
 
 
-def add_subjects(item: AttentionItem, alerts: Sequence[Alert], down: int) -> AttentionItem:
-    """Complete an incident's item from the alerts of some of its ``down`` subjects, causes first.
+def add_subjects(
+    item: AttentionItem, listed: Sequence[Subject], down: int, quiet: Container[str] = ()
+) -> AttentionItem:
+    """Complete an incident's item from some of its ``down`` subjects, causes first.
 
-    Silenced and muted subjects are left out, unless there are no others.
+    The silenced and muted ones, whose ids are ``quiet``, are left out unless there are no others.
     """
-    if not alerts:
+    if not listed:
         return item
-    audible = [alert for alert in alerts if not (alert.silenced or alert.muted)] or alerts
-    subjects = [alert.subject for alert in audible]
+    subjects = [subject for subject in listed if subject.id not in quiet] or listed
     ids, first = {subject.id for subject in subjects}, subjects[0]
     waiting = [subject for subject in subjects[1:] if ids & _find_awaited(subject)]
     causes = [subject for subject in subjects if subject not in waiting]
@@ -198,17 +202,16 @@ def add_subjects(item: AttentionItem, alerts: Sequence[Alert], down: int) -> Att
     return replace(
         item,
         subjects=tuple(map(_name, named)),
-        more=max(0, down - (len(alerts) - len(audible)) - len(named) - len(waiting)),
-        waiting=tuple(map(_name, waiting)),
+        more=max(0, down - (len(listed) - len(subjects)) - len(named) - len(waiting)),
+        waiting=(*item.waiting, *map(_name, waiting)),
         problem=first.trouble.value,
         count=first.count,
         error=one_line_cause(first.error),
         waits_for_parent=bool(awaited[0]),
         since=min(subject.since for subject in subjects),
         missed_since=first.missed_since,
-        timezone=choose_timezone(alert.subject.timezone for alert in alerts),
+        timezone=choose_timezone(subject.timezone for subject in listed),
         changed_at=max(changes, default=0),
-        covers=item.covers.union(alert.subject.id for alert in alerts),
         causes=frozenset[str]().union(*awaited) if all(awaited) else frozenset(),
     )
 
@@ -228,7 +231,7 @@ def undone_item(
 
     ``listed`` has the times at which its first and its last entry got on the list.
     """
-    alert = policy.evaluate(replace(as_subject(job), trouble=AlertType.DEGRADED), None, now)
+    alert = policy.evaluate(as_subject(job, AlertType.DEGRADED), None, now)
     return AttentionItem(
         kind=AttentionKind.UNDONE,
         id=job.id,
@@ -258,8 +261,13 @@ def add_latest_period(
         item,
         error=one_line_cause(describe_period(period)),
         waits_for_parent=bool(period.needs),
-        causes=frozenset(need.id for need in period.needs if not need.met),
+        causes=find_awaited_parents(period),
     )
+
+
+def find_awaited_parents(period: Period) -> frozenset[str]:
+    """Return the ids of the parents whose results a period lacks."""
+    return frozenset(need.id for need in period.needs if not need.met)
 
 
 def channel_item(name: str, error: str, failed_at: Millis) -> AttentionItem:

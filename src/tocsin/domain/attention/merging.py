@@ -2,8 +2,9 @@
 
 from collections import defaultdict
 from collections.abc import Mapping, Sequence
-from dataclasses import replace
 from typing import TypeAlias
+
+from msgspec.structs import replace
 
 from tocsin.domain.alerts.rules_and_silences import SEVERITY_RANK
 from tocsin.domain.attention.items import AttentionItem, AttentionKind, sort_by_urgency

@@ -43,7 +43,7 @@ class AttentionStore(Protocol):
     ) -> Overview:
         """Return the same list with one item for each trouble, and what its headline needs.
 
-        Only the first ``limit`` items are sure to have their error.
+        Only the first ``limit`` items are sure to have their subjects and their error.
         """
 
     async def list_warnings(

@@ -7,22 +7,20 @@ import pytest
 from tests.support.alerts import NOW, subject
 from tocsin.domain.alerts.daily_summary import is_summarized, select_items, summary_time
 from tocsin.domain.alerts.incident import AlertType, Severity
-from tocsin.domain.alerts.rules_and_silences import AlertPolicy, Silence
-from tocsin.domain.alerts.selectors import SubjectSelector
 from tocsin.domain.attention.items import AttentionItem, AttentionKind, add_subjects
 from tocsin.domain.instant import DAY, parse_instant
 
 INCIDENT = AttentionItem(
     kind=AttentionKind.INCIDENT, id="1", severity=Severity.WARNING, since=0, channels=("ops",)
 )
-POLICY = AlertPolicy(silences=(Silence(name="s", scope=SubjectSelector(names=("quiet",))),))
 
 
 def item_of(**fields_by_name):
     failing = replace(subject(), since=NOW - 2 * DAY, last_at=NOW)
-    subjects = [replace(failing, name=name, **fields) for name, fields in fields_by_name.items()]
-    alerts = [POLICY.evaluate(down, None, NOW) for down in subjects]
-    return add_subjects(INCIDENT, alerts, len(alerts))
+    subjects = [
+        replace(failing, id=name, name=name, **fields) for name, fields in fields_by_name.items()
+    ]
+    return add_subjects(INCIDENT, subjects, len(subjects), quiet={"quiet"})
 
 
 @pytest.mark.parametrize("weekly", [False, True])

@@ -24,6 +24,7 @@ from tocsin.store.sql.alerts.policies import StoredPolicies
 from tocsin.store.sql.alerts.rows import INCIDENT, SUBJECT
 from tocsin.store.sql.alerts.signals import lock_incidents
 from tocsin.store.sql.alerts.tables import STILL_DOWN, incident_subjects, incidents, notices
+from tocsin.store.sql.common.id_lists import in_ids
 from tocsin.store.sql.common.ids import sorted_chunks
 from tocsin.store.sql.common.transaction import Transaction
 from tocsin.store.sql.common.upsert import upsert_rows
@@ -35,7 +36,7 @@ _BY_ID = select(incidents.c.data, incidents.c.id, incidents.c.look_at).where(
     incidents.c.id.in_(bindparam("ids", expanding=True))
 )
 _SUBJECTS = select(incident_subjects.c.incident_id, incident_subjects.c.data).where(
-    incident_subjects.c.incident_id.in_(bindparam("ids", expanding=True))
+    in_ids(incident_subjects.c.incident_id)
 )
 _FIRST_SUBJECTS = _SUBJECTS.order_by(
     incident_subjects.c.recovered_at.is_not(None),
@@ -64,7 +65,7 @@ _RELEASE_SUBJECTS = (
 
 def query_incidents(conn: Connection, query: Select[Any]) -> list[IncidentState]:
     """Run a query that selects ``incidents.data`` and decode the rows, skipping corrupt ones."""
-    return INCIDENT.load_readable(conn.scalars(query))
+    return INCIDENT.load_readable(conn.scalars(query).all())
 
 
 def load_incidents(conn: Connection, ids: Collection[str]) -> list[IncidentState]:
@@ -86,7 +87,7 @@ def load_incident_views(conn: Connection, states: Sequence[IncidentState]) -> li
     ]
     rows = defaultdict(list)
     for query, params in queries:
-        for incident_id, data in conn.execute(query, params):
+        for incident_id, data in conn.execute(query, params).all():
             rows[incident_id].append(data)
     views = []
     for state in states:

@@ -1,31 +1,29 @@
 """Builds the list of what needs attention. Nothing else decides what is on it."""
 
 from collections import defaultdict
-from collections.abc import Iterable, Iterator, Mapping, Sequence
-from dataclasses import replace
-from functools import cached_property
+from collections.abc import Iterable, Iterator, Sequence
+from functools import cached_property, lru_cache
 from typing import Any
 
 from sqlalchemy import Connection, Select, select, text
 
-from tocsin.domain.alerts.incident import AlertType, Subject, causes_first
+from tocsin.domain.alerts.incident import AlertType, Subject, SubjectKind, causes_first
 from tocsin.domain.alerts.incident_state import IncidentState
 from tocsin.domain.alerts.rules_and_silences import AlertPolicy
 from tocsin.domain.alerts.subjects import SubjectInfo, refresh_entry
 from tocsin.domain.attention.items import (
     AttentionItem,
     AttentionKind,
-    add_latest_period,
     add_subjects,
     channel_item,
     down_item,
     incident_item,
     sort_by_urgency,
-    undone_item,
 )
 from tocsin.domain.attention.pauses import Pause, paused_item
 from tocsin.domain.components.problem import WORK_DROPPED
 from tocsin.domain.instant import Millis
+from tocsin.domain.value import Value
 from tocsin.store.port.alerts import MAX_LISTED_SUBJECTS
 from tocsin.store.port.periods import UndoneQuery
 from tocsin.store.sql.alerts.incident_list import any_tag_condition, last_deliveries
@@ -35,20 +33,34 @@ from tocsin.store.sql.alerts.policies import StoredPolicies
 from tocsin.store.sql.alerts.rows import SUBJECT
 from tocsin.store.sql.alerts.tables import OPEN, STILL_DOWN, incident_subjects, incidents
 from tocsin.store.sql.attention.pauses import list_long_pauses, list_routed_subjects
+from tocsin.store.sql.attention.undone import UndoneReader
 from tocsin.store.sql.attention.unhealthy import (
     Unhealthy,
     add_job_errors,
     list_unhealthy,
     omit_closed_by_hand,
 )
+from tocsin.store.sql.common.codecs import StructCodec
+from tocsin.store.sql.common.id_lists import in_ids
 from tocsin.store.sql.common.ids import sorted_chunks
 from tocsin.store.sql.common.job_cache import JobCache
 from tocsin.store.sql.common.statements import Statements
-from tocsin.store.sql.jobs.streaming import load_jobs
-from tocsin.store.sql.periods import entries
-from tocsin.store.sql.periods.reader import SqlPeriodReader
 
 _member = incident_subjects.c
+_STILL_DOWN = select(_member.incident_id, _member.data).where(
+    in_ids(_member.incident_id), text(STILL_DOWN)
+)
+
+
+class _SubjectOutline(Value, frozen=True):
+    """The fields of a stored ``Subject`` that say whether its incident is plain."""
+
+    kind: SubjectKind
+    id: str
+    caused_by: tuple[str, ...] = ()
+
+
+_OUTLINE = StructCodec(_SubjectOutline)
 
 
 def select_open_incidents(namespace: str) -> Select[Any]:
@@ -73,10 +85,18 @@ class AttentionReader:
         self._conn, self._statements, self._cache = conn, statements, cache
         self._namespace, self._now, self._tags = namespace, now, any_tags
         self._policy = StoredPolicies(conn, cache.policies).get(namespace, AlertPolicy())
+        self._undone = UndoneReader(conn, cache, now)
+        self._plain: dict[str, IncidentState] = {}
+        """The incidents that were listed without their subject, by id."""
 
     def list_items(self) -> list[AttentionItem]:
-        """Return all items in order. Undone work lacks its error until ``add_errors`` is called."""
-        undone = self._list_undone()
+        """Return all items in order.
+
+        Until ``complete`` is called, many have only what sorting and merging need: undone work
+        lacks its error, and a plain incident its subject.
+        """
+        query = UndoneQuery(namespace=self._namespace, any_tags=self._tags)
+        undone = self._undone.list_items(self._statements, query, self._policy)
         pauses = self.list_pauses()
         items = [
             *self._list_failing_channels(),
@@ -87,14 +107,19 @@ class AttentionReader:
         ]
         return sort_by_urgency(items)
 
-    def add_errors(self, items: Iterable[AttentionItem]) -> list[AttentionItem]:
-        """Complete the items of undone work, which takes several queries for each."""
-        return [
-            self._add_latest_period(item)
-            if item.kind is AttentionKind.UNDONE and item.error is None
-            else item
-            for item in items
-        ]
+    def complete(self, items: Sequence[AttentionItem]) -> list[AttentionItem]:
+        """Add what ``list_items`` has left out, because it is slow to read for all items."""
+        states = [self._plain[item.id] for item in items if item.id in self._plain]
+        subjects, _ = self._load_down_subjects(states)
+
+        def add_details(item: AttentionItem) -> AttentionItem:
+            if item.kind is AttentionKind.UNDONE and item.error is None:
+                return self._undone.add_error(item)
+            if item.kind is AttentionKind.INCIDENT and item.id in subjects:
+                return add_subjects(item, subjects[item.id], 1)
+            return item
+
+        return list(map(add_details, items))
 
     def list_pauses(self, channel: str | None = None) -> list[Pause]:
         """Return the long pauses; for a channel, those of the work whose alerts it gets."""
@@ -138,33 +163,41 @@ class AttentionReader:
     def _list_incidents(self, undone: Sequence[AttentionItem]) -> Iterator[AttentionItem]:
         query = select_open_incidents(self._namespace)
         states = {state.id: state for state in query_incidents(self._conn, query)}
-        subjects, ids = self._load_down_subjects(states)
+        if self._tags is None:
+            for key, subject_id in _find_plain_incidents(self._conn, states.values()).items():
+                self._plain[key] = states.pop(key)
+                yield incident_item(self._plain[key], [subject_id], self._now)
+        subjects, ids = self._load_down_subjects(list(states.values()))
         # An incident's own state says whether its only subject is muted.
         shared = [subject for part in subjects.values() if len(part) > 1 for subject in part]
-        overrides = {key: info.channels for key, info in self._load_infos(shared).items()}
+        quiet = self._find_quiet(shared)
         # A warning about a job's undone work is about that job.
-        warned = {self._id_of_warning(item.names[0]): item.id for item in undone if states}
+        warned = {
+            _id_of_warning(self._namespace, item.subjects[0].name): item.id
+            for item in undone
+            if states
+        }
         for key, part in subjects.items():
-            alerts = [
-                self._policy.evaluate(subject, overrides.get(subject.id), self._now)
-                for subject in part
-            ]
-            item = add_subjects(incident_item(states[key], self._now), alerts, len(ids[key]))
-            yield replace(item, covers=frozenset(warned.get(own, own) for own in ids[key]))
+            covers = (warned.get(own, own) for own in ids[key])
+            item = incident_item(states[key], covers, self._now)
+            yield add_subjects(item, part, len(ids[key]), quiet)
 
-    def _id_of_warning(self, job: str) -> str:
-        return WORK_DROPPED.problem(job, cause="", remedy="", namespace=self._namespace).id
+    def _find_quiet(self, subjects: Sequence[Subject]) -> set[str]:
+        """Return the ids of the subjects that are silenced or muted."""
+        overrides = {key: info.channels for key, info in self._load_infos(subjects).items()}
+        alerts = (self._policy.evaluate(own, overrides.get(own.id), self._now) for own in subjects)
+        return {alert.subject.id for alert in alerts if alert.silenced or alert.muted}
 
     def _load_down_subjects(
-        self, states: Mapping[str, IncidentState]
+        self, states: Sequence[IncidentState]
     ) -> tuple[dict[str, list[Subject]], dict[str, Sequence[str]]]:
         """Return, by visible incident, its first subjects that are down, and the ids of all."""
         if self._tags is not None:
-            tagged = _load_tagged_subjects(self._conn, states, self._tags)
+            tagged = _load_tagged_subjects(self._conn, [state.id for state in states], self._tags)
             first = {key: causes_first(own[:MAX_LISTED_SUBJECTS]) for key, own in tagged.items()}
             return first, {key: [subject.id for subject in own] for key, own in tagged.items()}
         first, ids = {}, dict[str, Sequence[str]]()
-        for view in load_incident_views(self._conn, list(states.values())):
+        for view in load_incident_views(self._conn, states):
             key = view.state.id
             first[key] = [subject for subject in view.subjects if subject.recovered_at is None]
             ids[key] = [subject.id for subject in first[key]]
@@ -188,36 +221,37 @@ class AttentionReader:
                 found.append(down_item(alert, info.edited_at))
         return found
 
-    def _list_undone(self) -> list[AttentionItem]:
-        query = UndoneQuery(namespace=self._namespace, any_tags=self._tags)
-        listed, found = entries.count_by_job(self._conn, query), []
-        for job in load_jobs(self._conn, self._cache, listed).values():
-            item = undone_item(job, *listed[job.id], self._policy, self._now)
-            # Its latest period says whether it belongs to the item of a parent.
-            found.append(self._add_latest_period(item) if job.spec.after else item)
-        return found
-
-    def _add_latest_period(self, item: AttentionItem) -> AttentionItem:
-        job = load_jobs(self._conn, self._cache, [item.id])[item.id]
-        reader = SqlPeriodReader(self._conn, self._cache, self._now)
-        for period in reader.load_periods(job, reader.list_entries(job)[-1:]).values():
-            owed = entries.load_ranges(self._conn, job.id).get(period.key)
-            return add_latest_period(item, job, period, owed)
-        return item
-
     def _load_infos(self, subjects: Sequence[Subject]) -> dict[str, SubjectInfo]:
         return load_subjects(self._conn, self._statements, self._cache, subjects)
 
 
+@lru_cache(maxsize=4_096)
+def _id_of_warning(namespace: str, job: str) -> str:
+    return WORK_DROPPED.problem(job, cause="", remedy="", namespace=namespace).id
+
+
+def _find_plain_incidents(conn: Connection, states: Iterable[IncidentState]) -> dict[str, str]:
+    """Return, by incident, its only subject's id, if that is a job or monitor with no cause."""
+    single = [state.id for state in states if state.subjects == state.down == 1]
+    return {
+        key: subject.id
+        for part in sorted_chunks(single)
+        for key, data in conn.execute(_STILL_DOWN, {"ids": part}).all()
+        if (subject := _OUTLINE.try_load(data))
+        and subject.kind is not SubjectKind.COMPONENT
+        and not subject.caused_by
+    }
+
+
 def _load_tagged_subjects(
-    conn: Connection, states: Mapping[str, IncidentState], tags: Sequence[str]
+    conn: Connection, incident_ids: Sequence[str], tags: Sequence[str]
 ) -> dict[str, list[Subject]]:
     """Return the subjects that are down and have one of the tags, by incident."""
     found = defaultdict(list)
     down = select(_member.incident_id, _member.data).where(
         text(STILL_DOWN), any_tag_condition(tags)
     )
-    for part in sorted_chunks(states):
+    for part in sorted_chunks(incident_ids):
         for incident_id, data in conn.execute(down.where(_member.incident_id.in_(part))):
             if (subject := SUBJECT.try_load(data)) and not set(tags).isdisjoint(subject.tags):
                 found[incident_id].append(subject)

@@ -62,7 +62,7 @@ class SqlAttention(StoreBase, AttentionStore):
     ) -> AttentionList:
         reader = self._open_reader(conn, namespace, now, any_tags)
         items = reader.list_items()
-        return AttentionList(reader.add_errors(items[:limit]), len(items))
+        return AttentionList(reader.complete(items[:limit]), len(items))
 
     @override
     @read_transaction
@@ -78,10 +78,11 @@ class SqlAttention(StoreBase, AttentionStore):
         reader = self._open_reader(conn, namespace, now, any_tags)
         items = reader.list_items()
         merged = merge_items(items)
+        shown = max(1, limit)  # The headline may repeat the first title.
         jobs = count_by_health(conn, namespace, now=now, any_tags=any_tags)
         monitors = count_monitors(conn, namespace, now, any_tags=any_tags).healths
         return Overview(
-            items=[*reader.add_errors(merged[:limit]), *merged[limit:]],
+            items=[*reader.complete(merged[:shown]), *merged[shown:]],
             unlisted=reader.list_unlisted(items),
             jobs={health.value: count for health, count in jobs.items()},
             monitors={health.value: monitors.get(health, 0) for health in Health},

@@ -2,6 +2,7 @@
 
 from collections.abc import Collection, Iterator, Sequence
 from dataclasses import replace
+from functools import lru_cache
 from typing import Any, NamedTuple
 
 from sqlalchemy import Connection, Select, select, text
@@ -19,9 +20,10 @@ from tocsin.store.sql.alerts.incidents import load_incidents
 from tocsin.store.sql.alerts.job_conditions import load_conditions
 from tocsin.store.sql.alerts.sweep import last_incident_end
 from tocsin.store.sql.alerts.tables import NOT_RECOVERED, incident_subjects
+from tocsin.store.sql.common.id_lists import in_ids
 from tocsin.store.sql.common.ids import sorted_chunks
 from tocsin.store.sql.common.json_fields import json_has_field
-from tocsin.store.sql.jobs.health import RANKS, build_rank, select_troubled
+from tocsin.store.sql.jobs.health import NOW, RANKS, build_rank, select_troubled
 from tocsin.store.sql.jobs.scans import merge_ids, select_if_matching
 from tocsin.store.sql.jobs.tables import health, jobs
 from tocsin.store.sql.jobs.tag_filters import required_tag_sets, tag_conditions
@@ -30,6 +32,19 @@ from tocsin.store.sql.monitors.rows import try_decode_monitor
 from tocsin.store.sql.monitors.tables import monitors, watches
 
 _HEALTH_OF_RANK = {RANKS[state]: state for state in UNHEALTHY}
+
+_MONITOR_IS_ALONE = last_incident_end(monitors.c.id) < FOREVER
+_member = incident_subjects.c
+_ENDS = (
+    select(_member.subject_id, _member.incident_id, _member.recovered_at, text(NOT_RECOVERED))
+    .where(in_ids(_member.subject_id))
+    .order_by(_member.recovered_at)
+)
+_RESULTS = (
+    select(jobs.c.id, jobs.c.name, health.c.since, health.c.failures)
+    .outerjoin_from(jobs, health, health.c.job_id == jobs.c.id)
+    .where(in_ids(jobs.c.id))
+)
 
 
 class Unhealthy(NamedTuple):
@@ -53,12 +68,10 @@ def list_unhealthy(
 
 def omit_closed_by_hand(conn: Connection, failures: Collection[Signal]) -> list[Signal]:
     """Leave out the failures whose incident a person has closed."""
-    member, since = incident_subjects.c, {signal.id: signal.since or 0 for signal in failures}
-    ends = select(member.subject_id, member.incident_id, member.recovered_at, text(NOT_RECOVERED))
+    since = {signal.id: signal.since or 0 for signal in failures}
     last: dict[str, str | None] = {}
     for part in sorted_chunks(since):
-        query = ends.where(member.subject_id.in_(part)).order_by(member.recovered_at)
-        for subject_id, incident_id, ended_at, was_down in conn.execute(query):
+        for subject_id, incident_id, ended_at, was_down in conn.execute(_ENDS, {"ids": part}).all():
             last[subject_id] = incident_id if was_down and ended_at >= since[subject_id] else None
     states = load_incidents(conn, set(filter(None, last.values())))
     closed = {state.id for state in states if state.closing is Closing.BY_HAND}
@@ -75,24 +88,27 @@ def add_job_errors(conn: Connection, failures: Collection[Signal], now: Millis) 
     ]
 
 
-def _find_jobs(
-    conn: Connection, namespace: str, now: Millis, tags: tuple[str, ...] | None
-) -> Iterator[Unhealthy]:
-    job_id = merge_ids(select_troubled(now))
+@lru_cache(maxsize=64)
+def _select_ranks(namespace: str, tags: tuple[str, ...] | None) -> Select[Any]:
+    """Select the jobs that may be unhealthy, with the rank of those that are in no incident."""
+    job_id = merge_ids(select_troubled(NOW))
     rank = select_if_matching(
-        build_rank(now),
+        build_rank(NOW),
         job_id,
         jobs.c.namespace == namespace,
         last_incident_end(jobs.c.id) < FOREVER,
         *tag_conditions(required_tag_sets(JobQuery(any_tags=tags)), jobs.c.id),
     )
-    ranks = conn.execute(select(job_id, rank.scalar_subquery())).all()
+    return select(job_id, rank.scalar_subquery())
+
+
+def _find_jobs(
+    conn: Connection, namespace: str, now: Millis, tags: tuple[str, ...] | None
+) -> Iterator[Unhealthy]:
+    ranks = conn.execute(_select_ranks(namespace, tags), {"now": now}).all()
     healths = {key: _HEALTH_OF_RANK[rank] for key, rank in ranks if rank in _HEALTH_OF_RANK}
-    results = select(jobs.c.id, jobs.c.name, health.c.since, health.c.failures).outerjoin_from(
-        jobs, health, health.c.job_id == jobs.c.id
-    )
     for part in sorted_chunks(healths):
-        for key, name, since, failures in conn.execute(results.where(jobs.c.id.in_(part))).all():
+        for key, name, since, failures in conn.execute(_RESULTS, {"ids": part}).all():
             failure = None
             if healths[key] is JobHealth.DOWN:
                 failure = Signal(
@@ -112,7 +128,7 @@ def _find_monitors(
 ) -> Iterator[Unhealthy]:
     def select_alone(state: Health) -> Select[Any]:
         query = select_with_health(conn, namespace, state, any_tags=tags)
-        return query.where(last_incident_end(monitors.c.id) < FOREVER)
+        return query.where(_MONITOR_IS_ALONE)
 
     was_resumed = json_has_field(watches.c.data, "unresolved")
     unknown = select_alone(Health.UNKNOWN)

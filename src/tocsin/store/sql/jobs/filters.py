@@ -7,7 +7,6 @@ from typing import Any, NamedTuple
 from sqlalchemy import ColumnElement, Connection, Select, select, text
 
 from tocsin.domain.executions.model import State
-from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.health import UNHEALTHY, JobHealth
 from tocsin.domain.jobs.model import JobStatus
 from tocsin.domain.schedule.kinds import At, OnDemand
@@ -20,7 +19,7 @@ from tocsin.store.sql.jobs.finishing import (
     count_as_active,
     count_finishing_jobs,
 )
-from tocsin.store.sql.jobs.health import HAS_NO_PROOF, RANKS, build_rank, select_troubled
+from tocsin.store.sql.jobs.health import HAS_NO_PROOF, RANKS, Now, build_rank, select_troubled
 from tocsin.store.sql.jobs.tables import (
     DELETED,
     FAILING,
@@ -129,9 +128,7 @@ def _select_ids(namespace: str, index: str, *conditions: Any) -> Select[Any]:
     return found.with_hint(jobs, f"INDEXED BY {index}", "sqlite")
 
 
-def select_by_health(
-    namespace: str, healths: Collection[JobHealth], now: Millis
-) -> list[Select[Any]]:
+def select_by_health(namespace: str, healths: Collection[JobHealth], now: Now) -> list[Select[Any]]:
     """Return queries for ids that include all jobs with one of these healths, except ended."""
     parts = select_troubled(now) if set(healths) & set(UNHEALTHY) else []
     if JobHealth.PAUSED in healths:

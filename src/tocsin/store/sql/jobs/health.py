@@ -3,9 +3,10 @@
 Health is derived and not stored, so it costs a run no write, and is right even while no node works.
 """
 
-from typing import Any
+from typing import Any, TypeAlias
 
 from sqlalchemy import (
+    BigInteger,
     ColumnElement,
     Select,
     and_,
@@ -38,6 +39,11 @@ from tocsin.store.sql.jobs.tables import EFFECTIVE_STATUS, FAILING, health, jobs
 from tocsin.store.sql.periods.tables import period_marks, undone_periods
 
 RANKS = {state: rank for rank, state in enumerate(JobHealth)}
+
+Now: TypeAlias = Millis | ColumnElement[int]
+
+NOW = bindparam("now", type_=BigInteger)
+"""For statements that are kept, because building one with ``build_rank`` takes milliseconds."""
 
 _LEAVES_WORK_UNDONE = (
     Reason.MISFIRE,
@@ -127,7 +133,7 @@ _OTHERWISE = case(
 )
 
 
-def build_rank(now: Millis) -> ColumnElement[int]:
+def build_rank(now: Now) -> ColumnElement[int]:
     """Build the expression for a job's health, as its value in ``RANKS``."""
     without_alert = case(
         (_is_in(jobs.c.status, JobStatus.PAUSED), _rank(JobHealth.PAUSED)),
@@ -148,7 +154,7 @@ def build_rank(now: Millis) -> ColumnElement[int]:
     return func.coalesce(_OF_ALERT, without_alert)
 
 
-def select_troubled(now: Millis) -> list[Select[Any]]:
+def select_troubled(now: Now) -> list[Select[Any]]:
     """Return queries, each on one index, for ids that include those of all unhealthy jobs."""
     overdue = select(timers.c.job_id).where(timers.c.due_at < now - GRACE)
     return [

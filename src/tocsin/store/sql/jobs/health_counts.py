@@ -6,6 +6,7 @@ others, a job's status and whether it has a result decide.
 
 from collections import Counter
 from collections.abc import Sequence
+from functools import lru_cache
 from typing import Any
 
 from sqlalchemy import Connection, Select, case, func, select, text
@@ -17,7 +18,7 @@ from tocsin.store.port import JobQuery
 from tocsin.store.sql.jobs.columns import STATUS
 from tocsin.store.sql.jobs.filters import select_by_health
 from tocsin.store.sql.jobs.finishing import WITH_UNFINISHED_RUN
-from tocsin.store.sql.jobs.health import HAS_NO_PROOF, RANKS, build_rank, select_troubled
+from tocsin.store.sql.jobs.health import HAS_NO_PROOF, NOW, RANKS, build_rank, select_troubled
 from tocsin.store.sql.jobs.scans import merge_ids, select_if_matching
 from tocsin.store.sql.jobs.tables import jobs
 from tocsin.store.sql.jobs.tag_filters import required_tag_sets, tag_conditions
@@ -38,25 +39,42 @@ def count_by_health(
     conn: Connection, namespace: str, *, now: Millis, any_tags: tuple[str, ...] | None = None
 ) -> dict[JobHealth, int]:
     """Implement ``JobStore.count_jobs_by_health``."""
-    tagged = tag_conditions(required_tag_sets(JobQuery(any_tags=any_tags)), jobs.c.id)
-    visible = jobs.c.namespace == namespace, _IS_LISTED, *tagged
-
-    def count(rank: Any, parts: Sequence[Select[Any]]) -> Counter[JobHealth]:
-        job_id = merge_ids(parts)
-        found = select_if_matching(rank, job_id, *visible).scalar_subquery().label("rank")
-        ranks = select(found).select_from(job_id.table).offset(0).subquery().c.rank
-        rows = conn.execute(select(ranks, func.count()).group_by(ranks))
-        return Counter({_HEALTHS[key]: number for key, number in rows if key is not None})
-
     if any_tags is None:
         counts = _count_plainly(conn, namespace, now)
     else:
-        counts = count(_PLAIN_RANK, select_by_health(namespace, _HEALTHS, now))
-    special = [*select_troubled(now), WITH_UNFINISHED_RUN]
-    counts.subtract(count(_PLAIN_RANK, special))
-    counts.update(count(build_rank(now), special))
+        rows = conn.execute(_select_plain_counts(namespace, any_tags), {"now": now})
+        counts = Counter({_HEALTHS[rank]: number for rank, number in rows if rank is not None})
+    for pair, number in conn.execute(_select_corrections(namespace, any_tags), {"now": now}):
+        if pair is not None:
+            plain, actual = divmod(pair, len(_HEALTHS))
+            counts[_HEALTHS[plain]] -= number
+            counts[_HEALTHS[actual]] += number
     states = [state for state in JobHealth if any_tags is None or state is not JobHealth.ENDED]
     return {state: max(0, counts[state]) for state in states}
+
+
+@lru_cache(maxsize=64)
+def _select_corrections(namespace: str, any_tags: tuple[str, ...] | None) -> Select[Any]:
+    """Count the special jobs by their plain and their actual rank, as digits of one number."""
+    pair = _PLAIN_RANK * len(_HEALTHS) + build_rank(NOW)
+    return _select_counts(pair, [*select_troubled(NOW), WITH_UNFINISHED_RUN], namespace, any_tags)
+
+
+def _select_plain_counts(namespace: str, any_tags: tuple[str, ...]) -> Select[Any]:
+    candidates = select_by_health(namespace, _HEALTHS, NOW)
+    return _select_counts(_PLAIN_RANK, candidates, namespace, any_tags)
+
+
+def _select_counts(
+    value: Any, parts: Sequence[Select[Any]], namespace: str, any_tags: tuple[str, ...] | None
+) -> Select[Any]:
+    """Count the jobs that some queries select by a value, which is null for invisible ones."""
+    tagged = tag_conditions(required_tag_sets(JobQuery(any_tags=any_tags)), jobs.c.id)
+    job_id = merge_ids(parts)
+    found = select_if_matching(value, job_id, jobs.c.namespace == namespace, _IS_LISTED, *tagged)
+    values = select(found.scalar_subquery().label("rank")).select_from(job_id.table)
+    key = values.offset(0).subquery().c.rank
+    return select(key, func.count()).group_by(key)
 
 
 def _count_plainly(conn: Connection, namespace: str, now: Millis) -> Counter[JobHealth]:

@@ -1,7 +1,7 @@
 """The rows of the list of undone work. Writing needs ``lock_incidents``."""
 
 from collections.abc import Collection, Iterable, Mapping, Sequence
-from typing import Any
+from typing import Any, NamedTuple
 
 from sqlalchemy import (
     ColumnElement,
@@ -40,6 +40,11 @@ _WITH_ENTRIES = select(jobs.c.id).where(
     in_ids(jobs.c.id),
     select(entry.job_id).where(entry.job_id == jobs.c.id).limit(1).scalar_subquery().is_not(None),
 )
+_NEWEST = select().where(entry.job_id == jobs.c.id).order_by(*(part.desc() for part in _KEY))
+_LAST_ENTRIES = select(
+    jobs.c.id,
+    *(_NEWEST.add_columns(part).limit(1).scalar_subquery() for part in (entry.paused_at, *_KEY)),
+).where(in_ids(jobs.c.id))
 _DELETE = delete(undone_periods).where(_OF_JOB, *(part == bindparam(part.name) for part in _KEY))
 _RELEASE = delete(retained_periods).where(
     _retained.entry_job_id == bindparam("of"),
@@ -160,14 +165,34 @@ def count_entries(conn: Connection, query: UndoneQuery) -> UndoneCount:
     return UndoneCount(listed or 0, int(expired or 0))
 
 
-def count_by_job(
-    conn: Connection, query: UndoneQuery
-) -> dict[str, tuple[int, tuple[Millis, Millis]]]:
-    """Count each job's entries, and give the times at which the first and the last were listed."""
+class JobEntries(NamedTuple):
+    """How many entries a job has, and when the first and the last were listed."""
+
+    job_id: str
+    job_version: int
+    entries: int
+    listed: tuple[Millis, Millis]
+
+
+def count_by_job(conn: Connection, query: UndoneQuery) -> list[JobEntries]:
+    """Count each job's entries."""
+    version = select(jobs.c.version).where(jobs.c.id == entry.job_id).scalar_subquery()
     listed = func.min(entry.listed_at), func.max(entry.listed_at)
-    counted = select(entry.job_id, func.count(), *listed).where(*_match(undone_periods, query))
-    rows = conn.execute(counted.group_by(entry.job_id))
-    return {job_id: (count, (first, last)) for job_id, count, first, last in rows}
+    counted = select(entry.job_id, version, func.count(), *listed).group_by(entry.job_id)
+    rows = conn.execute(counted.where(*_match(undone_periods, query))).all()
+    return [
+        JobEntries(key, version, count, (first, last)) for key, version, count, first, last in rows
+    ]
+
+
+def load_last_entries(conn: Connection, ids: Iterable[str]) -> dict[str, tuple[PeriodKey, bool]]:
+    """Return the newest entry of jobs that have one, and whether it is owed in a pause."""
+    return {
+        job_id: (PeriodKey(*key), paused_at is not None)
+        for part in sorted_chunks(ids)
+        for job_id, paused_at, *key in conn.execute(_LAST_ENTRIES, {"ids": part}).all()
+        if key[0] is not None
+    }
 
 
 def count_by_namespace(conn: Connection) -> dict[str, int]:
