@@ -17,6 +17,20 @@ REFRESH = 1.5
 
 EVENTS = "/api/v1/events?max_rate=500"
 
+FIRST_LOAD = (
+    "/healthz",
+    "/api/v1/stats?window=1h&step=1m",
+    "/readyz",
+    "/api/v1/incidents?open=true&limit=50",
+    "/api/v1/alerting",
+    "/api/v1/attention:summary?limit=10",
+    "/api/v1/undone?ranges=true&limit=1",
+    "/api/v1/cluster",
+    "/api/v1/restore",
+    "/api/v1/demo",
+)
+"""What a browser requests when it opens the overview, in the order of the UI's ``early.js``."""
+
 OVERVIEW = {
     "overview: statistics": ("/stats?window=1h&step=1m", 1),
     "overview: failing jobs": (

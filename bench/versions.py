@@ -22,6 +22,8 @@ STEADY_JOBS = 500
 
 MONITORS = 200
 
+_NO_BASELINE = "name the other version: --baseline COMMIT, or the path of its tocsin"
+
 
 def program(version: str, home: Path) -> Path:
     """The ``tocsin`` at a path, or that of a commit, which runs with this one's packages."""
@@ -45,7 +47,7 @@ def program(version: str, home: Path) -> Path:
 def run(bench: Bench, *, postgres: bool = False) -> list[Figure]:
     """Compare bursts, pings, batch creation, idle CPU and a steady load with ``--baseline``."""
     if bench.baseline is None:
-        raise SystemExit("name the other version: --baseline COMMIT, or the path of its tocsin")
+        raise SystemExit(_NO_BASELINE)
     figures = Figures("beside another version" + ", PostgreSQL" * postgres)
     seconds = 5 if bench.quick else 15
     for number in range(bench.runs):
@@ -65,6 +67,22 @@ def run(bench: Bench, *, postgres: bool = False) -> list[Figure]:
                 cluster.create(lateness.definitions(receiver, STEADY_JOBS, now_ms()))
             steady = pairs.cpu_per_fire(pair, STEADY_JOBS, 2 * seconds)
             add("CPU per fire under a steady load", "µs", steady)
+    return figures.all()
+
+
+def alternate(bench: Bench) -> list[Figure]:
+    """Compare the calls a second of a burst with ``--baseline``. Each has all cores in its turn."""
+    if bench.baseline is None:
+        raise SystemExit(_NO_BASELINE)
+    figures, jobs = Figures("in turns with another version"), bench.burst_size
+    for number in range(bench.runs):
+        bench.say(f"versions-in-turns {number + 1}/{bench.runs}")
+        bursts = []
+        for version in (bench.program, bench.baseline):
+            with bench.receiver() as receiver, bench.cluster(program=version) as cluster:
+                bursts.append(burst.measure(cluster, receiver, jobs))
+        pairs.add_figure(figures, "durable fires", "/s", [jobs / one.recorded for one in bursts])
+        pairs.add_figure(figures, "CPU per fire", "µs", [1e6 * one.node_cpu for one in bursts])
     return figures.all()
 
 
