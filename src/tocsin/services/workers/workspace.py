@@ -79,6 +79,7 @@ def _run(
     try:
         return loop.run_until_complete(work(Workspace(scope, options, secrets, now)))
     finally:
+        loop.run_until_complete(loop.shutdown_asyncgens())  # An error leaves some unfinished.
         loop.close()
 
 
