@@ -55,7 +55,7 @@ def test_output_that_is_not_seen_fails_no_bound(cron, rest):
 
 
 def test_a_terminal_fails_no_bound_that_a_person_has_set(shell):
-    shell.run("monitors", "create", "m", "--expect", "rows>=1")
+    shell.run("monitors", "create", "m", "--every", "1d", "--expect", "rows>=1")
     status, shown = run_at_terminal("exec", "--monitor", "m", "--", "echo", "rows=5")
     assert (status, "its output was not seen" in shown) == (0, True)
     assert json.loads(shell.run("monitors", "show", "m", "--json"))["health"] == "unknown"

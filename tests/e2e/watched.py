@@ -8,12 +8,13 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from typing import Any
 
+from tests.support.engines import ignore_pause_request
 from tocsin.domain.instant import DAY, HOUR, MINUTE, SECOND, Millis
 from tocsin.domain.monitors.apply_report import apply_report
 from tocsin.domain.monitors.deadlines import check_deadlines
 from tocsin.domain.monitors.state import Report, ReportStatus
 from tocsin.domain.schedule import Every, Schedule, parse_schedule
-from tocsin.engine.maintenance.alert_timers import AlertTimers, ignore_pause_request
+from tocsin.engine.maintenance.alert_timers import AlertTimers
 from tocsin.services.common.ids import Uuid7
 from tocsin.services.monitors.service import MonitorService
 from tocsin.store.port import Store

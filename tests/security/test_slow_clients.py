@@ -112,6 +112,9 @@ class Server:
 @pytest.fixture
 async def server() -> AsyncIterator[Server]:
     class Observed(BoundedHttpProtocol):
+        def __init__(self, config, server_state, app_state, _loop):
+            super().__init__(config, server_state, app_state, on_lost=id, fast_path=None)
+
         def connection_made(self, transport: Any) -> None:
             super().connection_made(transport)
             app.protocols.append(self)

@@ -97,11 +97,13 @@ async def test_a_damaged_run_does_not_stop_a_change(store, position):
 
 
 async def test_a_damaged_revision_does_not_hold_its_job(store):
-    target, _ = await queue_up(store, 8)
+    target, runs = await queue_up(store, 8)
     await change(store, target, overlap=Overlap.QUEUE)
     await sql(store, "UPDATE unfinished_operations SET state = '['")
     await finish(store, target)
-    assert await claim_all(store)
+    # The first claim queues the runs that the revision has not reached.
+    claims = [*await claim_all(store), *await claim_all(store)]
+    assert [claim.execution.id for claim in claims] == [runs[0].id]
 
 
 async def test_a_later_change_completes_the_pause_and_spares_new_runs(store):
