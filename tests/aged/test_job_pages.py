@@ -65,6 +65,7 @@ def matches(job, status=(), tag=(), kind=None, last_result=None, health=()):
     )
 
 
+@pytest.mark.exhaustive(except_for=["sqlite"])
 @pytest.mark.parametrize("store_kind", ["sqlite", "postgres"])
 async def test_pages_equal_the_filtered_and_sorted_jobs(api, monkeypatch):
     monkeypatch.setattr(scans, "MIN_STEP", 1)

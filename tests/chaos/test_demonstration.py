@@ -82,6 +82,7 @@ def test_the_chain_fails_on_request_alerts_the_first_channel_and_is_repaired(nod
     assert "demo-import is paused" in command(server, "demo", "fail").stderr
 
 
+@pytest.mark.exhaustive
 @pytest.mark.needs("linux")
 @pytest.mark.parametrize(
     ("how", "days"),

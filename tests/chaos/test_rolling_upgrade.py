@@ -343,6 +343,7 @@ def test_replicated(old_code, workload, webhook_url, tmp_path, request):
         check_copies([node.rows() for node in nodes])
 
 
+@pytest.mark.exhaustive
 @pytest.mark.alone
 @pytest.mark.needs("postgres", "python39")
 def test_the_charts_order_finishes_an_upgrade(

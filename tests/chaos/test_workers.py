@@ -76,6 +76,7 @@ def limited(request, tmp_path_factory):
     server.close()
 
 
+@pytest.mark.exhaustive
 def test_what_does_not_fit_is_refused_and_what_fits_is_applied(limited):
     server, limit = limited
     full = limit == 1_024

@@ -146,6 +146,7 @@ def test_a_tooltip_shows_the_exact_time_in_the_selected_zone(
     expect(page.get_by_role("tooltip")).to_contain_text(re.compile(r"UTC\n"))
 
 
+@pytest.mark.exhaustive
 def test_a_tooltip_stays_while_hovered_and_escape_closes_it(
     visit: VisitFactory, names: list[str]
 ) -> None:

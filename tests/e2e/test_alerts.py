@@ -142,6 +142,7 @@ def test_a_new_silence_lasts_an_hour_and_covers_everything_only_if_that_is_chose
     expect(page.get_by_role("region", name="Ended or disabled")).to_contain_text("Ended")
 
 
+@pytest.mark.exhaustive
 def test_a_second_channel_receives_alerts_or_says_that_it_does_not(
     visit: VisitFactory, node: Tocsin, receiver: Receiver
 ) -> None:

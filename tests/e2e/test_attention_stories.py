@@ -56,6 +56,14 @@ def replay(page, responses):
     )
 
 
+@pytest.mark.exhaustive(
+    except_for=[
+        "a_job_fails",
+        "a_job_waits_for_a_failed_parent",
+        "a_monitor_misses_a_run",
+        "a_failing_job_is_paused_and_forgotten",
+    ]
+)
 @pytest.mark.parametrize("name", STORIES)
 def test_the_pages_show_what_the_story_expects(visit, name):
     expected, look = STORIES[name], visit()

@@ -2,6 +2,7 @@
 
 import re
 
+import pytest
 from playwright.sync_api import expect
 
 from tests.e2e.conftest import VisitFactory
@@ -48,6 +49,7 @@ def test_preview_progress_and_cancel(visit: VisitFactory, node: Tocsin) -> None:
         assert len(service.asked) <= 4
 
 
+@pytest.mark.exhaustive
 def test_a_backfill_shows_its_periods_and_its_childrens_results(
     visit: VisitFactory, node: Tocsin
 ) -> None:

@@ -2,6 +2,7 @@
 
 import re
 
+import pytest
 from playwright.sync_api import expect
 
 from tests.e2e.layout import assert_all_usable, light_or_all
@@ -46,6 +47,7 @@ def test_from_the_editor_to_a_waiting_run_and_its_release(
     wait_until(lambda: receiver.count() == earlier + 3, "the report and the mail have run")
 
 
+@pytest.mark.exhaustive
 def test_a_job_after_another_has_its_schedule(visit, node):
     nightly = {"cron": "0 22 * * *", "timezone": "Asia/Tokyo"}
     node.create([{"name": "extract", "schedule": nightly, "target": {"log": "x"}}])

@@ -98,6 +98,7 @@ def test_a_test_call_sends_the_exact_target(
     expect(sent).to_contain_text('"price": 1.0')
 
 
+@pytest.mark.exhaustive
 @pytest.mark.needs("curl")
 @pytest.mark.parametrize("name", sampled(JOBS, "by-cron"))
 def test_a_copied_definition_restores_the_job(

@@ -35,6 +35,7 @@ def test_a_script_goes_from_the_first_page_to_a_succeeded_run(visit, start_node)
     assert node.get(f"/executions/{run['id']}/output")["items"][0]["text"] == "42\n"
 
 
+@pytest.mark.exhaustive
 def test_the_editor_says_what_helps_if_nothing_can_run_a_script(visit, node):
     browser = visit()
     page = browser.open("/")

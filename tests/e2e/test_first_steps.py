@@ -179,6 +179,7 @@ def test_monitoring_a_cron_job_ends_with_a_delivered_alert(visit, node, receiver
     expect(page.get_by_test_id("step-status")).to_contain_text("backup is connected")
 
 
+@pytest.mark.exhaustive
 @screens("desktop")
 def test_importing_a_crontab_ends_with_a_delivered_alert(visit, node, receiver, screen):
     look = visit(**SCREENS[screen])

@@ -46,6 +46,7 @@ def test_stray_typing_neither_runs_nor_pauses(visit: VisitFactory, node: Tocsin)
     wait_until(lambda: node.get("/executions", job="typed")["items"], "it is triggered")
 
 
+@pytest.mark.exhaustive(except_for=["job"])
 @pytest.mark.parametrize("kind", ["job", "monitor"])
 def test_the_copy_of_what_is_paused_is_paused(visit: VisitFactory, node: Tocsin, kind: str) -> None:
     node.post(f"/{kind}s", {"name": "held", **(LOG if kind == "job" else {})})
@@ -84,6 +85,7 @@ def test_a_pasted_curl_command_becomes_a_named_job(visit: VisitFactory, node: To
     assert target["auth"]["password"].startswith("{{ secret.")
 
 
+@pytest.mark.exhaustive
 def test_payday_is_found_under_monthly_without_a_calendar(
     visit: VisitFactory, node: Tocsin
 ) -> None:
@@ -151,6 +153,7 @@ def test_name_schedule_and_target_are_on_the_first_screen(visit, size):
     expect(page.get_by_label("Frequency")).to_be_in_viewport(ratio=1)
 
 
+@pytest.mark.exhaustive
 def test_placeholders_are_offered_where_they_are_typed(visit, node):
     job = {"schedule": {"cron": "0 0 29 2 *"}, "params": {"region": {"default": "eu"}}}
     node.create([{"name": "offers", "target": {"url": "https://example.com/?day=&x=1"}, **job}])

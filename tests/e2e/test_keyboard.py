@@ -270,6 +270,7 @@ def test_a_toast_does_not_cover_the_focus(visit: VisitFactory, failed: str, wind
     expect(toast).to_be_in_viewport(ratio=1)
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("height", sampled([600, 400], 400))
 def test_the_bulk_actions_do_not_cover_the_focus(
     visit: VisitFactory, node: Tocsin, receiver: Receiver, height: int

@@ -310,6 +310,7 @@ def test_filters_of_executions_find_nothing_quickly(visit: VisitFactory, stock: 
     assert len(traffic.asked) <= 3, json.dumps(traffic.asked)
 
 
+@pytest.mark.exhaustive
 def test_a_link_opens_a_page_at_its_top_and_back_restores_the_position(
     visit: VisitFactory, node: Tocsin
 ) -> None:

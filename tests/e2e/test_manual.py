@@ -17,6 +17,7 @@ def first_result(page):
     return page.get_by_role("search").get_by_role("link").first
 
 
+@pytest.mark.exhaustive
 def test_search_recovers_finds_misspelt_words_and_works_by_keyboard(visit):
     """In one visit, since building the index takes most of the time."""
     page = visit(key=None).open("/manual/docs/usage/install.md")
@@ -50,6 +51,7 @@ def test_search_recovers_finds_misspelt_words_and_works_by_keyboard(visit):
     expect(page.get_by_role("heading", name="Master key", exact=True)).to_be_in_viewport()
 
 
+@pytest.mark.exhaustive(except_for=["device0-light"])
 @pytest.mark.parametrize(("device", "scheme"), [({}, "light"), (PHONE, "dark")])
 def test_a_reader_navigates_by_the_sidebar_and_sees_pictures(visit, device, scheme):
     reader = visit(key=None, color_scheme=scheme, **device)

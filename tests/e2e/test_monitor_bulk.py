@@ -22,6 +22,7 @@ def monitors(node):
         node.post("/monitors", {"name": name})
 
 
+@pytest.mark.exhaustive
 def test_selected_monitors_are_paused_changed_copied_and_deleted(visit, node):
     look = visit()
     page = look.open("/monitors")

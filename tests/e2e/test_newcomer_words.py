@@ -2,6 +2,7 @@
 
 import re
 
+import pytest
 from playwright.sync_api import expect
 
 from tests.e2e.accounts import LEAD, account_menu, set_password
@@ -42,6 +43,7 @@ def test_the_path_from_the_first_page_to_a_repair_has_no_retired_word(
     assert found == {}
 
 
+@pytest.mark.exhaustive
 def test_the_account_has_one_menu(visit, node):
     look = visit(key=None)
     page = look.page
@@ -62,6 +64,7 @@ def test_the_account_has_one_menu(visit, node):
     expect(page).to_have_url(re.compile("/sign-in$"))
 
 
+@pytest.mark.exhaustive
 def test_rare_pages_are_behind_more_and_old_names_still_lead_there(visit):
     look = visit()
     page = look.open("/jobs")

@@ -1,5 +1,6 @@
 """Choosing numbers in the editor, and seeing them on the page of a monitor or job."""
 
+import pytest
 from playwright.sync_api import expect
 
 from tests.e2e.conftest import VisitFactory
@@ -50,6 +51,7 @@ def test_the_page_of_a_job_charts_its_duration(
     expect(chart).to_contain_text("still learning what is usual")
 
 
+@pytest.mark.exhaustive
 def test_a_warning_shows_in_the_list_and_on_the_page(
     visit: VisitFactory, node: Tocsin, receiver: Receiver
 ) -> None:

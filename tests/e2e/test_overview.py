@@ -15,6 +15,7 @@ from tests.support.process import now_ms, rfc3339, wait_until
 from tocsin.domain.instant import DAY
 
 
+@pytest.mark.exhaustive
 def test_a_monitor_that_is_down_stays_in_the_headline_after_its_incident_is_closed(
     visit, start_node
 ):
@@ -95,6 +96,7 @@ def test_the_overview_is_not_green_while_one_of_its_requests_fails(visit, start_
     expect(verdict).to_have_text("All systems operational")
 
 
+@pytest.mark.exhaustive
 def test_a_failing_channel_and_an_unknown_result_show_across_teams(visit, start_node, receiver):
     node = start_node()
     settings = {"url": receiver.url("/status?code=404")}
@@ -186,6 +188,7 @@ def test_long_pauses_are_one_quiet_row_until_they_are_called_intended(visit, nod
     assert node.get("/pauses")["total"] == 0
 
 
+@pytest.mark.exhaustive
 def test_a_paused_monitor_shows_the_failure_that_it_reported(visit, node):
     node.post("/monitors", {"name": "backup"})
     node.post("/monitors/backup/pause", expect=200)
@@ -210,6 +213,7 @@ def test_the_rows_beyond_the_first_ten_are_one_click_away(visit, node):
     expect(rows).to_have_count(12)
 
 
+@pytest.mark.exhaustive(except_for=["job"])
 @pytest.mark.parametrize("kind", ["job", "monitor"])
 def test_a_second_pause_says_that_it_removes_the_end_of_the_first(visit, node, kind):
     fields = {"target": {"log": "x"}, "track": "latest"} if kind == "job" else {}

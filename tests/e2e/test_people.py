@@ -76,6 +76,7 @@ def test_an_invited_colleague_acknowledges_an_alert_on_a_phone_until_removed(vis
     assert (phone.evaluate(CUT_OFF), colleague.violations()) == ([], [])
 
 
+@pytest.mark.exhaustive
 def test_a_second_teams_lead_adds_and_removes_somebody(visit, node):
     colleague = visit(key=None, **PHONE)
     phone = colleague.page

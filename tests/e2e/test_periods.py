@@ -88,6 +88,7 @@ def test_a_failed_chain_is_repaired_from_its_page(
     assert "repair" not in node.post(f"/executions/{runs[0]['id']}/retry", expect=202)
 
 
+@pytest.mark.exhaustive
 def test_the_shortcut_and_the_job_list_offer_the_chain(
     visit: VisitFactory, service: Service
 ) -> None:
@@ -109,6 +110,7 @@ def test_the_shortcut_and_the_job_list_offer_the_chain(
     wait_until(lambda: called_jobs(service) == list(CHAIN), "the chain has run")
 
 
+@pytest.mark.exhaustive
 def test_the_grid_is_used_by_keyboard_and_on_a_phone(
     visit: VisitFactory, node: Tocsin, service: Service
 ) -> None:
@@ -181,6 +183,7 @@ def test_a_repair_lists_what_needs_a_decision_and_a_viewer_cannot_start_it(
     expect(page.locator("h1")).to_contain_text("extractFailed")
 
 
+@pytest.mark.exhaustive
 def test_an_incident_leads_with_the_failed_parent_which_needs_a_check_after_an_extra_run(
     visit: VisitFactory, node: Tocsin
 ) -> None:

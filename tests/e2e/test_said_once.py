@@ -44,6 +44,7 @@ def times_said(within, text):
     return within.inner_text().lower().count(text.lower())
 
 
+@pytest.mark.exhaustive
 def test_a_job_behind_a_failed_parent_waits_for_it_on_every_page(look, morning):
     places = {
         "/jobs": "[data-job={}]",
@@ -120,6 +121,7 @@ def test_the_page_of_a_monitor_prints_its_error_and_its_schedule_once(look):
     expect(region(page, "Uptime")).to_have_count(0)
 
 
+@pytest.mark.exhaustive
 def test_charts_wait_for_five_runs_and_the_start_delay_has_another_tab(look, morning):
     page = look.open("/jobs/ping-shop")
     expect(region(page, "Recent runs").get_by_role("listitem")).to_have_count(2)
@@ -134,6 +136,7 @@ def test_charts_wait_for_five_runs_and_the_start_delay_has_another_tab(look, mor
     expect(region(page, "Statistics")).to_contain_text("100%")
 
 
+@pytest.mark.exhaustive
 def test_buttons_take_at_most_one_low_row_of_a_problem_on_a_phone(visit, morning):
     look = visit(at=morning.node, viewport={"width": 360, "height": 800})
     page = look.open("/")

@@ -12,6 +12,7 @@ from tests.support.scale import sampled
 JOB = {"schedule": {"every": "1d"}, "target": {"log": "x"}}
 
 
+@pytest.mark.exhaustive(except_for=["button-executions"])
 @pytest.mark.parametrize(
     ("path", "request_url", "noun", "requests", "result"),
     [

@@ -3,6 +3,7 @@
 import re
 import time
 
+import pytest
 from playwright.sync_api import expect
 
 from tests.e2e.accounts import (
@@ -75,6 +76,7 @@ def test_a_person_in_two_teams_must_enrol_and_signs_in_on_a_phone(visit, start_n
     expect(admin.get_by_text("Password and app")).to_have_count(0)
 
 
+@pytest.mark.exhaustive
 def test_a_person_adds_an_app_and_removes_it_with_a_recovery_code(visit, node):
     tab = visit(key=None)
     join(node, page := tab.page)

@@ -72,6 +72,7 @@ def test_a_failed_job_shows_its_response_one_repair_and_the_jobs_that_wait(visit
     expect(page.locator("h1")).to_have_text("loadWaiting for transform")
 
 
+@pytest.mark.exhaustive
 def test_a_failed_monitor_shows_its_output_and_the_jobs_that_wait(visit, node, service):
     node.post("/monitors", {"name": "dump", "schedule": NEVER})
     node.create([{"name": "upload", "after": [{"monitor": "dump"}], "target": {"log": "x"}}])
@@ -90,6 +91,7 @@ def test_a_failed_monitor_shows_its_output_and_the_jobs_that_wait(visit, node, s
     expect(page.get_by_test_id("notified")).to_contain_text("Acknowledged by")
 
 
+@pytest.mark.exhaustive
 def test_a_job_without_runs_has_no_charts_and_only_a_chain_loads_the_layout(visit, node):
     def job(name, **fields):
         return {"name": name, "target": {"log": "x"}, **fields}

@@ -100,6 +100,7 @@ def assert_plain_dialog(look):
     assert [found for found in look.page.evaluate(CUT_OFF) if "skip-link" not in found] == []
 
 
+@pytest.mark.exhaustive
 def test_run_makes_up_for_a_plain_jobs_failure_and_no_period_is_shown(look, node, done):
     page = look.open("/jobs/backup")
     look.settle()
@@ -144,6 +145,7 @@ def test_a_day_is_billed_once_whatever_extra_runs_fail(look, node, failures, don
     assert_plain_dialog(look)
 
 
+@pytest.mark.exhaustive
 def test_nothing_is_preselected_after_a_successful_extra_run(look, node, done):
     trigger(node, "dun")
     page = look.open("/jobs/dun")
@@ -194,6 +196,7 @@ def test_the_nights_of_an_outage_run_only_if_they_are_selected(look, node, done)
     expect(page.locator("[data-undone=report]")).to_have_count(0)
 
 
+@pytest.mark.exhaustive
 def test_resuming_offers_the_deliveries_that_the_pause_dropped(look, node, define, done):
     node.create([define("deploy", "{{ param.version }}", params={"version": {}})])
     hook = node.post("/jobs/deploy/hook")["url"]
@@ -245,6 +248,7 @@ def test_closing_an_incident_offers_a_mark(look, node, done):
     assert (done.get("fees"), listed(node, "fees")) == (None, [])
 
 
+@pytest.mark.exhaustive
 def test_the_mark_of_a_monitor_names_and_starts_its_waiting_child(look, node, define, done):
     soon = datetime.now(UTC) + timedelta(seconds=6)
     schedule = {"cron": f"{soon.second} {soon.minute} {soon.hour} * * *"}
@@ -263,6 +267,7 @@ def test_the_mark_of_a_monitor_names_and_starts_its_waiting_child(look, node, de
     wait_until(lambda: done.get("ingest") == [f"{soon:%Y-%m-%d}"], "it has run")
 
 
+@pytest.mark.exhaustive
 def test_the_editor_skips_a_repeat_for_the_whole_chain(look, node, done):
     wait_until(lambda: done.get("slips"), "today's work is done")
     page = look.open("/jobs/wages/edit")
@@ -281,6 +286,7 @@ def test_the_editor_skips_a_repeat_for_the_whole_chain(look, node, done):
     expect(page.get_by_role("alert").filter(has_text="Warning")).to_have_count(0)
 
 
+@pytest.mark.exhaustive(except_for=["rent-True"])
 @pytest.mark.parametrize(("job", "skips"), [("rent", True), ("bonus", False)])
 def test_the_editor_decides_about_a_repeat_that_would_be_held_back(look, node, done, job, skips):
     wait_until(lambda: done.get(job), "today's work is done")

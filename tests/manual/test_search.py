@@ -55,6 +55,7 @@ def results(sections):
     )
 
 
+@pytest.mark.exhaustive(except_for=["held-out-17"])
 @pytest.mark.parametrize(("group", "minimum"), [("tuning", 72), ("held-out", 17)])
 def test_questions_find_their_answer_among_three_results(results, group, minimum):
     """The minimums leave room for edits of the manual."""

@@ -216,6 +216,7 @@ def test_a_failure_a_hang_and_a_stop_of_node_cron_each_alert(shop):
         assert name not in shop.alerts()
 
 
+@pytest.mark.exhaustive(except_for=["br"])
 @pytest.mark.parametrize("encoding", ["br", "gzip"])
 def test_python_gets_monitors_and_its_failure_alerts_without_the_error_being_kept(shop, encoding):
     hide_brotli = "import sys; sys.modules['brotli'] = None" if encoding == "gzip" else ""

@@ -92,6 +92,7 @@ def test_the_executions_of_a_dead_node_are_claimed_again_within_six_seconds() ->
     assert min(took.values()) > 3.9, "a lease is no shorter than it says"
 
 
+@pytest.mark.exhaustive(except_for=["0.001"])
 @pytest.mark.slow
 @pytest.mark.parametrize("dies_at", [0.0, 0.001, 0.01])
 def test_also_where_it_dies_right_after_a_renewal(dies_at: float) -> None:

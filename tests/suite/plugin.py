@@ -63,6 +63,23 @@ def _string_parameters(item: pytest.Item) -> set[str]:
     return {value for value in values if isinstance(value, str)}
 
 
+def _case_id(item: pytest.Item) -> str | None:
+    return item.callspec.id if hasattr(item, "callspec") else None
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_pycollect_makeitem():
+    """Refuse an outdated id in ``except_for``, with which a test would leave its tier unnoticed."""
+    cases = yield
+    has_other_seeds = {"TOCSIN_TEST_SEED", "TOCSIN_TEST_SCALE"} & os.environ.keys()
+    if isinstance(cases, list) and cases and not has_other_seeds:
+        markers = cases[0].own_markers
+        named = {case for marker in markers for case in marker.kwargs.get("except_for", ())}
+        if unknown := named.difference(map(_case_id, cases)):
+            pytest.fail(f"{cases[0].originalname} has no case {sorted(unknown)}", pytrace=False)
+    return cases
+
+
 @pytest.hookimpl(trylast=True)
 def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
     left_out = {item: group for item in items if (group := _left_out_as(config, item))}
@@ -120,11 +137,10 @@ def _left_out_as(config: pytest.Config, item: pytest.Item) -> str | None:
     """Return ``exhaustive`` or the test's tier, if this run does not include that."""
     if _is_named(config, item):
         return None
-    case = item.callspec.id if hasattr(item, "callspec") else None
     markers = {
         marker.name
         for marker in item.iter_markers()
-        if case not in marker.kwargs.get("except_for", ())
+        if _case_id(item) not in marker.kwargs.get("except_for", ())
     }
     is_redundant = "common_sql" in markers and "postgres" in _string_parameters(item)
     if (is_redundant or "exhaustive" in markers) and not config.getoption("exhaustive"):

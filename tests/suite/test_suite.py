@@ -183,6 +183,14 @@ def test_each_test_runs_in_exactly_one_tier(suite, tmp_path):
     }
 
 
+def test_an_exception_for_a_case_that_does_not_exist_is_refused(suite):
+    code, output = suite(
+        "@pytest.mark.exhaustive(except_for=['3'])\n"
+        "@pytest.mark.parametrize('seed', [1, 2])\ndef test_a(seed): pass"
+    )
+    assert (code, "test_a has no case ['3']" in output) == (1, True)
+
+
 @pytest.mark.parametrize(("name", "count"), [("test_a", 2), ("test_a[2]", 1)])
 def test_a_named_test_runs_whatever_its_tier(suite, tmp_path, name, count):
     code, _ = suite(

@@ -133,6 +133,7 @@ async def share_one_session(teams):
         team.use_session(browser)
 
 
+@pytest.mark.exhaustive(except_for=["person"])
 @pytest.mark.slow
 @pytest.mark.parametrize("sender", ["keys", "person"])
 async def test_no_row_response_event_or_call_crosses_between_namespaces(teams, sender):

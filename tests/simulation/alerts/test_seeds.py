@@ -23,6 +23,7 @@ def test_the_guarantee_holds_on_sqlite(seed):
     assert simulate(seed).oracle.violations == {}
 
 
+@pytest.mark.exhaustive(except_for=["postgres-14"])
 @pytest.mark.parametrize("seed", seeds(2, first=14))
 @pytest.mark.parametrize("store", ["postgres", "replicated"])
 def test_the_guarantee_holds_on(store, seed):

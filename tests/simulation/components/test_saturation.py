@@ -71,6 +71,7 @@ async def job_at_its_limit(site):
         await site.api("POST", "/jobs/job-0/trigger", namespace="shop")
 
 
+@pytest.mark.exhaustive(except_for=["slow_target", "single_burst"])
 @pytest.mark.slow
 @pytest.mark.parametrize("load", [slow_target, single_burst, job_at_its_limit])
 def test_other_backlogs_are_no_saturation(load):
