@@ -74,6 +74,7 @@ async def test_cost(api, job, successes):
     await require_no_growth(api, grow, work)
 
 
+@pytest.mark.slow
 async def test_a_run_that_succeeds_among_later_skips_is_found(api, job):
     await add_skips(api, job, range(1, 100))
     await visit(api)
@@ -128,6 +129,7 @@ async def test_an_unreadable_success_does_not_stop_retention(api, job):
     await visit(api)
 
 
+@pytest.mark.slow
 async def test_lists_have_the_successes_around_each_series(api, job):
     expected = []
     for _ in range(3):

@@ -141,6 +141,7 @@ async def test_raising_a_retention_does_not_pretend_that_successes_are_back(api)
     assert await api.store.successes_complete_since(job["id"]) == api.clock.now - 4 * DAY + 1
 
 
+@pytest.mark.slow
 async def test_views_and_retries_stay_true_without_the_successes(api):
     await api.create(name="pay", schedule={"every": "1h"}, success_retention="1d", **ONCE)
     await run(api, 2, HOUR)
@@ -190,6 +191,7 @@ async def test_the_success_of_a_backfill_stays_with_the_failure_that_it_repairs(
     assert (await api.ask("POST", f"{EXECUTIONS}:retry", json=everything)).json()["found"] == 0
 
 
+@pytest.mark.slow(except_for=["sqlite-named"])
 @pytest.mark.parametrize("window", [False, True], ids=["named", "window"])
 async def test_a_success_stays_with_the_failure_of_a_period_that_it_has_done(api, window):
     target = {"url": "https://app.example.com/pay" + "?since={{ since }}" * window}
@@ -227,6 +229,7 @@ async def test_a_backfill_does_not_count_among_the_newest_executions(api):
     assert len(await executions(api.store)) == NEWEST_KEPT + 3
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("failures", [0, NEWEST_KEPT + 5], ids=["recovered", "failing"])
 async def test_alerts_and_health_do_not_change(api, failures):
     await api.create(name="pay", schedule={"every": "1h"}, success_retention="1d", **ONCE)
@@ -289,6 +292,7 @@ async def test_a_long_success_expires_after_the_runs_that_it_made_skip(api):
         assert await api.store.get_execution(long.id) == expected
 
 
+@pytest.mark.slow(except_for=["sqlite-server-failed"])
 @pytest.mark.parametrize("ok", [True, False], ids=["succeeded", "failed"])
 @pytest.mark.parametrize("fields", [{}, {"retention": "7d"}], ids=["server", "job"])
 async def test_a_run_for_an_old_period_is_kept_as_long_as_any_other(api, fields, ok):

@@ -22,6 +22,7 @@ async def installation(api):
     return made
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("merged_jobs", [0, 100], ids=["scans", "job by job"])
 async def test_executions(installation, monkeypatch, merged_jobs):
     api = installation.api

@@ -25,6 +25,7 @@ def settings(service: Service) -> dict[str, str]:
     return {"url": f"json://ana:s3cret-word@127.0.0.1:{service.port}/hook"}
 
 
+@pytest.mark.slow
 async def test_a_notice_reaches_the_service(service: Service, transport: Transport) -> None:
     kind = Apprise(enabled=True)
     assert kind.validate(settings(service)) == []

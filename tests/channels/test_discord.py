@@ -190,6 +190,7 @@ async def test_a_test_is_a_message_of_its_own(
     assert message["content"] == "🔔 **Test: alerts from Tocsin arrive here**"
 
 
+@pytest.mark.slow(except_for=["markup"])
 @pytest.mark.parametrize("text", HOSTILE.values(), ids=HOSTILE)
 async def test_what_users_typed_stays_text(
     service: Service, transport: Transport, text: str

@@ -330,6 +330,7 @@ def container(monkeypatch):
     monkeypatch.setattr("socket.gethostname", lambda: "3f9c1e7a52b4")
 
 
+@pytest.mark.slow(except_for=["a.example-[127.0.0.1]-EHLO"])
 @pytest.mark.usefixtures("container")
 @pytest.mark.parametrize("command", ["EHLO", "close", "MAIL", "RCPT"])
 @pytest.mark.parametrize(

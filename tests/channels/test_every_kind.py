@@ -152,6 +152,7 @@ async def test_a_reliability_digest_arrives_and_pages_nobody(recipient):
         assert_mentions(texts, "Reliability report", "billing", "99%", "nightly", "t.example/r")
 
 
+@pytest.mark.slow(except_for=["apprise", "slack"])
 async def test_the_daily_summary_is_on_where_people_read_and_refused_where_it_would_page(recipient):
     kind, settings = recipient.kind, recipient.settings
     refused = kind.validate(settings | {"daily_summary": True})
@@ -246,6 +247,7 @@ async def test_a_subject_that_joins_notifies_by_name(recipient):
     )
 
 
+@pytest.mark.slow(except_for=["opsgenie-reopened"])
 @pytest.mark.parametrize(
     "reason", [NotificationType.REMINDER, NotificationType.ESCALATED, NotificationType.REOPENED]
 )

@@ -118,6 +118,7 @@ async def test_a_test_wakes_nobody_more_than_needed(service: Service, transport:
     assert service.asked[0].body["payload"]["severity"] == "info"
 
 
+@pytest.mark.slow(except_for=["markup"])
 @pytest.mark.parametrize("text", HOSTILE.values(), ids=HOSTILE)
 async def test_whatever_users_typed_is_a_valid_event(
     service: Service, transport: Transport, text: str

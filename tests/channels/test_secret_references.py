@@ -76,6 +76,7 @@ def test_the_examples_cover_every_credential_of_every_kind():
     assert {(kind.name, name) for kind in KINDS.values() for name in kind.secret_names} <= covered
 
 
+@pytest.mark.slow(except_for=["slack-settings0"])
 @pytest.mark.parametrize(("kind", "settings"), SETTINGS)
 async def test_every_credential_can_be_a_reference(api, transport, monkeypatch, kind, settings):
     written = dict(settings)

@@ -181,7 +181,7 @@ async def test_a_board_without_monitors_says_so(looks: Looks) -> None:
     assert "There are no monitors to show." in (await looks.look(OPENS)).seen
 
 
-@pytest.mark.slow(except_for=["markup", "mentions", "lines", "empty"])
+@pytest.mark.slow(except_for=["empty"])
 @pytest.mark.parametrize("text", HOSTILE.values(), ids=HOSTILE.keys())
 async def test_what_users_typed_stays_text(
     slack: FakeSlack, slack_transport: Transport, text: str

@@ -223,7 +223,7 @@ async def test_an_alert_has_the_configured_mentions(
     assert slack.ops.posts[0].notified == notified
 
 
-@pytest.mark.slow(except_for=["markup", "mentions", "lines", "empty"])
+@pytest.mark.slow(except_for=["lines"])
 @pytest.mark.parametrize("text", HOSTILE.values(), ids=HOSTILE.keys())
 async def test_user_input_is_escaped(slack: FakeSlack, outbox: Outbox, text: str) -> None:
     one = subject(

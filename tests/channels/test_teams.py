@@ -97,6 +97,7 @@ async def test_a_change_alone_is_not_worth_a_new_card(
     assert len(service.asked) == cards
 
 
+@pytest.mark.slow(except_for=["lines"])
 @pytest.mark.parametrize("text", HOSTILE.values(), ids=HOSTILE)
 async def test_what_users_typed_stays_text_and_fits(
     service: Service, transport: Transport, text: str

@@ -11,6 +11,7 @@ from tests.support.process import now_ms, rfc3339, wait_until
 from tests.support.refused import REFUSED
 
 
+@pytest.mark.slow
 def test_a_plan_comes_first_and_drift_has_an_exit_code(shell: Shell) -> None:
     plan = shell.apply("--plan")
     assert "create  rule     loud\n" in plan
@@ -27,6 +28,7 @@ def test_a_plan_comes_first_and_drift_has_an_exit_code(shell: Shell) -> None:
     assert shell.apply().endswith("2 updated, 4 unchanged\n")
 
 
+@pytest.mark.slow
 def test_a_paused_definition_is_created_paused_and_can_be_resumed(shell: Shell) -> None:
     shell.apply()
     job = json.loads(shell.run("jobs", "show", "resting", "--json"))
@@ -38,6 +40,7 @@ def test_a_paused_definition_is_created_paused_and_can_be_resumed(shell: Shell) 
     assert shell.apply("--check") == "Plan: 6 unchanged\n"
 
 
+@pytest.mark.slow
 def test_only_what_the_files_of_an_owner_defined_is_pruned(shell: Shell) -> None:
     shell.apply()
     shell.run("jobs", "create", "by-hand", "--cron", "0 0 1 1 *", "--log", "x")
@@ -54,6 +57,7 @@ def test_only_what_the_files_of_an_owner_defined_is_pruned(shell: Shell) -> None
     assert shell.apply("--prune").endswith("Plan: nothing\n\n")
 
 
+@pytest.mark.slow
 def test_a_mistake_in_the_file_prunes_nothing(shell: Shell) -> None:
     shell.apply()
     shell.edit("monitors:", "monitor:")
@@ -66,6 +70,7 @@ def test_a_mistake_in_the_file_prunes_nothing(shell: Shell) -> None:
     assert "1 deleted" in shell.apply("--prune")
 
 
+@pytest.mark.slow
 def test_a_rehearsal_simulates_the_changes_of_apply(shell: Shell) -> None:
     rehearse = ("rehearse", str(shell.path), "--fail-on", "removed")
     assert json.loads(shell.run(*rehearse, "--format", "json"))["fires"]["after"] == 1
@@ -83,6 +88,7 @@ def test_a_schedule_for_a_tag_wakes_no_cancelled_job(shell: Shell) -> None:
     assert json.loads(shell.run("jobs", "show", "over", "--json"))["status"] == "cancelled"
 
 
+@pytest.mark.slow
 def test_an_export_recreates_the_resources_elsewhere(
     shell: Shell, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -190,6 +196,7 @@ def _api(shell, method, path, body=None):
     return response.raise_for_status().json()
 
 
+@pytest.mark.slow
 def test_the_first_channel_of_a_file_is_the_default(shell):
     for name in ("ops", "on-call"):
         shell.write(_channels(name))
@@ -203,6 +210,7 @@ def test_the_first_channel_of_a_file_is_the_default(shell):
     assert _defaults(shell) == ["chat"]
 
 
+@pytest.mark.slow
 def test_channels_of_other_owners_do_not_move_the_default(shell):
     for text, defaults in (
         (_channels("ops"), ["ops"]),
@@ -216,6 +224,7 @@ def test_channels_of_other_owners_do_not_move_the_default(shell):
         assert _defaults(shell) == defaults
 
 
+@pytest.mark.slow
 def test_a_plan_warns_if_alerts_would_reach_nobody(shell):
     shell.write(_channels("ops"))
     shell.apply()
@@ -232,6 +241,7 @@ def test_a_plan_warns_if_alerts_would_reach_nobody(shell):
     assert "reach nobody" not in shell.apply("--plan")
 
 
+@pytest.mark.slow
 def test_a_takeover_must_be_explicit(shell):
     shell.apply()
     shell.write('jobs: [{name: yearly, schedule: {cron: "0 0 1 1 *"}, target: {log: blog}}]')
@@ -244,6 +254,7 @@ def test_a_takeover_must_be_explicit(shell):
     assert "belongs to the file set blog" in shell.apply("--owner", "shop", status=5)
 
 
+@pytest.mark.slow
 def test_a_job_with_two_owners_cannot_change_until_one_releases_it(shell):
     job = 'jobs: [{name: yearly, schedule: {cron: "0 0 1 1 *"}, target: {log: one}}]'
     shell.write(job)
@@ -267,6 +278,7 @@ def test_a_renamed_monitor_keeps_the_ping_id_of_the_file(shell):
         assert (monitor["name"], monitor["ping_url"][-36:]) == (name, ping_id)
 
 
+@pytest.mark.slow
 def test_export_names_the_owner_of_everything_in_it(shell):
     shell.apply()
     text = shell.run("export")
@@ -302,6 +314,7 @@ def test_a_manually_renamed_resource_is_a_conflict_until_the_file_follows(shell,
     assert shell.apply("--prune").endswith(f"\n{count} unchanged\n")
 
 
+@pytest.mark.slow
 def test_the_plan_warns_about_a_status_that_it_keeps(shell):
     shell.apply()
     shell.edit("    status: paused\n", "")
@@ -317,6 +330,7 @@ def test_jobs_apply_warns_that_it_ignores_the_owner(shell):
     assert "`owner` is ignored" in shell.run("jobs", "apply", "-f", str(shell.path))
 
 
+@pytest.mark.slow
 def test_listed_monitors_can_be_applied_again(shell):
     shell.apply()
     shell.write(shell.run("monitors", "list", "--json"))
@@ -327,6 +341,7 @@ def test_listed_monitors_can_be_applied_again(shell):
     assert shell.run(*apply).endswith("1 updated\n")
 
 
+@pytest.mark.slow
 def test_a_viewer_checks_a_file_and_cannot_apply_it(shell):
     shell.apply()
     viewer = ("--key", _api(shell, "POST", "/keys", {"name": "ci", "role": "viewer"})["key"])

@@ -75,6 +75,7 @@ def test_a_repeated_request_starts_one_backfill(server):
     assert len(server.get("/jobs/once/backfills")["items"]) == 1
 
 
+@pytest.mark.slow
 def test_parameters_and_downstream_jobs(shell):
     cron = ("--cron", JOB["cron"])
     shell.run("jobs", "create", "feed", *cron, "--param", "who=all", "--log", "{{ param.who }}")

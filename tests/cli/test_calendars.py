@@ -70,12 +70,14 @@ def test_closing_an_open_date_closes_it(shell):
     assert calendar["open"] == ["2098-03-01 Fair", "2098-03-03 Fair"]
 
 
+@pytest.mark.slow(except_for=["options1"])
 @pytest.mark.parametrize("options", [(), ("--dry-run",)])
 def test_a_country_without_its_region_warns_once(shell, options):
     shown = shell.run("calendars", "set", "britain", "--country", "GB", *options)
     assert " ".join(shown.split()).count("ENG, NIR, SCT, WLS") == 1
 
 
+@pytest.mark.slow(except_for=["monitors-others1"])
 @pytest.mark.parametrize(("kind", "others"), [("jobs", ("--log", "x")), ("monitors", ())])
 def test_schedule_options_set_replace_and_remove(shell, kind, others):
     shell.run("calendars", "set", "office")

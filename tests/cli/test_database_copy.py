@@ -72,7 +72,7 @@ def copy(capsys: pytest.CaptureFixture[str], source: str, target: str, code: int
     return said
 
 
-@pytest.mark.slow(except_for=["False"])
+@pytest.mark.slow
 @pytest.mark.parametrize("has_tables", [False, True])
 def test_every_row_goes_there_and_back(
     capsys: pytest.CaptureFixture[str], has_tables: bool

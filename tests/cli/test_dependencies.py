@@ -24,6 +24,7 @@ def words(text):
     return " ".join(text.split())
 
 
+@pytest.mark.slow
 def test_a_file_with_the_key_on_is_applied_exported_and_shown(shell):
     shell.write(FILE)
     assert shell.apply().endswith("3 created\n")

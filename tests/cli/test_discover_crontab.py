@@ -129,6 +129,7 @@ def test_random_delay_becomes_jitter(crontab: Path, capsys: Captured) -> None:
     assert '{cron: "@daily", timezone: Europe/Berlin, jitter: "45m"}' in capsys.readouterr().out
 
 
+@pytest.mark.slow
 def test_non_ascii_text_is_preserved(crontab: Path) -> None:
     crontab.write_text("@daily /opt/Übersicht --für 夜間\n")
     environment = {"LC_ALL": "C", "PYTHONUTF8": "0", "PYTHONCOERCECLOCALE": "0"}

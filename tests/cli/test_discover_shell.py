@@ -72,6 +72,7 @@ PIECES = (
 )  # fmt: skip
 
 
+@pytest.mark.slow
 @examples(100)
 @given(
     text=st.lists(st.sampled_from(PIECES), min_size=1, max_size=12).map("".join),

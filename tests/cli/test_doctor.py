@@ -109,6 +109,7 @@ def test_before_the_first_start_nothing_is_wrong_and_nothing_is_created(tmp_path
     assert list(tmp_path.iterdir()) == []
 
 
+@pytest.mark.slow
 def test_it_names_each_reason_why_a_node_would_not_start_or_work(tmp_path, doctor):
     (tmp_path / "chain.pem").write_text(pem.certificate(time.time() - 1))
     (tmp_path / "key.pem").write_text(pem.KEY)

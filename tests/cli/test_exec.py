@@ -29,6 +29,7 @@ def lab(api: FakeApi, tmp_path: Path, request: pytest.FixtureRequest) -> Lab:
     return Lab(api, tmp_path, request.param)
 
 
+@pytest.mark.slow
 def test_start_and_end_are_reported_with_the_output(lab: Lab) -> None:
     done = lab.run("sh", "-c", "echo begun; echo odd >&2; exit 3")
     assert (done.returncode, done.stdout, done.stderr) == (3, b"begun\n", b"odd\n")
@@ -43,6 +44,7 @@ def test_start_and_end_are_reported_with_the_output(lab: Lab) -> None:
     assert {one.headers["authorization"] for one in lab.api.asked} == {"Bearer secret"}
 
 
+@pytest.mark.slow
 def test_a_schedule_defines_the_monitor(lab: Lab) -> None:
     assert lab.run("true", options=("--every=5m", "--grace", "1m")).returncode == 0
     options = ("--cron", "0 2 * * *", "--tz", "Asia/Jakarta")
@@ -65,6 +67,7 @@ def test_a_refused_schedule_does_not_cost_the_report(lab: Lab) -> None:
     assert lab.said == ["started", "succeeded"]
 
 
+@pytest.mark.slow
 def test_the_last_of_a_long_output_is_reported(lab: Lab) -> None:
     done = lab.run("sh", "-c", "seq 100000; printf 'end \\000\\377 ü'")
     assert done.stdout.endswith(b"end \0" + b"\xff " + "ü".encode())
@@ -130,6 +133,7 @@ def test_success_codes_change_the_report_but_not_the_exit_status(lab, code, stat
     assert lab.reports[0]["monitor"] == {"schedule": {"oncalendar": options[-1]}}
 
 
+@pytest.mark.slow
 def test_reports_that_nobody_takes_are_sent_by_the_next_run_with_their_own_times(lab: Lab) -> None:
     lab.api.on("POST", REPORTS, problem(503, "No node can store it", code="store_unavailable"))
     done = lab.run("sh", "-c", "echo lost; exit 7")
@@ -150,6 +154,7 @@ def test_reports_that_nobody_takes_are_sent_by_the_next_run_with_their_own_times
     assert not list(lab.kept.iterdir())
 
 
+@pytest.mark.slow
 def test_kept_reports_can_be_sent_without_a_run(lab: Lab, nowhere: str) -> None:
     lab.api.on("POST", REPORTS, problem(401, "The key has expired", code="unauthorized"))
     lab.run("true")
@@ -174,6 +179,7 @@ def test_a_start_is_kept_before_an_end_of_the_same_millisecond(lab):
     assert json.loads(start.read_text())[1]["status"] == "started"
 
 
+@pytest.mark.slow
 def test_the_command_runs_without_a_server(lab: Lab, nowhere: str) -> None:
     done = lab.run("sh", "-c", "echo hi; exit 7", options=("--server", nowhere))
     assert (done.returncode, done.stdout) == (7, b"hi\n")
@@ -228,6 +234,7 @@ def test_what_the_server_refuses_for_good_is_told_and_not_kept(lab: Lab) -> None
     assert not lab.kept.exists()
 
 
+@pytest.mark.slow(except_for=["installed-limit of monitors"])
 @pytest.mark.parametrize(
     "refusal",
     [problem(507, "Full", code="capacity_exceeded"), problem(500, "Broken", code="internal")],
@@ -244,6 +251,7 @@ def test_an_end_is_kept_until_its_start_has_created_the_monitor(lab, refusal, mo
     assert (done.returncode, done.stdout) == (1, b"0 sent, 2 kept\n")
 
 
+@pytest.mark.slow
 def test_the_next_run_tells_once_which_kept_reports_were_lost(lab, monkeypatch):
     monkeypatch.setenv("XDG_STATE_HOME", lab.environment["XDG_STATE_HOME"])
     spool = Spool(lab.api.url, "")
@@ -261,6 +269,7 @@ def test_the_next_run_tells_once_which_kept_reports_were_lost(lab, monkeypatch):
     assert (done.returncode, lab.run("true").stderr) == (7, b"")
 
 
+@pytest.mark.slow
 def test_a_start_that_keeps_failing_does_not_hold_back_the_end(lab):
     def respond(asked):
         is_end = asked.body["status"] == "failed"
@@ -310,6 +319,7 @@ def test_a_report_is_taken_by_one_process_only(
     assert spool.send(lambda *_: other.send(lambda *_: True) == 0) == 1
 
 
+@pytest.mark.slow(except_for=["single-file-SSL_CERT_DIR-"])
 @pytest.mark.needs("openssl")
 @pytest.mark.parametrize(("variable", "name"), [("SSL_CERT_FILE", "ca.pem"), ("SSL_CERT_DIR", "")])
 def test_it_trusts_the_authority_that_is_named(lab: Lab, variable, name, tmp_path: Path) -> None:
@@ -340,6 +350,7 @@ def test_it_trusts_the_authority_that_is_named(lab: Lab, variable, name, tmp_pat
     assert heads[0].startswith(f"POST /below/api/v1{REPORTS} HTTP/1.1\r\n".encode())
 
 
+@pytest.mark.slow(except_for=["installed---monitr x -- echo hi-there is no option --monitr"])
 @pytest.mark.parametrize(
     ("args", "reason"),
     [
@@ -371,6 +382,7 @@ def test_options_end_where_the_command_begins() -> None:
     assert wanted.values == {"--monitor": "x"}
 
 
+@pytest.mark.slow
 def test_options_before_the_command_name_work_too(lab: Lab) -> None:
     program = lab.command()[0]
     options = "--monitor nightly --cron @daily --timezone Asia/Tokyo --grace 5m --no-output"

@@ -39,6 +39,7 @@ def only_sender(state):
     return background_senders(state)
 
 
+@pytest.mark.slow
 def test_one_detached_process_delivers_the_reports_of_all_runs(lab, api, tmp_path):
     api.on("POST", REPORTS, AWAY)
     del lab.environment["TOCSIN_SERVER"]

@@ -36,6 +36,7 @@ def cron(shell, tmp_path):
 CHECKS = "--every 1d --expect 'rows>=1' --expect 'bad<=0' --usual rows,duration"
 
 
+@pytest.mark.slow
 def test_the_options_define_the_monitor_and_judge_its_first_run(cron):
     keywords = "--failure-keyword Traceback --success-keyword done"
     _, monitor = cron(f"{CHECKS} {keywords} -- echo rows=0 bad=0 done >/dev/null 2>&1")
@@ -54,6 +55,7 @@ def test_output_that_is_not_seen_fails_no_bound(cron, rest):
     assert monitor["health"] == "unknown"
 
 
+@pytest.mark.slow
 def test_a_terminal_fails_no_bound_that_a_person_has_set(shell):
     shell.run("monitors", "create", "m", "--every", "1d", "--expect", "rows>=1")
     status, shown = run_at_terminal("exec", "--monitor", "m", "--", "echo", "rows=5")

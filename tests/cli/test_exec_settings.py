@@ -55,6 +55,7 @@ def test_cron_gets_each_warning_once_a_month_and_the_history_always(node, run, t
     assert "ignored --grace '1m': " in run("edited", "--grace", "1m")
 
 
+@pytest.mark.slow
 def test_a_terminal_always_gets_the_warning(node, run):
     node.post("/monitors", {"name": "by-hand"})
     assert "ignored --every '5m'" in run("by-hand", "--every", "5m")
@@ -70,6 +71,7 @@ def test_options_that_agree_with_the_monitor_print_nothing(node, run):
     assert run("same", "--cron", "0 3 * * *", "--tz", "Etc/UTC") == ""
 
 
+@pytest.mark.slow
 def test_a_monitor_of_another_key_is_warned_about_once(node, run):
     key = node.post("/keys", {"name": "web1", "role": "operator", "actions": ["ping"]})["key"]
     assert run("foreign", "--every", "1h") == ""

@@ -182,6 +182,7 @@ def test_an_ambiguous_id_changes_nothing(shell, receiver):
     assert receiver.calls() == ["POST /executions/01a28785/cancel", "GET /executions"]
 
 
+@pytest.mark.slow
 def test_status_counts_what_is_down_without_an_incident(shell):
     shell.run("monitors", "create", "closed", "--every", "1d")
     shell.run("monitors", "trigger", "closed", "--status", "failed")

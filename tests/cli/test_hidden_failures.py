@@ -1,5 +1,7 @@
 """The command line passes on the warning about shell text that hides its failures."""
 
+import pytest
+
 from tests.cli.importing import convert_fixture, move_fixture, runner_file_fixture  # noqa: F401
 
 FILE = """\
@@ -12,6 +14,7 @@ jobs:
 HIDES = "its '|' hides a failure"
 
 
+@pytest.mark.slow
 def test_a_plan_warns_when_it_saves_the_job_beside_its_other_warnings(shell):
     shell.write(FILE)
     for output in (shell.apply("--check", status=7), shell.apply()):

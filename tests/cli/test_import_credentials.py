@@ -82,6 +82,7 @@ def test_a_lambda_is_invoked_asynchronously_with_its_input_or_a_scheduled_event(
     assert len(result.monitors) == 1
 
 
+@pytest.mark.slow
 def test_an_sqs_target_keeps_its_message_and_group(convert):
     result = convert("""resource "aws_scheduler_schedule" "tick" {
       schedule_expression = "rate(1 day)"

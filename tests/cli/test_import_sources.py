@@ -63,6 +63,7 @@ def test_a_second_crontab_is_refused_until_it_has_names_of_its_own(pipeline, tmp
     assert "1 updated" in pipeline("moved", f"0 5 1 1 * {command}\n", "--source", source)
 
 
+@pytest.mark.slow
 def test_two_crontabs_for_one_runner_are_two_jobs_and_mailto_needs_no_channel(pipeline, tmp_path):
     option = ("--runner-file", str(tmp_path / "runner.toml"))
     for name, hour in (("night", 1), ("noon", 13)):

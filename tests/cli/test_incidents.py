@@ -36,6 +36,7 @@ def listed(shell, *command):
     return [json.loads(line) for line in shell.run(*command, "--json").splitlines()]
 
 
+@pytest.mark.slow
 def test_an_incident_is_silenced_and_retried(shell, target):
     def failures():
         return [one for one in listed(shell, "executions", "list") if one["state"] == "failed"]

@@ -49,6 +49,7 @@ def say(
     return said
 
 
+@pytest.mark.slow
 def test_each_setting_is_an_option_and_survives_an_export(say: Say, server: Tocsin) -> None:
     options = " ".join(f"--{name.replace('_', '-')} {value}" for name, value in SETTINGS.items())
     say(f"monitors create tuned --every 1d {options}")

@@ -26,7 +26,7 @@ def show(shell):
     return json.loads(shell.run("jobs", "show", "bill", "--json"))
 
 
-@pytest.mark.slow(except_for=["update"])
+@pytest.mark.slow
 @pytest.mark.parametrize("way", ["update", "tag", "apply", "jobs apply"])
 def test_a_tracked_job_skips_the_repeat_by_default(shell, tmp_path, way):
     bill_today(shell, "--track=every")
@@ -79,6 +79,7 @@ def test_creating_a_one_off_job_says_whether_its_failure_is_listed(shell, option
     assert words in shell.run("jobs", "create", "refund", "--at=in 1d", f"--url={URL}", *options)
 
 
+@pytest.mark.slow
 def test_the_commands_for_doing_a_refund_now(shell, capfd):
     for name in ("r1", "r2"):
         shell.run("jobs", "create", name, "--at=in 20m", "--log=paid", "--delivery=at-most-once")

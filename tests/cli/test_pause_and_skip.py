@@ -9,6 +9,7 @@ from tocsin.cli.main import run
 from tocsin.client import Client
 
 
+@pytest.mark.slow
 def test_a_skip_and_a_timed_pause_are_shown_and_outlast_apply(shell):
     shell.write("jobs:\n  - {name: backup, schedule: {every: 30d}, target: {log: hi}}\n")
     shell.apply()

@@ -18,6 +18,7 @@ def type_in(monkeypatch, text):
     monkeypatch.setattr("sys.stdin", terminal)
 
 
+@pytest.mark.slow
 def test_a_person_is_invited_changed_reset_and_removed(shell, server, monkeypatch):
     with httpx.Client(
         base_url=f"http://127.0.0.1:{server.port}/api/v1", trust_env=False

@@ -84,6 +84,7 @@ def test_periods_are_listed_with_their_reasons_and_runs(shell, target):
     assert listed.endswith(f"(expected 2xx).\n  {run['id']}  backfill  failed\n")
 
 
+@pytest.mark.slow
 def test_a_repair_runs_the_parent_first_and_nothing_twice(shell, target):
     fail_second_day(shell, target)
     target.asked.clear()
@@ -105,6 +106,7 @@ def test_a_repair_runs_the_parent_first_and_nothing_twice(shell, target):
     assert shell.run("jobs", "backfill", "dump").startswith("Repair of dump  succeeded\n")
 
 
+@pytest.mark.slow
 def test_a_repair_lists_what_it_leaves_with_a_command_that_works(shell, target):
     fail_second_day(shell, target)
     shell.run("jobs", "pause", "dump")
@@ -119,6 +121,7 @@ def test_a_repair_lists_what_it_leaves_with_a_command_that_works(shell, target):
     assert [item["job_name"] for item in found["remaining"]] == ["dump"]
 
 
+@pytest.mark.slow
 def test_a_backfill_shows_its_periods_and_fails_with_its_child(shell, target):
     target.on("POST", "/purge", Answer(status=500))
     waited = shell.run("jobs", "backfill", "dump", *RANGE, "--downstream", "--wait", status=1)
@@ -161,6 +164,7 @@ def test_a_server_without_the_routes_is_reported_as_too_old(command, capsys):
     assert "is older than 0.4.0" in capsys.readouterr().err
 
 
+@pytest.mark.slow
 def test_the_library_lists_periods_and_repairs_them(server, shell, target):
     fail_second_day(shell, target)
     days = [datetime(2024, 3, 30, 2, tzinfo=UTC), datetime(2024, 3, 31, 1, tzinfo=UTC)]
@@ -241,6 +245,7 @@ def test_deliveries_that_a_pause_dropped_run_only_if_selected(shell, target):
     assert (len(target.calls()), shell.run("undone")) == (3, "undone work: none\n")
 
 
+@pytest.mark.slow
 def test_a_repair_does_not_list_work_that_its_window_has_done(shell, target):
     url = target.url + "/sync?since={{ since }}"
     shell.run("jobs", "create", "sync", "--on-demand", "--max-attempts", "1", "--url", url)

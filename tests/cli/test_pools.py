@@ -30,6 +30,7 @@ def test_set_changes_only_the_given_limits(shell):
     assert shell.run("pools", "delete", "api") == "deleted api\n"
 
 
+@pytest.mark.slow
 def test_a_file_creates_a_pool_with_its_jobs_and_prune_keeps_it_while_in_use(shell):
     shell.write(FILE)
     assert shell.apply().endswith("2 created\n")

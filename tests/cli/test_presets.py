@@ -37,6 +37,7 @@ def test_the_retries_take_five_minutes_or_most_of_a_shorter_interval():
         assert min(0.7 * seconds, 300) <= total <= min(seconds / 1.1, 320), seconds
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("preset", EDITOR["answers"])
 def test_create_and_update_set_the_same_fields(shell, preset):
     created = save(shell, "create", "a", "--every=1d", LATER, URL, f"--preset={preset}")
@@ -81,6 +82,7 @@ def test_an_unknown_preset_is_refused_with_the_choices(shell):
     assert "latest, every or never-twice" in shown
 
 
+@pytest.mark.slow
 def test_only_a_person_who_gave_no_preset_gets_the_suggestion(shell):
     words = ("jobs", "create", "--every=1d", LATER, URL)
     (line,) = [line for line in run_at_terminal(*words)[1].splitlines() if "--preset" in line]

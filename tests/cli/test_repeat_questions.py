@@ -24,7 +24,7 @@ def target(shell):
         yield fake
 
 
-@pytest.mark.slow(except_for=["trigger"])
+@pytest.mark.slow
 @pytest.mark.parametrize("way", ["trigger", "retry", "backfill", "incident"])
 def test_a_no_starts_nothing_and_a_yes_repeats_the_work(shell, target, way):
     def read_first(*words):

@@ -2,9 +2,12 @@
 
 import json
 
+import pytest
+
 from tests.support.process import wait_until
 
 
+@pytest.mark.slow
 def test_a_new_job_says_what_it_repeats(shell):
     for name, (options, line) in enumerate(
         [
@@ -33,6 +36,7 @@ def test_a_new_job_says_whether_its_failures_are_listed(shell):
     assert "--track" not in chosen
 
 
+@pytest.mark.slow
 def test_the_incident_of_a_slow_target_counts_its_calls(shell):
     url = f"--url=http://127.0.0.1:{shell.port}/"  # It listens, and never responds.
     shell.run("jobs", "create", "slow", "--every=1d", url, "--timeout=1s", "--max-attempts=2")

@@ -58,7 +58,7 @@ def test_the_help_of_cancel_and_mistyped_commands_point_to_stop(shell):
         assert "tocsin jobs stop JOB" in shell.run(*words, status=2)
 
 
-@pytest.mark.slow(except_for=["declined"])
+@pytest.mark.slow
 @pytest.mark.needs("linux")
 @pytest.mark.parametrize(
     ("answer", "code", "status"),

@@ -66,6 +66,7 @@ def test_the_option_is_sent_only_if_it_is_set(shell):
         assert ["repeat_uncertain" in asked.body for asked in older.asked] == [False] * 3
 
 
+@pytest.mark.slow
 def test_a_refused_connection_leaves_its_window_to_the_next_run(shell):
     with socket.socket() as refusing:
         refusing.bind(("127.0.0.1", 0))

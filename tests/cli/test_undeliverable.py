@@ -19,7 +19,7 @@ def server(tmp_path):
     node.close()
 
 
-@pytest.mark.slow(except_for=["save"])
+@pytest.mark.slow
 @pytest.mark.parametrize("repair", ["save", "test"])
 def test_a_repaired_channel_receives_what_is_still_down(server, monkeypatch, capfd, repair):
     def status():

@@ -178,6 +178,7 @@ def test_an_invalid_declaration_raises_at_once(database: str) -> None:
         scheduled("run", every="1d")(lambda: None)
 
 
+@pytest.mark.slow
 async def test_a_function_gets_its_parameters(database: str) -> None:
     calls: list[Any] = []
 

@@ -32,6 +32,7 @@ def reports(node: Tocsin, name: str) -> list[dict[str, Any]]:
     return list(reversed(node.get(f"/monitors/{name}/reports")["items"]))
 
 
+@pytest.mark.slow
 def test_a_function_reports_its_start_and_its_end(node: Tocsin, admin: Client) -> None:
     assert monitored("import", cron="0 2 * * *")(abs)(-2) == 2
     start, end = reports(node, "import")

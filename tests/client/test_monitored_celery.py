@@ -44,6 +44,7 @@ def raising(error):
     return function
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("name", "first"), [("retry", retry), ("auto", raising(OSError("busy")))])
 def test_a_retry_that_succeeds_raises_no_alert(run, name, first):
     def work(task):

@@ -132,6 +132,7 @@ def test_a_report_that_is_never_accepted_holds_back_no_other_and_its_loss_is_rep
         )
 
 
+@pytest.mark.slow(except_for=["Kubernetes"])
 @pytest.mark.parametrize("kind", SENDERS)
 def test_a_report_whose_settings_were_refused_is_neither_repeated_nor_lost(
     node, source, proxy, start, kind

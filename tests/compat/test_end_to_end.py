@@ -52,6 +52,7 @@ def first(receiver: Listener) -> Seen:
     return receiver.seen[0]
 
 
+@pytest.mark.slow
 def test_distributed_scheduler(node: Tocsin, receiver: Listener) -> None:
     schedule = {
         "name": "Report",

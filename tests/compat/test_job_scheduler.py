@@ -174,6 +174,7 @@ async def test_what_is_not_there_is_not_found(client: Client, method: str, path:
     assert list(await client.ask(method, path, body, status=404)) == ["error"]
 
 
+@pytest.mark.slow(except_for=["fields5-api"])
 @pytest.mark.parametrize(
     ("fields", "field"),
     [

@@ -131,6 +131,7 @@ async def test_the_log_has_what_each_task_said_when_it_ran(client: Client) -> No
     assert await client.ask("GET", "/tasks/logs") == lines
 
 
+@pytest.mark.slow
 async def test_a_text_that_often_changes_stays_within_bounds(client: Client) -> None:
     path = f"/tasks/{(await create(client))['id']}"
     for number in range(30):
@@ -139,6 +140,7 @@ async def test_a_text_that_often_changes_stays_within_bounds(client: Client) -> 
         assert (await client.ask("PUT", path, {"description": text}))["description"] == text
 
 
+@pytest.mark.slow(except_for=["fields4-time"])
 @pytest.mark.parametrize(
     ("fields", "field"),
     [

@@ -34,6 +34,7 @@ def aws(node, target):
     return {"url": target.url, "credential": "lambda"}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("fields", [{}, {"deferred": {}}], ids=["direct", "deferred"])
 def test_a_lambda_function_that_throws_fails_like_status_500(node, target, aws, fields):
     target.first += [THROWN] * 3
@@ -44,6 +45,7 @@ def test_a_lambda_function_that_throws_fails_like_status_500(node, target, aws, 
     assert error_kinds(once) == ["exception"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("fields", [{}, {"deferred": {}}], ids=["direct", "deferred"])
 def test_throttling_is_retried_in_each_protocol(node, target, aws, fields):
     target.first += [
@@ -60,6 +62,7 @@ def test_throttling_is_retried_in_each_protocol(node, target, aws, fields):
     ]
 
 
+@pytest.mark.slow(except_for=["http-403-ExpiredToken"])
 @pytest.mark.parametrize(
     ("status", "code"), [(400, "ExpiredTokenException"), (403, "ExpiredToken")]
 )
@@ -93,6 +96,7 @@ RUN_SYNC = "AWSStepFunctions.StartSyncExecution"
 THROTTLED = {"ErrorCode": "ThrottlingException"}
 
 
+@pytest.mark.slow(except_for=["AWSEvents.PutEvents-body5-Throttling-2"])
 @pytest.mark.parametrize(
     ("operation", "body", "cause", "attempts"),
     [
@@ -123,6 +127,7 @@ def test_success_keywords_replace_the_rule_of_an_operation(node, target, aws):
     assert run(node, aws | fields)["state"] == "succeeded"
 
 
+@pytest.mark.slow(except_for=["/-fields3-5m30s"])
 @pytest.mark.parametrize(
     ("path", "fields", "timeout"),
     [

@@ -14,7 +14,7 @@ from tests.support.service import Answer
 from tocsin.domain.credentials.model import Credential
 
 
-@pytest.mark.slow(except_for=["node@example.com"])
+@pytest.mark.slow
 @pytest.mark.parametrize("account", ["key@example.com", "node@example.com"])
 def test_google_tokens_have_the_right_audience_or_scopes(node, google, target, account):
     source = {"node_identity": True}
@@ -40,6 +40,7 @@ def test_google_tokens_have_the_right_audience_or_scopes(node, google, target, a
     assert claim("/", "google_access_token", scopes=["a", "b"]) == "a b"
 
 
+@pytest.mark.slow
 def test_token_requests_obey_the_egress_rules(node, google, target, forbidden):
     key = google.key_file("key@example.com").replace(google.service.url, forbidden.url)
     key = secret(node, "DENIED", key)
@@ -81,6 +82,7 @@ def test_the_signature_covers_the_bytes_that_are_sent(node, target, service):
     assert json.loads(attempt["response"]["excerpt"])["x-amz-security-token"] == "[secret]"
 
 
+@pytest.mark.slow
 def test_aws_accepts_a_users_keys_and_an_assumed_role(node):
     def policy(**fields):
         return json.dumps({"Version": "2012-10-17", "Statement": [{"Effect": "Allow", **fields}]})

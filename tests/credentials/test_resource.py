@@ -93,6 +93,7 @@ def test_references_are_checked_when_saving_and_deleting(node, cli):
     cli("credentials", "delete", "used")
 
 
+@pytest.mark.slow
 def test_apply_creates_changes_and_prunes_a_credential_with_its_job(node, cli, tmp_path):
     file = tmp_path / "tocsin.yaml"
 

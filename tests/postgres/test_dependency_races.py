@@ -57,6 +57,7 @@ async def test_two_parents_finish_at_once(url, sites):
     assert [one.job.name for one in await site.api.claim()] == ["child"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("order", [1, -1])
 async def test_a_parent_finishes_while_the_run_of_its_child_is_created(url, sites, order):
     site, other = sites
@@ -88,6 +89,7 @@ async def test_two_edits_that_form_a_cycle(url, sites):
     assert second.json()["errors"][0]["code"] == "cycle"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("order", "statuses"), [(1, [200, 409]), (-1, [204, 422])])
 async def test_a_parent_is_deleted_while_it_is_linked(url, sites, order, statuses):
     site, other = sites

@@ -63,6 +63,7 @@ def test_commit_that_waits_for_a_missing_standby_is_reported(server, url, monkey
     assert "synchronous_standby_names" in finding.remedy
 
 
+@pytest.mark.slow
 def test_oldest_snapshot_is_named_and_needs_attention_once_it_is_old(url, monkeypatch):
     with psycopg.connect(url, autocommit=True, application_name="report") as report:
         report.execute(SNAPSHOT)

@@ -61,6 +61,7 @@ async def test_what_has_lapsed_is_for_the_server_to_say(store: PostgresStore, wr
     assert await store.renew("lapsed", now=present() + wrong, ttl=5_000) is None
 
 
+@pytest.mark.slow
 async def test_a_renewal_and_a_revocation_at_once_agree(
     stores: list[PostgresStore], sql: Sql
 ) -> None:

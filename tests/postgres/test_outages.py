@@ -126,6 +126,7 @@ async def test_nothing_acknowledged_is_lost_when_the_server_is_killed(
     assert all(len(one.attempts) == 1 for one in rows.values())
 
 
+@pytest.mark.slow
 async def test_a_server_that_is_away_is_named_and_comes_back(
     own: PostgresServer, on_own: PostgresStore
 ) -> None:

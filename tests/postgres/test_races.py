@@ -164,6 +164,7 @@ async def test_retries_are_claimed_once_each(stores: list[PostgresStore], sql: S
 # --- change and claim ---------------------------------------------------------------------------
 
 
+@pytest.mark.slow
 async def test_a_timer_that_a_claim_moves_meanwhile_is_not_the_one_that_was_read(
     stores: list[PostgresStore], url: str
 ) -> None:
@@ -310,6 +311,7 @@ async def test_after_a_pause_nothing_of_the_job_is_claimed(
 # --- keys and capacity --------------------------------------------------------------------------
 
 
+@pytest.mark.slow
 async def test_a_key_that_comes_many_times_at_once_creates_once(
     stores: list[PostgresStore],
 ) -> None:
@@ -323,6 +325,7 @@ async def test_a_key_that_comes_many_times_at_once_creates_once(
     assert (await stores[0].storage_usage()).jobs == 15
 
 
+@pytest.mark.slow
 async def test_a_trigger_that_comes_many_times_at_once_runs_once(
     stores: list[PostgresStore],
 ) -> None:

@@ -67,7 +67,7 @@ def look(url: str, query: str) -> set[tuple[object, ...]]:
         return set(conn.execute(query.encode()).fetchall())
 
 
-@pytest.mark.slow(except_for=["newest"])
+@pytest.mark.slow
 def test_the_migrated_schema_is_that_of_the_tables(server: PostgresServer) -> None:
     migrated, made = server.create(), server.create()
     assert migrate(migrated)

@@ -38,6 +38,7 @@ def connections(server: TlsPostgres) -> list[tuple[str, bool, str]]:
         ).fetchall()
 
 
+@pytest.mark.slow
 async def test_a_store_and_its_notices_connect_by_tls(server: TlsPostgres) -> None:
     url = trusting(server)
     store, notices = PostgresStore(url, prepare=True, stall=5_000), PostgresNotifications(url)

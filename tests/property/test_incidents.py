@@ -46,6 +46,7 @@ def believed(desk: AlertDesk) -> set[str]:
     return {subject.name for incident in last.values() for subject in incident.down}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", seeds(8))
 async def test_the_last_message_is_true_and_silences_hold(seed: int) -> None:
     chance, store = random.Random(seed), InMemory()

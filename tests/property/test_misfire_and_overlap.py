@@ -387,6 +387,7 @@ def test_capacity_changes_only_who_claims_a_fire(outage: Outage, room: int) -> N
     assert without_claims(plan_all(outage, room=room)) == without_claims(plan_all(outage))
 
 
+@pytest.mark.slow
 @given(
     outages(overlap=None),
     st.sampled_from([-1_500, -980, 0, 1, 4_999, 5_000, 5_001, 60_001]),

@@ -41,6 +41,7 @@ def times(pandas, first, zone, days, hours, minute):
     return pandas.DatetimeIndex(sorted(local)).tz_localize(zone).as_unit("ms").astype("int64")
 
 
+@pytest.mark.slow
 @examples(12)
 @example(("Europe/Berlin", "* * *", {0}, 0), ("America/New_York", "* * *", {18}, 0))
 @given(schedules, schedules)

@@ -116,6 +116,7 @@ def test_every_instant_before_a_fire_time_names_the_same(
         instant = fire_time
 
 
+@pytest.mark.slow
 @given(schedules(), instants, st.data())
 @examples(300)
 def test_fire_times_are_counted_and_listed_as_they_come(

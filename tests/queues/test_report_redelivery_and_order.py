@@ -44,6 +44,9 @@ async def test_redelivered_messages_count_once_on_every_store(kind, tmp_path):
         await store.close()
 
 
+@pytest.mark.exhaustive(
+    except_for=["failed pending running-down-3600000", "running completed pending-up-3600000"]
+)
 @pytest.mark.parametrize("delay", [100, 3_600_000])
 @pytest.mark.parametrize(
     ("sent", "health"),
@@ -72,6 +75,7 @@ async def test_last_sent_status_wins_in_every_order(api, sent, health, delay):
         assert [one["status"] for one in history] == statuses[::-1]
 
 
+@pytest.mark.slow
 async def test_runs_with_ids_end_in_every_order(api):
     sent = [("a", "started"), ("a", "failed"), ("b", "started"), ("b", "succeeded")]
     for case, order in enumerate(permutations(enumerate(sent))):

@@ -68,6 +68,7 @@ def wait_empty(sqs, url):
     wait_until(lambda: depth(sqs, url) == 0, "the queue is empty", poll=0.2)
 
 
+@pytest.mark.slow
 def test_message_has_the_period_if_its_headers_leave_room(node, sqs):
     url = create(sqs, "periods")
     headers = {f"a{n}": "x" for n in range(5)}
@@ -126,6 +127,7 @@ def test_missing_queue_fails_without_a_retry(node, moto):
     assert "queue does not exist" in attempt["error"]
 
 
+@pytest.mark.slow
 def test_throttling_is_retried_and_a_response_without_a_message_id_fails(node, moto):
     responses = [(400, b'{"__type":"com.amazonaws.sqs#RequestThrottled"}'), (200, b"{}")]
 
@@ -154,6 +156,7 @@ def test_each_queue_reports_to_its_own_namespace(node, sqs, inputs):
         assert (found.json()["status"], found.json()["metadata"]) == (status, {"città": 1})
 
 
+@pytest.mark.slow
 def test_poison_is_dead_lettered_or_discarded_and_blocks_nothing(node, sqs, inputs):
     node.post("/monitors", {"name": "backup", "schedule": {"every": "1h"}})
     poison = ["{", [], {"name": "absent", "status": "failed"}, {"name": "backup", "status": "?"}]
@@ -169,6 +172,7 @@ def test_poison_is_dead_lettered_or_discarded_and_blocks_nothing(node, sqs, inpu
     )
 
 
+@pytest.mark.slow
 def test_message_survives_a_database_outage_and_a_crash(node, sqs, inputs):
     node.post("/monitors", {"name": "payroll", "schedule": {"every": "1h"}})
     with closing(sqlite3.connect(node.database, timeout=60)) as lock:

@@ -49,6 +49,7 @@ def names(rows: list[Any]) -> list[str]:
     return [row["name"] for row in rows]
 
 
+@pytest.mark.slow
 async def test_a_report_ranks_compares_and_marks_days_without_data(site: Guarded) -> None:
     report = await site.api.get(URL, **WEEK, limit=2)
     assert report["previous_period"] == {"from": "2026-01-01", "to": "2026-01-04"}
@@ -62,6 +63,7 @@ async def test_a_report_ranks_compares_and_marks_days_without_data(site: Guarded
     assert monitor["history"] == [1, 1, 1, None]
 
 
+@pytest.mark.slow(except_for=["params3-2026-01-07 2026-01-07-2026-01-06 2026-01-06"])
 @pytest.mark.parametrize(
     ("params", "period", "previous"),
     [

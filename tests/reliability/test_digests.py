@@ -68,6 +68,7 @@ async def site(store: Store) -> AsyncIterator[Site]:
         yield made
 
 
+@pytest.mark.slow
 async def test_each_period_is_sent_once(site: Site) -> None:
     assert await site.go_to(NOW + DAY) == []
     weekly = await site.put("digests/weekly", {"channel": "ops", "tags": ["billing"]})

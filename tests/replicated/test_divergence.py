@@ -59,6 +59,7 @@ async def start(cluster, histories):
     return checks
 
 
+@pytest.mark.slow(except_for=["aa--1-rebuilt1"])
 @pytest.mark.parametrize(
     ("histories", "elections", "rebuilt"),
     [

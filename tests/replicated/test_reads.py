@@ -35,6 +35,7 @@ def reader(node):
     return read
 
 
+@pytest.mark.slow(except_for=["n3-crash"])
 @pytest.mark.parametrize("event", ["handover", "crash", "lost response"])
 @pytest.mark.parametrize("follower", ["n2", "n3"])
 @scenario

@@ -45,7 +45,7 @@ def after_write(node, number, action):
     node.status.term.append = observed
 
 
-@pytest.mark.slow(except_for=["2-kill", "3-kill", "3-resign"])
+@pytest.mark.slow(except_for=["2-kill"])
 @pytest.mark.parametrize("end", ["kill", "resign"])
 @pytest.mark.parametrize("entry", range(1, ENTRIES + 1))
 def test_the_next_leader_has_all_jobs_or_none(entry, end):

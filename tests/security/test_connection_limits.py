@@ -174,6 +174,7 @@ def test_calls_continue_while_clients_hold_all_connections(
         wait_until(lambda: any(made.events("connections.full")), "the log tells it")
 
 
+@pytest.mark.slow
 def test_frequent_readiness_checks_cause_few_writes(node: NodeFactory) -> None:
     made = node(env={"TOCSIN_LEASE_TTL": "60s"}).start()
 
@@ -190,6 +191,7 @@ def test_frequent_readiness_checks_cause_few_writes(node: NodeFactory) -> None:
     assert writes() - before <= took / CACHE_TTL + 1
 
 
+@pytest.mark.slow
 def test_the_open_file_limit_is_raised_to_the_hard_limit() -> None:
     asked = (
         "import resource; from tocsin.node.open_files import raise_open_file_limit;"

@@ -13,6 +13,7 @@ from tests.support.process import Receiver
 DEFAULT = {"TOCSIN_EGRESS_ALLOW": ""}
 
 
+@pytest.mark.slow
 def test_by_default_nothing_private_is_called(node: NodeFactory, receiver: Receiver) -> None:
     tocsin = node(env=DEFAULT).start()
     for url in (receiver.url(), f"http://0x7f.1:{receiver.port}/", "http://169.254.169.254/"):
@@ -28,6 +29,7 @@ def test_by_default_nothing_private_is_called(node: NodeFactory, receiver: Recei
     assert answer.status_code == 422
 
 
+@pytest.mark.slow
 def test_a_job_from_before_the_rule_ends_as_blocked_and_is_not_retried(
     node: NodeFactory, receiver: Receiver
 ) -> None:
@@ -44,6 +46,7 @@ def test_a_job_from_before_the_rule_ends_as_blocked_and_is_not_retried(
     assert receiver.count() == 0
 
 
+@pytest.mark.slow
 def test_a_redirect_to_a_private_address_is_blocked(node: NodeFactory, receiver: Receiver) -> None:
     """The first place is allowed by its port, the second is not."""
     with listening() as open_door:
@@ -57,6 +60,7 @@ def test_a_redirect_to_a_private_address_is_blocked(node: NodeFactory, receiver:
     assert receiver.count() == 0
 
 
+@pytest.mark.slow
 def test_the_demonstration_may_call_its_own_node_and_nothing_beside_it(
     node: NodeFactory, receiver: Receiver
 ) -> None:
@@ -89,6 +93,7 @@ def test_rules_that_cannot_be_read_stop_the_start(
     assert value in result.output
 
 
+@pytest.mark.slow
 def test_the_health_endpoint_tells_that_it_listens(node: NodeFactory) -> None:
     """The guard is about calls that go out; who asks the node is none of its business."""
     tocsin = node(env=DEFAULT).start()

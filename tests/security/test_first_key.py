@@ -56,6 +56,7 @@ def ask(node: Tocsin, key: str | None, path: str = "/api/v1/session") -> httpx.R
     return httpx.get(f"http://127.0.0.1:{node.port}{path}", headers=headers, trust_env=False)
 
 
+@pytest.mark.slow
 def test_the_watchers_key_only_reports_and_stays_revoked(node: Callable[..., Any]) -> None:
     secret = "w" * 32
     server = node(env={"TOCSIN_WATCHER_KEY": secret}).start()
@@ -73,6 +74,7 @@ def tocsin(home: Path, *args: str, **env: str) -> subprocess.CompletedProcess[st
     return run_tocsin(*args, env=env, cwd=home, stderr=subprocess.PIPE)
 
 
+@pytest.mark.slow
 def test_the_first_key_is_printed_once_and_saved_privately(
     node: Callable[..., Plain], tmp_path: Path
 ) -> None:
@@ -259,6 +261,7 @@ def test_the_cli_signs_in_creates_keys_and_reports_missing_permissions(
     assert tocsin("whoami", **server).returncode == 6
 
 
+@pytest.mark.slow
 def test_a_node_without_authentication_starts_only_on_loopback_and_warns(
     node: Callable[..., Tocsin],
 ) -> None:
@@ -271,6 +274,7 @@ def test_a_node_without_authentication_starts_only_on_loopback_and_warns(
     assert list(one.events("auth.off"))
 
 
+@pytest.mark.slow
 def test_only_trusted_proxies_set_the_client_address(
     node: Callable[..., Tocsin],
 ) -> None:
@@ -307,6 +311,7 @@ def test_oversized_headers_are_rejected(node: Callable[..., Tocsin]) -> None:
     assert one.client.get("/healthz", headers={"X-Long": "x" * 30_000}).status_code == 200
 
 
+@pytest.mark.slow
 def test_a_restart_of_the_demonstration_says_how_to_sign_in(node: Callable[..., Any]) -> None:
     server = node(Plain, options=["--demo"], env={"TOCSIN_EGRESS_DENY": "*"}).start()
     assert "Sign in at" not in server.whole_log()

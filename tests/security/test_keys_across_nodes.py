@@ -31,6 +31,7 @@ def client(node: Tocsin, **headers: str) -> httpx.Client:
     )
 
 
+@pytest.mark.slow
 def test_a_key_revoked_on_one_node_is_rejected_by_the_other(nodes: list[Tocsin]) -> None:
     one, other = nodes
     made = one.post("/keys", {"name": "ci", "role": "editor"})

@@ -245,6 +245,7 @@ def test_the_process_list_shows_no_key(node: NodeFactory) -> None:
         assert tocsin.client.get("/api/v1/signing", headers={"Connection": "close"}).is_success
 
 
+@pytest.mark.slow
 def test_signed_calls_are_verified_by_the_official_library(
     node: NodeFactory, target: Listener
 ) -> None:
@@ -285,6 +286,7 @@ def test_a_trial_in_an_empty_namespace_is_signed(node: NodeFactory, target: List
     assert Webhook(key).verify(seen.body, seen.headers) == {"a": 1}
 
 
+@pytest.mark.slow
 def test_a_deleted_secret_fails_the_call_with_the_reason(
     node: NodeFactory, target: Listener
 ) -> None:

@@ -108,6 +108,7 @@ def test_old_versions_of_tls_are_refused(https: Certified) -> None:
         old.wrap_socket(plain, server_hostname="127.0.0.1")
 
 
+@pytest.mark.slow
 def test_a_new_certificate_is_taken_without_dropping_a_connection(https: Certified) -> None:
     before = https.serial()
     with https.client.stream("GET", "/api/v1/events", timeout=60) as events:

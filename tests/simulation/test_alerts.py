@@ -117,6 +117,7 @@ async def test_a_node_may_die_between_any_two_steps() -> None:
             seen.add(notice.key)
 
 
+@pytest.mark.slow
 async def test_a_night_that_tocsin_sleeps_through_raises_no_false_alarm() -> None:
     desk = await AlertDesk(InMemory()).open()
     for name in ("ran", "died", "late"):

@@ -43,7 +43,7 @@ def slow_answers(world: World, seconds: float) -> None:
     world.faults.decide = decide
 
 
-@pytest.mark.slow(except_for=["600000"])
+@pytest.mark.slow
 @pytest.mark.parametrize("skew", [600_000, -600_000, 3_000_000_000])
 def test_a_node_with_a_wrong_clock_fires_at_the_right_instants(skew: int) -> None:
     world = World(store_clock=True, trace=True)
@@ -69,6 +69,7 @@ def test_a_node_with_a_wrong_clock_fires_at_the_right_instants(skew: int) -> Non
     assert logged(world, "clock.stepped") == 0
 
 
+@pytest.mark.slow
 def test_a_wall_clock_that_jumps_changes_nothing() -> None:
     world = World(store_clock=True, trace=True)
 
@@ -175,7 +176,7 @@ def test_a_node_that_knew_the_time_goes_on_for_ten_minutes_without_comparing() -
     world.run(story)
 
 
-@pytest.mark.slow(except_for=["30000"])
+@pytest.mark.slow
 @pytest.mark.parametrize("by", [30_000, -30_000, 400, -400])
 def test_nodes_follow_a_database_whose_clock_is_set(by: int) -> None:
     """As where another machine takes over the database."""
@@ -197,6 +198,7 @@ def test_nodes_follow_a_database_whose_clock_is_set(by: int) -> None:
     assert logged(world, "clock.stepped") == 2
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("store_clock", [False, True])
 def test_what_waits_in_memory_goes_by_a_clock_that_was_set_forward(store_clock: bool) -> None:
     world = World(store_clock=store_clock)
@@ -214,7 +216,7 @@ def test_what_waits_in_memory_goes_by_a_clock_that_was_set_forward(store_clock: 
     world.run(story)
 
 
-@pytest.mark.slow(except_for=["0.00015"])
+@pytest.mark.slow
 @pytest.mark.parametrize("rate", [150e-6, -150e-6])
 def test_a_node_that_is_cut_off_stops_calling_before_its_lease_ends(rate: float) -> None:
     world = World(store_clock=True)
@@ -247,6 +249,7 @@ def test_a_node_that_is_cut_off_stops_calling_before_its_lease_ends(rate: float)
     world.run(story)
 
 
+@pytest.mark.slow
 def test_a_lapsed_lease_that_nobody_ended_is_renewed_and_its_results_count() -> None:
     world = World(store_clock=True)
 

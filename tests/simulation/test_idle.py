@@ -17,6 +17,7 @@ async def become_idle(world, node, *, then=0.0):
     await world.sleep(1 + then)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("poll_takes", [0, 0.2])
 def test_new_jobs_and_triggers_start_on_time_in_every_phase_of_the_poll(overlap, poll_takes):
     async def story(world):
@@ -37,6 +38,7 @@ def test_new_jobs_and_triggers_start_on_time_in_every_phase_of_the_poll(overlap,
     World().run(story)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("fate", [Fate(fails=True), Fate(before=60)], ids=["fails", "hangs"])
 def test_a_run_starts_on_time_although_the_poll_stops_working(overlap, fate):
     async def story(world):

@@ -79,7 +79,7 @@ def test_a_clock_that_was_ahead_for_a_moment_holds_up_nothing(
     assert sum(" log clock.set_back " in line for line in world.trace) == 2
 
 
-@pytest.mark.slow(except_for=["latest"])
+@pytest.mark.slow
 @pytest.mark.parametrize("policy", ["latest", "all", "skip"])
 def test_an_outage_after_the_clock_was_ahead_leaves_no_gap(policy: str) -> None:
     world = World()
@@ -105,6 +105,7 @@ def test_an_outage_after_the_clock_was_ahead_leaves_no_gap(policy: str) -> None:
     world.run(story)
 
 
+@pytest.mark.slow
 def test_a_node_that_starts_after_the_clock_was_mended_takes_back_what_it_planned() -> None:
     world = World()
 
@@ -127,6 +128,7 @@ def test_a_node_that_starts_after_the_clock_was_mended_takes_back_what_it_planne
     world.run(story)
 
 
+@pytest.mark.slow
 def test_a_node_that_died_while_the_clock_was_ahead_holds_up_nothing() -> None:
     world = World()
 
@@ -148,6 +150,7 @@ def test_a_node_that_died_while_the_clock_was_ahead_holds_up_nothing() -> None:
     world.run(story)
 
 
+@pytest.mark.slow
 def test_what_was_made_while_the_clock_was_ahead_begins_at_once() -> None:
     world = World()
 
@@ -166,6 +169,7 @@ def test_what_was_made_while_the_clock_was_ahead_begins_at_once() -> None:
     world.run(story)
 
 
+@pytest.mark.slow
 def test_a_one_off_that_was_skipped_as_missed_runs_at_its_time() -> None:
     world = World()
 
@@ -188,6 +192,7 @@ def test_a_one_off_that_was_skipped_as_missed_runs_at_its_time() -> None:
     world.run(story)
 
 
+@pytest.mark.slow
 def test_what_was_overdue_at_a_change_while_the_clock_was_ahead_is_not_called_for() -> None:
     world = World()
 
@@ -210,6 +215,7 @@ def test_what_was_overdue_at_a_change_while_the_clock_was_ahead_is_not_called_fo
     world.run(story)
 
 
+@pytest.mark.slow
 def test_an_edit_after_the_clock_was_ahead_plans_from_now() -> None:
     world = World()
 
@@ -228,6 +234,7 @@ def test_an_edit_after_the_clock_was_ahead_plans_from_now() -> None:
     world.run(story)
 
 
+@pytest.mark.slow
 def test_an_edit_that_keeps_the_schedule_skips_no_fire_after_the_clock_was_ahead() -> None:
     world = World()
 
@@ -247,6 +254,7 @@ def test_an_edit_that_keeps_the_schedule_skips_no_fire_after_the_clock_was_ahead
     world.run(story)
 
 
+@pytest.mark.slow(except_for=["6000"])
 @pytest.mark.parametrize("ahead", [6_000, 2 * HOUR])
 def test_a_clock_that_jumps_ahead_ends_no_lease_that_is_kept(ahead: int) -> None:
     world = World()
@@ -266,6 +274,7 @@ def test_a_clock_that_jumps_ahead_ends_no_lease_that_is_kept(ahead: int) -> None
     world.run(story)
 
 
+@pytest.mark.slow
 def test_a_queue_that_was_taken_back_has_its_whole_length_again() -> None:
     world = World()
 

@@ -120,6 +120,7 @@ async def test_a_group_is_bounded() -> None:
     assert store.groups == [1, 2, 1]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("size", [MAX_WRITE_COST, MAX_WRITE_COST + 1])
 async def test_an_oversized_request_is_committed_alone(size: int) -> None:
     store = Gate()

@@ -59,6 +59,7 @@ async def collect(site, leaver):
     return find_working
 
 
+@pytest.mark.slow(except_for=["DELETE-True"])
 @pytest.mark.parametrize("revoke", [False, True])
 @pytest.mark.parametrize("method", ["DELETE", "PATCH"])
 async def test_whatever_still_works_is_listed(site, method, revoke):

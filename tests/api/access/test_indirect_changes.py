@@ -26,6 +26,7 @@ async def refusal(request, status=403):
     return response.text
 
 
+@pytest.mark.slow
 async def test_a_parent_is_rescheduled_only_by_a_key_that_may_edit_its_followers(chains):
     for grant, reason in (
         ({"tags": ["etl"], "actions": DEFINE}, "none of the tags"),
@@ -146,6 +147,7 @@ async def test_a_program_whose_new_schedule_is_refused_still_reports(chains):
     assert (await chains.pinger.post(f"{API}/monitors/feed/reports", json=report)).is_success
 
 
+@pytest.mark.slow
 async def test_the_days_of_a_calendar_belong_to_its_users(chains):
     editor, days = await chains.server.of(role="editor"), f"{API}/calendars/days"
     schedule = {"cron": "0 2 * * *", "calendar": "days"}
@@ -254,6 +256,7 @@ async def test_a_repair_takes_only_jobs_that_the_key_may_retry(chains):
     assert (await chains.audited("job.repair")).keys() == {"build", "hidden-on-demand"}
 
 
+@pytest.mark.slow(except_for=["sqlite-actions0-params0-403"])
 @pytest.mark.parametrize(
     ("actions", "params", "status"),
     [
@@ -357,6 +360,7 @@ async def test_a_report_starts_the_jobs_that_were_linked_to_its_monitor(chains):
     assert await chains.audited("job.trigger") == via
 
 
+@pytest.mark.slow(except_for=["sqlite-unscheduled-POST-jobs/parent/trigger-None"])
 @pytest.mark.parametrize(
     ("parent", "method", "path", "body"),
     [

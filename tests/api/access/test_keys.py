@@ -196,7 +196,7 @@ def is_more(child: dict[str, Any], maker: dict[str, Any]) -> bool:
     return other.amount > own.amount or other.amount / other.seconds > own.amount / own.seconds
 
 
-@pytest.mark.slow(except_for=["{}-{'role': 'admin', 'namespace': '*'}"])
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("maker_limits", "maker_grant"),
     [*product([LIMITS[0], LIMITS[-1]], GRANTS[:3])],

@@ -114,6 +114,7 @@ async def test_only_an_admin_of_all_their_teams_adds_a_membership_without_a_link
     assert await roles_of(team.person) == {"*": "editor", "pay": "admin"}
 
 
+@pytest.mark.slow(except_for=["week"])
 @pytest.mark.parametrize("event", ["password", "demotion", "removal", "week", "restore"])
 async def test_both_kinds_of_link_end(site, team, event):
     link, invitation = await offer(team.data), await site.invite("a@example.com", by=team.data)

@@ -46,6 +46,7 @@ def limit(api, name="default", status=201, **fields):
     return api.ask("PUT", f"{LIMITS}/{name}", status=status, json=fields)
 
 
+@pytest.mark.slow(except_for=["upsert"])
 @pytest.mark.parametrize("create", CREATIONS.values(), ids=CREATIONS)
 async def test_new_jobs_keep_both_limits(api, create):
     await limit(api, max_jobs=len(KIND_NAMES), min_interval="5m")
@@ -63,6 +64,7 @@ async def test_new_jobs_keep_both_limits(api, create):
     await api.ask("POST", JOBS, status=201, json=elsewhere, params={"namespace": "other"})
 
 
+@pytest.mark.slow(except_for=["upsert"])
 @pytest.mark.parametrize("edit", EDITS.values(), ids=EDITS)
 async def test_existing_jobs_keep_running_but_get_no_other_short_interval(api, edit):
     job = JOB | {"name": "old", "schedule": {"every": "1s"}}

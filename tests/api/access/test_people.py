@@ -39,6 +39,7 @@ async def test_only_an_admin_invites_or_changes_anybody(site):
     assert (await editor.get(PEOPLE)).status_code == 403
 
 
+@pytest.mark.slow
 async def test_an_admin_grants_roles_only_where_they_are_an_admin(site):
     admins = (
         await site.join("lead@example.com", "admin", "shop"),
@@ -86,6 +87,7 @@ async def test_an_admin_cannot_touch_a_person_who_is_not_in_their_team(site):
     assert await try_everything(site, both) == [200] * 3
 
 
+@pytest.mark.slow
 async def test_a_link_dies_when_its_issuer_could_not_issue_it_again(site):
     lead = f"{PEOPLE}/lead@example.com"
     for change in (

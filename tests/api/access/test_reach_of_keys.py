@@ -206,7 +206,7 @@ async def list_hidden_runs(chains):
     return [(run["state"], run["reason"]) for run in runs if run["job_name"].startswith("hidden-")]
 
 
-@pytest.mark.slow(except_for=["sqlite-tag"])
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "key", sampled([*KEYS, "ping", "runner"], "tag", "editor", "ping", "runner")
 )
@@ -346,6 +346,7 @@ async def test_no_route_names_a_hidden_parent(chains, monkeypatch):
             assert "hidden-" not in f"{response.headers} {response.text}", (method, url)
 
 
+@pytest.mark.slow
 async def test_a_job_that_is_read_and_written_back_keeps_its_hidden_parents(chains):
     api, path = chains.api, f"{JOBS}/mine"
     await chains.put("monitors/hidden-feed", NIGHTLY)

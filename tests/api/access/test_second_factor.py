@@ -130,6 +130,7 @@ async def test_a_code_works_once_on_two_nodes_at_once(site, other_node, owner):
     assert len(await log(site.server, action="person.use_recovery_code")) == 1
 
 
+@pytest.mark.slow
 async def test_wrong_codes_are_limited_across_nodes_and_password_resets(site, other_node, owner):
     wrong = code_of(site, owner.secret, 9)
     assert [await sign_in(node, wrong) for node in (site, other_node) * 6] == [422] * 10 + [429] * 2
@@ -180,6 +181,7 @@ async def test_recovery_from_the_database_removes_it(site, owner):
     assert (await site.browser().post(f"{PASSWORD}/set", json=body)).status_code == 204
 
 
+@pytest.mark.slow
 async def test_the_requirement_lets_an_older_session_do_nothing_but_enrol(site):
     browser = await site.join(EMAIL, "admin", "*")
     site.server.sign_in.requires_second_factor = True

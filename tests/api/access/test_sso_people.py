@@ -120,6 +120,7 @@ async def test_the_warning_ends_when_the_role_returns_but_not_for_a_namesake(sit
     assert await list_warnings(site, store) == {}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("by_link", [False, True])
 async def test_the_warning_about_an_account_also_ends_when_the_role_returns(site, store, by_link):
     await make_key(browser := await site.join(EMAIL, "admin", "pay"), "laptop")
@@ -144,6 +145,7 @@ async def test_the_warning_about_a_deleted_person_suggests_no_removal(site, stor
     assert "people remove" not in problem.remedy
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("groups", "remaining"),
     [(["pay", "staff"], {"*": "viewer"}), (["both"], {"data": "editor"})],

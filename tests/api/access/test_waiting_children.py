@@ -50,6 +50,7 @@ def assert_refused(response):
     assert (response.status_code, "hidden" in response.text) == (403, False), response.text
 
 
+@pytest.mark.slow(except_for=["middle-backfill"])
 @pytest.mark.parametrize("request_name", REQUESTS)
 @pytest.mark.parametrize("parent", ["load", "middle"])
 async def test_running_a_period_again_needs_the_jobs_that_wait_for_it(team, request_name, parent):
@@ -93,6 +94,7 @@ async def test_a_bulk_retry_leaves_out_what_a_hidden_job_waits_for(team):
     assert_refused(await team.post("jobs/load/backfills:preview", REQUESTS["backfill"][1]))
 
 
+@pytest.mark.slow(except_for=["cancelled-trigger"])
 @pytest.mark.parametrize("request_name", REQUESTS)
 @pytest.mark.parametrize("end", ["gave up", "cancelled"])
 async def test_a_hidden_child_that_no_longer_waits_blocks_nothing(team, request_name, end):
@@ -153,6 +155,7 @@ async def test_retrying_a_standby_needs_the_jobs_that_wait_for_its_monitor(team)
     assert_refused(await team.post(f"executions/{await team.fail('spare', '12T02:11')}/retry"))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("own_schedule", [None, "0 2 * * *"])
 async def test_an_earlier_deadline_of_a_monitor_needs_its_standbys(team, own_schedule):
     path = f"{API}/monitors/feed"

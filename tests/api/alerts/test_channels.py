@@ -88,6 +88,7 @@ OAUTH = {**MAIL, "oauth_token_url": "https://login.test", "oauth_client_id": "ap
 ELSEWHERE = {"api_url": "https://elsewhere.test"}
 
 
+@pytest.mark.slow(except_for=["telegram-plain4-credential4-change4"])
 @pytest.mark.parametrize(
     ("kind", "plain", "credential", "change"),
     [

@@ -13,6 +13,7 @@ from tocsin.store.port.alerts import MAX_LISTED_SUBJECTS
 INCIDENTS = "/api/v1/incidents"
 
 
+@pytest.mark.slow(except_for=["1"])
 @pytest.mark.parametrize("others", [1, 51])
 async def test_other_subjects_are_neither_listed_nor_counted(others):
     async with guarded(InMemory()) as server:

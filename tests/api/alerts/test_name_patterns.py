@@ -7,6 +7,7 @@ import pytest
 from tests.api.resources.plans import API, errors, send
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("kind", ["rules", "silences"])
 async def test_a_file_with_thousands_of_wildcards_applies(api, kind):
     selecting = [

@@ -127,6 +127,7 @@ async def test_a_message_outlasts_a_broken_channel_and_a_restart(lab):
     assert (notice.repeated, notice.reference) == (True, "reached ann")
 
 
+@pytest.mark.slow
 async def test_a_chatty_job_is_bounded_and_displaces_neither_other_jobs_nor_alerts(quick):
     box = await Mailbox.open(quick)
     await quick.job(name="quiet", notify_output=["mail"])

@@ -88,6 +88,7 @@ async def test_only_an_unchanged_quick_silence_can_be_ended(server):
         assert (await operator.post(f"{path}/end")).status_code == status
 
 
+@pytest.mark.slow
 async def test_retries_that_do_not_fit_into_the_queue_are_counted_beforehand(server):
     api = server.api
     await api.create(name="job", overlap="skip", retry={"max_attempts": 1})
@@ -149,6 +150,7 @@ async def test_an_incident_has_the_last_success_and_edit(server):
     assert subject["definition_updated_at"] == job["updated_at"]
 
 
+@pytest.mark.slow
 async def test_statistics_belong_to_their_namespace(server):
     api = server.api
     await fail(api, "payroll", "finance")

@@ -37,6 +37,7 @@ async def channels(api: Api) -> None:
     await put(api, "channels/real", SLACK)
 
 
+@pytest.mark.slow(except_for=["escalation"])
 @pytest.mark.parametrize("selector", SELECTORS)
 async def test_a_second_channel_is_flagged_until_something_selects_it(api: Api, selector) -> None:
     assert await unselected(api) == {"real": NOT_NAMED}

@@ -30,6 +30,7 @@ async def pool(site):
     await site.api.ask("PUT", "/api/v1/pools/db", status=201, json={"concurrency": 1})
 
 
+@pytest.mark.slow(except_for=["sqlite-other-middle", "sqlite-report-parent3"])
 @pytest.mark.common_sql(except_for=["postgres-other-load"])
 @pytest.mark.parametrize("parent", ["load", "middle", FEED, FEED | {"on": "missed"}])
 @pytest.mark.parametrize("job", ["report", "other"])
@@ -60,6 +61,7 @@ async def test_a_run_that_waits_for_a_failed_parent_holds_up_no_backfill(site, j
     assert await advance(site, "12T01:02") == [job]
 
 
+@pytest.mark.slow
 @pytest.mark.common_sql
 @pytest.mark.parametrize("status", ["succeeded", "failed"])
 async def test_a_downstream_backfill_finds_the_old_report_of_a_monitor(site, status):
@@ -123,6 +125,7 @@ async def test_a_rerun_releases_the_child_although_a_default_has_changed(site, r
     assert await site.end("load") == ["report"]
 
 
+@pytest.mark.slow
 @pytest.mark.common_sql
 @pytest.mark.parametrize("wait", ["1h", "9h"])
 async def test_a_waiting_child_runs_once_even_if_its_wait_ends_before_the_backfill(site, wait):

@@ -74,6 +74,7 @@ async def test_a_replaced_run_is_repeated_once_if_the_job_allows_it(
     assert not any("load" in subjects for subjects in await local.incidents())
 
 
+@pytest.mark.slow(except_for=["params-load"])
 @pytest.mark.parametrize("job", ["load", "clean"])
 @pytest.mark.parametrize("own", ["params", "body"])
 async def test_a_trigger_that_releases_no_child_does_not_take_over_a_period(local, job, own):

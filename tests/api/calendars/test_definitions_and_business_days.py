@@ -311,6 +311,7 @@ async def test_one_file_swaps_a_weekend_day_with_the_day_of_its_schedules(api):
     assert await next_runs(api) == {"2026-01-04T09:00:00Z"}
 
 
+@pytest.mark.slow(except_for=["silence-mistake3"])
 @pytest.mark.parametrize(
     ("kind", "mistake"),
     [
@@ -369,6 +370,7 @@ async def test_a_patch_drops_the_fields_that_lose_their_meaning(api, office):
         assert {name: job["schedule"][name] for name in days} == expected
 
 
+@pytest.mark.slow
 async def test_one_file_changes_a_calendar_and_its_jobs(api):
     def file(closed, description):
         jobs = [JOB | {"name": name, "schedule": DAILY} for name in ("edited", "same")]

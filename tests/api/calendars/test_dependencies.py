@@ -73,6 +73,7 @@ async def test_closing_the_missed_day_ends_the_incident_that_a_child_has_joined(
     assert await site.incidents() == [{"feed": "up", "report": "up"}]
 
 
+@pytest.mark.slow(except_for=["sqlite-TUE,WED-True"])
 @pytest.mark.common_sql
 @pytest.mark.parametrize("missed", [True, False])
 @pytest.mark.parametrize("days", ["TUE", "TUE,WED"])

@@ -116,6 +116,7 @@ async def test_a_winter_break_does_not_cover_the_next_year(api, closed, expected
     assert (await rehearse(api, closed=closed))["calendar"]["known_until"] == expected
 
 
+@pytest.mark.slow(except_for=["definition1-no effect on 2027-03-02"])
 @pytest.mark.parametrize(
     ("definition", "words"),
     [

@@ -40,6 +40,7 @@ def fired(site):
     return pay
 
 
+@pytest.mark.slow(except_for=["sqlite-edits1"])
 @pytest.mark.common_sql
 @pytest.mark.parametrize(
     "edits",
@@ -83,6 +84,7 @@ async def test_saving_the_same_definition_again_keeps_the_pins_and_the_version(s
         assert "pins" not in str(saved)
 
 
+@pytest.mark.slow(except_for=["sqlite-before1-23T12:00-edit1-22T07:00"])
 @pytest.mark.common_sql
 @pytest.mark.parametrize(
     ("before", "now", "edit", "expected"),

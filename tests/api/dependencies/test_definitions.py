@@ -95,6 +95,7 @@ async def test_a_batch_may_have_any_order(site, jobs, method):
     assert (await site.api.get(f"{JOBS}/mail"))["next_fire_at"] == "2027-01-12T01:00:00Z"
 
 
+@pytest.mark.slow
 @pytest.mark.common_sql
 async def test_a_file_is_applied_edited_exported_and_pruned_in_any_order(site):
     jobs = [MAIL, REPORT, LOAD]

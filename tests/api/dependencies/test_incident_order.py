@@ -33,6 +33,7 @@ async def test_a_failed_parent_leads_and_its_descendants_follow_in_order(site, w
     assert orders["id"] in billing["caused_by"]
 
 
+@pytest.mark.slow
 async def test_a_parent_is_listed_however_many_children_join_after_it(site):
     children = [f"child-{number}" for number in range(MAX_LISTED_SUBJECTS + 1)]
     for name in (*children, "orders"):

@@ -82,6 +82,7 @@ async def test_children_that_change_before_a_success_reaches_them(site):
     assert await site.outcomes(paused) == [("skipped", "paused")]
 
 
+@pytest.mark.slow
 @pytest.mark.common_sql
 @pytest.mark.parametrize("change", ["rename parent", "pause parent", "rename child"])
 async def test_a_change_between_pages_costs_no_child_its_run(site, change):

@@ -43,6 +43,7 @@ async def count_before_the_other(site, condition):
     return await count_runs(site, "default", condition)
 
 
+@pytest.mark.slow(except_for=["sqlite-0 1 * * *-True"])
 @pytest.mark.common_sql(except_for=["postgres-0 1 * * *-True"])
 @pytest.mark.parametrize("together", [False, True])
 @pytest.mark.parametrize("cron", ["0 1 * * *", None])
@@ -75,6 +76,7 @@ async def test_waits_end_in_turn(site):
     assert await count_before_the_other(site, "state = 'skipped'") < MANY // 2
 
 
+@pytest.mark.slow
 async def test_children_follow_an_edit_while_another_parent_is_edited_again_and_again(site):
     api = site.api
     await create_families(site, "0 1 * * *")

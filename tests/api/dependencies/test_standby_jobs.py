@@ -32,6 +32,7 @@ async def test_a_standby_runs_for_each_missed_time_and_for_no_other(nightly):
     assert outcomes[0] == outcomes[3] == NOT_NEEDED
 
 
+@pytest.mark.slow(except_for=["sqlite-12T01:58-started"])
 @pytest.mark.common_sql(except_for=["postgres-12T01:58-failed"])
 @pytest.mark.parametrize("status", ["started", "succeeded", "failed"])
 @pytest.mark.parametrize("time", ["12T01:58", "12T02:05"])
@@ -116,6 +117,7 @@ async def test_after_a_long_outage_the_misfire_policy_decides_which_times_are_ma
     assert sorted(site.started) == [(name, instant(f"{day}T02:00")) for name, day in days]
 
 
+@pytest.mark.slow
 @pytest.mark.common_sql
 async def test_an_interval_counts_from_the_last_report(site):
     await site.monitor("nightly", schedule={"every": "1h"}, grace="5m")

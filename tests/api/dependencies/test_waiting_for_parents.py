@@ -20,6 +20,7 @@ async def retry(site, name):
     return await site.go()
 
 
+@pytest.mark.slow
 @pytest.mark.common_sql
 async def test_a_report_starts_as_soon_as_both_loads_have_succeeded(site):
     """New York changes its clocks on 14 March, two weeks before Berlin."""
@@ -71,6 +72,7 @@ async def test_yesterdays_success_and_a_manual_run_do_not_count_but_a_retry_does
     assert await site.end("load") == [], "a finished run is not repeated"
 
 
+@pytest.mark.slow(except_for=["sqlite-hangs"])
 @pytest.mark.common_sql
 @pytest.mark.parametrize("fate", ["fails", "hangs", "is paused", "is skipped", "is cancelled"])
 async def test_a_child_is_skipped_after_its_wait_and_names_the_parent(site, fate):
@@ -368,6 +370,7 @@ async def test_a_child_follows_the_calendar_of_its_parent(site):
     assert (await site.patch("follower", wait="1h"))["next_fire_at"] == "2027-01-15T01:00:00Z"
 
 
+@pytest.mark.slow(except_for=["sqlite-own0-after"])
 @pytest.mark.common_sql
 @pytest.mark.parametrize("linked", ["before", "after"])
 @pytest.mark.parametrize("own", [{"params": {"customer": "42"}}, {"body": {"customer": 42}}])
@@ -424,6 +427,7 @@ async def test_a_parent_without_a_schedule_counts_with_any_parameters(site):
     assert await site.end("load") == ["report"]
 
 
+@pytest.mark.slow(except_for=["sqlite-order0-failed"])
 @pytest.mark.parametrize("newer", ["failed", "succeeded"])
 @pytest.mark.parametrize("order", [(12, 13), (13, 12)])
 async def test_overlapping_runs_of_a_monitor_count_for_their_own_times(site, newer, order):

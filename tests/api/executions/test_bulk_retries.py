@@ -88,6 +88,7 @@ async def test_bulk_retries_are_filtered_by_time_error_job_and_tag(api: Api) -> 
         assert (await retry(api, dry_run=True, **given))["found"] == found, given
 
 
+@pytest.mark.slow(except_for=["10s-queue"])
 @pytest.mark.parametrize("overlap", ["skip", "queue", "replace"])
 @pytest.mark.parametrize("interval", [None, "10s"])
 async def test_retries_run_in_turn_and_outlast_the_next_fire(

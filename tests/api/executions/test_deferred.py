@@ -196,6 +196,7 @@ async def test_after_a_node_dies_in_a_call_the_outcome_depends_on_reports(
     assert await quick.outcome((await quick.api.get(EXECUTIONS))["items"][0]["id"]) == outcome
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("status", "outcome"),
     [
@@ -372,6 +373,7 @@ async def test_output_is_ordered_by_offset_across_attempts(lab):
     assert [item["attempt"] for item in page["items"]] == [1, 1, 2]
 
 
+@pytest.mark.slow
 async def test_the_beginning_and_end_of_long_output_are_kept_until_the_retention(lab, monkeypatch):
     await lab.create({})
     execution, live = await lab.trigger(), await lab.trigger()
@@ -392,6 +394,7 @@ async def test_the_beginning_and_end_of_long_output_are_kept_until_the_retention
     assert await lab.output(live) == "kept"
 
 
+@pytest.mark.slow(except_for=["1000"])
 @pytest.mark.parametrize("size", [1, 2, 5, 1_000])
 async def test_secrets_are_masked_wherever_the_output_is_split(quick, size):
     await quick.api.client.put("/api/v1/secrets/DB", json={"value": "pässword-4711"})

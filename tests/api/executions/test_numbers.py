@@ -44,6 +44,7 @@ async def test_a_target_without_output_is_refused_also_in_an_edit(api):
     await api.ask("PATCH", f"{JOBS}/pay", json=change | {"expect": [], "usual": None})
 
 
+@pytest.mark.slow(except_for=["15", "8", "4"])
 @pytest.mark.parametrize(
     ("body", "error"),
     [
@@ -103,6 +104,7 @@ async def test_a_monitor_suggests_numbers_charts_them_and_takes_them_along_when_
         assert await store.get_number_history(made.json()["id"]) is None
 
 
+@pytest.mark.slow(except_for=["rows: 1204-outcome1"])
 @pytest.mark.parametrize(
     ("output", "outcome"),
     [

@@ -238,7 +238,7 @@ async def make_trouble(receiver, rng, *, reruns):
 
 
 @pytest.mark.common_sql(except_for=["postgres-2", "postgres-0"])
-@pytest.mark.slow(except_for=["sqlite-0"])
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "seed", [0, 1, 2, *(pytest.param(n, marks=pytest.mark.exhaustive) for n in range(3, 16))]
 )
@@ -415,6 +415,9 @@ async def check_payments(api, steps):
     await payments.follow_advice()
 
 
+@pytest.mark.exhaustive(
+    except_for=["sqlite-hour:fail,hour:lose,for 2!", "sqlite-hour:fail,trigger:lose,backfill!"]
+)
 @pytest.mark.common_sql(except_for=["postgres-pause,hour:lose,switch"])
 @pytest.mark.parametrize(
     "steps",
@@ -436,6 +439,7 @@ async def test_the_advice_of_a_repair_does_an_uncertain_window_exactly_once(api,
     await check_payments(api, steps.split(","))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "seed", [0, 1, *(pytest.param(n, marks=pytest.mark.exhaustive) for n in range(2, 30))]
 )

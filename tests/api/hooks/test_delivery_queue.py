@@ -89,6 +89,7 @@ async def test_an_edit_to_overlap_queue_keeps_every_waiting_delivery(api, url):
     assert await drain(api) == numbers(14)
 
 
+@pytest.mark.slow
 async def test_deliveries_that_a_pause_cancelled_are_retried_in_bulk(api, url, monkeypatch):
     await send_many(api, url, 14)
     await api.ask("POST", f"{JOB}/pause")
@@ -105,6 +106,7 @@ async def test_deliveries_that_a_pause_cancelled_are_retried_in_bulk(api, url, m
     assert await drain(api) == numbers(15)
 
 
+@pytest.mark.slow
 @pytest.mark.common_sql
 async def test_a_slow_child_runs_once_for_each_delivery(api, url):
     await api.create(name="child", schedule=None, after=["job"], overlap="queue")

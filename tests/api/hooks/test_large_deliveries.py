@@ -52,6 +52,7 @@ async def test_25_megabytes_are_accepted(api, params, limit):
     assert peak < limit
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("as_form", [False, True])
 async def test_a_large_body_is_read_like_a_small_one(api, as_form):
     params = PARAMS | {

@@ -86,6 +86,7 @@ SENDERS = {"stripe": stripe} | {
 }
 
 
+@pytest.mark.slow(except_for=["sqlite-X-GitHub-Delivery"])
 @pytest.mark.parametrize("sender", SENDERS)
 async def test_a_repeated_delivery_runs_once_for_a_week(api, url, sender):
     send = SENDERS[sender]

@@ -64,6 +64,7 @@ async def test_every_action_refuses_the_limits_that_it_does_not_declare(operatio
     assert not faults, "\n".join(faults)
 
 
+@pytest.mark.slow(except_for=["post-/runners/{name}/drain-body10-resume"])
 @pytest.mark.parametrize(
     ("method", "path", "body", "remedy"),
     [
@@ -165,6 +166,7 @@ async def test_a_run_with_the_name_of_its_monitor_or_an_odd_id_is_a_limit(api):
         await api.ask("POST", f"{API}/monitors/a/cancel", status=422, json={"run": run})
 
 
+@pytest.mark.slow
 async def test_a_payload_may_have_any_field(operations):
     api = operations.api
     trigger_url, _ = await operations.prepare("post", "/hooks/{token}")
@@ -175,6 +177,7 @@ async def test_a_payload_may_have_any_field(operations):
     await api.ask("POST", monitor.json()["ping_url"], json=LIMITS)
 
 
+@pytest.mark.slow(except_for=["monitors-PT2H"])
 @pytest.mark.parametrize("until", ["2h", "PT2H", format_instant(NOW + 2 * HOUR)])
 @pytest.mark.parametrize("collection", ["jobs", "monitors"])
 async def test_a_pause_ends_after_a_duration_or_at_an_instant(operations, collection, until):
@@ -184,6 +187,7 @@ async def test_a_pause_ends_after_a_duration_or_at_an_instant(operations, collec
     assert "tocsin-warning" not in response.headers
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("collection", ["jobs", "monitors"])
 async def test_a_pause_with_an_unreadable_or_past_end_is_refused(operations, collection):
     api = operations.api

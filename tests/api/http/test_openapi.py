@@ -25,6 +25,7 @@ async def document(shared: Api) -> dict[str, Any]:
     return found
 
 
+@pytest.mark.slow
 async def test_the_document_is_openapi_3_1(document: dict[str, Any]) -> None:
     assert document["openapi"] == "3.1.0"
     assert document["info"]["title"] == "Tocsin"

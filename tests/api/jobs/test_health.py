@@ -137,6 +137,7 @@ async def test_a_one_off_job_is_new_until_its_run_ends_and_a_failure_expires(api
     assert await state(api, "once") == "ended"
 
 
+@pytest.mark.slow
 async def test_pages_have_unhealthy_jobs_first_and_a_key_counts_only_its_tags(api):
     for name, results in {
         "a-up": [True],

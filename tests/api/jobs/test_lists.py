@@ -53,6 +53,7 @@ async def test_a_page_has_items_and_a_next_cursor(api: Api, jobs: dict[str, Any]
     assert (await api.get(JOBS))["next_cursor"] is None
 
 
+@pytest.mark.slow(except_for=["created_at"])
 @pytest.mark.parametrize("sort", [*SORTS, *(f"-{sort}" for sort in SORTS)])
 async def test_every_sort_order_can_be_paged(api: Api, jobs: dict[str, Any], sort: str) -> None:
     field = sort.removeprefix("-")
@@ -65,6 +66,7 @@ async def test_every_sort_order_can_be_paged(api: Api, jobs: dict[str, Any], sor
         assert await names(api, sort=sort, limit=limit) == expected
 
 
+@pytest.mark.slow(except_for=["params2-expected2"])
 @pytest.mark.parametrize(
     ("params", "expected"),
     [

@@ -16,6 +16,7 @@ async def send_at(api, at, status, run="a", **fields):
     return await send(api, status, run=run, at=format_instant(at), **fields)
 
 
+@pytest.mark.slow(except_for=["False-None-sqlite"])
 @pytest.mark.parametrize("schedule", [*SCHEDULES, None])
 @pytest.mark.parametrize("starts", [True, False])
 async def test_failed_attempts_of_one_run_are_one_failure(api, schedule, starts):

@@ -69,6 +69,7 @@ async def test_an_early_run_still_counts_after_an_edit(api):
     assert found["due_at"] == format_instant(DUE + DAY)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "versions",
     [({"every": "10m"}, {"every": "11m"}), ({"cron": "10 * * * *"}, {"cron": "40 * * * *"})],

@@ -96,6 +96,7 @@ async def test_every_field_has_a_case(api):
         assert changed == {**check, "ignored_fields": [name]}
 
 
+@pytest.mark.slow(except_for=["grace-create"])
 @pytest.mark.parametrize("how", ["left out", "create", "update", "upsert"])
 @pytest.mark.parametrize("name", EFFECTS)
 async def test_a_field_has_an_effect(api, name, how):

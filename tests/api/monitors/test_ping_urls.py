@@ -524,6 +524,7 @@ async def test_a_key_for_some_tags_reaches_only_those(keyed: Guarded) -> None:
 # --- load and failure ---------------------------------------------------------------------------
 
 
+@pytest.mark.slow
 async def test_hundreds_of_pings_from_one_address_at_the_full_hour_are_accepted() -> None:
     context = make_api(InMemory()).context
     rates = RateCounters()

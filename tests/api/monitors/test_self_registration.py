@@ -328,6 +328,7 @@ async def test_an_unknown_status_is_refused(api: Api, one: str, status: object) 
     assert await api.get(f"{one}/history") == []
 
 
+@pytest.mark.slow(except_for=["/schedulers-%2F"])
 @pytest.mark.parametrize(
     "name", ["team/billing", "Ünï çode?", "a b#c", "../etc", "%2F", "<script>"]
 )

@@ -31,6 +31,7 @@ async def request_all(client, job):
     return [await client.request(method, f"{JOBS}/{job}/{route}") for method, route in ROUTES]
 
 
+@pytest.mark.slow(except_for=["grant5-statuses5"])
 @pytest.mark.parametrize(
     ("grant", "statuses"),
     [
@@ -52,6 +53,7 @@ async def test_a_repair_needs_the_permissions_of_a_backfill(gate, grant, statuse
     assert backfill.status_code == statuses[-1]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("tag", "hidden"), [("upper", "mail"), ("lower", "dump")])
 async def test_a_hidden_job_is_neither_in_the_grid_nor_repaired(gate, tag, hidden):
     client = await gate.of(role="operator", tags=[tag])

@@ -67,6 +67,7 @@ async def test_a_range_is_in_the_time_zone_of_the_job_and_has_periods_without_ru
     assert (period["state"], period["executions"]) == ("dropped", [])
 
 
+@pytest.mark.slow
 async def test_the_grid_is_the_same_from_each_job_and_pages_backwards(chain):
     for job in ("dump", "purge", "mail"):
         grid = await chain.api.get(f"{JOBS}/{job}/periods:grid")

@@ -37,6 +37,9 @@ async def list_changed(gate):
     ]
 
 
+@pytest.mark.slow(
+    except_for=["grant0-changed0-left_out0-repairs", "grant0-changed0-left_out0-marks"]
+)
 @pytest.mark.parametrize("action", ACTIONS)
 @pytest.mark.parametrize(
     ("grant", "changed", "left_out"),

@@ -41,6 +41,7 @@ async def count_backfills(site):
     return [len((await site.api.get(f"{JOBS}/{name}/backfills"))["items"]) for name in names]
 
 
+@pytest.mark.slow
 @pytest.mark.common_sql
 async def test_a_repair_runs_what_its_preview_lists_and_leaves_nothing_open(chain):
     preview = await post(chain, PREVIEW)
@@ -69,6 +70,7 @@ async def test_a_repair_runs_what_its_preview_lists_and_leaves_nothing_open(chai
     assert periods == dict(ALL_STEPS)
 
 
+@pytest.mark.slow
 async def test_requests_with_one_idempotency_key_start_one_repair(chain):
     def request(status=202, **body):
         headers = {"Idempotency-Key": "monday"}
@@ -92,6 +94,7 @@ async def test_a_replayed_repair_still_lists_what_needs_a_decision(chain):
     assert replayed["remaining_total"] == first["remaining_total"] > 0
 
 
+@pytest.mark.slow
 @pytest.mark.common_sql
 async def test_a_running_backfill_of_one_job_refuses_the_whole_repair(chain):
     await post(chain, f"{JOBS}/mail/backfills", 202, json={"from": "2027-01-10"})
@@ -112,6 +115,7 @@ async def test_a_paused_job_and_its_child_remain_with_advice(failed):
     assert await finish_runs(failed) == on_day(12, "dump")
 
 
+@pytest.mark.slow(except_for=["body0-from-/api/v1/jobs/dump/repairs"])
 @pytest.mark.parametrize("path", [REPAIRS, PREVIEW])
 @pytest.mark.parametrize(
     ("body", "field"),
@@ -143,6 +147,7 @@ async def test_a_repair_of_too_many_jobs_is_refused(failed, monkeypatch, limit):
     assert await count_backfills(failed) == [0, 0, 0]
 
 
+@pytest.mark.slow
 async def test_periods_beyond_the_limit_are_left_to_the_next_repair(failed, monkeypatch):
     await run_night(failed, 13, failing="dump")
     monkeypatch.setattr("tocsin.domain.backfills.repair.MAX_PERIODS", 1)

@@ -23,6 +23,7 @@ def since(site):
     return site.running["sync"][0].execution.context.since
 
 
+@pytest.mark.slow
 async def test_a_window_does_not_do_a_period_for_which_one_parent_failed(local):
     for name in ("eu", "us"):
         await local.job(name, NIGHTLY, **ONCE)
@@ -67,6 +68,7 @@ async def test_a_failed_extra_run_is_no_gap_before_a_mark(local):
     assert since(local) == instant("12T01:00")
 
 
+@pytest.mark.slow(except_for=["skip"])
 @pytest.mark.parametrize("action", ["skip", "pause"])
 async def test_a_repaired_window_releases_the_child_of_a_period_that_never_ran(local, action):
     await local.job("sync", NIGHTLY, **WINDOWED)
@@ -124,6 +126,7 @@ async def test_a_backfill_repeats_a_period_of_the_present_schedule(local):
     assert since(local) == instant("05T01:00")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("skipped", "left"), [(13, []), (14, ["sync", "report"])])
 async def test_a_repair_covers_only_skips_before_its_last_window(local, skipped, left):
     await local.job("sync", NIGHTLY, **WINDOWED)

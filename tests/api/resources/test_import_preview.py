@@ -36,6 +36,7 @@ async def test_a_crontab_is_converted_and_saved_only_when_applied(api: Api) -> N
     assert (await api.get("/api/v1/monitors/backup"))["schedule"]["timezone"] == "Europe/Berlin"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("text", [VERCEL, APP_ENGINE])
 async def test_json_and_yaml_are_detected(api: Api, text: str) -> None:
     converted = await convert(api, text=text, base="https://shop.example.com/")
@@ -55,6 +56,7 @@ async def test_the_options_apply(api: Api) -> None:
     assert (job["name"], job["target"]["url"]) == ("web-purge", "https://shop.example.com/purge")
 
 
+@pytest.mark.slow(except_for=["body5-timezone-Europe/Berlin"])
 @pytest.mark.parametrize(
     ("body", "field", "message"),
     [

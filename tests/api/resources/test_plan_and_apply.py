@@ -92,6 +92,7 @@ async def test_a_plan_with_a_refused_step_protects_the_jobs_that_it_cannot_prune
     assert "would break job old" in refused["credential/api"]
 
 
+@pytest.mark.slow
 async def test_a_second_import_cannot_take_the_origin_of_other_jobs(api):
     first, second = ORIGINS
     await send(api.client, "apply", credentials=[credential(first)], jobs=[job("one", first)])
@@ -114,6 +115,7 @@ async def test_a_job_that_is_broken_already_blocks_no_change(api):
     assert actions(await send(api.client, "plan", credentials=file)) == {"credential/api": "update"}
 
 
+@pytest.mark.slow(except_for=["rules-user0-None"])
 @pytest.mark.parametrize(
     ("section", "user", "new_kind"),
     [
@@ -257,7 +259,7 @@ async def test_a_malformed_file_is_rejected_whole(api, body, field):
     assert [one for one, _ in await api.problems("POST", f"{API}/apply", json=body)] == [field]
 
 
-@pytest.mark.slow(except_for=["calendar"])
+@pytest.mark.slow
 @pytest.mark.parametrize("kind", CONFIGURATION_KINDS)
 async def test_a_registered_kind_is_planned_exported_found_owned_and_audited(api, kind):
     assert isinstance(getattr(api.context.services, plural(kind)), DocumentService)

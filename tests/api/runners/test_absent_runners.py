@@ -67,6 +67,7 @@ async def test_removing_a_runner_ends_its_run_as_lost_and_frees_the_job(quick, i
     await other.start()
 
 
+@pytest.mark.slow(except_for=["fields3-started3", "fields2-started2"])
 @pytest.mark.parametrize(
     ("fields", "started"),
     [

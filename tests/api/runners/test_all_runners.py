@@ -32,6 +32,7 @@ async def succeed(runner):
     return run.partition(".")[0]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("overlap", ["skip", "queue", "replace"])
 async def test_an_offline_host_delays_no_other_and_is_named_after_a_minute(quick, overlap):
     a, _ = await hosts(quick, overlap, schedule={"every": "20s"})
@@ -55,6 +56,7 @@ async def test_the_runs_that_wait_for_an_offline_host_are_bounded(quick, monkeyp
     assert [(await quick.outcome(one))[0] for one in executions] == ["claimed", "claimed", "failed"]
 
 
+@pytest.mark.slow
 async def test_a_host_that_returns_starts_only_the_newest_run(quick):
     a, b = await hosts(quick, "skip", schedule={"every": "20s"})
     executions = []
@@ -98,7 +100,7 @@ async def test_a_host_gets_one_of_two_runs_that_it_requests_at_once(lab):
     assert sum("id" in one for one in answers) == 1
 
 
-@pytest.mark.slow(except_for=["True"])
+@pytest.mark.slow
 @pytest.mark.parametrize("alone", [False, True])
 async def test_a_busy_host_queues_runs_in_order_beyond_their_start_timeout(quick, alone):
     a, b = await hosts(quick, "queue")
@@ -256,7 +258,7 @@ async def test_all_runners_starts_nothing_beyond_its_limit(quick):
     assert "101 runners match" in (await quick.get(execution))["error"]
 
 
-@pytest.mark.slow(except_for=["3"])
+@pytest.mark.slow
 @pytest.mark.parametrize("max_open", [3, 100])
 async def test_each_host_runs_every_queued_trigger(quick, monkeypatch, max_open):
     monkeypatch.setattr("tocsin.domain.claims.queue_limits.MAX_OPEN_RUNS", max_open)
@@ -278,6 +280,7 @@ async def test_each_host_runs_every_queued_trigger(quick, monkeypatch, max_open)
     assert [(await quick.outcome(one))[0] for one in executions] == ["succeeded"] * 13
 
 
+@pytest.mark.slow
 async def test_an_offline_host_and_scheduled_runs_do_not_hold_up_queued_triggers(
     quick, monkeypatch
 ):

@@ -38,6 +38,7 @@ async def site():
         yield made
 
 
+@pytest.mark.slow(except_for=["POST--body0"])
 @pytest.mark.parametrize(("method", "path", "body"), WRITES)
 async def test_every_write_needs_the_permission(site, method, path, body):
     options = {"json": body}
@@ -88,6 +89,7 @@ async def test_without_the_permission_a_command_job_can_still_be_operated(site):
     assert (await editor.post(f"{JOBS}:try", json=COMMAND)).status_code == 403
 
 
+@pytest.mark.slow
 async def test_runner_keys_and_api_keys_are_not_interchangeable(site):
     made = await site.api.ask("POST", "/api/v1/runners", status=201, json={"name": "db"})
     runner = site.client(made.json()["key"])

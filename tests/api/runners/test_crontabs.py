@@ -37,12 +37,14 @@ async def test_each_line_gets_a_command_or_a_reason_and_nothing_is_stored(lab, r
     assert (await lab.api.get(JOBS))["items"] == []
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("cronie", "zone"), [(False, "Europe/Berlin"), (True, "Asia/Tokyo")])
 async def test_cron_tz_applies_only_if_the_cron_of_the_host_follows_it(runner, cronie, zone):
     (line,) = await convert(runner, "CRON_TZ=Asia/Tokyo\n0 2 * * * /opt/a\n", cronie=cronie)
     assert settings(line)["schedule"]["timezone"] == zone
 
 
+@pytest.mark.slow
 async def test_the_watchers_script_is_adopted_as_the_shell_that_it_starts(runner):
     (line,) = await convert(runner, "SHELL=/usr/local/lib/tocsin/bin/bash\n0 2 * * * /opt/a\n")
     assert settings(line)["shell"] == "/bin/bash"
@@ -53,6 +55,7 @@ async def test_an_invalid_line_keeps_a_whole_system_crontab_in_cron(runner):
     assert "because of line 2" in valid["obstacle"]
 
 
+@pytest.mark.slow
 async def test_conversion_is_refused_without_permission_or_past_the_limit(lab, runner):
     await runner.post("crontab", json=CRONTAB_HOST | {"text": "@daily a\n" * 2_001}, status=422)
     await (await lab.runner("db-2")).post("crontab", json=CRONTAB_HOST | {"text": ""}, status=403)

@@ -72,6 +72,7 @@ def hold_hand_over(lab):
     return reached, proceed
 
 
+@pytest.mark.slow(except_for=["sqlite-this node-skip-False"])
 @pytest.mark.parametrize(("overlap", "claimed"), [("allow", True), ("skip", False)])
 async def test_announced_runs_are_granted_at_their_fire_time_to_one_claim(
     lab, place, overlap, claimed

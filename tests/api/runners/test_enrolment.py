@@ -30,6 +30,7 @@ async def enrol(lab, token, name, key=None, status=200, **fields):
     return await FakeRunner(lab.api, token["token"]).post("enrol", status, json=body)
 
 
+@pytest.mark.slow
 async def test_thirty_hosts_get_the_labels_and_the_namespace_of_one_token(lab):
     token = await create(lab, "shop", labels=["db"], allow_schedules=True)
     keys = {f"db-{number:02}": new_key() for number in range(30)}

@@ -109,6 +109,12 @@ async def test_the_server_refuses_edits_for_as_long_as_the_runner_has_the_comman
     assert "managed_by" not in await quick.api.create(managed_by="db-1")
 
 
+@pytest.mark.slow(
+    except_for=[
+        "fields6-backup runner: is not a field",
+        "fields1-backup paused: must be true or false",
+    ]
+)
 @pytest.mark.parametrize(
     ("fields", "error"),
     [
@@ -181,6 +187,7 @@ async def test_no_label_may_send_a_runners_jobs_to_another_host(quick):
     assert await quick.api.problems("POST", RUNNERS, json=body) == [("labels", "conflict")]
 
 
+@pytest.mark.slow
 async def test_many_changes_take_several_polls(quick):
     runner = await allowed(quick)
     many = {f"c{number}": NIGHTLY for number in range(2 * MAX_CHANGES + 1)}
@@ -220,6 +227,7 @@ async def test_a_schedule_follows_a_calendar_once_that_exists(lab):
     assert await lab.api.get(BACKUP) == edited
 
 
+@pytest.mark.slow
 async def test_only_a_change_of_paused_in_the_file_pauses_or_resumes_the_job(lab):
     runner = await allowed(lab)
 
@@ -253,6 +261,7 @@ async def test_ends_at_before_the_next_fire_time_completes_the_job(quick):
         assert (job["status"], job["version"]) == ("completed", 2)
 
 
+@pytest.mark.slow
 async def test_after_names_siblings_in_any_order_and_inherits_their_schedule(lab):
     runner = await allowed(lab)
     chain = {"c": {"after": ["B"], "wait": "1h"}, "B": {"after": ["db-1.a"]}, "a": NIGHTLY}

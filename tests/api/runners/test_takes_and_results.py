@@ -62,6 +62,7 @@ async def test_a_take_is_repeated_while_the_node_reads_a_secret_for_the_first_ti
     assert [one["error_kind"] for one in (await lab.get(execution))["attempts"]] == [None]
 
 
+@pytest.mark.slow
 async def test_of_concurrent_claims_exactly_one_wins(lab):
     runners = [await lab.runner(f"db-{n}") for n in range(3)]
     runners += [FakeRunner(lab.api, one.key) for one in runners]  # Clones of the same hosts.
@@ -132,6 +133,9 @@ async def test_a_job_can_ask_for_a_retry_after_silence(quick):
     await first.send(run, "take", 409)
 
 
+@pytest.mark.slow(
+    except_for=["report3-timeout-True", "report6-runner_lost-False", "report0-None-False"]
+)
 @pytest.mark.parametrize(
     ("report", "kind", "retried"),
     [
@@ -285,6 +289,7 @@ async def test_an_edit_applies_to_a_run_that_is_still_waiting(quick):
     assert await quick.output(execution) == "[secret]\n"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("heartbeats", [False, True])
 async def test_a_run_keeps_its_slot_beyond_its_timeout_and_its_result_counts(quick, heartbeats):
     runner = await quick.runner("db-1")
@@ -312,6 +317,7 @@ async def test_the_audit_log_has_a_command_but_not_its_credentials(quick):
     assert all(text in log for text in ("mysqldump", "--password", "monday", "@db/app", "UTC"))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("method", "path", "status", "reason"),
     [("POST", "/pause", 200, "paused"), ("DELETE", "", 204, "deleted")],

@@ -19,6 +19,7 @@ EVERYWHERE = {
 }
 
 
+@pytest.mark.slow(except_for=["/nothing"])
 @pytest.mark.parametrize(
     "path", ["/healthz", JOBS, "/api/v1/nothing", "/nothing", "/api/docs", "/api/openapi.json"]
 )

@@ -46,6 +46,7 @@ async def test_nothing_else_is_served(api, name):
     assert (await api.client.get(START + name)).status_code == 404
 
 
+@pytest.mark.slow
 async def test_every_address_of_a_released_manual_leads_to_a_page_and_a_heading(api):
     for address in sorted({*RELEASED_ADDRESSES, *_MOVED}):
         response = await api.client.get(START + address, follow_redirects=True)

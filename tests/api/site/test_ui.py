@@ -28,6 +28,7 @@ async def built(tmp_path: Path) -> AsyncIterator[Api]:
         yield api
 
 
+@pytest.mark.slow(except_for=["/undone"])
 @pytest.mark.parametrize("path", ["/", *(f"/{page}" for page in PAGES), "/jobs/a.b/edit?tab=x&y=z"])
 async def test_every_ui_route_serves_the_index_page(built: Api, path: str) -> None:
     answer = await built.ask("GET", path)
@@ -90,6 +91,7 @@ async def test_a_browser_gets_the_not_found_page_for_an_unknown_url(built: Api, 
     assert "Accept" in answer.headers["vary"]
 
 
+@pytest.mark.slow(except_for=["GET-/joobs-*/*"])
 @pytest.mark.parametrize(
     ("method", "path", "accept"),
     [

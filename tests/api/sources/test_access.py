@@ -1,5 +1,7 @@
 """Who may update a source, and how sources combine with files and with jobs that wait."""
 
+import pytest
+
 from tests.api.access.callers import guarded
 from tests.api.databases import ON_EACH_DATABASE
 from tests.api.harness import JOBS, KEYS
@@ -15,6 +17,7 @@ async def put(keyed, key, *entries, path=SHOP):
         return await client.put(path, json=inventory(*entries))
 
 
+@pytest.mark.slow
 async def test_the_first_key_owns_a_source_until_it_is_revoked(store):
     async with guarded(store) as keyed:
         first, second = await keyed.make(name="a", **PING), await keyed.make(name="b", **PING)

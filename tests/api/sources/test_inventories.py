@@ -68,6 +68,7 @@ async def test_the_settings_of_users_survive_and_those_of_the_source_cannot_be_e
     assert (found["schedule"]["every"], found["owner"]) == ("2h", None)
 
 
+@pytest.mark.slow(except_for=["title-A-B-sqlite"])
 @pytest.mark.parametrize(
     ("name", "mine", "sent"),
     [
@@ -98,6 +99,7 @@ async def test_a_source_replaces_what_only_a_report_has_set(api):
     assert (await api.get(LOAD))["grace"] == "5m"
 
 
+@pytest.mark.slow(except_for=["None-removed-sqlite"])
 @pytest.mark.parametrize("inactive", [[entry(enabled=False)], []], ids=["disabled", "removed"])
 @pytest.mark.parametrize("user", [None, "before", "meanwhile"])
 async def test_an_inactive_entry_is_paused_and_a_users_pause_outlasts_that(api, inactive, user):
@@ -136,6 +138,7 @@ async def test_retention_deletes_a_removed_entry(api):
     assert list(await healths(api)) == ["shop.load"]
 
 
+@pytest.mark.slow(except_for=["fields8-a.b-True-sqlite", "fields5-tags-True-sqlite"])
 @pytest.mark.parametrize(
     ("fields", "word", "scheduled"),
     [

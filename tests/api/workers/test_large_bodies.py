@@ -19,6 +19,7 @@ __all__ = ["lab"]
 LARGE = {"target": {"url": "https://example.com/", "body": "x" * 250_000}}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("method", "status"), [("POST", 201), ("PUT", 200)])
 async def test_a_large_batch_is_parsed_by_a_worker(api, monkeypatch, method, status):
     monkeypatch.setattr("tocsin.api.http.workers.parse_json", None)
@@ -50,6 +51,7 @@ async def test_the_node_does_not_decode_the_record_of_a_large_file_set(api, monk
     await api.ask("GET", url, status=404)
 
 
+@pytest.mark.slow
 async def test_a_body_with_many_values_is_parsed_by_a_worker(api, monkeypatch):
     monkeypatch.setattr("tocsin.api.http.body.reject_duplicate_keys", None)
     many = [[]] * MAX_VALUES
@@ -62,7 +64,7 @@ async def test_a_body_with_many_values_is_parsed_by_a_worker(api, monkeypatch):
     assert await api.problems("POST", JOBS, content=deep) == [("", "too_deep")]
 
 
-@pytest.mark.slow(except_for=["jobs:batch"])
+@pytest.mark.slow
 @pytest.mark.parametrize("route", ["plan", "apply", "jobs:compare", "jobs:batch"])
 async def test_the_node_loads_large_stored_jobs_a_few_at_a_time(api, monkeypatch, route):
     names = [f"a{number}" for number in range(9)]

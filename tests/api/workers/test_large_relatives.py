@@ -56,6 +56,7 @@ async def test_the_relatives_of_a_job_are_not_in_memory_together(family, method,
     assert peak < COUNT * DECODED / 2
 
 
+@pytest.mark.slow
 async def test_large_children_follow_in_turn_and_each_is_audited(family):
     async def count_followed():
         jobs = (await family.get(JOBS))["items"]

@@ -65,6 +65,7 @@ async def leave_unfinished(api, monkeypatch, batch=NEW, **options):
     assert await names(api.store) == ["old"]
 
 
+@pytest.mark.slow
 @ON_SQLITE
 async def test_a_crash_after_any_transaction_leaves_all_jobs_or_none(api, tmp_path, monkeypatch):
     copies = []
@@ -103,6 +104,7 @@ async def test_a_crash_after_any_transaction_leaves_all_jobs_or_none(api, tmp_pa
     assert min(outcomes.count(0), outcomes.count(1)) >= len(NEW)
 
 
+@pytest.mark.slow(except_for=["sqlite-a taken name"])
 @pytest.mark.parametrize("case", CONFLICTING)
 async def test_a_conflict_before_the_commit_refuses_the_whole_batch(api, monkeypatch, case):
     method, url, body, status = CONFLICTING[case]
@@ -121,6 +123,7 @@ async def test_a_conflict_before_the_commit_refuses_the_whole_batch(api, monkeyp
     assert await count_parts(api.store) == 0
 
 
+@pytest.mark.slow(except_for=["sqlite-a deleted monitor"])
 @pytest.mark.parametrize("case", CONFLICTING)
 async def test_a_conflict_after_the_commit_finds_the_whole_batch(api, monkeypatch, case):
     method, url, body, _ = CONFLICTING[case]
@@ -218,6 +221,7 @@ async def test_an_export_has_all_jobs_of_an_unfinished_batch(api, monkeypatch):
     assert [name for name in ALL if name not in exported] == []
 
 
+@pytest.mark.slow(except_for=["600000"])
 @pytest.mark.parametrize("room", [600_000, 800_000, 1_500_000, 2_500_000])
 async def test_a_nearly_full_disk_gets_all_jobs_or_none(tmp_path, monkeypatch, room):
     for module in ("store.sql.changes.large_writes", "services.jobs.creation"):

@@ -110,6 +110,7 @@ async def test_the_doctor_reports_a_worker_that_does_not_start(no_python):
     assert "could not be started" in finding.problem
 
 
+@pytest.mark.slow(except_for=["POST-apply-body2", "POST-checks/-body9"])
 @pytest.mark.parametrize(
     ("method", "path", "body"),
     [
@@ -132,6 +133,7 @@ async def test_heavy_work_needs_a_process(store, no_python, method, path, body):
         await api.ask("PUT", f"{API}/calendars/b", json={"closed": ["2027-01-04"]}, status=201)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("size", [1, 2 * MIB])
 async def test_stalled_uploads_hold_no_worker(api, only_processes, size):
     uploads = [Upload(api.client, namespace(name), size) for name in "abc"]
@@ -143,6 +145,7 @@ async def test_stalled_uploads_hold_no_worker(api, only_processes, size):
     assert [(await upload.finish()).status_code for upload in uploads] == [200] * 3
 
 
+@pytest.mark.slow
 async def test_a_namespace_uploads_one_large_body_at_a_time_and_delays_no_other(api):
     uploads = [Upload(api.client, namespace("busy"), 2 * MIB) for _ in range(3)]
     await uploads[0].has_begun.wait()
@@ -231,6 +234,7 @@ async def test_only_the_larger_worker_is_stopped_when_memory_is_short(monkeypatc
     workers.close()
 
 
+@pytest.mark.slow
 async def test_a_killed_worker_fails_its_request_only(api, monkeypatch, only_processes):
     async def kill(*_):
         api.context.services.workers._turns[0].process._process.kill()
@@ -278,6 +282,7 @@ async def test_a_plan_lists_a_thousand_errors_and_counts_the_others(api):
     assert sum(len(step["error"]["errors"]) for step in refused) < 2_000
 
 
+@pytest.mark.slow(except_for=["PUT-batch"])
 @pytest.mark.parametrize(("method", "route"), [("PUT", "batch"), ("POST", "compare")])
 async def test_a_batch_lists_only_the_first_error_of_later_jobs(api, method, route):
     unknown = {f"field{number}": 1 for number in range(50)}

@@ -22,6 +22,7 @@ def test_client_and_server_give_a_monitor_the_same_name(key):
     assert monitor_name("shop", key) == names.monitor_name("shop", key)
 
 
+@pytest.mark.slow
 def test_neither_library_is_imported_until_it_is_used():
     code = "import sys; from tocsin.client import watch; print(*sys.modules)"
     modules = subprocess.check_output([sys.executable, "-c", code], text=True).split()

@@ -1,9 +1,12 @@
 """The query for API keys that are in use and expire."""
 
+import pytest
+
 from tocsin.domain.access.keys import ApiKey
 from tocsin.domain.access.permissions import UNLIMITED
 
 
+@pytest.mark.slow(except_for=["sqlite"])
 async def test_only_used_and_unrevoked_keys_are_listed_as_expiring(store):
     cases = {
         "due": {},

@@ -45,6 +45,7 @@ async def list_findings(api):
     return [str(finding) for finding in (await check_namespaces(api.store)).findings]
 
 
+@pytest.mark.slow(except_for=["sqlite"])
 async def test_a_misplaced_job_is_reported_until_it_is_deleted_and_its_secrets_rotated(blue):
     await misplace(blue, IN_TEXT)
     await rotate(blue, "TOKEN")  # Too early: the job would send the new value.

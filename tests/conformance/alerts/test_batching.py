@@ -33,6 +33,7 @@ async def test_a_monitors_failure_is_notified_if_it_recovers_in_the_same_transac
     assert [view.state.channels for view in await desk.incidents()] == [("ops",)]
 
 
+@pytest.mark.slow
 async def test_a_jobs_failure_is_notified_if_it_recovers_in_the_same_transaction(desk):
     await drive.join(desk.store)
     await desk.job("it", schedule=every(MINUTE), retry=RetryPolicy(max_attempts=1))
@@ -85,7 +86,7 @@ async def play_reports(seed: int, batching: random.Random | None) -> list:
     return seen
 
 
-@pytest.mark.slow(except_for=["0", "1", "2"])
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(scaled(20)))
 async def test_reports_have_the_same_effect_in_any_batches(seed):
     assert await play_reports(seed, random.Random(seed)) == await play_reports(seed, None)
@@ -112,7 +113,7 @@ async def play_runs(seed: int, batching: random.Random | None) -> list:
     return seen
 
 
-@pytest.mark.slow(except_for=["0", "1", "2"])
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", sorted({7, *range(scaled(20))}))  # Over 40 % fail with seed 7.
 async def test_runs_have_the_same_effect_in_any_batches(seed):
     assert await play_runs(seed, random.Random(seed)) == await play_runs(seed, None)

@@ -1,10 +1,13 @@
 """Which subjects an incident shows, and under which names, on every store."""
 
+import pytest
+
 from tocsin.services.common.ids import Uuid7
 from tocsin.services.monitors.service import MonitorService
 from tocsin.store.port.alerts import IncidentQuery
 
 
+@pytest.mark.slow
 async def test_a_tag_filter_pages_past_incidents_that_only_mention_the_tag(desk):
     tag = 'é"%_'
     await desk.monitor("mine", tags=(tag,))

@@ -62,6 +62,7 @@ async def test_replaced_runs_count_towards_the_threshold_and_a_success_resets_it
     assert desk.news() == ["ops opened sync"]
 
 
+@pytest.mark.slow(except_for=["sqlite-queue"])
 @pytest.mark.common_sql
 @pytest.mark.parametrize("overlap", list(Overlap))
 async def test_a_job_whose_first_run_never_ends_is_down(desk, overlap):
@@ -70,6 +71,7 @@ async def test_a_job_whose_first_run_never_ends_is_down(desk, overlap):
     assert desk.news() == ["ops opened sync"]
 
 
+@pytest.mark.slow
 @pytest.mark.common_sql
 async def test_a_run_that_outlasts_its_timeout_has_the_longest_run_of_its_rule(desk):
     await desk.rule(longest=25 * MINUTE)
@@ -97,6 +99,7 @@ async def test_skips_behind_a_slow_success_raise_no_alert(desk):
     assert await sql(desk.store, "SELECT * FROM job_deadlines") == []
 
 
+@pytest.mark.slow(except_for=["sqlite-3600000-3600000-pending"])
 @pytest.mark.common_sql
 @pytest.mark.parametrize("given_back", [False, True], ids=["timer", "pending"])
 @pytest.mark.parametrize(("grace", "limit"), [(None, 5 * MINUTE), (HOUR, HOUR)])
@@ -114,6 +117,7 @@ async def test_a_run_that_no_node_starts_is_missed(desk, given_back, grace, limi
     assert desk.news() == ["ops opened sync", "ops closed"]
 
 
+@pytest.mark.slow(except_for=["sqlite"])
 async def test_a_job_that_cannot_be_read_is_missed(desk):
     await desk.job("sync", schedule=every(DAY))
     await sql(desk.store, "UPDATE jobs SET spec = '{}', version = 9")

@@ -93,6 +93,7 @@ async def test_two_stores_in_one_process_share_no_policy(desk):
     assert other.news() == ["ops opened it"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("is_stuck", [False, True])
 async def test_a_slow_success_is_judged_by_its_rule(desk, is_stuck):
     await desk.rule(failures=2, longest=SECOND, skipped_percent=50, late=MINUTE)

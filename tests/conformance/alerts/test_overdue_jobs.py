@@ -13,7 +13,7 @@ SWEEP = 30 * SECOND
 
 
 @pytest.mark.common_sql
-@pytest.mark.slow(except_for=["sqlite"])
+@pytest.mark.slow
 async def test_a_run_that_waits_for_a_late_retry_is_reported_although_later_runs_succeed(lab):
     await lab.job("often", "1m")
     await lab.run(1, 503, step=MINUTE, retry_after=HOUR)
@@ -27,6 +27,7 @@ async def test_a_run_that_waits_for_a_late_retry_is_reported_although_later_runs
     assert await lab.down() == {}
 
 
+@pytest.mark.slow
 @pytest.mark.common_sql
 async def test_overdue_retries_reach_a_threshold_but_pause_no_job(lab):
     await lab.put("rules/tolerant", failures=3, pause_after=2)
@@ -38,6 +39,7 @@ async def test_overdue_retries_reach_a_threshold_but_pause_no_job(lab):
     assert (await lab.api.get("/api/v1/jobs/often"))["status"] == "active"
 
 
+@pytest.mark.slow
 @pytest.mark.common_sql
 @pytest.mark.parametrize(
     ("path", "fields"),
@@ -59,6 +61,7 @@ async def test_skips_behind_a_stuck_pool_are_missed_where_warnings_are_hidden(la
     assert "had not finished; waiting for the pool db" in message
 
 
+@pytest.mark.slow
 @pytest.mark.common_sql
 @pytest.mark.parametrize("once", [False, True])
 async def test_an_acknowledged_warning_about_a_pool_does_not_hide_the_deadline(lab, once):
@@ -87,6 +90,7 @@ async def test_a_run_that_expires_in_its_pool_is_reported_at_once(lab):
     assert (await lab.down())["sync"]["error"] == "the run expired while it waited for its pool"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("purge", "troubles"), [(True, {}), (False, {"sync": "missed"})])
 async def test_the_backlog_of_a_paused_pool_is_reported_unless_it_is_purged(lab, purge, troubles):
     await lab.put("pools/db", concurrency=1)
@@ -99,6 +103,7 @@ async def test_the_backlog_of_a_paused_pool_is_reported_unless_it_is_purged(lab,
     assert await lab.troubles() == troubles
 
 
+@pytest.mark.slow
 async def test_a_run_that_a_user_skips_or_postpones_is_not_missed(lab):
     await lab.put("pools/db", concurrency=0)
     await lab.job("skipped", "1h")
@@ -202,6 +207,7 @@ async def test_the_share_of_skipped_runs_is_optional_and_validated(lab):
         assert field == "skipped_percent"
 
 
+@pytest.mark.slow(except_for=["sqlite-replace-0 3 1 1 *-troubles2"])
 @pytest.mark.common_sql
 @pytest.mark.parametrize(
     ("overlap", "cron", "troubles"),
@@ -223,7 +229,7 @@ async def test_only_periods_that_a_new_schedule_keeps_can_be_missed(lab, overlap
     assert len(lab.messages()) == len(troubles)
 
 
-@pytest.mark.slow(except_for=["sqlite"])
+@pytest.mark.slow
 async def test_a_queue_of_triggers_alerts_only_when_it_stops_moving(lab):
     await lab.api.create(name="busy", schedule=None, overlap="queue")
     for _ in range(25):

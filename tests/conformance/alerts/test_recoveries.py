@@ -39,6 +39,7 @@ async def test_results_that_are_stored_together_follow_the_same_rule(lab, failed
     assert await lab.troubles() == down
 
 
+@pytest.mark.slow
 @pytest.mark.common_sql
 @pytest.mark.parametrize("loss", ["misfire", "cancelled"])
 async def test_a_retry_of_an_earlier_period_does_not_recover_a_missed_one(lab, loss):
@@ -67,6 +68,7 @@ async def test_a_recovery_follows_when_the_overdue_run_is_cancelled(lab):
     assert await lab.down() == {}
 
 
+@pytest.mark.slow
 @pytest.mark.common_sql
 @pytest.mark.parametrize("rule", [{}, {"failures": 5}, {"on": ["late"]}])
 async def test_a_job_that_a_rule_has_paused_is_announced_and_down_until_it_is_resumed(lab, rule):
@@ -159,6 +161,7 @@ async def test_a_pause_by_a_user_ends_the_paging_also_after_that_of_a_rule(lab, 
     assert await lab.troubles() == {"sync": "failed"}, "the user asked for this run"
 
 
+@pytest.mark.slow
 async def test_a_paused_job_is_neither_announced_nor_recovered_in_a_shared_incident(lab):
     for name in "ab":
         await lab.job(name, retry=ONE_ATTEMPT)

@@ -3,6 +3,8 @@
 What follows from which signal is tested in ``tests/unit/domain/alerts``.
 """
 
+import pytest
+
 from tests.conformance.rows import sql
 from tests.support import drive
 from tests.support.alert_desk import AlertDesk
@@ -194,6 +196,7 @@ async def test_one_poll_returns_all_due_work(desk: AlertDesk) -> None:
     assert (await store.pending_work(NOW, key="some")).orphans
 
 
+@pytest.mark.slow
 async def test_open_incidents_follow_changes_of_their_rule(desk: AlertDesk) -> None:
     async def told_within(minutes: int) -> list[str]:
         await desk.wait(minutes * MINUTE)

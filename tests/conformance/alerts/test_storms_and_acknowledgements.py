@@ -72,6 +72,7 @@ async def test_a_storm_is_bounded_names_an_unrelated_alert_and_resolves(desk):
     assert most_within(desk, SECOND) <= 4
 
 
+@pytest.mark.slow
 async def test_a_growing_incident_sends_one_message_a_minute_with_the_newest_subject(desk):
     await desk.fail("database")
     for batch in range(14):
@@ -186,6 +187,7 @@ async def test_a_one_off_failure_outlasts_a_long_silence(desk):
     assert desk.news() == ["ops opened once"]
 
 
+@pytest.mark.slow
 async def test_edits_of_a_subject_apply_to_its_open_incident(desk):
     await desk.quiet(scope=SubjectSelector(tags=("test",)))
     await desk.monitor("import", tags=("test",))
@@ -202,6 +204,7 @@ async def test_edits_of_a_subject_apply_to_its_open_incident(desk):
 # --- channels
 
 
+@pytest.mark.slow(except_for=["sqlite"])
 async def test_open_incidents_follow_the_channels(desk):
     await desk.monitor("muted", channels=())
     await desk.fail("import", "muted")

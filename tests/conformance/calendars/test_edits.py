@@ -191,6 +191,7 @@ async def test_a_calendar_in_use_cannot_be_deleted(api):
     await api.ask("DELETE", CALENDAR, status=204)
 
 
+@pytest.mark.slow(except_for=["sqlite-change_monitor-monitors/feed-body3"])
 @pytest.mark.parametrize(
     ("method", "resource", "body"),
     [

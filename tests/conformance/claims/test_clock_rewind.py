@@ -64,6 +64,7 @@ async def test_where_no_clock_was_ahead_nothing_changes(store: Store) -> None:
     assert (await store.storage_usage()).by_status == {JobStatus.ACTIVE: 3, JobStatus.COMPLETED: 1}
 
 
+@pytest.mark.slow(except_for=["sqlite-1"])
 @pytest.mark.parametrize("limit", [1, 500])
 async def test_timers_go_back_to_the_first_fire_time_to_come(store: Store, limit: int) -> None:
     minutely, hourly = job("minutely"), job("hourly", schedule=every(HOUR), misfire=SKIP)
@@ -266,6 +267,7 @@ def covered(rows: list[Execution]) -> list[int]:
     )
 
 
+@pytest.mark.exhaustive(except_for=["sqlite-3-skip"])
 @pytest.mark.parametrize("overlap", Overlap)
 @pytest.mark.parametrize("seconds", [0, 3])
 async def test_ranges_leave_out_fires_that_a_clock_that_was_ahead_has_called(

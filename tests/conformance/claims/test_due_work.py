@@ -765,6 +765,7 @@ async def test_a_manual_execution_of_a_paused_job_is_claimed(store: Store) -> No
     assert (await claim_one(store)).job == of
 
 
+@pytest.mark.slow
 async def test_pending_executions_are_claimed_once_by_any_number_of_nodes(store: Store) -> None:
     of = job(schedule=every(HOUR, anchor=NOW + HOUR))
     await add(store, of)
@@ -832,6 +833,7 @@ async def test_ids_of_claims_can_be_computed(store: Store) -> None:
     assert (await claim_one(store)).execution.id == execution_id(of.id, NOW)
 
 
+@pytest.mark.slow
 async def test_a_thousand_jobs_are_claimed_at_once(store: Store) -> None:
     many = [job(f"job-{n}", every(HOUR)) for n in range(1_500)]
     await add(store, *(NewJob(job=one, timer=timer(one)) for one in many))

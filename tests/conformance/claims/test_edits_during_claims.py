@@ -44,6 +44,7 @@ async def jobs(store, monkeypatch):
     return service
 
 
+@pytest.mark.slow(except_for=["sqlite-reschedule", "postgres-delete"])
 @pytest.mark.parametrize("action", ["pause", "cancel", "delete", "reschedule"])
 async def test_the_backlog_is_skipped_from_where_the_claims_left_it(store, jobs, action):
     if action == "reschedule":

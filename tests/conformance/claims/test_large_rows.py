@@ -74,6 +74,7 @@ async def test_the_pages_of_a_list_have_every_run(store, monkeypatch, bounded, s
     ]
 
 
+@pytest.mark.slow(except_for=["sqlite-pool"])
 @pytest.mark.parametrize("fields", [{}, {"pool": "db"}], ids=["plain", "pool"])
 async def test_runs_with_long_parameters_are_listed_and_claimed_in_parts(
     store, monkeypatch, fields

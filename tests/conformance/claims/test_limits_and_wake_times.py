@@ -123,6 +123,7 @@ async def test_the_oldest_due_go_first_after_the_newest_however_many_are_due(sto
     assert [one.job.name for one in claimed.claims] == ["job-399", "job-0", "job-1"]
 
 
+@pytest.mark.slow
 async def test_the_oldest_retries_go_first_after_the_newest_however_many_are_due(
     store: Store,
 ) -> None:
@@ -374,6 +375,7 @@ async def test_an_execution_that_was_just_triggered_does_not_wait_behind_a_backl
     assert len(claimed.claims) == 4
 
 
+@pytest.mark.slow(except_for=["sqlite"])
 async def test_a_fire_does_not_wait_behind_a_backlog_of_retries(store: Store) -> None:
     asked = resting("asked")
     await add(store, asked, job("lone", at(NOW + 5)))

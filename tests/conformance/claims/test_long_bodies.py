@@ -43,6 +43,7 @@ def bodies_of(claims):
     return {each.execution.id: each.execution.input for each in claims}
 
 
+@pytest.mark.slow(except_for=["sqlite-pool"])
 @KINDS
 async def test_each_run_gets_its_body_and_a_claim_reads_few(store, fields):
     expected, found = await add_triggers(store, 20, **fields), {}

@@ -29,6 +29,7 @@ async def count_planned(store, children):
     return sum([(await view(store, child)).next_fire_at > NOW for child in children])
 
 
+@pytest.mark.slow
 async def test_a_claim_plans_a_limited_number_of_children(store):
     await start(store, hourly("a"), *(children := children_of("a", MAX_CHILDREN + 1)))
 
@@ -39,6 +40,7 @@ async def test_a_claim_plans_a_limited_number_of_children(store):
     assert not (await claim(store)).children_behind
 
 
+@pytest.mark.slow(except_for=["sqlite-0-42"])
 @pytest.mark.parametrize(("late", "planned"), [(0, MANY), (MINUTE, FEW_CHILDREN)])
 async def test_a_claim_plans_few_children_of_an_overdue_parent(store, late, planned):
     await start(store, hourly("a"), *(children := children_of("a")))
@@ -59,6 +61,7 @@ async def test_children_whose_parent_has_been_claimed_go_first(store):
     assert [await count_planned(store, jobs) for jobs in (ready, early)] == [MANY, 0]
 
 
+@pytest.mark.slow
 async def test_late_children_run_the_time_that_their_overdue_parent_has_run(store):
     await start(store, hourly("a"), *children_of("a", inherits_schedule=True))
     (parent,) = await claim_all(store, exact_limit=0)
@@ -69,6 +72,7 @@ async def test_late_children_run_the_time_that_their_overdue_parent_has_run(stor
     assert [call.execution.fire_time for call in started] == [NOW] * MANY
 
 
+@pytest.mark.slow
 async def test_all_children_of_a_parent_that_is_never_claimed_give_up(store):
     await start(store, hourly("a"), *children_of("a", wait=MINUTE))
     await claim_all(store, NOW + MINUTE, limit=0)

@@ -107,6 +107,7 @@ async def test_a_given_up_claim_is_stored_without_an_attempt(store: Store) -> No
     assert await stored(store, claimed) == given_up
 
 
+@pytest.mark.slow
 async def test_many_results_are_stored_at_once(store: Store) -> None:
     await add(store, *(job() for _ in range(1_000)))
     await join(store)

@@ -212,6 +212,7 @@ def test_rejected_successes_in_a_batch_are_identified(batches: Batches) -> None:
     assert batches.stored() == {one.id: one for one in (won[0], claimed(2), claimed(3), won[3])}
 
 
+@pytest.mark.slow(except_for=["postgres-1"])
 @pytest.mark.parametrize("count", [1, 19, 20, 199, 200, 241, 1_000])
 def test_batches_of_any_size_are_written_whole(batches: Batches, count: int) -> None:
     rows = [claimed(number) for number in range(count)]

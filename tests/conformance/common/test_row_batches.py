@@ -49,6 +49,7 @@ def stored(conn):
     return [dict(one) for one in conn.execute(select(SAMPLE).order_by(SAMPLE.c.id)).mappings()]
 
 
+@pytest.mark.slow(except_for=["postgres-1"])
 @pytest.mark.parametrize("count", [0, 1, 2, 450])
 def test_rows_are_read_as_they_were_inserted_and_updated(conn, count):
     insert_rows(conn, SAMPLE, [row(number) for number in range(count)])

@@ -242,6 +242,7 @@ async def test_a_success_after_an_error_is_not_found_by_it(store: Store) -> None
     assert await executions(store, error_kind=ErrorKind.HTTP_STATUS) == []
 
 
+@pytest.mark.slow(except_for=["sqlite-True-1767225660000-None-found1"])
 @pytest.mark.parametrize(
     ("since", "until", "found"),
     [
@@ -278,6 +279,7 @@ async def test_filters_are_combined(store: Store) -> None:
 # --- pages --------------------------------------------------------------------------------------
 
 
+@pytest.mark.slow(except_for=["sqlite-3-False"])
 @pytest.mark.parametrize("ascending", [False, True])
 @pytest.mark.parametrize("size", [1, 2, 3, 5])
 async def test_the_pages_add_up_to_the_whole_list(store: Store, ascending: bool, size: int) -> None:

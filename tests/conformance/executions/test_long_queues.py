@@ -69,6 +69,7 @@ async def test_a_step_takes_fewer_runs_with_long_parameters(store, monkeypatch):
     assert [(await drive.stored(store, run)).context for run in runs] == [LONG] * 7
 
 
+@pytest.mark.slow(except_for=["sqlite-replace-None"])
 @pytest.mark.parametrize("pool", [None, "open"])
 @pytest.mark.parametrize("overlap", [Overlap.QUEUE, Overlap.SKIP, Overlap.REPLACE])
 async def test_no_run_starts_between_the_steps(store, overlap, pool):
@@ -130,6 +131,7 @@ async def test_replace_keeps_only_the_newest_run(store):
     assert [each.execution.id for each in await claim_all(store)] == [runs[-1].id]
 
 
+@pytest.mark.slow(except_for=["sqlite-0"])
 @pytest.mark.parametrize("seed", range(scaled(12)))
 async def test_steps_have_the_result_of_one_transaction(store, monkeypatch, seed):
     outcomes = []

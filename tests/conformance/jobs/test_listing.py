@@ -371,6 +371,7 @@ async def test_jobs_without_a_next_fire_come_last_in_either_direction(store: Sto
     assert set(descending[6:]) == {"g", "aa"}
 
 
+@pytest.mark.slow(except_for=["sqlite-2"])
 @pytest.mark.parametrize("size", [1, 2, 3, 100])
 async def test_jobs_that_failed_last_come_first_and_those_that_never_ran_last(
     store: Store, size: int
@@ -412,6 +413,7 @@ async def test_names_are_sorted_by_their_characters(store: Store) -> None:
 # --- pages --------------------------------------------------------------------------------------
 
 
+@pytest.mark.exhaustive(except_for=["sqlite-1-next_fire_at-False"])
 @pytest.mark.parametrize("descending", [False, True])
 @pytest.mark.parametrize("sort", JobSort)
 @pytest.mark.parametrize("size", [1, 3])

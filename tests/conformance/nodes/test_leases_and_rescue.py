@@ -388,6 +388,7 @@ async def test_a_node_asks_which_of_its_claims_are_still_its_own(store: Store) -
     assert await store.still_owned("inc-a", asked) == {kept.execution.id}
 
 
+@pytest.mark.slow
 async def test_a_node_asks_for_a_thousand_claims_at_once(store: Store) -> None:
     await add(store, *(job() for _ in range(1_000)))
     await join(store)
@@ -445,7 +446,7 @@ async def test_a_node_releases_only_its_own_claims(store: Store) -> None:
     assert await stored(store, theirs) == theirs.execution
 
 
-@pytest.mark.slow(except_for=["sqlite"])
+@pytest.mark.slow
 async def test_thousands_of_claims_are_released(store: Store) -> None:
     await add(store, *(job() for _ in range(1_500)))
     await join(store)

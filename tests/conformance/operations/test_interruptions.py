@@ -120,6 +120,7 @@ async def wakeup(site, api):
     return request, lambda: list_started(api), names
 
 
+@pytest.mark.slow(except_for=["sqlite-calendar_edit"])
 @pytest.mark.parametrize("kind", OperationKind)
 async def test_an_interrupted_operation_has_all_of_its_effect_or_none(site, kind):
     api, store = site.api, site.api.store

@@ -98,6 +98,7 @@ async def test_two_runs_of_one_period_that_fail_at_once_list_it(api):
     assert await count(api) == (1, 0)
 
 
+@pytest.mark.slow
 async def test_a_mark_ends_a_waiting_run_and_is_audited_once(api):
     await api.create(name="load", **HOURLY | {"target": {"url": "https://example.com/{{ since }}"}})
     await api.create(name="pay", schedule=None, after=["load"])

@@ -91,6 +91,7 @@ async def test_an_uncertain_period_becomes_unknown_when_its_call_expires(store, 
     assert await first_state(store, pay) is PeriodState.UNKNOWN
 
 
+@pytest.mark.slow(except_for=["sqlite-succeed-done-fields1"])
 @pytest.mark.parametrize("fields", [{}, {"retention": KEPT}])
 @pytest.mark.parametrize(
     ("end", "state"), [(build.succeed, PeriodState.DONE), (time_out, PeriodState.UNCERTAIN)]

@@ -28,6 +28,7 @@ async def minutes(desk, count):
     return claims
 
 
+@pytest.mark.slow
 @pytest.mark.common_sql(except_for=["postgres-allow"])
 @pytest.mark.parametrize("overlap", [Overlap.ALLOW, Overlap.SKIP, Overlap.QUEUE])
 async def test_only_a_wait_beyond_max_wait_opens_an_incident(desk, store, overlap):
@@ -64,6 +65,7 @@ async def test_waiters_share_an_incident_that_names_the_holder(desk, store):
     )
 
 
+@pytest.mark.slow
 @pytest.mark.common_sql
 async def test_a_run_that_starts_after_a_permitted_wait_is_not_overdue(desk, store):
     await put_pool(store, concurrency=0, max_wait="1h")

@@ -8,6 +8,7 @@ from tests.api.resources.plans import job
 NESTED = {"url": "https://example.com/", "body": [[]] * 50_000}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("sort", ["name", "-next_fire_at"])
 async def test_a_page_of_large_jobs_ends_early_and_the_next_one_continues(store, sort):
     async with serving(store) as api:

@@ -89,7 +89,7 @@ async def test_names_rank_above_tags_also_with_a_typo(store):
             assert await find(server.api.client, query, limit=1) == expected[:1]
 
 
-@pytest.mark.slow(except_for=["sqlite-skip"])
+@pytest.mark.slow
 @pytest.mark.parametrize("overlap", ["allow", "skip", "replace"])
 async def test_an_incident_retries_each_failed_run_once_at_a_pace(store, overlap):
     async with guarded(store) as server:

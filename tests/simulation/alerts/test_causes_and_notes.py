@@ -2,6 +2,8 @@
 
 from asyncio import sleep
 
+import pytest
+
 from tests.simulation.components.installation import MINUTE, simulate
 
 
@@ -21,6 +23,7 @@ async def groups(site):
     return sorted(sorted(subject["name"] for subject in one["subjects"]) for one in incidents)
 
 
+@pytest.mark.slow
 def test_monitors_share_an_incident_only_for_a_common_cause():
     async def story(site):
         await fail(site, "a", "h1", error="exit status 2: no space on /dev/sda1 after 12 s")
@@ -65,6 +68,7 @@ def test_an_acknowledgement_outlasts_a_recovery_and_messages_name_the_person_and
     simulate(story)
 
 
+@pytest.mark.slow
 def test_a_marked_period_is_not_called_a_recovery():
     async def story(site):
         async def reject():

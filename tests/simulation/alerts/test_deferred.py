@@ -63,7 +63,7 @@ def test_a_fault_is_noticed(monkeypatch, function, fault, behaviour, violation):
     assert violation in simulate(behaviour)
 
 
-@pytest.mark.slow(except_for=["absent-False"])
+@pytest.mark.slow
 @pytest.mark.parametrize("faulty", [False, True])
 @pytest.mark.parametrize("behaviour", ["absent", "mismatched", "die"])
 def test_a_missing_or_silent_runner_is_reported(monkeypatch, behaviour, faulty):

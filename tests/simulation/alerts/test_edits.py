@@ -10,7 +10,7 @@ from tests.simulation.alerts.subjects import Job
 from tests.simulation.alerts.world import World
 
 
-@pytest.mark.slow(except_for=["change4-True"])
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("change", "down"),
     [
@@ -44,6 +44,7 @@ def test_a_lowered_threshold_applies_at_once(change, down):
     assert world.run(run) == {}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("kind", ["job", "monitor"])
 def test_a_failure_is_reported_when_an_edit_leaves_the_rule_that_tolerated_it(kind):
     world = World(0)
@@ -90,6 +91,7 @@ def test_a_job_that_a_rule_has_paused_stays_in_its_incident_when_it_is_edited():
     assert world.run(run) == {}
 
 
+@pytest.mark.slow
 def test_an_incident_that_a_schedule_edit_closes_says_so():
     world = World(0)
     namespace, url = world.namespaces[0], "/api/v1/monitors/backup"

@@ -9,7 +9,7 @@ from tests.simulation.alerts.scenario import Scenario
 from tests.simulation.alerts.world import World
 
 
-@pytest.mark.slow(except_for=["500-610-schedule1"])
+@pytest.mark.slow
 @pytest.mark.parametrize("schedule", [{"every": 120}, {"cron": "*/2 * * * *"}])
 @pytest.mark.parametrize(("closed_at", "alert_at"), [(20, 490), (500, 610)])
 def test_misses_while_it_was_down_count_towards_the_threshold(schedule, closed_at, alert_at):

@@ -68,6 +68,7 @@ def test_a_failing_channel_is_retried(error):
     simulate(story)
 
 
+@pytest.mark.slow
 def test_a_missed_recovery_leaves_no_alert_open_after_the_next_outage():
     async def story(world, ops):
         await disk(world, 90)
@@ -81,6 +82,7 @@ def test_a_missed_recovery_leaves_no_alert_open_after_the_next_outage():
     simulate(story)
 
 
+@pytest.mark.slow
 def test_the_latest_configuration_is_used():
     async def story(world, ops):
         await Scenario(world).delete_channel(world.namespaces[0], "ops")

@@ -12,6 +12,7 @@ from tests.simulation.alerts.subjects import Job
 from tests.simulation.alerts.world import World
 
 
+@pytest.mark.slow
 def test_a_subject_that_fails_again_returns_to_its_full_incident():
     """In a new incident, it would be reported as recovered by each edit of the first."""
     world = World(0)
@@ -34,7 +35,7 @@ def test_a_subject_that_fails_again_returns_to_its_full_incident():
     assert world.run(run) == {}
 
 
-@pytest.mark.slow(except_for=["recovered long ago"])
+@pytest.mark.slow
 @pytest.mark.parametrize("reason", ["recovered long ago", "acknowledged"])
 def test_an_earlier_incident_does_not_report_a_subject_that_is_down_again_as_recovered(reason):
     world = World(0)

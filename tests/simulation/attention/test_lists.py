@@ -3,11 +3,14 @@
 import asyncio
 import json
 
+import pytest
+
 from tests.simulation.attention.stories import MONTHLY, report, run_chain, run_job
 from tests.simulation.attention.terminal import run_command
 from tests.simulation.components.office import run, run_with_keys
 
 
+@pytest.mark.slow
 def test_unhealthy_rows_come_first_at_a_terminal_and_scripts_get_the_plain_table():
     async def story(site):
         for name in ("a", "b", "c"):
@@ -75,6 +78,7 @@ def test_the_headline_counts_what_is_down_or_unknown_beside_the_list():
     run(story)
 
 
+@pytest.mark.slow
 def test_the_plain_list_keeps_an_item_for_each_incident_and_each_jobs_undone_work():
     async def story(site):
         await run_chain(site)
@@ -91,6 +95,7 @@ def test_the_plain_list_keeps_an_item_for_each_incident_and_each_jobs_undone_wor
     run(story)
 
 
+@pytest.mark.slow
 def test_a_reason_does_not_name_a_parent_that_the_key_cannot_see():
     async def story(site):
         await run_chain(site)

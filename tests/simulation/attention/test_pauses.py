@@ -22,6 +22,7 @@ async def add_paused_monitor(site, name, **fields):
     await site.api("POST", f"/monitors/{name}/pause")
 
 
+@pytest.mark.slow
 def test_a_pause_is_mentioned_after_a_week_and_only_on_mondays():
     async def story(site):
         await site.add_channel("pager")
@@ -141,6 +142,7 @@ def test_each_key_and_channel_sees_only_its_own_names():
     run_with_keys(story)
 
 
+@pytest.mark.slow(except_for=["body2"])
 @pytest.mark.parametrize("body", [{}, {"ids": []}, {"all": False}, {"all": True, "ids": ["a"]}])
 def test_confirming_needs_either_ids_or_all(body):
     async def story(site):

@@ -67,6 +67,12 @@ def check_summary(site, expected):
         assert all(part in line for part in parts), line
 
 
+@pytest.mark.slow(
+    except_for=[
+        "a_failed_monitor_is_paused_and_resumed-sqlite",
+        "a_monitor_reports_an_unusual_number-sqlite",
+    ]
+)
 @pytest.mark.parametrize("store", STORES)
 @pytest.mark.parametrize("name", STORIES)
 def test_every_view_agrees(name, store):

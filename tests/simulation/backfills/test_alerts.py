@@ -10,6 +10,7 @@ from tests.simulation.backfills.site import ALERT_WITHIN, EVERY_STORE, NOONS, si
 EARLY = {"cron": "1 0 * * *"}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("store", EVERY_STORE)
 def test_failures_open_one_incident_that_ends_when_their_periods_have_succeeded(store):
     async def story(site):
@@ -40,6 +41,7 @@ def test_failures_open_one_incident_that_ends_when_their_periods_have_succeeded(
     simulate(story, store)
 
 
+@pytest.mark.slow
 def test_the_repair_that_the_incident_advises_closes_it():
     async def story(site):
         await site.add_job()
@@ -58,6 +60,7 @@ def test_the_repair_that_the_incident_advises_closes_it():
     simulate(story)
 
 
+@pytest.mark.slow
 def test_ten_failures_in_a_row_stop_it_and_cancelling_gives_them_up():
     async def story(site):
         await site.add_job()
@@ -76,7 +79,7 @@ def test_ten_failures_in_a_row_stop_it_and_cancelling_gives_them_up():
     simulate(story)
 
 
-@pytest.mark.slow(except_for=["failed"])
+@pytest.mark.slow
 @pytest.mark.parametrize("trouble", ["failed", "overrun"])
 def test_only_a_success_for_the_latest_period_closes_the_incident_of_the_job(trouble):
     async def story(site):
@@ -114,6 +117,7 @@ def test_a_stalled_backfill_is_reported_once_and_recovers():
     simulate(story)
 
 
+@pytest.mark.slow
 def test_a_run_that_waits_for_a_runner_alerts_only_as_the_backfill():
     async def story(site):
         await site.api("PUT", "/rules/all", {"late": "10s"})
@@ -143,7 +147,7 @@ def test_reliability_counts_the_runs_today_and_keeps_what_was_missed_or_late():
     simulate(story)
 
 
-@pytest.mark.slow(except_for=["when1"])
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "when", [{"names": ["load"]}, {"kinds": ["job"], "names": ["lo*"]}, {"names": ["backfill/l*"]}]
 )
@@ -162,6 +166,7 @@ def test_a_failure_reaches_those_who_get_the_alerts_of_its_job(when):
     simulate(story)
 
 
+@pytest.mark.slow
 def test_a_silence_of_the_job_covers_its_backfill_and_a_limited_key_ends_its_own():
     async def story(site):
         await site.add_job(tags=["billing"])
@@ -182,6 +187,7 @@ def test_a_silence_of_the_job_covers_its_backfill_and_a_limited_key_ends_its_own
     simulate(story)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("store", EVERY_STORE)
 @pytest.mark.parametrize("today", ["failed", "succeeded"])
 def test_the_last_result_of_a_job_is_not_that_of_an_older_period(today, store):

@@ -23,6 +23,7 @@ def times(site, job):
     return [period[8:13] for period in site.periods(job)]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("store", EVERY_STORE)
 def test_each_descendant_runs_once_after_the_new_runs_of_its_parents(store):
     async def story(site):
@@ -44,6 +45,7 @@ def test_each_descendant_runs_once_after_the_new_runs_of_its_parents(store):
     simulate(story, store)
 
 
+@pytest.mark.slow
 def test_a_failed_period_blocks_its_descendants_until_it_is_backfilled_again():
     async def story(site):
         await add_diamond(site)
@@ -81,6 +83,7 @@ def test_cancelling_a_backfill_cancels_those_that_follow_it():
     simulate(story)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("store", EVERY_STORE)
 def test_descendants_follow_a_backfill_with_other_parameters(store):
     async def story(site):
@@ -91,7 +94,7 @@ def test_descendants_follow_a_backfill_with_other_parameters(store):
     simulate(story, store)
 
 
-@pytest.mark.slow(except_for=["child waits-True"])
+@pytest.mark.slow
 @pytest.mark.parametrize("downstream", [False, True])
 @pytest.mark.parametrize("minute", [2, 4], ids=["child waits", "child is not due yet"])
 def test_other_parameters_release_a_scheduled_child_only_with_downstream(downstream, minute):
@@ -109,6 +112,7 @@ def test_other_parameters_release_a_scheduled_child_only_with_downstream(downstr
     simulate(story)
 
 
+@pytest.mark.slow
 def test_descendants_follow_the_retry_of_a_period_with_other_parameters():
     async def story(site):
         await add_diamond(site, params=DECLARED)

@@ -14,6 +14,7 @@ def minutes(*numbers):
     return [f"2027-01-12T00:{number:02}:00Z" for number in numbers]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("store", EVERY_STORE)
 def test_failed_and_skipped_periods_run_and_successes_do_not(store):
     async def story(site):
@@ -81,6 +82,7 @@ def test_an_unusable_range_is_refused_with_its_reason():
     simulate(story)
 
 
+@pytest.mark.slow
 def test_periods_whose_success_may_have_expired_need_all():
     async def story(site):
         await site.add_job(schedule=MINUTELY)
@@ -113,6 +115,7 @@ def test_periods_that_a_job_s_own_retention_deleted_need_all_even_after_it_is_ra
     simulate(story, retention_interval="1s")
 
 
+@pytest.mark.slow
 def test_periods_that_ran_under_another_schedule_need_all():
     async def story(site):
         await site.add_job(schedule={"cron": "*/2 * * * *"})
@@ -140,6 +143,7 @@ def test_only_a_success_with_the_same_parameters_counts():
     simulate(story)
 
 
+@pytest.mark.slow
 def test_a_period_that_is_retried_meanwhile_is_left_out():
     async def story(site):
         await site.add_job(schedule=MINUTELY)
@@ -200,6 +204,7 @@ def test_a_pause_holds_a_backfill_but_one_that_starts_during_a_pause_runs():
     simulate(story)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("method", "path"), [("POST", "/backfills:cancel"), ("POST", "/cancel"), ("DELETE", "")]
 )

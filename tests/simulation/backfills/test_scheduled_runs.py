@@ -35,6 +35,7 @@ def test_no_scheduled_run_is_late_or_overlaps(overlap):
     simulate(story)
 
 
+@pytest.mark.slow
 def test_a_run_that_could_time_out_after_the_scheduled_time_does_not_start():
     async def story(site):
         await site.add_job(schedule={"cron": "2 * * * *"}, overlap="skip", timeout=100)
@@ -94,6 +95,7 @@ def test_with_replace_a_long_run_gives_way_and_its_period_runs_once_more(store):
     simulate(story, store)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("rival", ["load", "other"])
 def test_the_first_run_of_a_new_job_does_not_start_just_before_a_scheduled_run(rival):
     async def story(site):

@@ -2,11 +2,14 @@
 
 from asyncio import sleep
 
+import pytest
+
 from tests.simulation.components.installation import MINUTE, simulate
 from tocsin.domain.errors import Conflict
 from tocsin.store.sql.store import SqlStore
 
 
+@pytest.mark.slow
 def test_the_end_of_the_dates_is_announced_and_stops_no_job():
     async def story(site):
         async def set_end(until):
@@ -39,6 +42,7 @@ def test_a_winter_break_does_not_hide_the_end_of_the_dates():
     simulate(story)
 
 
+@pytest.mark.slow
 def test_an_apply_that_fails_after_a_new_weekend_reports_the_stopped_job(monkeypatch):
     async def refuse(*_args, **_options):
         raise Conflict("somebody changed it")

@@ -7,6 +7,7 @@ import pytest
 from tests.simulation.components.installation import simulate
 
 
+@pytest.mark.slow(except_for=["all"])
 @pytest.mark.parametrize("policy", ["latest", "all"])
 def test_a_boot_with_the_clock_days_back_owes_no_time_from_before_the_job_existed(policy):
     calls = []

@@ -62,6 +62,7 @@ def test_one_backup_a_day_replaces_the_oldest_of_seven_but_not_while_the_databas
     back_up_to(folder, story)
 
 
+@pytest.mark.slow
 def test_a_failed_backup_alerts_until_a_later_try_works(folder):
     mount = folder.parent / "mount"
 

@@ -8,6 +8,7 @@ from tests.simulation.components.installation import STORES
 from tests.simulation.components.office import FIRST_MONDAY, run
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("store", STORES)
 def test_a_backup_that_fails_six_nights_running_is_repeated_with_its_latest_error(store):
     async def story(site):
@@ -31,6 +32,7 @@ def test_a_backup_that_fails_six_nights_running_is_repeated_with_its_latest_erro
     run(story, store)
 
 
+@pytest.mark.slow
 def test_a_healthy_month_sends_nothing():
     async def story(site):
         await site.add_job("bill", "0 8 * * 1,4", track="every")
@@ -43,6 +45,7 @@ def test_a_healthy_month_sends_nothing():
     run(story)
 
 
+@pytest.mark.slow
 def test_what_has_not_changed_for_a_week_is_repeated_on_mondays_until_it_fails_again():
     async def story(site):
         await site.fail("backup")
@@ -67,6 +70,7 @@ def test_a_mondays_summary_that_could_not_be_sent_is_made_up_for_on_tuesday():
     run(story)
 
 
+@pytest.mark.slow
 def test_a_week_whose_monday_tocsin_was_down_gets_its_summary_later():
     async def story(site):
         await site.fail("backup")
@@ -82,6 +86,7 @@ def test_a_week_whose_monday_tocsin_was_down_gets_its_summary_later():
     run(story)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("store", STORES)
 def test_two_nodes_a_restart_and_an_edit_give_one_summary_at_eight_local_time(store):
     async def story(site):
@@ -100,6 +105,7 @@ def test_two_nodes_a_restart_and_an_edit_give_one_summary_at_eight_local_time(st
     run(story, store, alert_timezone="America/New_York")
 
 
+@pytest.mark.slow
 def test_silenced_muted_acknowledged_and_reminded_incidents_are_left_out():
     async def story(site):
         await site.api("PUT", "/rules/nag", {"when": {"names": ["reminded"]}, "remind": "12h"})
@@ -159,6 +165,7 @@ def test_a_channel_that_fails_is_named_to_the_others():
     run(story)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("store", STORES)
 def test_work_that_an_edit_loses_warns_once_and_follows_its_jobs_routing(store):
     async def story(site):
@@ -202,6 +209,7 @@ def test_a_job_that_adds_an_entry_each_night_without_an_incident_is_in_the_summa
     run(story)
 
 
+@pytest.mark.slow
 def test_a_failure_with_an_incident_adds_no_warning_and_outlasts_it_in_the_summary():
     async def story(site):
         await site.add_job("bill", track="every")

@@ -50,6 +50,7 @@ def outage(site, methods=("read", "write"), *, hangs=False):
     ended.set()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("store", STORES)
 @pytest.mark.parametrize("methods", [("read", "write"), ("write",)], ids="-".join)
 def test_deliveries_outlast_a_short_outage_in_their_order(store, methods):
@@ -104,6 +105,7 @@ def test_a_burst_is_not_refused_while_a_slow_database_makes_progress():
     simulate(story)
 
 
+@pytest.mark.slow(except_for=["True-sqlite"])
 @pytest.mark.parametrize("store", STORES)
 @pytest.mark.parametrize("hangs", [False, True])
 def test_refused_deliveries_are_reported_with_their_number_and_times(store, hangs):
@@ -165,6 +167,7 @@ def test_a_flood_of_unknown_urls_hides_nothing(monkeypatch):
     simulate(story)
 
 
+@pytest.mark.slow
 def test_each_further_outage_alerts_at_once_even_after_the_incident_was_closed():
     async def story(site):
         path = await add_hook(site)

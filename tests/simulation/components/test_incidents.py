@@ -17,6 +17,7 @@ NO_STATUS = AlertingStatus(undeliverable=[], enabled_channels=1, failing_channel
 PROBLEM = LIMIT_NEAR.problem("x", cause="It is\nfull", remedy="Empty it.")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("store", STORES)
 def test_two_nodes_open_update_and_close_one_incident(store):
     async def story(site):
@@ -49,7 +50,7 @@ def test_two_nodes_open_update_and_close_one_incident(store):
     simulate(story, store)
 
 
-@pytest.mark.slow(except_for=["True-None"])
+@pytest.mark.slow
 @pytest.mark.parametrize(("returns", "closing"), [(True, None), (False, "paused")])
 def test_the_death_of_the_only_node_that_knows_is_no_recovery(returns, closing):
     async def story(site):
@@ -91,6 +92,7 @@ def test_the_installation_alerts_the_namespace_that_has_a_channel_without_detail
     simulate(story, channel=False)
 
 
+@pytest.mark.slow
 def test_a_relapse_does_not_reopen_the_incident_of_another_namespace():
     async def story(site):
         await site.add_channel("shop", "shop")
@@ -108,6 +110,7 @@ def test_a_relapse_does_not_reopen_the_incident_of_another_namespace():
     simulate(story, channel=False)
 
 
+@pytest.mark.slow
 def test_rules_route_and_silences_hold_but_alert_types_do_not_mute():
     async def story(site):
         await site.add_channel("infra", default=False)
@@ -128,6 +131,7 @@ def test_rules_route_and_silences_hold_but_alert_types_do_not_mute():
     simulate(story)
 
 
+@pytest.mark.slow
 def test_a_problem_that_outlasts_a_manual_close_is_reported_again(monkeypatch):
     monkeypatch.setattr(tracking, "REPEAT_AFTER", 100_000)
 
@@ -160,6 +164,7 @@ def test_the_manual_lists_every_kind_with_its_component():
         assert f"| `{kind.name}` | `{kind.component}/" in page
 
 
+@pytest.mark.slow
 def test_a_check_that_fails_ends_no_problem():
     async def story(site):
         answers = [[PROBLEM]]
@@ -220,6 +225,7 @@ HTTP_KINDS = sorted(all_kinds(apprise=True).keys() - {"email", "apprise"})
 """Those two send the text that the others are built from."""
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("kind", sampled(HTTP_KINDS, "slack", "pagerduty"))
 def test_each_kind_of_channel_shows_the_cause_and_the_remedy(kind):
     async def story(site):

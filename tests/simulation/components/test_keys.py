@@ -3,6 +3,8 @@
 from asyncio import sleep
 from functools import partial
 
+import pytest
+
 from tests.simulation.components.installation import MINUTE, Installation, simulate
 from tocsin.services.access.random_secrets import new_key_secret
 from tocsin.store.sql.store import SqlStore
@@ -22,6 +24,7 @@ async def add_key(site, name, lifetime, namespace="default"):
     return (await site.api("POST", "/keys", body))["key"]
 
 
+@pytest.mark.slow
 def test_a_key_in_use_warns_its_namespace_until_it_is_revoked():
     async def story(site):
         await site.add_channel("team", "shop")
@@ -56,6 +59,7 @@ def test_the_expiry_of_a_key_is_no_recovery():
     simulate_with_keys(story)
 
 
+@pytest.mark.slow
 def test_short_lived_and_unused_keys_cause_no_warning():
     async def story(site):
         await add_key(site, "never-used", "90d")
@@ -70,6 +74,7 @@ def test_short_lived_and_unused_keys_cause_no_warning():
     simulate_with_keys(story)
 
 
+@pytest.mark.slow
 def test_an_idle_node_rarely_reads_the_keys(monkeypatch):
     calls, original = [], SqlStore.list_expiring_keys
 

@@ -33,6 +33,7 @@ def refuse_results(site, condition="1"):
     refuse(site, "results", f"UPDATE ON executions WHEN NEW.finished_at > 0 AND {condition}")
 
 
+@pytest.mark.slow
 def test_a_recorder_that_stores_nothing_opens_an_incident_and_is_not_ready():
     async def story(site):
         refuse_results(site)
@@ -52,6 +53,7 @@ def test_a_recorder_that_stores_nothing_opens_an_incident_and_is_not_ready():
     simulate(story, **FAST)
 
 
+@pytest.mark.slow
 def test_results_of_one_job_that_cannot_be_stored_are_reported_but_leave_the_node_ready():
     async def story(site):
         refuse_results(site, "NEW.job_name = 'bad'")
@@ -68,6 +70,7 @@ def test_results_of_one_job_that_cannot_be_stored_are_reported_but_leave_the_nod
     simulate(story, **FAST)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "table", [pytest.param("incidents", marks=pytest.mark.exhaustive), "component_problems"]
 )
@@ -84,6 +87,7 @@ def test_channels_are_notified_directly_if_the_incident_cannot_be_stored_either(
     simulate(story, **FAST)
 
 
+@pytest.mark.slow
 def test_failing_retention_is_reported(monkeypatch):
     monkeypatch.setitem(PROBLEM_KINDS, "retention_failing", replace(RETENTION_FAILING, after=0))
 
@@ -100,6 +104,7 @@ def test_failing_retention_is_reported(monkeypatch):
     simulate(story, retention="1m", retention_interval="1m")
 
 
+@pytest.mark.slow
 def test_a_vault_login_is_reported_once_it_has_failed_for_a_minute():
     """tests/security/test_vault_client.py has the rejections of a real Vault."""
 

@@ -17,6 +17,7 @@ async def go_down(site, seconds):
     await sleep(MINUTE)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("store", STORES)
 def test_skipped_runs_cause_one_message_in_their_namespace(store):
     async def story(site):
@@ -42,6 +43,7 @@ def test_skipped_runs_cause_one_message_in_their_namespace(store):
     simulate(story, store)
 
 
+@pytest.mark.slow(except_for=["600-sqlite"])
 @pytest.mark.parametrize("store", STORES)
 @pytest.mark.parametrize("seconds", [9 * MINUTE + 45, 10 * MINUTE])
 def test_runs_that_the_latest_has_made_up_for_are_news_only_from_ten_minutes(seconds, store):
@@ -60,6 +62,7 @@ def test_runs_that_the_latest_has_made_up_for_are_news_only_from_ten_minutes(sec
     simulate(story, store)
 
 
+@pytest.mark.slow
 def test_an_outage_whose_runs_are_all_caught_up_is_quiet():
     async def story(site):
         job = {"schedule": {"every": "2m"}, "target": TARGET}

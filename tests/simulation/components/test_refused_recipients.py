@@ -2,6 +2,8 @@
 
 from asyncio import sleep
 
+import pytest
+
 from tests.simulation.components.installation import MINUTE, simulate
 from tocsin.channels.email import EmailChannel
 from tocsin.channels.email_smtp import MailServer
@@ -27,6 +29,7 @@ async def add_email_channel(site):
     await site.api("PUT", "/channels/mail", body)
 
 
+@pytest.mark.slow
 def test_a_refused_recipient_is_shown_and_the_other_gets_each_email_once(monkeypatch):
     refused = {"b@example.com": (550, "no such user")}
     sent = mock_mail_server(monkeypatch, refused)

@@ -32,6 +32,7 @@ async def start_run(site, runner):
     return run
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("returns", [True, False])
 def test_a_retirement_is_reported_and_only_a_return_recovers(monkeypatch, returns):
     monkeypatch.setattr(retired_jobs, "REPORTED_FOR", 2 * MINUTE * 1_000)
@@ -52,6 +53,7 @@ def test_a_retirement_is_reported_and_only_a_return_recovers(monkeypatch, return
     simulate(story)
 
 
+@pytest.mark.slow
 def test_a_brief_retirement_keeps_the_open_incident_and_the_run_that_fell_due():
     async def story(site):
         backup = YEARLY | {"schedule": {"every": "1m"}}
@@ -72,6 +74,7 @@ def test_a_brief_retirement_keeps_the_open_incident_and_the_run_that_fell_due():
     simulate(story)
 
 
+@pytest.mark.slow
 def test_the_child_of_a_retired_job_alerts_and_names_it():
     async def story(site):
         runner = await add_scheduling_runner(site, backup={"schedule": {"every": "1m"}})
@@ -99,6 +102,7 @@ def test_removing_a_runner_ends_the_running_execution_of_its_job():
     simulate(story)
 
 
+@pytest.mark.slow
 def test_a_late_run_of_a_retired_job_alerts():
     async def story(site):
         await site.api("PUT", "/rules/late", {"late": "30s", "channels": ["ops"]})

@@ -73,6 +73,7 @@ OLD, NEW = {}, {"instance": "a"}
 SLOW = pytest.mark.exhaustive
 
 
+@pytest.mark.slow(except_for=["same state, new host name"])
 @pytest.mark.parametrize(
     ("before", "after", "overlap", "at_once"),
     [

@@ -34,6 +34,7 @@ def test_an_offline_runner_alerts_its_own_namespace_until_it_returns():
     simulate(story)
 
 
+@pytest.mark.slow
 def test_thirty_runners_share_one_incident_and_a_few_messages(capfd):
     async def story(site):
         fleet = [await add_runner(site, f"web-{number}") for number in range(30)]
@@ -53,6 +54,7 @@ def test_thirty_runners_share_one_incident_and_a_few_messages(capfd):
     simulate(story)
 
 
+@pytest.mark.slow
 def test_an_outage_of_tocsin_neither_opens_nor_closes_an_incident():
     async def story(site):
         healthy, gone = await add_runner(site), await add_runner(site, "db-2")
@@ -71,6 +73,7 @@ def test_an_outage_of_tocsin_neither_opens_nor_closes_an_incident():
     simulate(story)
 
 
+@pytest.mark.slow
 def test_a_runner_that_was_long_gone_before_it_was_noticed_is_not_reported(monkeypatch):
     monkeypatch.setattr(runners, "LONG_GONE", 5 * MINUTE * 1_000)
 
@@ -88,6 +91,7 @@ def test_a_runner_that_was_long_gone_before_it_was_noticed_is_not_reported(monke
     simulate(story)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("method", "action"), [("POST", "/drain"), ("DELETE", "")])
 def test_draining_or_removing_ends_the_incident_without_a_recovery(method, action):
     async def story(site):
@@ -131,6 +135,7 @@ def test_a_host_that_enrolled_is_reported_until_its_first_poll():
     simulate(story)
 
 
+@pytest.mark.slow
 def test_a_dead_runner_does_not_recover_when_another_connects():
     async def story(site):
         dead = await add_runner(site)

@@ -8,6 +8,7 @@ from tests.simulation.alerts.clock import now
 from tests.simulation.components.installation import MINUTE, simulate
 
 
+@pytest.mark.slow(except_for=["the next run starts at once"])
 @pytest.mark.parametrize("second", [5, 45], ids=["the next run starts at once", "it starts later"])
 def test_a_run_that_an_outage_prevents_alerts(second):
     async def story(site):

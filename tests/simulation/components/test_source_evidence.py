@@ -35,7 +35,7 @@ def only_alert(site):
     return site.messages["ops"][0]["data"]["incident"]["subjects"]
 
 
-@pytest.mark.slow(except_for=["retry"])
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("fields", "quiet_for"),
     [
@@ -57,6 +57,7 @@ def test_a_delayed_retry_postpones_the_one_alert(fields, quiet_for):
     simulate(story)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("setting", ["grace", "longest_run"])
 def test_a_users_setting_wins_over_the_limits(setting):
     async def story(site):
@@ -71,6 +72,7 @@ def test_a_users_setting_wins_over_the_limits(setting):
     simulate(story)
 
 
+@pytest.mark.slow
 def test_a_blocked_run_must_start_again_within_the_grace():
     async def story(site):
         await start_source(site, {"key": "job", "schedule": DAILY, "grace": "20s"})
@@ -85,6 +87,7 @@ def test_a_blocked_run_must_start_again_within_the_grace():
     simulate(story)
 
 
+@pytest.mark.slow
 def test_entries_that_are_broken_at_discovery_give_one_alert():
     async def story(site):
         now = parse_instant((await site.api("PUT", "/monitors/clock", {}))["created_at"])
@@ -116,7 +119,7 @@ def test_entries_that_are_broken_at_discovery_give_one_alert():
     simulate(story)
 
 
-@pytest.mark.slow(except_for=["True-True-source_problem"])
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("has_worked", "still_lists", "kind"),
     [
@@ -152,6 +155,7 @@ def test_the_removal_of_the_last_entry_gives_no_alert():
     simulate(story)
 
 
+@pytest.mark.slow
 def test_a_skipped_run_ends_a_miss_but_no_failure():
     async def story(site):
         async def run(*numbers):

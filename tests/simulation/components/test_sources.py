@@ -11,6 +11,7 @@ from tocsin.domain.sources import entries as removals
 from tocsin.engine.maintenance.silent_sources import SilentSources
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("store", STORES)
 def test_a_silent_source_gives_one_alert_and_no_false_misses(store):
     async def story(site):
@@ -33,6 +34,7 @@ def test_a_silent_source_gives_one_alert_and_no_false_misses(store):
     simulate(story, store)
 
 
+@pytest.mark.slow
 def test_messages_name_the_source_because_environments_share_titles():
     async def story(site):
         Instance(site, "v1", "load")
@@ -45,6 +47,7 @@ def test_messages_name_the_source_because_environments_share_titles():
     simulate(story)
 
 
+@pytest.mark.slow
 def test_a_failure_alerts_during_a_silence_and_a_real_miss_after_it():
     async def story(site):
         source = Instance(site, "v1", "fails", "misses")
@@ -61,6 +64,7 @@ def test_a_failure_alerts_during_a_silence_and_a_real_miss_after_it():
     simulate(story)
 
 
+@pytest.mark.slow
 def test_an_entry_that_never_ran_gives_one_alert():
     async def story(site):
         Instance(site, "v1", "runs", "never", idle=["never"])
@@ -70,6 +74,7 @@ def test_an_entry_that_never_ran_gives_one_alert():
     simulate(story)
 
 
+@pytest.mark.slow
 def test_a_source_that_is_silent_between_all_its_requests_hides_no_miss():
     async def story(site):
         body = {"kind": "test", "instance": "v1", "entries": [{"key": "never", **FAST}]}
@@ -81,6 +86,7 @@ def test_a_source_that_is_silent_between_all_its_requests_hides_no_miss():
     simulate(story)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("store", STORES)
 def test_a_rolling_deploy_and_its_rollback_give_no_alert(store, monkeypatch):
     monkeypatch.setattr(removals, "ESTABLISHED_AFTER", 40)
@@ -99,6 +105,7 @@ def test_a_rolling_deploy_and_its_rollback_give_no_alert(store, monkeypatch):
     simulate(story, store)
 
 
+@pytest.mark.slow
 def test_a_restarted_scheduler_has_time_to_start_its_overdue_runs():
     async def story(site):
         old = Instance(site, "v1", "a")
@@ -112,6 +119,7 @@ def test_a_restarted_scheduler_has_time_to_start_its_overdue_runs():
     simulate(story)
 
 
+@pytest.mark.slow
 def test_one_message_names_the_removed_entries(monkeypatch):
     monkeypatch.setattr(removals, "ESTABLISHED_AFTER", 10)
 
@@ -130,6 +138,7 @@ def test_one_message_names_the_removed_entries(monkeypatch):
     simulate(story)
 
 
+@pytest.mark.slow
 def test_a_suspended_entry_gives_no_alert():
     async def story(site):
         source = Instance(site, "v1", "a")
@@ -163,6 +172,7 @@ def test_a_short_outage_gives_no_alert(stopped):
     simulate(story)
 
 
+@pytest.mark.slow(except_for=["entries1-sun: solar"])
 @pytest.mark.parametrize(
     ("entries", "cause"), [([], "is empty"), ([{"key": "sun", "problem": "solar"}], "sun: solar")]
 )
@@ -177,6 +187,7 @@ def test_an_empty_inventory_or_an_untranslatable_entry_opens_a_warning(entries, 
     simulate(story)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("start", "end"), [(63, 74), (63, 87), (50, 88)])
 def test_a_report_that_a_brief_outage_delays_is_no_miss_even_with_a_short_grace(start, end):
     """The inventory is sent every 15 s, and arrives before the worker's next try."""
@@ -213,6 +224,7 @@ async def has_standby_run(site):
     return any(run["state"] == "succeeded" for run in runs)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("store", STORES)
 def test_a_standby_waits_out_a_short_silence_and_runs_for_a_hung_scheduler(store):
     async def story(site):
@@ -226,6 +238,7 @@ def test_a_standby_waits_out_a_short_silence_and_runs_for_a_hung_scheduler(store
     simulate(story, store)
 
 
+@pytest.mark.slow
 def test_a_standby_waits_for_a_silent_watcher_to_confirm_the_miss():
     async def story(site):
         source = await add_standby(site, cursor="1")
@@ -239,6 +252,7 @@ def test_a_standby_waits_for_a_silent_watcher_to_confirm_the_miss():
     simulate(story)
 
 
+@pytest.mark.slow
 def test_an_outage_of_tocsin_is_no_silence_that_starts_a_standby():
     async def story(site):
         await add_standby(site)

@@ -13,6 +13,7 @@ from tocsin.node.checks.repeater import CheckRepeater
 from tocsin.node.settings import Settings
 
 
+@pytest.mark.slow
 def test_a_nearly_full_disk_is_reported_once_until_there_is_room(monkeypatch):
     disk = SimpleNamespace(total=100 * machine.GIB, free=50 * machine.GIB)
     monkeypatch.setattr(machine.shutil, "disk_usage", lambda _: disk)

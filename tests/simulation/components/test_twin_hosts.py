@@ -209,7 +209,7 @@ def test_a_stored_problem_about_a_gone_host_keeps_its_rule_and_ends_without_a_re
     simulate(story)
 
 
-@pytest.mark.slow(except_for=["any_host"])
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "request_",
     [

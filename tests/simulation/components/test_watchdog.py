@@ -57,6 +57,7 @@ def watch(story, store="sqlite", **options):
     simulate(story, site=Watched(store), watchdog_url="https://watchdog.example.com/p", **options)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("path", "body"), [("/jobs/a", JOB), ("/monitors/a", {})])
 def test_pings_need_a_job_or_a_monitor_but_no_channel(path, body):
     async def story(site):
@@ -70,6 +71,7 @@ def test_pings_need_a_job_or_a_monitor_but_no_channel(path, body):
     watch(story, channel=False)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("store", STORES)
 def test_pings_stop_while_an_alert_has_waited_ten_minutes_and_nothing_was_delivered(store):
     async def story(site):
@@ -105,6 +107,7 @@ def test_a_broken_channel_beside_a_working_one_stops_no_pings_until_both_fail():
     watch(story)
 
 
+@pytest.mark.slow(except_for=["{{ secret.hook }}"])
 @pytest.mark.parametrize("url", ["https://chat.example.com/hook", "{{ secret.hook }}"])
 def test_pings_stop_while_no_channel_can_be_decrypted(url):
     async def story(site):

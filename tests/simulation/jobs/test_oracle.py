@@ -102,6 +102,7 @@ def test_a_backfill_may_leave_out_only_the_periods_of_calls_without_a_response()
     assert "backfill misses a period" in judge(history).violations
 
 
+@pytest.mark.slow
 def test_an_edit_may_release_a_run_only_if_its_new_parents_have_succeeded():
     world = World()
 
@@ -120,6 +121,7 @@ def test_an_edit_may_release_a_run_only_if_its_new_parents_have_succeeded():
     assert "call before a parent's success" in judge(history).violations
 
 
+@pytest.mark.slow
 def test_a_waiting_child_may_alert_alone_only_if_its_parent_blocks_it():
     world = World()
 
@@ -136,6 +138,7 @@ def test_a_waiting_child_may_alert_alone_only_if_its_parent_blocks_it():
     assert "alert for a healthy job" in judge(history).violations
 
 
+@pytest.mark.slow
 def test_the_runs_of_a_downstream_backfill_are_judged_by_its_request():
     world = World()
 

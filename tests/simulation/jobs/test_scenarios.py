@@ -2,6 +2,8 @@
 
 import asyncio
 
+import pytest
+
 from tests.simulation.alerts.clock import now, to_rfc3339
 from tests.simulation.jobs.oracle import judge
 from tests.simulation.jobs.world import World
@@ -26,6 +28,7 @@ def once(delay):
     return {"at": to_rfc3339(now() + delay)}
 
 
+@pytest.mark.slow
 @scenario("alert for a stopped job")
 async def test_a_call_that_fails_after_a_pause_opens_no_incident(world):
     job = await world.add_job("hang", retry={"max_attempts": 1}, target={"timeout": 10})
@@ -54,6 +57,7 @@ async def test_a_one_off_job_keeps_its_deadline_when_it_is_edited(world):
     await asyncio.sleep(110)
 
 
+@pytest.mark.slow
 @scenario("unscheduled run is called")
 async def test_a_backlog_loses_the_periods_that_a_new_schedule_lacks(world):
     await world.send("PUT /pools/{name}", "db", {"concurrency": 0})
@@ -64,6 +68,7 @@ async def test_a_backlog_loses_the_periods_that_a_new_schedule_lacks(world):
     await asyncio.sleep(5)
 
 
+@pytest.mark.slow
 @scenario("report invents an acknowledgement")
 async def test_a_report_leaves_out_the_acknowledgement_of_a_failed_backfill(world):
     job = await world.add_job("reject", schedule={"cron": "*/2 * * * *"})

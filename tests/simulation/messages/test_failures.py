@@ -62,6 +62,7 @@ def test_a_monitor_that_stops_after_a_failure_says_so_first_every_day(capfd, mon
     run(story)
 
 
+@pytest.mark.slow
 def test_a_job_that_misses_its_run_after_a_failure_says_so_first():
     async def story(site):
         await site.api("PUT", "/pools/db", {"concurrency": 1, "expire_after": "1m"})
@@ -80,6 +81,7 @@ def test_a_job_that_misses_its_run_after_a_failure_says_so_first():
     run(story)
 
 
+@pytest.mark.slow(except_for=["True"])
 @pytest.mark.parametrize("has_neighbour", [False, True])
 def test_a_failed_run_is_listed_once_and_at_the_time_of_its_alert(has_neighbour):
     async def story(site):

@@ -232,6 +232,7 @@ def test_no_date_is_billed_twice_or_forgotten(first_seed):
     assert not world.errors
 
 
+@pytest.mark.slow(except_for=["edit0"])
 @pytest.mark.parametrize(
     "edit",
     [

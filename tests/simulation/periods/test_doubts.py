@@ -27,6 +27,7 @@ async def assert_needs_check(site, words, job="bill"):
     return left["period"]
 
 
+@pytest.mark.slow
 @story
 async def test_a_timeout_of_a_tracked_job_needs_a_check_and_stays_open(site):
     await add_impatient_job(site, **DATED)
@@ -45,6 +46,7 @@ async def test_an_earlier_attempt_counts_whatever_the_job_retries(site):
     await assert_needs_check(site, "may have worked")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("status", "shown"), [(502, "check"), (504, "check"), (503, "not_done")])
 @story
 async def test_only_a_gateways_error_leaves_the_outcome_open(site, status, shown):
@@ -76,6 +78,7 @@ async def test_a_later_window_that_timed_out_may_have_done_a_failed_period(site)
     assert await site.statuses("bill") == ["check", "check"]
 
 
+@pytest.mark.slow
 @story
 async def test_a_refused_repeat_of_a_done_period_needs_a_check(site):
     await site.add_job("bill", NIGHTLY, **DATED)
@@ -86,6 +89,7 @@ async def test_a_refused_repeat_of_a_done_period_needs_a_check(site):
     assert len({call.period_key for call in site.received}) == 2, "the repeat was deliberate"
 
 
+@pytest.mark.slow(except_for=["524-check"])
 @pytest.mark.parametrize(("status", "shown"), [(504, "check"), (524, "check"), (500, "not_done")])
 @story
 async def test_a_run_by_hand_counts_until_it_has_clearly_failed(site, status, shown):
@@ -99,6 +103,7 @@ async def test_a_run_by_hand_counts_until_it_has_clearly_failed(site, status, sh
     assert await site.undone() == [("bill", "01-12", shown)]
 
 
+@pytest.mark.slow
 @story
 async def test_a_repair_leaves_out_what_was_run_by_hand_after_its_request(site):
     await site.add_job("bill", NIGHTLY, **DATED, overlap="allow")
@@ -135,6 +140,7 @@ async def test_a_later_delivery_without_inputs_is_other_work_but_a_trigger_is_no
     assert await site.undone() == [("ship", "01-12", "check")]
 
 
+@pytest.mark.slow(except_for=["bulk"])
 @pytest.mark.parametrize("way", ["trigger", "retry", "bulk", "incident", "backfill"])
 @story
 async def test_a_request_that_may_repeat_work_is_refused_on_demand_and_else_warns(site, way):
@@ -155,6 +161,7 @@ async def test_a_request_that_may_repeat_work_is_refused_on_demand_and_else_warn
     assert len(site.received) == 2
 
 
+@pytest.mark.slow
 @story
 async def test_a_trigger_for_a_date_is_refused_on_demand_unless_the_period_is_not_done(site):
     await site.add_job("bill", NIGHTLY, **DATED)

@@ -18,6 +18,7 @@ async def _fail_and_reschedule(site):
     await site.edit("load", schedule={"cron": "30 0 * * *"})
 
 
+@pytest.mark.slow
 @story
 async def test_a_date_names_the_run_that_the_job_had_on_that_day(site):
     await _fail_and_reschedule(site)
@@ -26,6 +27,7 @@ async def test_a_date_names_the_run_that_the_job_had_on_that_day(site):
     assert [site.successes(job) for job in ("load", "payroll")] == [[NIGHT]] * 2
 
 
+@pytest.mark.slow
 @story
 async def test_a_backfill_does_not_run_a_failed_day_at_its_new_time(site):
     await _fail_and_reschedule(site)
@@ -36,6 +38,7 @@ async def test_a_backfill_does_not_run_a_failed_day_at_its_new_time(site):
     assert site.successes("load") == [NIGHT]
 
 
+@pytest.mark.slow
 @story
 async def test_a_repair_lists_a_time_of_an_earlier_schedule_that_has_no_record(site):
     await site.add_job("load", "0 1 * * *")
@@ -50,6 +53,7 @@ async def test_a_repair_lists_a_time_of_an_earlier_schedule_that_has_no_record(s
     assert len(site.successes("load")) == 1
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("params", [None, {"customer": {"default": "42"}}], ids=["removed", "same"])
 @story
 async def test_a_custom_success_does_not_do_the_period_after_an_edit_of_parameters(site, params):
@@ -85,6 +89,7 @@ async def test_a_child_does_not_start_on_a_later_success_of_its_parent_after_a_r
     assert site.successes("purge") == []
 
 
+@pytest.mark.slow
 @story
 async def test_a_child_alerts_when_its_rescheduled_parent_dropped_the_period(site):
     await site.add_job("sync", NIGHTLY)
@@ -97,6 +102,7 @@ async def test_a_child_alerts_when_its_rescheduled_parent_dropped_the_period(sit
     assert await site.down() == {"payroll": "late"}
 
 
+@pytest.mark.slow
 @story
 async def test_a_child_that_is_added_after_a_reschedule_alerts_and_can_be_released(site):
     await site.add_job("dump", NIGHTLY)
@@ -109,6 +115,7 @@ async def test_a_child_that_is_added_after_a_reschedule_alerts_and_can_be_releas
     assert (site.called(), await site.down()) == (["dump", "purge"], {})
 
 
+@pytest.mark.slow
 @story
 async def test_a_blocked_child_recovers_when_its_parent_is_removed(site):
     await site.add_job("a", NIGHTLY)
@@ -123,6 +130,7 @@ async def test_a_blocked_child_recovers_when_its_parent_is_removed(site):
     assert "b" not in await site.down()
 
 
+@pytest.mark.slow
 @story
 async def test_a_time_that_an_edit_moved_into_the_past_is_among_the_periods(site):
     await site.add_job("bill", "0 23 * * *", track="every")

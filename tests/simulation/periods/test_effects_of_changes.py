@@ -50,6 +50,7 @@ async def test_the_editor_skips_a_payday_that_moves_after_its_run(site, days, pa
     assert (await site.undone(), await site.incidents()) == ([], [])
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("route", ["/plan", "/apply"])
 @story
 async def test_a_file_warns_of_a_second_payday(site, route):
@@ -62,7 +63,7 @@ async def test_a_file_warns_of_a_second_payday(site, route):
     )
 
 
-@pytest.mark.slow(except_for=["second"])
+@pytest.mark.slow
 @pytest.mark.parametrize("month", ["01", "02"], ids=["first", "second"])
 @story
 async def test_a_payday_that_moves_into_the_past_needs_a_check(site, month):
@@ -83,6 +84,7 @@ async def test_a_payday_that_moves_into_the_past_needs_a_check(site, month):
     assert await site.undone() == []
 
 
+@pytest.mark.slow
 @story
 async def test_moving_a_payday_back_does_not_leave_it_to_be_paid_twice(site):
     await add_payroll(site, 25)
@@ -101,6 +103,7 @@ async def test_weekly_schedules_are_compared_over_the_week(site):
     assert "due this week at 2027-01-12T02:00" in site.warning
 
 
+@pytest.mark.slow
 @story
 async def test_a_plan_warns_that_it_drops_a_waiting_run(site):
     await site.add_job("load", NIGHTLY)
@@ -119,6 +122,7 @@ def chain(site, name="bill", **fields):
     return parent, site.definition("mail", after=[name])
 
 
+@pytest.mark.slow
 @story
 async def test_a_renamed_job_keeps_what_is_done_and_owed(site):
     await apply(site, *chain(site))
@@ -136,6 +140,7 @@ async def test_a_renamed_job_keeps_what_is_done_and_owed(site):
     )
 
 
+@pytest.mark.slow
 @story
 async def test_a_rename_without_the_field_warns_and_repeats_nothing(site):
     await apply(site, *chain(site))

@@ -22,7 +22,7 @@ async def list_alerted(site):
     return [subject["name"] for found in await site.incidents() for subject in found["subjects"]]
 
 
-@pytest.mark.slow(except_for=["patch"])
+@pytest.mark.slow
 @pytest.mark.parametrize("way", ["patch", "timezone", "put", "batch", "apply"])
 @story
 async def test_the_second_run_of_the_day_is_listed_and_warns_once(site, way):
@@ -66,6 +66,7 @@ async def test_only_a_person_who_names_the_held_run_starts_it(site):
     assert (site.days("bill"), await site.undone()) == ([12, 12], [])
 
 
+@pytest.mark.slow(except_for=["run-days0"])
 @pytest.mark.parametrize(
     ("choice", "days"), [("run", [12, 12]), ("skip", [12]), ("run, then skip", [12])]
 )
@@ -84,6 +85,7 @@ async def test_a_choice_before_the_time_leaves_no_entry_and_no_warning(site, cho
     assert (site.days("bill"), await site.undone(), await list_alerted(site)) == (days, [], [])
 
 
+@pytest.mark.slow(except_for=["500-2"])
 @pytest.mark.parametrize(("status", "calls"), [(500, 2), (504, 1)])
 @story
 async def test_the_second_run_starts_only_if_the_first_has_certainly_failed(site, status, calls):
@@ -104,6 +106,7 @@ async def test_a_call_in_progress_may_do_the_work(site):
     assert (site.days("bill"), await site.undone()) == ([12], HELD)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("edited_at", "entries"), [("04:00", 1), ("06:00", 2)])
 @story
 async def test_a_further_edit_is_held_too(site, edited_at, entries):
@@ -116,6 +119,7 @@ async def test_a_further_edit_is_held_too(site, edited_at, entries):
     assert (site.days("bill"), await site.undone()) == ([12, 13], HELD * entries)
 
 
+@pytest.mark.slow(except_for=["01-12T06:00"])
 @pytest.mark.parametrize("resumed_at", ["01-12T04:00", "01-12T06:00"])
 @story
 async def test_a_pause_does_not_release_the_run(site, resumed_at):
@@ -136,6 +140,7 @@ async def test_both_runs_of_a_day_are_held(site):
     assert (site.days("bill"), await site.undone()) == ([12, 12, 13, 13], HELD * 2)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("skips", [False, True])
 @story
 async def test_a_child_that_follows_its_parents_time_is_held(site, skips):
@@ -149,6 +154,7 @@ async def test_a_child_that_follows_its_parents_time_is_held(site, skips):
     assert (site.days("bill"), await site.undone()) == ([12, 13], [] if skips else HELD)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "fields", [{"delivery": "at_least_once", "track": "every"}, {"query": "?from={{ since }}"}]
 )

@@ -38,6 +38,7 @@ class Runner:
         return severities
 
 
+@pytest.mark.slow(except_for=["first attempt"])
 @pytest.mark.parametrize("is_second", [False, True], ids=["first attempt", "second attempt"])
 @story
 async def test_a_hung_command_turns_critical_a_day_after_its_attempt_began(site, is_second):

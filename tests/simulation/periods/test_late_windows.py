@@ -63,7 +63,7 @@ async def test_a_period_keeps_its_start_after_a_new_schedule(site, crons, remedy
     assert _last_window(site, "sync") == (NIGHTS[0], NIGHTS[1])
 
 
-@pytest.mark.slow(except_for=["0 1 * * *-0 * * * *-times0"])
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("old", "new", "times"),
     [
@@ -85,6 +85,7 @@ async def test_the_first_period_of_a_new_schedule_begins_at_the_last_of_the_old(
     assert _last_window(site, "sync") == (last, failed)
 
 
+@pytest.mark.slow
 @story
 async def test_a_period_keeps_its_start_after_a_calendar_edit(site):
     await site.add_calendar("bank", "2027-01-13")
@@ -98,6 +99,7 @@ async def test_a_period_keeps_its_start_after_a_calendar_edit(site):
     assert _last_window(site, "sync") == (NIGHTS[0], NIGHTS[2])
 
 
+@pytest.mark.slow
 @story
 async def test_a_repeat_of_a_done_period_has_its_window_after_a_new_schedule(site):
     await site.add_job("sync", NIGHTLY, query=WINDOW)
@@ -107,6 +109,7 @@ async def test_a_repeat_of_a_done_period_has_its_window_after_a_new_schedule(sit
     assert _last_window(site, "sync") == (NIGHTS[0], NIGHTS[1])
 
 
+@pytest.mark.slow
 @story
 async def test_a_backfill_repeats_the_periods_of_the_present_schedule(site):
     await site.add_job("sync", NIGHTLY, query=WINDOW)
@@ -116,6 +119,7 @@ async def test_a_backfill_repeats_the_periods_of_the_present_schedule(site):
     assert _last_window(site, "sync") == ("12-13T01:00", NIGHTS[1])
 
 
+@pytest.mark.slow
 @story
 async def test_a_repair_leaves_out_what_a_trigger_has_done(site):
     await _add_chain(site)
@@ -127,6 +131,7 @@ async def test_a_repair_leaves_out_what_a_trigger_has_done(site):
     assert _last_window(site, "sync") == (triggered_at, NIGHTS[1])
 
 
+@pytest.mark.slow
 @story
 async def test_the_first_period_of_a_schedule_that_starts_later_begins_at_the_creation(site):
     await site.go("01-12T00:30")
@@ -139,6 +144,7 @@ async def test_the_first_period_of_a_schedule_that_starts_later_begins_at_the_cr
     assert _last_window(site, "sync") == (start, NIGHTS[2])
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("failed", ["01-12T02:00", "01-16T02:00"])
 @story
 async def test_an_inherited_period_begins_at_the_one_before(site, failed):
@@ -157,6 +163,7 @@ async def test_an_inherited_period_begins_at_the_one_before(site, failed):
     assert _last_window(site, "index") == (previous, left)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("job", ["sync", "load"])
 @story
 async def test_a_backfill_after_a_finer_schedule_repeats_no_window(site, job):
@@ -170,6 +177,7 @@ async def test_a_backfill_after_a_finer_schedule_repeats_no_window(site, job):
     assert (status, site.successes("sync")) == (422, [])
 
 
+@pytest.mark.slow
 @story
 async def test_a_done_hour_inside_an_open_night_does_not_hide_the_hours_before(site):
     await _add_chain(site)
@@ -195,6 +203,7 @@ async def test_a_repair_leaves_out_what_many_triggers_have_done(site):
     assert _last_window(site, "sync") == (triggered_at, NIGHTS[1])
 
 
+@pytest.mark.slow
 @story
 async def test_a_period_keeps_its_start_if_windows_are_added_after_the_new_schedule(site):
     await site.add_job("load", NIGHTLY)
@@ -207,6 +216,7 @@ async def test_a_period_keeps_its_start_if_windows_are_added_after_the_new_sched
     assert _last_window(site, "load") == (NIGHTS[0], NIGHTS[1])
 
 
+@pytest.mark.slow
 @story
 async def test_the_first_scheduled_period_begins_at_the_last_trigger(site):
     await _add_chain(site, None)
@@ -219,6 +229,7 @@ async def test_the_first_scheduled_period_begins_at_the_last_trigger(site):
     assert _last_window(site, "sync") == (triggered_at, "02-01T01:00")
 
 
+@pytest.mark.slow
 @story
 async def test_a_window_does_not_expire_before_a_newer_failure_that_it_made_up_for(site):
     await _add_chain(site, wait="5h")
@@ -236,6 +247,7 @@ async def test_a_window_does_not_expire_before_a_newer_failure_that_it_made_up_f
     assert site.called() == []
 
 
+@pytest.mark.slow
 @story
 async def test_a_repair_of_paused_nights_does_all_their_time_after_a_finer_schedule(site):
     await _add_chain(site)
@@ -292,7 +304,7 @@ async def test_a_custom_run_has_the_window_of_its_time_after_a_new_schedule(site
     assert _last_window(site, "sync") == (NIGHTS[0], NIGHTS[1])
 
 
-@pytest.mark.slow(except_for=["repair"])
+@pytest.mark.slow
 @pytest.mark.parametrize("remedy", ["release", "repair", "bulk"])
 @story
 async def test_runs_that_wait_in_a_pool_process_each_time_once(site, remedy):

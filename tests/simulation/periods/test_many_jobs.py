@@ -139,6 +139,7 @@ async def test_a_chain_is_repaired_once_and_in_order_across_batches(site, monkey
     )
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("store", ON_STORES)
 @story
 async def test_a_mark_takes_both_states_by_tag_name_and_time(site, store, monkeypatch):

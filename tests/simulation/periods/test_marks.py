@@ -10,6 +10,7 @@ from tests.simulation.periods.site import story
 MARKS = "/jobs/bill/marks"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("status", ["done", "skipped"])
 @story
 async def test_only_naming_a_marked_period_runs_it(site, status):
@@ -30,6 +31,7 @@ async def test_only_naming_a_marked_period_runs_it(site, status):
     assert await site.undone() == [("bill", "01-12", "check" if status == "done" else "not_done")]
 
 
+@pytest.mark.slow
 @story
 async def test_done_starts_children_and_skipped_can_skip_them_too(site):
     await site.add_job("bill", NIGHTLY)
@@ -46,6 +48,7 @@ async def test_done_starts_children_and_skipped_can_skip_them_too(site):
     assert (site.days("file"), await site.undone(), await site.down()) == ([12, 14], [], {})
 
 
+@pytest.mark.slow
 @story
 async def test_a_mark_leaves_the_children_alone_if_downstream_is_false(site):
     await site.add_job("bill", NIGHTLY)
@@ -57,6 +60,7 @@ async def test_a_mark_leaves_the_children_alone_if_downstream_is_false(site):
     assert await site.statuses("mail") != ["skipped"]
 
 
+@pytest.mark.slow
 @story
 async def test_the_next_period_can_be_done_early(site):
     await site.add_job("bill", NIGHTLY)

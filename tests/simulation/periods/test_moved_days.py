@@ -9,6 +9,7 @@ def _monthly(cron, when_closed="next"):
     return {"cron": cron, "calendar": "office", "when_closed": when_closed}
 
 
+@pytest.mark.slow
 @story
 async def test_period_date_names_the_month_of_a_run_that_moved_into_the_next(site):
     await site.add_calendar("office")
@@ -22,6 +23,7 @@ async def test_period_date_names_the_month_of_a_run_that_moved_into_the_next(sit
     ]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("date", ["2027-01-25", "2027-01-22"])
 @story
 async def test_either_date_names_a_moved_period_and_releases_its_child(site, date):
@@ -34,6 +36,7 @@ async def test_either_date_names_a_moved_period_and_releases_its_child(site, dat
     assert [site.successes(job) for job in ("payroll", "payslips")] == [["01-22T07:00"]] * 2
 
 
+@pytest.mark.slow
 @story
 async def test_a_child_waits_for_the_parent_that_moved_to_a_later_day(site):
     await site.add_calendar("office", "2027-02-25")
@@ -70,6 +73,7 @@ async def test_a_child_waits_for_a_run_that_an_edit_has_moved_into_the_past(site
     assert site.called() == ["payroll", "payslips", "payroll"]
 
 
+@pytest.mark.slow(except_for=["retry"])
 @pytest.mark.parametrize("remedy", ["repair", "retry"])
 @story
 async def test_each_period_of_a_skipped_range_keeps_its_own_period_date(site, remedy):

@@ -23,6 +23,7 @@ async def fail_refund(site, status=500, **fields):
     await site.visit(DUE)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("fields", [EVERY, ONCE], ids=["every", "never-twice"])
 @story
 async def test_a_failed_refund_outlasts_its_incident_and_is_repaired_once(site, fields):
@@ -35,6 +36,7 @@ async def test_a_failed_refund_outlasts_its_incident_and_is_repaired_once(site, 
     assert (site.successes("refund"), await site.undone()) == ([DUE], [])
 
 
+@pytest.mark.slow(except_for=["never-twice"])
 @pytest.mark.parametrize("fields", [EVERY, ONCE], ids=["every", "never-twice"])
 @story
 async def test_a_refund_without_a_result_needs_a_check(site, fields):
@@ -46,6 +48,7 @@ async def test_a_refund_without_a_result_needs_a_check(site, fields):
     assert await site.undone() == []
 
 
+@pytest.mark.slow
 @story
 async def test_a_refund_that_an_outage_has_missed_needs_a_check(site):
     await site.add_job("refund", schedule=once_at(DUE), misfire={"policy": "skip"}, **EVERY)
@@ -79,6 +82,7 @@ async def test_a_later_run_turns_the_entry_into_a_check(site):
     assert (site.days("refund"), await site.undone()) == ([12], CHECK)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("track", ["every", "latest"])
 @story
 async def test_a_new_time_turns_the_entry_into_a_check_and_runs(site, track):
@@ -92,6 +96,7 @@ async def test_a_new_time_turns_the_entry_into_a_check_and_runs(site, track):
     assert (site.successes("refund"), await site.undone()) == (["01-12T15:00"], CHECK)
 
 
+@pytest.mark.slow(except_for=["move-0.05"])
 @pytest.mark.parametrize("seconds_before", [3_600, 0.05])
 @pytest.mark.parametrize("change", ["move", "cancel", "delete"])
 @story
@@ -119,6 +124,7 @@ async def test_deleting_a_failed_refund_says_what_is_forgotten(site):
     assert (site.warning, await site.undone()) == ("this forgets 1 undone period", [])
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "fields",
     [{}, {"track": "latest", **ONCE}, {"after": ["bill"]}],
@@ -148,6 +154,7 @@ async def test_a_failure_from_before_the_tracking_is_not_listed(site):
     assert await site.undone() == []
 
 
+@pytest.mark.slow(except_for=["trigger-504"])
 @pytest.mark.parametrize("status", [500, 504])
 @pytest.mark.parametrize("recovery", ["trigger", "move"])
 @story
@@ -173,6 +180,7 @@ async def test_the_retry_of_an_incident_treats_a_refund_like_a_recurring_job(
     assert site.days("refund") == site.days("bill") == [12] * (2 if status == 500 else 1)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("change", "revives"),
     [("put", False), ("put-body", True), ("batch", True), ("patch-time", True), ("patch", False)],

@@ -23,6 +23,7 @@ async def warnings(site):
     return [subject["error"] for subject in subjects if subject["kind"] == "component"]
 
 
+@pytest.mark.slow
 @story
 async def test_a_day_in_a_short_pause_is_owed_and_billed_once(site):
     await site.add_job("bill", NIGHTLY, **DATED)
@@ -45,6 +46,7 @@ async def test_a_day_in_a_short_pause_is_owed_and_billed_once(site):
     assert (site.days("bill"), await site.undone()) == ([12], [])
 
 
+@pytest.mark.slow
 @story
 async def test_a_pause_in_which_no_time_passes_is_quiet(site):
     await site.add_job("bill", NIGHTLY, **DATED)
@@ -109,6 +111,7 @@ async def test_a_run_that_a_pause_cancels_ahead_of_its_time_is_owed(site):
     assert len(site.days("bill")) + len(await site.undone()) == 1
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("is_edited", [False, True])
 @story
 async def test_a_job_owes_nothing_before_it_has_first_been_active(site, is_edited):
@@ -125,6 +128,7 @@ async def test_a_job_owes_nothing_before_it_has_first_been_active(site, is_edite
     assert await site.statuses("bill") == ["skipped", "done", "check"]
 
 
+@pytest.mark.slow
 @story
 async def test_a_person_can_choose_that_a_job_which_was_created_paused_owes_its_times(site):
     job = site.definition("bill", NIGHTLY, **DATED, status="paused")
@@ -135,6 +139,7 @@ async def test_a_person_can_choose_that_a_job_which_was_created_paused_owes_its_
     assert await site.undone() == [("bill", "01-13", "check"), ("bill", "01-14", "check")]
 
 
+@pytest.mark.slow
 @story
 async def test_the_next_window_settles_the_times_of_a_pause(site):
     await site.add_job("sync", NIGHTLY, **SINCE)
@@ -147,6 +152,7 @@ async def test_the_next_window_settles_the_times_of_a_pause(site):
     assert (await site.statuses("sync"), await site.undone()) == (["done"] * 3, [])
 
 
+@pytest.mark.slow
 @story
 async def test_a_range_repairs_the_chain_of_a_paused_parent(site):
     await site.add_job("load", NIGHTLY)
@@ -160,6 +166,7 @@ async def test_a_range_repairs_the_chain_of_a_paused_parent(site):
     assert (site.days("load"), site.days("bill"), await site.undone()) == ([12, 13], [12, 13], [])
 
 
+@pytest.mark.slow
 @story
 async def test_a_range_does_not_repeat_a_call_that_may_have_worked(site):
     await site.add_job("bill", NIGHTLY, delivery="at_most_once")
@@ -170,6 +177,7 @@ async def test_a_range_does_not_repeat_a_call_that_may_have_worked(site):
     assert (site.days("bill"), await site.undone()) == ([12], [("bill", "01-13", "check")])
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("fields", "expected"), [(DATED, [("bill", "01-13", "not_done")]), (SINCE, [])]
 )
@@ -198,6 +206,7 @@ async def test_a_trigger_url_tracks_deliveries_but_not_polls(site):
     assert await site.undone() == [("poll", "01-12", "not_done")] * 2
 
 
+@pytest.mark.slow
 @story
 async def test_the_incident_of_a_cancelled_child_no_longer_says_that_it_waits(site):
     await site.add_job("hours", "0 2 12 * *")
@@ -213,6 +222,7 @@ async def test_the_incident_of_a_cancelled_child_no_longer_says_that_it_waits(si
     assert (pay["name"], pay["error"]) == ("pay", "the run was cancelled")
 
 
+@pytest.mark.slow
 @story
 async def test_only_the_times_after_the_upgrade_are_owed(site, monkeypatch):
     upgraded_at = EPOCH * 1_000 + round(at("01-12T12:00") * 1_000)
@@ -233,6 +243,7 @@ async def test_an_extra_run_that_the_overlap_policy_drops_is_skipped(site):
     assert (await site.statuses("bill"), await site.undone()) == (["done", "skipped"], [])
 
 
+@pytest.mark.slow
 @story
 async def test_a_range_leaves_out_an_owed_time_that_a_trigger_may_have_done(site):
     await site.add_job("bill", NIGHTLY, **DATED)

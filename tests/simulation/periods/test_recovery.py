@@ -15,6 +15,7 @@ async def fail_twice(site):
     return await site.executions("load")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("retried", "down"), [(0, {"load": "failed"}), (1, {})])
 @story
 async def test_only_a_retry_of_the_latest_failure_recovers_the_job(site, retried, down):
@@ -23,6 +24,7 @@ async def test_only_a_retry_of_the_latest_failure_recovers_the_job(site, retried
     assert await site.down() == down
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("backfilled", "down"), [(0, {"load": "failed"}), (1, {})])
 @story
 async def test_a_backfill_recovers_the_job_as_a_retry_does(site, backfilled, down):

@@ -13,6 +13,7 @@ NIGHT = NIGHTS[0]
 WINDOW = "?since={{ since }}"
 
 
+@pytest.mark.slow
 @story
 async def test_an_incident_retry_starts_a_child_only_after_its_parent(site):
     await site.add_job("dump", NIGHTLY)
@@ -32,7 +33,7 @@ async def test_an_incident_retry_starts_a_child_only_after_its_parent(site):
     assert await site.down() == {}
 
 
-@pytest.mark.slow(except_for=["repair"])
+@pytest.mark.slow
 @pytest.mark.parametrize("remedy", ["trigger", "repair", "retry_all", "retry_incident"])
 @story
 async def test_a_named_run_supersedes_the_waiting_run_of_its_period(site, remedy):
@@ -49,6 +50,7 @@ async def test_a_named_run_supersedes_the_waiting_run_of_its_period(site, remedy
     assert await site.down() == {}
 
 
+@pytest.mark.slow
 @story
 async def test_a_bulk_retry_omits_a_period_that_a_named_run_has_done(site):
     await site.add_job("load", NIGHTLY)
@@ -59,6 +61,7 @@ async def test_a_bulk_retry_omits_a_period_that_a_named_run_has_done(site):
     assert site.successes("load") == [NIGHT]
 
 
+@pytest.mark.slow
 @story
 async def test_a_run_with_custom_parameters_does_not_recover_a_scheduled_failure(site):
     await site.add_job("export", NIGHTLY, params={"customer": {"default": "all"}})
@@ -71,6 +74,7 @@ async def test_a_run_with_custom_parameters_does_not_recover_a_scheduled_failure
     assert await site.down() == {}
 
 
+@pytest.mark.slow
 @story
 async def test_a_backfill_of_a_standby_omits_the_periods_that_the_original_did(site):
     nights = [f"01-{day}T01:00" for day in range(12, 17)]
@@ -86,6 +90,7 @@ async def test_a_backfill_of_a_standby_omits_the_periods_that_the_original_did(s
     assert (await site.backfill("backup", nights[0], nights[-1], all=True))["total"] == 5
 
 
+@pytest.mark.slow
 @story
 async def test_a_backfill_takes_a_skipped_period_only_with_all(site):
     await site.add_job("load", NIGHTLY)
@@ -98,6 +103,7 @@ async def test_a_backfill_takes_a_skipped_period_only_with_all(site):
     assert site.successes("load") == [NIGHT]
 
 
+@pytest.mark.slow
 @story
 async def test_a_backfill_omits_the_periods_inside_a_later_window(site):
     await site.add_job("sync", NIGHTLY, query=WINDOW)
@@ -108,6 +114,7 @@ async def test_a_backfill_omits_the_periods_inside_a_later_window(site):
     assert await site.states("sync") == dict.fromkeys(NIGHTS, "done")
 
 
+@pytest.mark.slow
 @story
 async def test_a_bulk_retry_takes_the_widest_of_nested_windows(site):
     await site.add_job("sync", NIGHTLY, query=WINDOW)
@@ -118,6 +125,7 @@ async def test_a_bulk_retry_takes_the_widest_of_nested_windows(site):
     assert (retry.fire_time, retry.query) == (at(NIGHTS[-1]), {"since": "2027-01-11T01:00:00Z"})
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("named", ["a", "b"])
 @story
 async def test_a_repeated_downstream_backfill_fills_the_hole_of_each_job(site, named):
@@ -132,6 +140,7 @@ async def test_a_repeated_downstream_backfill_fills_the_hole_of_each_job(site, n
     assert [sorted(site.successes(job)) for job in "abc"] == [NIGHTS] * 3
 
 
+@pytest.mark.slow
 @story
 async def test_a_child_that_a_backfill_could_not_run_stays_open_until_it_is_repaired(site):
     await site.go("01-12T12:00")
@@ -146,6 +155,7 @@ async def test_a_child_that_a_backfill_could_not_run_stays_open_until_it_is_repa
     assert [site.successes(job) for job in "abc"] == [[NIGHT]] * 3
 
 
+@pytest.mark.slow
 @story
 async def test_an_incident_retry_includes_deliveries_that_expired_in_a_paused_pool(site):
     await site.require("PUT", "/pools/deploys", {"concurrency": 1, "expire_after": "1m"})
@@ -171,6 +181,7 @@ async def test_a_run_with_custom_parameters_recovers_the_failure_of_such_a_run(s
     assert await site.down() == {}
 
 
+@pytest.mark.slow
 @story
 async def test_a_custom_failure_and_success_do_not_hide_a_scheduled_failure(site):
     await site.add_job("export", NIGHTLY, params={"customer": {"default": "all"}})

@@ -19,6 +19,7 @@ def billed(site):
     return [int(call.query["day"][-2:]) for call in site.received if call.succeeded]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("time", "zone", "warning", "visits"),
     [
@@ -52,6 +53,7 @@ async def test_moving_the_zone_back_neither_repeats_nor_loses_a_date(site):
     assert (billed(site), await site.undone()) == ([12, 13], [])
 
 
+@pytest.mark.slow
 @story
 async def test_a_waiting_child_keeps_its_date_through_an_edit_of_the_zone(site):
     await site.add_job("bill", NIGHTLY, **DATED)
@@ -63,6 +65,7 @@ async def test_a_waiting_child_keeps_its_date_through_an_edit_of_the_zone(site):
     assert billed(site) == [12, 12]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("remedy", ["repair", "retry", "trigger"])
 @story
 async def test_a_period_keeps_its_date_through_an_edit_of_the_zone(site, remedy):
@@ -88,6 +91,7 @@ async def miss_days_and_move_west(site):
     await move(site, "America/Los_Angeles")
 
 
+@pytest.mark.slow
 @story
 async def test_the_date_that_a_missed_period_sends_names_it(site):
     await miss_days_and_move_west(site)
@@ -101,6 +105,7 @@ async def test_the_date_that_a_missed_period_sends_names_it(site):
     assert "2027-01-14T02:00" in site.warning
 
 
+@pytest.mark.slow
 @story
 async def test_a_period_is_shown_in_the_zone_that_it_had(site):
     await miss_days_and_move_west(site)

@@ -8,7 +8,7 @@ from tests.simulation.periods.site import story
 from tests.simulation.periods.world import STEP
 
 
-@pytest.mark.slow(except_for=["delivery"])
+@pytest.mark.slow
 @pytest.mark.parametrize("way", ["trigger", "delivery"])
 @story
 async def test_sixty_triggers_in_one_millisecond_run_the_child_sixty_times(site, way):
@@ -31,6 +31,7 @@ async def test_one_named_time_starts_the_child_once(site):
     assert site.called() == ["build", "deploy", "build"]
 
 
+@pytest.mark.slow
 @story
 async def test_a_join_waits_for_both_branches_of_an_earlier_date(site):
     await site.add_job("root")
@@ -50,6 +51,7 @@ async def test_a_join_waits_for_both_branches_of_an_earlier_date(site):
     assert site.successes("join") == ["01-12T00:00", "01-03T00:00"]
 
 
+@pytest.mark.slow(except_for=["eu-us-20"])
 @pytest.mark.parametrize("gap", [0.1, STEP])
 @pytest.mark.parametrize("order", [("eu", "us"), ("us", "eu")], ids="-".join)
 @story
@@ -74,6 +76,7 @@ async def test_a_paused_child_of_an_unscheduled_parent_records_a_skipped_run(sit
     assert await site.endings("deploy") == [("skipped", "paused")]
 
 
+@pytest.mark.slow
 @story
 async def test_a_join_waits_for_its_date_after_one_branch_is_named(site):
     await site.add_job("root")
@@ -88,6 +91,7 @@ async def test_a_join_waits_for_its_date_after_one_branch_is_named(site):
     assert "01-03T00:00" not in site.successes("join")
 
 
+@pytest.mark.slow
 @story
 async def test_a_failed_inherited_period_of_an_old_date_alerts_and_recovers(site):
     await site.add_job("a")

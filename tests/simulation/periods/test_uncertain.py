@@ -37,7 +37,7 @@ async def fail_and_lose(site):
     await site.lose_response("pay", NIGHTS[1])
 
 
-@pytest.mark.slow(except_for=["/executions:retry-body0"])
+@pytest.mark.slow
 @pytest.mark.parametrize(("path", "body"), [BULK, INCIDENT, BACKFILL])
 @story
 async def test_it_is_left_out_and_counted_until_the_option_is_set(site, path, body):
@@ -57,7 +57,7 @@ async def test_it_is_left_out_and_counted_until_the_option_is_set(site, path, bo
     assert await site.down() == {}
 
 
-@pytest.mark.slow(except_for=["for"])
+@pytest.mark.slow
 @pytest.mark.parametrize("action", ["for", "retry", "all"])
 @story
 async def test_naming_it_or_a_backfill_of_all_periods_repeats_it(site, action):
@@ -71,6 +71,7 @@ async def test_naming_it_or_a_backfill_of_all_periods_repeats_it(site, action):
     assert site.successes("pay") == [NIGHTS[1]] * 2
 
 
+@pytest.mark.slow
 @story
 async def test_it_stays_uncertain_after_a_repeat_that_failed(site):
     await fail_and_lose(site)
@@ -80,6 +81,7 @@ async def test_it_stays_uncertain_after_a_repeat_that_failed(site):
     assert site.successes("pay") == [NIGHTS[1], NIGHTS[0]]
 
 
+@pytest.mark.slow
 @story
 async def test_a_downstream_backfill_gives_up_the_child_of_an_uncertain_period(site):
     await site.add_job("pay", NIGHTLY, **ONCE)
@@ -96,6 +98,7 @@ async def test_a_downstream_backfill_gives_up_the_child_of_an_uncertain_period(s
     assert (site.called(), await site.down()) == (["pay", "pay", "mail"], {})
 
 
+@pytest.mark.slow(except_for=["options0"])
 @pytest.mark.parametrize("options", [{}, {"params": {"region": "us"}}])
 @story
 async def test_a_downstream_backfill_reports_the_uncertain_periods_of_a_child(site, options):
@@ -110,6 +113,7 @@ async def test_a_downstream_backfill_reports_the_uncertain_periods_of_a_child(si
     assert len(site.successes("pay")) == 2
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("options", [{}, REPEAT, {"all": True}])
 @story
 async def test_a_running_backfill_leaves_out_a_call_that_came_after_its_request(site, options):
@@ -127,6 +131,7 @@ async def test_a_running_backfill_leaves_out_a_call_that_came_after_its_request(
     assert backfill["state"] == "failed"
 
 
+@pytest.mark.slow
 @story
 async def test_a_backfill_of_the_released_version_leaves_it_out(site, monkeypatch):
     await fail_and_lose(site)
@@ -145,6 +150,7 @@ async def test_a_backfill_of_the_released_version_leaves_it_out(site, monkeypatc
     assert site.successes("pay") == [NIGHTS[1], NIGHTS[0]]
 
 
+@pytest.mark.slow(except_for=["options1"])
 @pytest.mark.parametrize("options", [{}, REPEAT])
 @story
 async def test_a_bulk_retry_leaves_out_a_call_that_came_after_its_selection(
@@ -164,6 +170,7 @@ async def test_a_bulk_retry_leaves_out_a_call_that_came_after_its_selection(
     assert (result["found"], result["uncertain"], site.successes("pay")) == (0, 1, NIGHTS[:1])
 
 
+@pytest.mark.slow
 @story
 async def test_a_parent_does_not_start_the_uncertain_period_of_an_unscheduled_child(site):
     await site.add_job("load")
@@ -173,6 +180,7 @@ async def test_a_parent_does_not_start_the_uncertain_period_of_an_unscheduled_ch
     assert site.called() == ["pay", "load"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("change", ["pause", "edit"])
 @story
 async def test_a_lost_call_alerts_although_its_job_was_changed_meanwhile(site, change):

@@ -8,6 +8,7 @@ from tests.simulation.periods.nights import DATED, NIGHTLY, ONCE, SINCE, fail, n
 from tests.simulation.periods.site import story
 
 
+@pytest.mark.slow
 @story
 async def test_a_plain_job_that_fails_and_succeeds_lists_nothing(site):
     await site.add_job("backup", NIGHTLY)
@@ -16,6 +17,7 @@ async def test_a_plain_job_that_fails_and_succeeds_lists_nothing(site):
     assert (await site.undone(), (await site.press_repair("backup"))["total"]) == ([], 0)
 
 
+@pytest.mark.slow
 @story
 async def test_a_time_that_the_overlap_policy_drops_is_skipped(site):
     await site.add_job("poll", "*/20 0 2 * * *", overlap="skip", track="every")
@@ -53,6 +55,7 @@ async def test_a_day_needs_a_check_after_a_successful_trigger(site):
     assert await site.undone() == []
 
 
+@pytest.mark.slow
 @story
 async def test_the_repaired_window_of_a_trigger_puts_no_later_night_in_doubt(site):
     await site.add_job("sync", NIGHTLY, **SINCE)
@@ -67,7 +70,7 @@ async def test_the_repaired_window_of_a_trigger_puts_no_later_night_in_doubt(sit
     assert await site.undone() == []
 
 
-@pytest.mark.slow(except_for=["allow"])
+@pytest.mark.slow
 @pytest.mark.parametrize("overlap", ["allow", "queue"])
 @story
 async def test_a_repair_runs_each_job_of_a_chain_in_order(site, overlap):
@@ -82,6 +85,7 @@ async def test_a_repair_runs_each_job_of_a_chain_in_order(site, overlap):
     assert (await site.undone(), await site.down()) == ([], {})
 
 
+@pytest.mark.slow
 @story
 async def test_a_cancelled_repair_frees_the_run_that_it_held(site):
     await site.add_job("load", NIGHTLY)
@@ -94,6 +98,7 @@ async def test_a_cancelled_repair_frees_the_run_that_it_held(site):
     assert site.days("bill")[-1] == 13
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("action", "paid"), [("cancel", []), ("trigger", [12])])
 @story
 async def test_a_blocked_payroll_that_a_person_has_touched_stays_listed(site, action, paid):
@@ -113,6 +118,7 @@ async def test_a_blocked_payroll_that_a_person_has_touched_stays_listed(site, ac
     assert (site.days("hours"), site.days("pay"), await site.undone()) == ([12], [*paid, 12], [])
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("fields", "ran"),
     [({}, 14), ({"misfire": {"policy": "all"}, "overlap": "skip"}, 12)],
@@ -141,6 +147,7 @@ async def test_the_nights_of_an_outage_warn_once_and_run_only_if_selected(site, 
     assert (site.days("bill"), await site.undone()) == ([ran, *lost], [])
 
 
+@pytest.mark.slow
 @story
 async def test_the_deliveries_that_a_pause_drops_are_repaired_in_order(site):
     await site.add_job("deploy", overlap="queue")
@@ -160,6 +167,7 @@ async def test_the_deliveries_that_a_pause_drops_are_repaired_in_order(site):
     assert (len(times), times, await site.undone()) == (10, sorted(set(times)), [])
 
 
+@pytest.mark.slow
 @story
 async def test_a_rule_loses_times_and_a_person_skips_them(site):
     await site.require("PUT", "/rules/stop", {"pause_after": 1})
@@ -177,6 +185,7 @@ async def test_a_rule_loses_times_and_a_person_skips_them(site):
     assert await site.statuses("bill") == ["done", "done", "skipped"]
 
 
+@pytest.mark.slow(except_for=["fields0-1"])
 @pytest.mark.parametrize(("fields", "listed"), [({}, 1), ({"track": "latest"}, 0), (None, 0)])
 @story
 async def test_a_failed_deploy_is_listed_only_behind_a_tracked_trigger_url(site, fields, listed):
@@ -189,6 +198,7 @@ async def test_a_failed_deploy_is_listed_only_behind_a_tracked_trigger_url(site,
     assert len(await site.undone()) == (await site.press_repair("deploy"))["total"] == listed
 
 
+@pytest.mark.slow
 @story
 async def test_a_window_takes_failures_off_the_list_but_not_an_uncertain_call(site):
     await site.add_job("sync", NIGHTLY, **SINCE, **ONCE)
@@ -207,6 +217,7 @@ async def test_a_window_takes_failures_off_the_list_but_not_an_uncertain_call(si
     assert (await site.statuses("sync"), (await site.repair("sync"))["total"]) == (expected, 0)
 
 
+@pytest.mark.slow
 @story
 async def test_a_marked_night_of_a_monitor_starts_a_waiting_child_once(site):
     await site.post("/monitors", {"name": "feed", "schedule": {"cron": NIGHTLY}, "grace": "5m"})
@@ -221,6 +232,7 @@ async def test_a_marked_night_of_a_monitor_starts_a_waiting_child_once(site):
     assert site.days("load") == [13, 12]
 
 
+@pytest.mark.slow
 @story
 async def test_a_monthly_child_warns_of_its_parents_failed_nights(site):
     await site.add_job("load", NIGHTLY)
@@ -231,6 +243,7 @@ async def test_a_monthly_child_warns_of_its_parents_failed_nights(site):
     assert (site.days("invoice"), list(await site.down())) == ([13], ["dependency/invoice"])
 
 
+@pytest.mark.slow
 @story
 async def test_a_failed_repair_is_a_failure_of_the_job_and_keeps_the_period_key(site):
     await site.add_job("bill", NIGHTLY, **DATED)
@@ -264,6 +277,7 @@ async def test_a_failed_repair_of_a_healthy_job_opens_its_incident(site):
     )
 
 
+@pytest.mark.slow
 @story
 async def test_a_custom_run_is_no_recovery_for_the_sweep_either(site):
     await site.add_job("hours", NIGHTLY)
@@ -276,6 +290,7 @@ async def test_a_custom_run_is_no_recovery_for_the_sweep_either(site):
     assert "pay" in await site.down()
 
 
+@pytest.mark.slow
 @story
 async def test_a_backfill_repeats_no_day_after_an_edit(site):
     params = {"region": {"default": "us"}, "size": {"default": "1"}}

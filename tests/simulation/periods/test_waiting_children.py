@@ -50,7 +50,7 @@ async def _block_payroll(site, cause):
     assert site.successes("payroll") == []
 
 
-@pytest.mark.slow(except_for=["_outage"])
+@pytest.mark.slow
 @pytest.mark.parametrize("cause", [_outage, _overlap, _timed_pause])
 @story
 async def test_a_monthly_child_alerts_when_its_hourly_parent_drops_the_period(site, cause):
@@ -63,6 +63,7 @@ async def test_a_monthly_child_alerts_when_its_hourly_parent_drops_the_period(si
     assert (await site.down()).keys() <= {"undone/sync"}
 
 
+@pytest.mark.slow
 @story
 async def test_a_blocked_child_is_announced_under_a_rule_with_late(site):
     settings = {"url": f"https://app.example.com/{site.name}/alerts"}
@@ -74,6 +75,7 @@ async def test_a_blocked_child_is_announced_under_a_rule_with_late(site):
     assert "payroll" in [subject["name"] for listed in subjects for subject in listed]
 
 
+@pytest.mark.slow
 @story
 async def test_a_monthly_child_alerts_and_needs_a_decision_when_its_parent_is_skipped(site):
     await _block_payroll(site, _skip)
@@ -91,6 +93,7 @@ async def _fail_orders(site):
     await site.visit(NIGHT)
 
 
+@pytest.mark.slow
 @story
 async def test_a_child_that_is_due_after_a_plain_trigger_recovered_its_parent_alerts(site):
     await site.add_job("orders", NIGHTLY)
@@ -118,6 +121,7 @@ async def test_a_blocked_child_stays_down_after_plain_triggers(site):
     assert await site.down() == {}
 
 
+@pytest.mark.slow
 @story
 async def test_an_incident_retry_after_plain_triggers_does_the_failed_period_once(site):
     await _fail_orders(site)
@@ -129,6 +133,7 @@ async def test_an_incident_retry_after_plain_triggers_does_the_failed_period_onc
     assert await site.down() == {}
 
 
+@pytest.mark.slow
 @story
 async def test_an_incident_retry_does_not_repeat_the_periods_of_named_runs(site):
     await _fail_orders(site)
@@ -140,6 +145,7 @@ async def test_an_incident_retry_does_not_repeat_the_periods_of_named_runs(site)
     assert site.called() == ["orders", "billing", "orders"]
 
 
+@pytest.mark.slow
 @story
 async def test_a_plain_trigger_warns_that_the_failed_period_stays_open(site):
     await _fail_orders(site)
@@ -149,6 +155,7 @@ async def test_a_plain_trigger_warns_that_the_failed_period_stays_open(site):
     assert site.successes("billing") == []
 
 
+@pytest.mark.slow
 @story
 async def test_skip_warns_that_it_leaves_the_waiting_run(site):
     await _fail_orders(site)
@@ -159,6 +166,7 @@ async def test_skip_warns_that_it_leaves_the_waiting_run(site):
     assert site.successes("billing") == [NIGHT]
 
 
+@pytest.mark.slow
 @story
 async def test_a_pause_warns_that_it_cancels_the_waiting_run(site):
     await _fail_orders(site)
@@ -168,6 +176,7 @@ async def test_a_pause_warns_that_it_cancels_the_waiting_run(site):
     assert await site.endings("billing") == [("cancelled", "paused")]
 
 
+@pytest.mark.slow
 @story
 async def test_rescheduling_a_running_parent_keeps_the_waiting_run_of_its_child(site):
     await site.add_job("orders", NIGHTLY)
@@ -196,6 +205,7 @@ async def test_the_child_of_a_standby_is_not_needed_when_the_original_works(site
     assert await site.incidents() == []
 
 
+@pytest.mark.slow
 @story
 async def test_the_child_of_a_monitor_runs_when_the_standby_works(site):
     await _add_standby(site)

@@ -11,6 +11,7 @@ NIGHT = "01-12T01:00"
 PERIOD = "2027-01-12T01:00:00+00:00"
 
 
+@pytest.mark.slow
 @story
 async def test_actions_on_a_healthy_job_have_no_warning(site):
     await site.add_job("load", NIGHTLY)
@@ -51,6 +52,7 @@ async def test_an_earlier_time_warns_that_today_has_no_run(site):
     )
 
 
+@pytest.mark.slow
 @story
 async def test_an_edit_warns_that_it_drops_the_waiting_run(site):
     await site.add_job("load", NIGHTLY)
@@ -62,6 +64,7 @@ async def test_an_edit_warns_that_it_drops_the_waiting_run(site):
     assert await site.endings("payroll") == [("cancelled", "changed")]
 
 
+@pytest.mark.slow(except_for=["2-trigger-2 earlier runs"])
 @pytest.mark.parametrize(
     ("failures", "remedy", "words"),
     [

@@ -45,6 +45,7 @@ async def test_the_window_of_an_unscheduled_child_does_its_earlier_periods(site)
     _assert_no_time_is_loaded_twice(site, "index")
 
 
+@pytest.mark.slow
 @story
 async def test_runs_that_a_parent_releases_together_do_not_overlap(site):
     await site.add_job("load", NIGHTLY, query=WINDOW)
@@ -55,6 +56,7 @@ async def test_runs_that_a_parent_releases_together_do_not_overlap(site):
     assert _windows(site, "sync")[-1][1] == NIGHTS[1]
 
 
+@pytest.mark.slow
 @story
 async def test_the_window_of_a_child_does_its_failed_trigger(site):
     await site.add_job("load", NIGHTLY)
@@ -67,6 +69,7 @@ async def test_the_window_of_a_child_does_its_failed_trigger(site):
     _assert_no_time_is_loaded_twice(site, "sync")
 
 
+@pytest.mark.slow
 @story
 async def test_the_window_of_a_child_does_a_period_of_its_earlier_schedule(site):
     await site.add_job("load", NIGHTLY)
@@ -79,6 +82,7 @@ async def test_the_window_of_a_child_does_a_period_of_its_earlier_schedule(site)
     _assert_no_time_is_loaded_twice(site, "sync")
 
 
+@pytest.mark.slow
 @story
 async def test_a_bulk_retry_leaves_out_the_part_of_its_window_that_is_done(site):
     await site.add_job("sync", NIGHTLY, query=WINDOW)
@@ -89,6 +93,7 @@ async def test_a_bulk_retry_leaves_out_the_part_of_its_window_that_is_done(site)
     _assert_no_time_is_loaded_twice(site, "sync")
 
 
+@pytest.mark.slow
 @story
 async def test_a_window_does_a_period_after_many_custom_runs(site):
     query = WINDOW + "&customer={{ param.customer }}"
@@ -103,6 +108,7 @@ async def test_a_window_does_a_period_after_many_custom_runs(site):
     _assert_no_time_is_loaded_twice(site, "sync")
 
 
+@pytest.mark.slow
 @story
 async def test_an_incident_retry_of_a_child_loads_no_time_twice_after_it_gave_up(site):
     await site.add_job("load", NIGHTLY)
@@ -114,6 +120,7 @@ async def test_an_incident_retry_of_a_child_loads_no_time_twice_after_it_gave_up
     _assert_no_time_is_loaded_twice(site, "sync")
 
 
+@pytest.mark.slow
 @story
 async def test_a_window_of_the_released_version_does_the_periods_inside_it(site, monkeypatch):
     await site.add_job("load", NIGHTLY)
@@ -136,7 +143,7 @@ async def _lose_a_long_window(site):
     await site.visit(NIGHTS[2])
 
 
-@pytest.mark.slow(except_for=["next run"])
+@pytest.mark.slow
 @pytest.mark.parametrize("remedy", ["bulk", "incident", "backfill", "repair", "next run"])
 @story
 async def test_no_window_repeats_that_of_an_uncertain_call(site, remedy):
@@ -153,7 +160,7 @@ async def test_no_window_repeats_that_of_an_uncertain_call(site, remedy):
     assert [states[night] for night in NIGHTS] == ["uncertain", "uncertain", "done"]
 
 
-@pytest.mark.slow(except_for=["bulk after --for"])
+@pytest.mark.slow
 @pytest.mark.parametrize("remedy", ["bulk", "bulk after --for", "backfill", "advice"])
 @story
 async def test_a_requested_repeat_does_the_whole_uncertain_window_once(site, remedy):
@@ -187,6 +194,7 @@ async def test_a_run_does_not_repeat_the_window_of_the_call_that_it_replaces(sit
     _assert_no_time_is_loaded_twice(site, "pay")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("delivery", ["at_least_once", "at_most_once"])
 @story
 async def test_a_run_does_not_repeat_the_window_of_a_slow_run(site, delivery):
@@ -197,6 +205,7 @@ async def test_a_run_does_not_repeat_the_window_of_a_slow_run(site, delivery):
     _assert_no_time_is_loaded_twice(site, "sync")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("state", ["done", "uncertain"])
 @story
 async def test_the_first_window_of_an_existing_job_begins_after_a_retried_period(site, state):
@@ -211,7 +220,7 @@ async def test_the_first_window_of_an_existing_job_begins_after_a_retried_period
     assert _windows(site, "sync") == [(NIGHTS[1], NIGHTS[2])]
 
 
-@pytest.mark.slow(except_for=["3-0 * * * *"])
+@pytest.mark.slow
 @pytest.mark.parametrize("cron", ["0 * * * *", "0 1 1 * *"])
 @pytest.mark.parametrize("failures", [0, 3])
 @story
@@ -228,6 +237,7 @@ async def test_a_new_schedule_does_not_change_the_windows_of_a_backfill(site, cr
     assert _windows(site, "sync") == list(pairwise(["01-11T01:00", *NIGHTS]))
 
 
+@pytest.mark.slow
 @story
 async def test_a_new_schedule_does_not_change_a_backfill_that_waits_for_its_parent(site):
     await site.go("01-15T12:00")
@@ -240,6 +250,7 @@ async def test_a_new_schedule_does_not_change_a_backfill_that_waits_for_its_pare
     assert _windows(site, "sync") == list(pairwise(["01-11T01:00", *NIGHTS]))
 
 
+@pytest.mark.slow(except_for=["False"])
 @pytest.mark.parametrize("runs_without", [True, False])
 @story
 async def test_a_window_that_is_removed_and_added_again_repeats_nothing(site, runs_without):
@@ -255,6 +266,7 @@ async def test_a_window_that_is_removed_and_added_again_repeats_nothing(site, ru
     assert _windows(site, "sync") == [(NIGHTS[1] if runs_without else triggered_at, end)]
 
 
+@pytest.mark.slow
 @story
 async def test_a_new_schedule_does_not_change_the_windows_of_a_repair(site):
     await site.go("01-15T12:00")

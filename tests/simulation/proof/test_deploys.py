@@ -29,6 +29,7 @@ async def deploy(site, job, failure, seconds):
     await site.jump(START, stay=min(2 * seconds + 30, 6 * MINUTE))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("preset", "failure", "seconds"),
     [("latest", 502, 20), ("every", 503, 270), ("never-twice", "refused", 270)],
@@ -41,6 +42,7 @@ def test_a_preset_loses_no_run_and_sends_nothing(preset, failure, seconds):
     run(story)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("status", [502, 503])
 def test_a_call_that_must_never_repeat_alerts_at_any_response(status):
     async def story(site):

@@ -203,6 +203,7 @@ def test_a_job_warns_of_its_scheduled_runs_and_a_run_by_hand_can_only_end_that(s
     run(story, store)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("track", ["every", "latest"])
 @pytest.mark.parametrize("store", STORES)
 def test_a_rejected_payout_alerts_and_is_repeated_only_on_request(store, track):
@@ -256,6 +257,7 @@ def test_the_next_window_does_not_repeat_a_run_that_broke_a_bound(store):
     run(story, store)
 
 
+@pytest.mark.slow
 def test_an_empty_dump_alerts_and_old_backups_are_not_pruned():
     async def story(site):
         await site.add_monitor("backup", NIGHTLY, expect=["bytes>=1000000"])

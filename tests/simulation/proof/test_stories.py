@@ -12,6 +12,7 @@ from tests.simulation.proof.ways import JOB_WAYS
 from tocsin.engine.maintenance.format_upgrade import FormatUpgrade
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("store", STORES)
 def test_the_third_unknown_result_warns_once_until_a_success(store):
     async def story(site):
@@ -56,6 +57,7 @@ def test_a_weekly_monitor_warns_at_the_first_deadline_and_is_not_up_after_a_star
     run(story)
 
 
+@pytest.mark.slow
 def test_monitors_with_one_reason_share_a_warning_and_leave_it_when_they_fail():
     async def story(site):
         await site.add_monitor("early", HOURLY)
@@ -76,6 +78,7 @@ def test_monitors_with_one_reason_share_a_warning_and_leave_it_when_they_fail():
     run(story)
 
 
+@pytest.mark.slow(except_for=["mark"])
 @pytest.mark.parametrize("action", ["accept", "pause", "mark", "delete"])
 def test_a_person_ends_the_warning_without_a_recovery(action):
     async def story(site):
@@ -97,6 +100,7 @@ def test_a_person_ends_the_warning_without_a_recovery(action):
     run(story)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("path", "body", "quiet_for"),
     [
@@ -120,6 +124,7 @@ def test_rules_thresholds_and_silences_are_respected(path, body, quiet_for):
     run(story)
 
 
+@pytest.mark.slow
 def test_lock_skips_count_only_when_no_run_is_within_its_limit():
     async def story(site):
         await site.add_monitor("index", HOURLY, longest_run="6h")
@@ -163,6 +168,7 @@ def test_a_program_may_report_only_that_its_run_has_ended():
     run(story)
 
 
+@pytest.mark.slow
 def test_a_jobs_times_count_from_the_upgrade_to_format_7(monkeypatch):
     async def story(site):
         site.execute("UPDATE tocsin_version SET format = 6")
@@ -185,6 +191,7 @@ def test_a_jobs_times_count_from_the_upgrade_to_format_7(monkeypatch):
     run(story)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("sign", ["heartbeat", "log"])
 def test_a_run_that_is_alive_keeps_its_alert_until_it_is_lost(sign):
     async def story(site):
@@ -220,6 +227,9 @@ def test_a_killed_nightly_run_is_announced_on_its_own_day():
     run(story)
 
 
+@pytest.mark.exhaustive(
+    except_for=["monitor-rule2-FFSFFSFFSFFSFFSFFS-False", "monitor-rule3-FSSF-True"]
+)
 @pytest.mark.parametrize(
     ("rule", "results", "warns"),
     [
@@ -263,6 +273,7 @@ def test_a_high_share_of_failures_warns_once_and_ends_at_half(kind, rule, result
     run(story)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("store", STORES)
 @pytest.mark.parametrize("proof", ["success", "skip", "mark"])
 def test_a_job_that_no_alert_covers_is_warned_of_until_there_is_proof(proof, store):

@@ -22,6 +22,7 @@ async def read_lanes(site, query=""):
     return {lane["monitor_name"]: lane for lane in found["monitors"]}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("store", STORES)
 def test_a_lane_has_the_results_the_time_without_a_run_and_what_is_due(store):
     async def story(site):

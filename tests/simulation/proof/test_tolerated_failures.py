@@ -19,6 +19,7 @@ async def refuse():
     return 500, None
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("store", STORES)
 @pytest.mark.parametrize("rule", RULES, ids=["failures", "on"])
 def test_the_failure_is_listed_and_summarized_but_opens_no_incident(rule, store):
@@ -37,6 +38,7 @@ def test_the_failure_is_listed_and_summarized_but_opens_no_incident(rule, store)
     run(story, store)
 
 
+@pytest.mark.slow
 def test_the_third_failure_alerts():
     async def story(site):
         await add_billing(site, RULES[0])
@@ -50,6 +52,7 @@ def test_the_third_failure_alerts():
     run(story)
 
 
+@pytest.mark.slow(except_for=["on"])
 @pytest.mark.parametrize("rule", RULES, ids=["failures", "on"])
 def test_work_that_is_undone_for_another_reason_still_warns(rule):
     async def story(site):

@@ -23,6 +23,7 @@ async def exit_with_1(site, name, **fields):
     await asyncio.sleep(3)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("store", STORES)
 def test_status_1_warns_once_and_counts_as_skipped_after_it_is_accepted(store):
     async def story(site):
@@ -55,6 +56,7 @@ def test_status_1_warns_once_and_counts_as_skipped_after_it_is_accepted(store):
     run(story, store)
 
 
+@pytest.mark.slow
 def test_a_line_whose_guard_is_often_false_warns_once_a_day():
     async def story(site):
         await site.add_monitor("import", HOURLY, misses=100)
@@ -128,6 +130,7 @@ def test_a_monitor_is_not_up_after_a_false_condition():
     run(story)
 
 
+@pytest.mark.slow
 def test_status_0_ends_the_failure_of_a_line_that_can_prove_no_success():
     async def story(site):
         await site.add_monitor("dump", HOURLY)
@@ -169,6 +172,7 @@ def test_the_watchers_status_0_ends_the_failure_of_a_first_run():
     run(story)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("status", "error"),
     [
@@ -203,6 +207,7 @@ async def stop_timer(site, key):
     await site.report(f"db.{key}", report.status, monitor={"tags": ["source:db"]}, **sent)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("store", STORES)
 def test_a_packages_stopped_timer_is_unknown_and_sends_nothing_for_weeks(store):
     async def story(site):

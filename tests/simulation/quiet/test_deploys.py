@@ -8,6 +8,7 @@ from tests.simulation.proof.site import run
 from tests.simulation.quiet.beginnings import Application
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("store", STORES)
 def test_an_interval_counts_from_the_restart_and_a_run_that_is_missed_then_alerts(store):
     async def story(site):
@@ -20,6 +21,7 @@ def test_an_interval_counts_from_the_restart_and_a_run_that_is_missed_then_alert
     run(story, store)
 
 
+@pytest.mark.slow
 def test_a_rolling_deploy_counts_from_the_last_worker_that_starts():
     async def story(site):
         app = await Application(site).start()
@@ -32,6 +34,7 @@ def test_a_rolling_deploy_counts_from_the_last_worker_that_starts():
     run(story)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("has_run", [True, False])
 def test_frequent_restarts_alert_after_three_intervals_and_name_the_cure(has_run):
     async def story(site):
@@ -77,6 +80,7 @@ def test_the_restart_of_a_watcher_is_not_that_of_its_scheduler():
     run(story)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("restart", "deadline"), [(65, 131), (100, 166)])
 def test_a_restart_after_a_reboot_of_tocsin_at_the_due_time_is_quiet_too(restart, deadline):
     async def story(site):

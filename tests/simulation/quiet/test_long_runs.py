@@ -9,6 +9,7 @@ from tests.simulation.quiet.beginnings import start_after_five_successes
 LOST = "so this one counts as lost"
 
 
+@pytest.mark.slow(except_for=["True"])
 @pytest.mark.parametrize("has_successor", [False, True])
 def test_a_run_past_its_learned_limit_is_longer_than_usual(has_successor):
     async def story(site):
@@ -26,6 +27,7 @@ def test_a_run_past_its_learned_limit_is_longer_than_usual(has_successor):
     run(story)
 
 
+@pytest.mark.slow
 def test_a_limit_that_the_user_has_set_is_no_estimate_and_loses_no_run():
     async def story(site):
         await start_after_five_successes(site, longest_run="1h30m")

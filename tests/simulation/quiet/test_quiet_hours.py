@@ -41,6 +41,7 @@ async def assert_alert_at(site, time, headline="Missed: laptop"):
     assert headlines(site) == [headline]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("store", STORES)
 @pytest.mark.parametrize("silence", SILENCES)
 def test_a_machine_that_returns_sends_nothing(silence, store):
@@ -54,6 +55,7 @@ def test_a_machine_that_returns_sends_nothing(silence, store):
     run(story, store)
 
 
+@pytest.mark.exhaustive(except_for=["schedule2-deleted-36"])
 @pytest.mark.parametrize(
     ("schedule", "silence", "minutes"),
     [
@@ -72,6 +74,7 @@ def test_a_machine_that_stays_off_alerts_at_its_next_deadline(schedule, silence,
     run(story)
 
 
+@pytest.mark.slow(except_for=["30 * * * *-failed-Failed: laptop"])
 @pytest.mark.parametrize(
     ("cron", "status", "headline"),
     [("1 */4 * * *", "succeeded", "Missed: laptop"), ("30 * * * *", "failed", "Failed: laptop")],
@@ -84,6 +87,7 @@ def test_a_distant_run_or_a_failure_is_not_waited_for(cron, status, headline):
     run(story)
 
 
+@pytest.mark.slow
 def test_a_failure_during_the_wait_alerts_at_once():
     async def story(site):
         await spend_the_night(site, {"cron": "30 * * * *"})
@@ -94,6 +98,7 @@ def test_a_failure_during_the_wait_alerts_at_once():
     run(story)
 
 
+@pytest.mark.slow(except_for=["True"])
 @pytest.mark.parametrize("ends", [True, False])
 def test_a_run_that_starts_in_time_may_take_as_long_as_any_other(ends):
     async def story(site):
@@ -113,6 +118,7 @@ def test_a_run_that_starts_in_time_may_take_as_long_as_any_other(ends):
     run(story)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("first_hour", [0, 6])
 def test_a_run_that_was_due_in_the_silence_does_not_alert_just_after_it(first_hour):
     async def story(site):
@@ -145,6 +151,7 @@ def test_silences_that_cover_every_deadline_do_not_hide_a_program_that_has_stopp
     run(story)
 
 
+@pytest.mark.slow
 def test_every_night_ends_quietly():
     async def story(site):
         await spend_the_night(site, {"cron": "30 0-7 * * *"})

@@ -15,6 +15,7 @@ async def count_alerting(site):
     return (await site.node().parts.store.count_monitors(None, site.deployment.clock.now())).silent
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("cron", "gap", "grace"), [("*/15 4-9 * * *", 15 * MINUTE, 90), ("0 4-9 * * *", HOUR, 360)]
 )
@@ -34,6 +35,7 @@ def test_a_lost_ping_waits_for_a_run_that_is_due_within_an_hour(cron, gap, grace
     run(story)
 
 
+@pytest.mark.slow
 def test_a_miss_below_the_threshold_does_not_bring_the_warning_back():
     async def story(site):
         await lose_second_ping(site, "0 4-9 * * *", HOUR, misses=2)
@@ -86,6 +88,7 @@ def test_a_rare_run_warns_once_with_the_times_of_the_outage_and_closing_ends_tha
     run(story, store)
 
 
+@pytest.mark.slow
 def test_a_warning_that_nobody_closes_is_the_only_message_until_the_next_run():
     async def story(site):
         await lose_second_ping(site, "0 4 * * 2,3", DAY)
@@ -100,6 +103,7 @@ def test_a_warning_that_nobody_closes_is_the_only_message_until_the_next_run():
     run(story)
 
 
+@pytest.mark.slow
 def test_a_miss_after_the_warning_alerts_and_gets_its_recovery():
     async def story(site):
         await lose_second_ping(site, "0 4 * * *", DAY)
@@ -113,6 +117,7 @@ def test_a_miss_after_the_warning_alerts_and_gets_its_recovery():
     run(story)
 
 
+@pytest.mark.slow(except_for=["True"])
 @pytest.mark.parametrize("ends", [True, False])
 def test_a_long_run_whose_start_was_lost_has_time_to_end(ends):
     async def story(site):

@@ -120,6 +120,7 @@ def test_a_list_by_health_shows_the_health_and_its_cause(
     assert max(map(len, shown.splitlines())) <= 80
 
 
+@pytest.mark.slow
 def test_list_goes_through_the_pages(api: FakeApi, capsys: Captured) -> None:
     def page(asked: Asked) -> Answer:
         start = int(asked.query.get("cursor", ["0"])[0])

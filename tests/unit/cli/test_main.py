@@ -332,6 +332,7 @@ def test_shell_completion_suggests_candidates(
     assert done.stderr == ""
 
 
+@pytest.mark.slow
 def test_the_completion_is_silent_if_the_server_is_unreachable(nowhere: str) -> None:
     done = subprocess.run(
         [sys.executable, "-c", PROGRAM],

@@ -36,6 +36,7 @@ def is_handled(name, help_text, value, warning):
     return not is_list and value == "22" and name in warning and "11" not in warning
 
 
+@pytest.mark.slow
 def test_every_option_of_the_package(capsys):
     results = {}
     for command, option in options_with_values(_build_root_command()):

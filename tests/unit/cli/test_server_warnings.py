@@ -60,6 +60,7 @@ def list_texts(node):
             yield from list_texts(child)
 
 
+@pytest.mark.slow
 def test_no_warning_in_the_source_names_a_route():
     """A warning is what a function or a call with ``warn`` in its name builds, or a note."""
     source, texts = Path(tocsin.__file__).parent, []

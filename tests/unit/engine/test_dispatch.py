@@ -386,6 +386,7 @@ def test_a_busy_event_loop_does_not_make_a_call_count_as_slow() -> None:
     play(story)
 
 
+@pytest.mark.slow
 def test_a_lone_claim_does_not_wait_for_a_burst_of_another_lane() -> None:
     """Of 20,000 that are due at one instant, all before it, it gives way to a few."""
 

@@ -356,6 +356,7 @@ def test_a_claim_waiting_in_one_lane_does_not_block_its_job_in_another() -> None
     lanes.remove(moved)
 
 
+@pytest.mark.slow
 @examples(300)
 @given(
     max_in_flight=st.integers(1, 40),

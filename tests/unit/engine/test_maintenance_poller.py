@@ -72,6 +72,7 @@ def test_an_idle_node_polls_once_a_second_for_all_its_duties() -> None:
     play(story)
 
 
+@pytest.mark.slow(except_for=["no hints"])
 @pytest.mark.parametrize("trouble", ["none", "no hints", "no outlook", "a node dies"])
 def test_a_silent_monitor_alerts_within_two_seconds_of_its_grace(trouble: str) -> None:
     async def refuse(method: str) -> None:

@@ -268,6 +268,7 @@ def test_every_setting_is_described_by_a_sentence() -> None:
         assert setting.variable == f"TOCSIN_{setting.name.upper()}"
 
 
+@pytest.mark.slow
 def test_defaults_are_shown_in_readable_units() -> None:
     shown = {setting.name: setting.formatted_default for setting in settings_catalogue()}
     assert shown["retention"] == "30d"

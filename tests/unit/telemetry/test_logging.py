@@ -396,6 +396,7 @@ def test_a_process_survives_whatever_its_standard_error_is(redirection: str) -> 
     assert "Traceback" not in done.stdout + done.stderr
 
 
+@pytest.mark.slow
 def test_every_line_is_written_before_the_process_ends() -> None:
     done = subprocess.run(
         [sys.executable, "-c", PROGRAM], capture_output=True, text=True, check=True, timeout=60

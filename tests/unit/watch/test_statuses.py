@@ -153,6 +153,7 @@ def test_a_guard_is_what_exits_with_1_although_nothing_failed(command, guard, lo
     assert analyze(command)[1:4] == (guard, lock_status, ())
 
 
+@pytest.mark.slow(except_for=["$(", "for "])
 @pytest.mark.parametrize(
     "piece", ["(", ")", "{ ", "if ", "'", '"', "$(", "a|", "&", "for ", "do ", "su -s -c ", "[[ "]
 )

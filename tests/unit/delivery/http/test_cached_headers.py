@@ -88,6 +88,7 @@ def seen(
     )
 
 
+@pytest.mark.slow(except_for=["how1"])
 @pytest.mark.parametrize(
     "how",
     [

@@ -108,6 +108,7 @@ async def test_a_relapse_within_ten_minutes_reopens_the_incident(desk: AlertDesk
     assert await desk.down() == {2: ["import"]}
 
 
+@pytest.mark.slow
 async def test_flapping_reports_the_first_relapse_and_the_last_recovery(desk: AlertDesk) -> None:
     for _ in range(14):
         await desk.fail("import")
@@ -163,6 +164,7 @@ async def test_a_one_off_jobs_incident_does_not_expire_while_its_channels_fail(d
     assert await desk.down() == {1: ["once"]}
 
 
+@pytest.mark.slow
 async def test_one_off_and_recurring_jobs_have_separate_incidents(
     desk: AlertDesk,
 ) -> None:
@@ -233,6 +235,7 @@ async def test_silence_after_a_failure_does_not_hide_its_error(desk: AlertDesk) 
     assert desk.news() == ["ops opened import"]
 
 
+@pytest.mark.slow
 async def test_an_old_incident_does_not_swallow_a_new_failure(desk: AlertDesk) -> None:
     for name in ("forgotten", "payments"):
         await desk.job(name)

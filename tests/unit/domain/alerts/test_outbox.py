@@ -25,6 +25,7 @@ async def desk() -> AsyncIterator[AlertDesk]:
     await store.close()
 
 
+@pytest.mark.slow
 async def test_a_failed_channel_is_retried_with_the_current_state(
     desk: AlertDesk,
 ) -> None:
@@ -229,6 +230,7 @@ async def test_a_channel_that_hangs_is_left_to_its_node_and_holds_up_no_other(
     assert len(keys) == len(set(keys)) == 10
 
 
+@pytest.mark.slow
 async def test_a_join_is_reported_within_a_minute_on_a_channel_too_busy_for_edits(desk):
     for name in ("first", "second"):
         await desk.job(name)

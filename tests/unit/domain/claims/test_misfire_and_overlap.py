@@ -292,6 +292,7 @@ def test_fire_times_that_may_be_the_newest_missed_wait_for_the_next_plan(
     assert planned.next.fire_at == NOW + seen * 1_000
 
 
+@pytest.mark.slow
 def test_three_days_down_every_second_end_in_few_plans_and_without_a_flood() -> None:
     down, now = missed(MisfirePolicy.LATEST), NOW + 3 * DAY
     at_timer: Timer | None = first(down)

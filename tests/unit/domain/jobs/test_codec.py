@@ -39,6 +39,7 @@ from tocsin.domain.targets.log import LogTarget
 from tocsin.store.sql.common.rows import load_json
 
 
+@pytest.mark.slow
 @given(specs)
 @examples(200)
 def test_a_definition_survives_a_json_round_trip(definition: JobSpec) -> None:

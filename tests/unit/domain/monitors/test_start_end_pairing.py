@@ -16,6 +16,7 @@ DUE = NOW + 2 * HOUR
 with_and_without_ids = pytest.mark.parametrize("rid", ["", "run-{}"])
 
 
+@pytest.mark.slow(except_for=["3600000-"])
 @pytest.mark.parametrize("rid", ["", "run-{}", "always-the-same"])
 @pytest.mark.parametrize("limit", [HOUR, 9 * HOUR])  # 30 and 270 starts
 def test_starts_do_not_postpone_the_deadline_and_one_recovery_is_final(rid, limit):

@@ -57,6 +57,7 @@ async def host(tmp_path):
         yield host
 
 
+@pytest.mark.slow
 async def test_ten_idle_minutes_write_a_few_pages_and_a_copy_stays_recent(host):
     log = Path(f"{host.path}-wal")
     before = log.stat().st_size
@@ -122,6 +123,7 @@ async def break_the_mapping(host):
     os.truncate(host.file, 0)
 
 
+@pytest.mark.slow(except_for=["break_the_mapping"])
 @pytest.mark.parametrize(
     "event", [write_something, change_the_load, fail_a_write, delete_the_file, break_the_mapping]
 )
