@@ -5,13 +5,14 @@ from typing import Any
 
 import yaml  # type: ignore[import-untyped]
 
-from tocsin.importers.documents.yaml_values import UNQUOTED_PLACEHOLDER, ParseError
+from tocsin.importers.documents.yaml_values import TOO_DEEP, UNQUOTED_PLACEHOLDER, ParseError
 
 _RESERVED_FIRST = frozenset("*@`%&?|>")
 _IN_BRACES = re.compile(r"[,\]}]")
 _REPORTED_LATE = frozenset({"found unexpected end of stream", "could not find expected ':'"})
 _SPACES = {"\t": "a tab", "\u00a0": "a no-break space", "\u3000": "an ideographic space"}
 _EXPLANATIONS = {
+    "exceeded maximum nesting depth": TOO_DEEP,
     "could not find expected ':'": "a field is written as its name, a colon and a space",
     "mapping values are not allowed in this context": "a colon with a space makes a field, which "
     "is not allowed here; quote text that contains one, or check the indentation",

@@ -16,6 +16,7 @@ import yaml  # type: ignore[import-untyped]
 UNQUOTED_PLACEHOLDER = 'a value with {{ … }} needs quotes around all of it: "{{ … }}"'
 
 MAX_DEPTH = 200
+TOO_DEEP = f"values are nested deeper than {MAX_DEPTH} levels"
 """How deeply lists and mappings may be nested in a YAML document."""
 
 MAX_ALIASED_VALUES = 2_000_000
@@ -127,7 +128,7 @@ class _DocumentBuilder:
             self._length += len(event.value)
             value = self._parse_scalar(event)
         elif len(self._path) > MAX_DEPTH:
-            raise _error_at_event(event, f"values are nested deeper than {MAX_DEPTH} levels")
+            raise _error_at_event(event, TOO_DEEP)
         elif isinstance(event, yaml.MappingStartEvent):
             value = self._build_mapping()
         else:
