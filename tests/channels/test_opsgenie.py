@@ -1,6 +1,7 @@
 """Jira Service Management and Opsgenie, against a server that behaves as documented."""
 
 from collections.abc import Iterator
+from http import HTTPStatus
 
 import pytest
 
@@ -126,7 +127,8 @@ async def test_a_wrong_key_says_what_to_do_and_is_not_tried_again(
         await channel.notify(notice())
     assert refused.value.permanent
     assert str(refused.value) == (
-        "Jira Service Management returned 422 Unprocessable Entity (Key format is not valid!): "
+        f"Jira Service Management returned 422 {HTTPStatus(422).phrase} "
+        "(Key format is not valid!): "
         "set the key of an API integration that is enabled and may create alerts"
     )
 

@@ -184,8 +184,7 @@ async def test_two_schemas_do_not_share_events(url):
     heard = {name: [] for name in ("public", "a", "b")}
     ends = {name: PostgresNotifications(f"{url}?options=-csearch_path%3D{name}") for name in heard}
     for name, end in ends.items():
-        end.receive = heard[name].append
-        await end.start()
+        await end.start(heard[name].append, missed=lambda: None)
     try:
         async with asyncio.timeout(WAIT_TIMEOUT):
             for word in ("first", "second"):  # In the second round all are listening.

@@ -45,8 +45,7 @@ async def test_a_store_and_its_notices_connect_by_tls(server: TlsPostgres) -> No
     await store.open()
     await store.ping()
     heard = asyncio.Event()
-    notices.receive = lambda _message: heard.set()
-    await notices.start()
+    await notices.start(lambda _message: heard.set(), missed=lambda: None)
     while not heard.is_set():
         # What is sent before the listener has connected is lost: a notice is a hint.
         await notices.send(b"hello")

@@ -166,7 +166,7 @@ def test_only_the_upgrade_itself_uses_the_format_of_this_version():
         if re.search(r'(?<!")\bFORMAT\b', text)
     }
     assert users == {
-        *("domain/formats.py", "engine/engine.py", "engine/maintenance/format_upgrade.py"),
+        *("domain/formats.py", "engine/node_status.py", "engine/maintenance/format_upgrade.py"),
         *("node/checks/services.py", "services/common/upgrade_guard.py"),
         *("store/migrations/__init__.py", "store/port/maintenance.py"),
         *("store/sql/nodes/formats.py", "store/sqlite/schema.py"),

@@ -3,6 +3,7 @@
 import inspect
 import math
 from contextlib import closing
+from enum import EnumType
 
 import pytest
 import typer
@@ -121,7 +122,8 @@ def test_library_names_and_parameters_remain(release):
         f"{path}({parameter})"
         for path, parameters in released.items()
         for parameter in parameters
-        if parameter not in inspect.signature(current[path]).parameters
+        if not isinstance(current[path], EnumType)  # Python's own signature, which it has changed
+        and parameter not in inspect.signature(current[path]).parameters
     ]
     assert removed == []
 

@@ -12,7 +12,7 @@ from tests.simulation.faults import random_fates
 from tests.simulation.receiver import BUSY, OK, Behaviour
 from tests.simulation.world import World
 from tests.support.scale import sampled
-from tocsin.engine import claim_loops, recorder
+from tocsin.engine import claim_loops, result_queue
 from tocsin.services.common.scope import CallerScope
 
 CAPACITY = 500
@@ -24,7 +24,7 @@ SECONDS = 5
 
 @pytest.fixture(autouse=True)
 def _small_batches(monkeypatch):
-    for module in (claim_loops, recorder):
+    for module in (claim_loops, result_queue):
         monkeypatch.setattr(module, "BATCH", 100)
         monkeypatch.setattr(module, "SMALL_BATCH", 25)
 

@@ -2,7 +2,6 @@
 
 import asyncio
 import gc
-import itertools
 import threading
 from functools import partial
 
@@ -209,7 +208,7 @@ async def test_endless_work_is_stopped_at_the_time_limit():
     workers = WorkerPool(WorkerLimits(memory=AMPLE.memory, timeout=50))
     with pytest.raises(CapacityExceeded, match=r"longer than 50ms.*TOCSIN_HEAVY_REQUEST_TIMEOUT"):
         async with workers.turn(CallerScope()) as turn:
-            await turn.call(sum, itertools.repeat(0))
+            await turn.call(sum, range(10**18))
     assert turn.process.has_ended
 
 
