@@ -16,8 +16,9 @@ import yaml  # type: ignore[import-untyped]
 UNQUOTED_PLACEHOLDER = 'a value with {{ … }} needs quotes around all of it: "{{ … }}"'
 
 MAX_DEPTH = 200
-TOO_DEEP = f"values are nested deeper than {MAX_DEPTH} levels"
 """How deeply lists and mappings may be nested in a YAML document."""
+
+TOO_DEEP = f"values are nested deeper than {MAX_DEPTH} levels"
 
 MAX_ALIASED_VALUES = 2_000_000
 """How many values YAML aliases may repeat. A few aliases could otherwise exhaust memory."""

@@ -5,6 +5,7 @@ transaction open.
 """
 
 import asyncio
+import sys
 from collections import Counter
 from collections.abc import Awaitable, Callable, Coroutine, Mapping, Sequence
 from dataclasses import dataclass, fields
@@ -76,10 +77,12 @@ def _run(
     now: Millis,
 ) -> T:
     loop = asyncio.new_event_loop()
+    # An error leaves asynchronous generators unfinished. The loop would close each in a task that
+    # never runs; without its hooks, Python closes them at once.
+    loop.call_soon(sys.set_asyncgen_hooks, None, None)
     try:
         return loop.run_until_complete(work(Workspace(scope, options, secrets, now)))
     finally:
-        loop.run_until_complete(loop.shutdown_asyncgens())  # An error leaves some unfinished.
         loop.close()
 
 
