@@ -44,7 +44,7 @@ def test_a_tracked_job_skips_the_repeat_by_default(shell, tmp_path, way):
     assert (status, "Skip it" in shown, bool(show(shell).get("skipped_fire_at"))) == (0, True, True)
 
 
-@pytest.mark.slow(except_for=["at-most-once"])
+@pytest.mark.slow(except_for=["--delivery=at-most-once"])
 @pytest.mark.parametrize("option", ["--delivery=at-most-once", "--track=every"])
 def test_a_no_lets_the_repeat_start(shell, option):
     bill_today(shell, option)

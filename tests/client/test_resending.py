@@ -88,7 +88,7 @@ def fail_three_runs(sender):
         sender.fail(key, run)
 
 
-@pytest.mark.slow(except_for=["too many monitors", "proxy 413", "rotated key"])
+@pytest.mark.slow(except_for=["too many monitors-Exec", "proxy 413-Host", "rotated key-Library"])
 @pytest.mark.parametrize("kind", SENDERS)
 @pytest.mark.parametrize("case", KEPT)
 def test_a_report_is_kept_while_the_cause_can_pass(node, source, proxy, start, kind, case):
