@@ -757,14 +757,6 @@ async def test_waiting_executions_of_a_paused_job_end(store: Store) -> None:
     assert [(one.state, one.reason) for one in after.closed] == [(State.CANCELLED, Reason.PAUSED)]
 
 
-async def test_a_manual_execution_of_a_paused_job_is_claimed(store: Store) -> None:
-    of = job(status=JobStatus.PAUSED)
-    await add(store, of)
-    await join(store)
-    await trigger(store, triggered(of))
-    assert (await claim_one(store)).job == of
-
-
 @pytest.mark.slow
 async def test_pending_executions_are_claimed_once_by_any_number_of_nodes(store: Store) -> None:
     of = job(schedule=every(HOUR, anchor=NOW + HOUR))

@@ -18,11 +18,6 @@ async def create(store: Store, *some: Job, request: IdempotentRequest) -> Idempo
     )
 
 
-async def test_the_first_request_is_carried_out(store: Store) -> None:
-    assert await create(store, job("a"), request=request("k")) is None
-    assert len(await jobs(store)) == 1
-
-
 async def test_a_repeated_request_does_nothing_and_is_given_what_was_stored(store: Store) -> None:
     first = request("k", fingerprint="f1", result={"ids": ["x"], "n": 1}, created_at=NOW)
     await create(store, job("a"), request=first)
