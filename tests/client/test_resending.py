@@ -109,7 +109,7 @@ def test_a_report_is_kept_while_the_cause_can_pass(node, source, proxy, start, k
     assert (arrived("first")[0] == "refused") == (waiting != "nothing")
 
 
-@pytest.mark.slow(except_for=["invalid"])
+@pytest.mark.slow(except_for=["invalid-Library"])
 @pytest.mark.parametrize("kind", SENDERS)
 @pytest.mark.parametrize("case", LOST)
 def test_a_report_that_is_never_accepted_holds_back_no_other_and_its_loss_is_reported(
