@@ -114,6 +114,22 @@ async def test_a_failed_digest_is_shown_and_retried(site: Site) -> None:
     assert (await site.api.get("/api/v1/digests/weekly"))["error"] is None
 
 
+async def test_a_digest_that_is_queued_while_the_last_is_being_sent_arrives_too(site, monkeypatch):
+    desk, notify = site.world.desk, site.world.desk.channels.notify
+
+    async def queue_the_next_week(namespace, channel, notice):
+        if notice.summary:
+            (digest,) = await desk.store.list_documents(None, DocumentKind.DIGEST)
+            end = MONDAY // DAY + 7
+            await desk.store.queue_digest(digest, notice.summary, period_end=end, now=MONDAY)
+        return await notify(namespace, channel, notice)
+
+    await site.put("digests/weekly", {"channel": "ops"})
+    await site.go_to(NOW + DAY)
+    monkeypatch.setattr(desk.channels, "notify", queue_the_next_week)
+    assert len([*await site.go_to(MONDAY), *await site.go_to(MONDAY + HOUR)]) == 2
+
+
 async def test_a_digest_waits_for_a_channel_that_was_deleted(site: Site) -> None:
     await site.put("digests/weekly", {"channel": "ops"})
     await site.api.ask("DELETE", "/api/v1/channels/ops", status=204)

@@ -130,6 +130,8 @@ attempts = st.builds(
     error_kind=st.none() | st.sampled_from(ErrorKind),
     error=st.none() | texts,
     node=texts,
+    started=st.booleans(),
+    sent=st.booleans(),
     timings=st.none()
     | st.builds(
         Timings,

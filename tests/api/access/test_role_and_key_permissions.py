@@ -267,7 +267,6 @@ def test_a_route_without_a_declared_permission_fails_at_startup() -> None:
 ONE_PER_PERMISSION = [*{need: (method, path, need) for method, path, need in GUARDED}.values()]
 
 
-@pytest.mark.slow(except_for=["headers4-tried4"])
 @pytest.mark.parametrize(
     ("headers", "tried"),
     [
@@ -315,7 +314,7 @@ def test_each_role_may_do_more_than_the_one_before() -> None:
     assert ROLE_ACTIONS[Role.ADMIN] == set(Action)
 
 
-@pytest.mark.slow(except_for=["ping"])
+@pytest.mark.slow(except_for=["read", "trigger", "ping", "define"])
 @pytest.mark.parametrize("action", list(Action))
 async def test_a_key_that_is_limited_to_an_action_does_nothing_else(
     api: Guarded, action: Action

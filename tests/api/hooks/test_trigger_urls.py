@@ -146,6 +146,9 @@ async def test_each_url_has_its_own_rate_limit(api, url, monkeypatch):
     assert [refusal.reason for refusal in await api.store.list_refusals()] == ["rate"]
     await api.create(name="other")
     await call(api, await new_url(api, f"{JOBS}/other"))
+    api.client.headers["Tocsin-Namespace"] = "another"
+    await api.create(name="job")
+    await call(api, await new_url(api))
 
 
 async def test_the_limit_of_the_api_does_not_apply():

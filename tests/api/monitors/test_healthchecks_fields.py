@@ -248,6 +248,17 @@ def test_a_short_schedule_is_recognized_and_its_own_zone_wins(text, kind, zone):
     }
 
 
+@pytest.mark.parametrize("text", ["0 3 * * *", "03:00"])
+async def test_a_new_schedule_keeps_the_monitors_calendar(api, text):
+    await api.ask("PUT", "/api/v1/calendars/office", status=201, json={})
+    check, path = await make(api, name="sync"), "/api/v1/monitors/sync"
+    await api.ask(
+        "PATCH", path, json={"schedule": {"every": None, "cron": "0 2 * * *", "calendar": "office"}}
+    )
+    await ask(api, "POST", where(check), json={"schedule": text})
+    assert (await api.get(path))["schedule"]["calendar"] == "office"
+
+
 async def test_an_empty_slug_restores_the_default(api):
     check = await make(api, name="sync", slug="custom")
     assert (await ask(api, "POST", where(check), json={"slug": ""}))["slug"] == "sync"

@@ -38,7 +38,6 @@ async def site():
         yield made
 
 
-@pytest.mark.slow(except_for=["POST--body0"])
 @pytest.mark.parametrize(("method", "path", "body"), WRITES)
 async def test_every_write_needs_the_permission(site, method, path, body):
     options = {"json": body}

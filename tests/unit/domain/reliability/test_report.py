@@ -131,3 +131,9 @@ def test_uptime_is_split_at_midnight_and_leaves_out_outages_and_later_changes():
         (TODAY, Counts(up=20)),
         (TODAY, Counts(down=70)),
     ]
+
+
+def test_time_within_the_grace_counts_as_up():
+    assert list(count_uptime(Health.LATE, [], [], start=NOW, end=NOW + 9)) == [
+        (TODAY, Counts(up=9))
+    ]

@@ -219,9 +219,10 @@ def test_nothing_is_deleted_as_old_by_a_clock_that_has_jumped_ahead_by_days() ->
         one.clock.wall += 3_653 * DAY
         assert not one.rewind.is_plausible_time(one.clock.now())
         await one.step(after=MAX_MARK_LAG)
-        assert not one.rewind.is_plausible_time(one.clock.now())
-        for _ in range(361):
+        for _ in range(HOUR // MAX_MARK_LAG):
+            assert not one.rewind.is_plausible_time(one.clock.now())
             await one.step(after=MAX_MARK_LAG)
+        await one.step(after=MAX_MARK_LAG)
         assert one.rewind.is_plausible_time(one.clock.now()), "it seems to be the time"
 
     play(story)
