@@ -20,8 +20,9 @@ def find_placeholders(source: str) -> Iterator[str]:
     for owner in ast.parse(source).body:
         if not isinstance(owner, ast.ClassDef):
             continue
-        # The fields of a decorated class, such as a dataclass, are its constructor's parameters.
-        statements = [] if owner.decorator_list else list(owner.body)
+        # The fields of a dataclass or of a frozen struct are its constructor's parameters.
+        is_frozen = any(keyword.arg == "frozen" for keyword in owner.keywords)
+        statements = [] if owner.decorator_list or is_frozen else list(owner.body)
         for method in owner.body:
             if isinstance(method, ast.FunctionDef) and method.name == "__init__":
                 statements += method.body
