@@ -1,6 +1,6 @@
 """What a program adds to the node that it embeds."""
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 
 from tocsin.delivery.executors.base import Executor
@@ -11,10 +11,9 @@ from tocsin.services.secrets.cache import Vault
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class Embedding:
-    """The executors and the status of a program that embeds a node."""
+    """The executor and the status of a program that embeds a node."""
 
-    executors: Callable[[Vault, Lease], Sequence[Executor]]
-    """Creates the program's own executors."""
+    make_executor: Callable[[Vault, Lease], Executor]
     alias: tuple[str, str]
     """A URL prefix, and the kind of executor that gets the calls to it."""
     published: Mapping[str, Callable[[], Json]]

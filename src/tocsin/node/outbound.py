@@ -118,7 +118,7 @@ class OutboundComponents:
             vault=self.vault,
         )
         self._amqp = AmqpExecutor(EgressGuard(self.egress), self._resolver, may_send)
-        embedded = () if embedding is None else embedding.executors(self.vault, lease)
+        embedded = [] if embedding is None else [embedding.make_executor(self.vault, lease)]
         self.router = ExecutorRouter(
             http,
             [self._amqp, SqsExecutor(self.authenticated, may_send), *embedded],

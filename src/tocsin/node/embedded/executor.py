@@ -26,7 +26,7 @@ from tocsin.domain.access.permissions import DEFAULT_NAMESPACE
 from tocsin.domain.executions.model import ErrorKind, ResponseExcerpt
 from tocsin.domain.executions.run_context import NO_CONTEXT
 from tocsin.domain.instant import Millis
-from tocsin.domain.jobs.model import Job, Json, Overlap
+from tocsin.domain.jobs.model import Job, Json
 from tocsin.domain.jobs.parameters import with_defaults
 from tocsin.domain.numbers.runs import judge_success
 from tocsin.domain.secrets.value_masking import Mask
@@ -34,6 +34,7 @@ from tocsin.domain.targets.function import ORIGIN, FunctionTarget
 from tocsin.domain.targets.http import HttpTarget
 from tocsin.node.embedded.declared import Program
 from tocsin.node.embedded.invoke import FunctionError, FunctionInvoker
+from tocsin.node.embedded.runs import FunctionRuns
 from tocsin.services.secrets.cache import Vault
 from tocsin.store.port import Claim
 
@@ -55,69 +56,24 @@ class FunctionExecutor(Executor):
         *,
         program: Program,
         invoker: FunctionInvoker,
+        runs: FunctionRuns,
         now: Callable[[], Millis],
         excerpt: int,
         wait_for_others: Callable[[Job], Awaitable[None]],
     ) -> None:
         self.capabilities = program.capabilities
-        self._program, self._invoker = program, invoker
+        self._program, self._invoker, self._runs = program, invoker, runs
         self._composer, self._signers = RequestComposer(vault), SignerCache(vault)
         self._now, self._excerpt = now, excerpt
         self._wait_for_others = wait_for_others
-        self._waiting: set[str] = set()
-        """The executions that wait for an earlier run of their job."""
-        self._running: dict[str, dict[str, asyncio.Task[Outcome]]] = {}
-        """By job id and execution id. A run outlives its attempt if it cannot be interrupted."""
 
     @override
     async def execute(self, claim: Claim, secrets: Mapping[str, str]) -> Outcome:
-        job_id, execution_id = claim.job.id, claim.execution.id
-        runs = self._running.setdefault(job_id, {})
-        # After a lost lease this node may claim an execution that it is still running.
-        if execution_id not in runs:
-            runs[execution_id] = asyncio.create_task(self._run_function(claim, [*runs.values()]))
-            runs[execution_id].add_done_callback(
-                lambda _: self._remove_finished_run(job_id, execution_id)
-            )
-        run = runs[execution_id]
-        try:
-            await asyncio.wait([run])
-        except asyncio.CancelledError:
-            run.cancel()
-            raise
-        return run.result()
+        work = partial(self._run_function, claim)
+        return await self._runs.run(claim, work, partial(self._wait_for_others, claim.job))
 
-    def _remove_finished_run(self, job_id: str, execution_id: str) -> None:
-        del self._running[job_id][execution_id]
-        if not self._running[job_id]:
-            del self._running[job_id]
-
-    def running_executions(self) -> Json:
-        """Return the ids of the executions whose functions have not returned, by job id."""
-        return {job_id: [*runs] for job_id, runs in self._running.items()}
-
-    async def drain(self) -> None:
-        """Wait until no function is waiting to start, and those that cannot be cancelled end."""
-        while True:
-            await asyncio.sleep(0.05)  # First, so that a run that was just created is counted.
-            if not self._waiting and not self._invoker.uninterruptible:
-                return
-
-    async def close(self) -> None:
-        """Wait for cancelled functions to finish."""
-        while self._running:
-            await asyncio.wait([run for runs in self._running.values() for run in runs.values()])
-
-    async def _run_function(self, claim: Claim, earlier: list[asyncio.Task[Outcome]]) -> Outcome:
+    async def _run_function(self, claim: Claim) -> Outcome:
         execution, target = claim.execution, self._function_target(claim)
-        if claim.job.spec.applied_overlap is not Overlap.ALLOW:
-            self._waiting.add(execution.id)
-            try:
-                if earlier:
-                    await asyncio.wait(earlier)
-                await self._wait_for_others(claim.job)
-            finally:
-                self._waiting.remove(execution.id)
         if execution.namespace != DEFAULT_NAMESPACE:
             error = f"only jobs of the namespace {DEFAULT_NAMESPACE} may run functions"
             return Outcome(error_kind=ErrorKind.BLOCKED, error=error, started=False)

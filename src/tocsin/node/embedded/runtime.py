@@ -30,6 +30,7 @@ from tocsin.node.embedded.invoke import FunctionInvoker
 from tocsin.node.embedded.job_sync import JobSync
 from tocsin.node.embedded.overlap import RUNS, wait_for_other_workers
 from tocsin.node.embedded.passive_mode import STANDBY, Standby, hash_settings
+from tocsin.node.embedded.runs import FunctionRuns
 from tocsin.node.embedding import Embedding
 from tocsin.node.listening import listen, listener_url
 from tocsin.node.node import Node
@@ -89,31 +90,26 @@ async def running_node(
             await ensure_cluster_id(store, lambda: str(uuid.uuid4())) if settings.redis else None
         )
         clock = await create_store_clock(store)
-        executors: list[FunctionExecutor] = []
+        runs = FunctionRuns(invoker)
 
-        def make_executors(vault: Vault, lease: Lease) -> list[FunctionExecutor]:
-            executors.append(
-                FunctionExecutor(
-                    vault,
-                    program=program,
-                    invoker=invoker,
-                    now=clock.now,
-                    excerpt=settings.excerpt,
-                    wait_for_others=partial(
-                        wait_for_other_workers,
-                        store,
-                        clock.now,
-                        lambda: lease.incarnation,
-                    ),
-                )
+        def make_executor(vault: Vault, lease: Lease) -> FunctionExecutor:
+            return FunctionExecutor(
+                vault,
+                program=program,
+                invoker=invoker,
+                runs=runs,
+                now=clock.now,
+                excerpt=settings.excerpt,
+                wait_for_others=partial(
+                    wait_for_other_workers, store, clock.now, lambda: lease.incarnation
+                ),
             )
-            return executors
 
         settings_hash = hash_settings(settings)
         embedding = Embedding(
-            executors=make_executors,
+            make_executor=make_executor,
             alias=(program.legacy_url, FunctionExecutor.kind),
-            published={RUNS: lambda: executors[0].running_executions()}  # noqa: PLW0108  # the node makes it
+            published={RUNS: runs.list_executions}
             if program.jobs
             else {STANDBY: lambda: settings_hash},
         )
@@ -135,9 +131,9 @@ async def running_node(
         if clients_only:
             yield endpoints
             return
-        stack.push_async_callback(executors[0].close)
+        stack.push_async_callback(runs.close)
         client = await stack.enter_async_context(endpoints.client())
-        firing = _run_in_background(Node(parts), public, executors[0].drain)
+        firing = _run_in_background(Node(parts), public, runs.drain)
         if program.jobs:
             sync = JobSync(
                 program, client, store, clock.now, parts.engine.core.claimer.excluded_jobs
