@@ -6,6 +6,8 @@ from time import perf_counter
 from typing import TypeVar
 from weakref import WeakValueDictionary
 
+from typing_extensions import override
+
 T = TypeVar("T")
 
 SLICE_SECONDS = 0.002
@@ -14,14 +16,24 @@ SLICE_SECONDS = 0.002
 _locks: WeakValueDictionary[object, asyncio.Lock] = WeakValueDictionary()
 
 
-async def cooperatively(items: Iterable[T]) -> AsyncIterator[T]:
-    """Yield items, and let other tasks run in between."""
-    began = perf_counter()
-    for item in items:
-        if perf_counter() > began + SLICE_SECONDS:
-            await asyncio.sleep(0)
-            began = perf_counter()
-        yield item
+class cooperatively(AsyncIterator[T]):  # noqa: N801  # it is used like `enumerate`
+    """Yields items, and lets other tasks run in between.
+
+    It is no generator, because the JIT of Python 3.15.1 passed that one's items to the task.
+    """
+
+    def __init__(self, items: Iterable[T]) -> None:
+        self._items = iter(items)
+        self._began = perf_counter()
+
+    @override
+    async def __anext__(self) -> T:
+        for item in self._items:
+            if perf_counter() > self._began + SLICE_SECONDS:
+                await asyncio.sleep(0)
+                self._began = perf_counter()
+            return item
+        raise StopAsyncIteration
 
 
 async def run_aside(namespace: str, work: Callable[[], T]) -> T:
