@@ -1,5 +1,6 @@
 """What needs attention, as far as the caller may see it."""
 
+import asyncio
 from collections.abc import Mapping, Sequence
 from typing import Annotated, Protocol
 
@@ -41,8 +42,18 @@ class AttentionService(AuditedService[_Store]):
 
     async def get_overview(self, limit: int) -> Overview:
         """Return one item for each trouble, of which the first ``limit`` are complete."""
-        return await self._store.get_overview(
-            self._scope.namespace, now=self._now(), any_tags=self._scope.any_tags, limit=limit
+        namespace, tags, now = self._scope.namespace, self._scope.any_tags, self._now()
+        # The counts do not affect what is reported as wrong, so they need not share its snapshot.
+        troubles, counts = await asyncio.gather(
+            self._store.list_troubles(namespace, now=now, any_tags=tags, limit=limit),
+            self._store.count_subjects(namespace, now=now, any_tags=tags),
+        )
+        return Overview(
+            items=troubles.items,
+            unlisted=troubles.unlisted,
+            jobs=counts.jobs,
+            monitors=counts.monitors,
+            is_limited=tags is not None,
         )
 
     async def list_warnings(self, subjects: Sequence[Named]) -> Mapping[str, Sequence[OpenWarning]]:

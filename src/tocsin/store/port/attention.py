@@ -5,8 +5,7 @@ from typing import NamedTuple, Protocol
 
 from tocsin.domain.access.audit import AuditEntry
 from tocsin.domain.alerts.notification import ReportSummary
-from tocsin.domain.attention.headline import Overview
-from tocsin.domain.attention.items import AttentionList, Named
+from tocsin.domain.attention.items import AttentionItem, AttentionList, Named
 from tocsin.domain.attention.pauses import Pause
 from tocsin.domain.attention.reasons import OpenWarning
 from tocsin.domain.instant import Millis
@@ -19,6 +18,20 @@ class LastSummary(NamedTuple):
 
     day: Day
     unsent: bool
+
+
+class Troubles(NamedTuple):
+    """One item for each trouble, and by health the unhealthy names that no item is about."""
+
+    items: Sequence[AttentionItem]
+    unlisted: Mapping[str, Sequence[str]]
+
+
+class SubjectCounts(NamedTuple):
+    """How many jobs and monitors have each health."""
+
+    jobs: Mapping[str, int]
+    monitors: Mapping[str, int]
 
 
 class AttentionStore(Protocol):
@@ -38,13 +51,18 @@ class AttentionStore(Protocol):
         or silence.
         """
 
-    async def get_overview(
+    async def list_troubles(
         self, namespace: str, *, now: Millis, any_tags: tuple[str, ...] | None = None, limit: int
-    ) -> Overview:
-        """Return the same list with one item for each trouble, and what its headline needs.
+    ) -> Troubles:
+        """Return the same list with one item for each trouble, from one snapshot.
 
         Only the first ``limit`` items are sure to have their subjects and their error.
         """
+
+    async def count_subjects(
+        self, namespace: str, *, now: Millis, any_tags: tuple[str, ...] | None = None
+    ) -> SubjectCounts:
+        """Count a namespace's jobs and monitors for every health."""
 
     async def list_warnings(
         self, namespace: str, subjects: Sequence[Named]

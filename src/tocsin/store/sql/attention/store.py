@@ -7,13 +7,12 @@ from typing_extensions import override
 
 from tocsin.domain.access.audit import AuditEntry
 from tocsin.domain.alerts.rules_and_silences import AlertPolicy
-from tocsin.domain.attention.headline import Overview
 from tocsin.domain.attention.items import AttentionList
 from tocsin.domain.attention.merging import merge_items
 from tocsin.domain.attention.pauses import Pause
 from tocsin.domain.instant import Millis
 from tocsin.domain.monitors.model import Health
-from tocsin.store.port.attention import AttentionStore
+from tocsin.store.port.attention import AttentionStore, SubjectCounts, Troubles
 from tocsin.store.sql.access.audit import write_audit
 from tocsin.store.sql.alerts import digest_messages
 from tocsin.store.sql.alerts.outbox_rows import load_alert_times
@@ -66,7 +65,7 @@ class SqlAttention(StoreBase, AttentionStore):
 
     @override
     @read_transaction
-    def get_overview(
+    def list_troubles(
         self,
         conn: Connection,
         namespace: str,
@@ -74,19 +73,31 @@ class SqlAttention(StoreBase, AttentionStore):
         now: Millis,
         any_tags: tuple[str, ...] | None = None,
         limit: int,
-    ) -> Overview:
+    ) -> Troubles:
         reader = self._open_reader(conn, namespace, now, any_tags)
         items = reader.list_items()
         merged = merge_items(items)
         shown = max(1, limit)  # The headline may repeat the first title.
-        jobs = count_by_health(conn, namespace, now=now, any_tags=any_tags)
-        monitors = count_monitors(conn, namespace, now, any_tags=any_tags).healths
-        return Overview(
+        return Troubles(
             items=[*reader.complete(merged[:shown]), *merged[shown:]],
             unlisted=reader.list_unlisted(items),
+        )
+
+    @override
+    @read_transaction
+    def count_subjects(
+        self,
+        conn: Connection,
+        namespace: str,
+        *,
+        now: Millis,
+        any_tags: tuple[str, ...] | None = None,
+    ) -> SubjectCounts:
+        jobs = count_by_health(conn, namespace, now=now, any_tags=any_tags)
+        monitors = count_monitors(conn, namespace, now, any_tags=any_tags).healths
+        return SubjectCounts(
             jobs={health.value: count for health, count in jobs.items()},
             monitors={health.value: monitors.get(health, 0) for health in Health},
-            is_limited=any_tags is not None,
         )
 
     @override
