@@ -2,6 +2,8 @@
 
 from contextlib import AsyncExitStack
 
+import pytest
+
 from tests.aged.costs import OLD, YOUNG, require_same_cost
 from tests.aged.meter import Meter
 from tests.aged.resources import FullInstallation
@@ -61,6 +63,7 @@ async def measure_operations(api):
     return {key: cost for key, cost in costs.items() if key not in DELETE_HISTORY}
 
 
+@pytest.mark.exhaustive
 async def test_no_change_costs_more_with_more_history(store_kind, tmp_path_factory, monkeypatch):
     monkeypatch.setattr(scans, "SCAN_LIMIT", 10)
     costs = []

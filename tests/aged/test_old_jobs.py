@@ -10,7 +10,6 @@ from tests.aged.meter import Meter
 from tests.aged.rows import first_row, insert
 from tests.api.harness import JOBS
 from tests.support.build import DAY, NOW
-from tests.support.scale import sampled
 from tests.support.workers import workers_in_this_process
 from tocsin.domain.executions.model import execution_id
 from tocsin.domain.instant import format_instant
@@ -57,9 +56,8 @@ def needs_every_job(status, path, params):
     return is_search or route in {"search", "tags", "export"}
 
 
-@pytest.mark.parametrize(
-    "status", sampled([JobStatus.COMPLETED, JobStatus.DELETED], JobStatus.COMPLETED)
-)
+@pytest.mark.exhaustive
+@pytest.mark.parametrize("status", [JobStatus.COMPLETED, JobStatus.DELETED])
 async def test_no_request_costs_more_with_more_old_jobs(installation, monkeypatch, status):
     monkeypatch.setattr(timeline, "MAX_JOBS", 20)
     monkeypatch.setattr(timeline, "_CACHE_TTL", 0)

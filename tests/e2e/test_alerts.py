@@ -90,6 +90,7 @@ def test_an_incident_says_what_is_down_and_is_taken_care_of(
     assert node.get("/incidents/1")["acknowledged_by"] == "first-admin"
 
 
+@pytest.mark.exhaustive
 def test_a_silence_takes_two_clicks_and_one_to_undo_it(
     visit: VisitFactory, alarmed: None, node: Tocsin
 ) -> None:
@@ -200,6 +201,7 @@ def test_a_channel_is_made_tried_and_keeps_what_is_secret(
     assert settings == {"url": receiver.url("/ok"), "headers": "***"}
 
 
+@pytest.mark.exhaustive
 def test_rules_are_listed_in_evaluation_order(
     visit: VisitFactory, two_rules: None, node: Tocsin
 ) -> None:

@@ -3,6 +3,7 @@
 import csv
 import re
 
+import pytest
 from playwright.sync_api import expect
 
 from tests.e2e.api_calls import call
@@ -10,6 +11,7 @@ from tests.e2e.api_calls import call
 JOB = {"schedule": {"every": "1d"}, "target": {"log": "x"}}
 
 
+@pytest.mark.exhaustive
 def test_entries_are_filtered_grouped_and_exported(visit, node):
     for namespace in ("payments", "default"):
         call(node, namespace, "PUT", "/jobs/sitemap", JOB)

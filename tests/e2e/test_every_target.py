@@ -212,7 +212,8 @@ def test_a_failure_is_described_everywhere(kind, site, visit):
     expect(page.get_by_role("region", name="Failure")).to_be_in_viewport(ratio=1)
 
 
-@pytest.mark.parametrize("kind", sampled(REQUESTS, *REQUESTS.keys() - SIMILAR - {"url"}))
+@pytest.mark.exhaustive
+@pytest.mark.parametrize("kind", REQUESTS)
 def test_a_wait_is_described_everywhere(kind, site, visit):
     reason, seen = site.call_in_loop(site.run_waiting, kind)
 
@@ -236,7 +237,8 @@ def test_a_wait_is_described_everywhere(kind, site, visit):
     expect(page.get_by_role("region", name="Statistics")).to_contain_text("0 running1 waiting")
 
 
-@pytest.mark.parametrize("width", [1_280, pytest.param(390, marks=pytest.mark.exhaustive)])
+@pytest.mark.exhaustive
+@pytest.mark.parametrize("width", [1_280, 390])
 def test_the_log_viewer(site, visit, width):
     seen = site.call_in_loop(site.run_failing, "command", Failure())
     viewport = {"width": width, "height": 700}

@@ -67,6 +67,7 @@ def test_the_editor_says_what_helps_if_nothing_can_run_a_script(visit, node):
     expect(setup).to_contain_text("--allow-any-command")
 
 
+@pytest.mark.exhaustive
 def test_the_demonstration_is_broken_with_a_button_and_recovers_by_repair(visit, start_node):
     node = start_node(options=["--demo"])
     page = visit(at=node).open("/")

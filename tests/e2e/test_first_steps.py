@@ -69,6 +69,7 @@ def assert_test_alert_is_delivered(page: Page, receiver: Receiver) -> None:
     assert page.evaluate(CUT_OFF) == []
 
 
+@pytest.mark.exhaustive
 @screens("desktop")
 def test_a_menu_of_at_most_eight_entries_leads_to_every_page(visit, screen):
     page = visit(**SCREENS[screen]).open("/monitors")

@@ -475,6 +475,7 @@ def test_a_board_is_created_and_deleted(visit, start_node, subtests, variants):
     expect(page.locator("[data-board=night]")).to_have_count(0)
 
 
+@pytest.mark.exhaustive
 def test_a_key_is_created_with_every_field_and_listed_with_its_limits(visit, node):
     assert request_fields(node, "keys") == {*KEY_FIELDS, "expires_in", "expires_at"}
     page = visit().open("/keys")

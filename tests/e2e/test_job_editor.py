@@ -23,6 +23,7 @@ def node(shared_node: Tocsin) -> Tocsin:
     return shared_node
 
 
+@pytest.mark.exhaustive
 def test_stray_typing_neither_runs_nor_pauses(visit: VisitFactory, node: Tocsin) -> None:
     node.create([{"name": "typed", **LOG}])
     node.post("/monitors", {"name": "typed"})
@@ -46,7 +47,7 @@ def test_stray_typing_neither_runs_nor_pauses(visit: VisitFactory, node: Tocsin)
     wait_until(lambda: node.get("/executions", job="typed")["items"], "it is triggered")
 
 
-@pytest.mark.exhaustive(except_for=["job"])
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("kind", ["job", "monitor"])
 def test_the_copy_of_what_is_paused_is_paused(visit: VisitFactory, node: Tocsin, kind: str) -> None:
     node.post(f"/{kind}s", {"name": "held", **(LOG if kind == "job" else {})})

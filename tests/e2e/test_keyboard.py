@@ -116,6 +116,7 @@ def go(page: Page, wanted: Locator, *, most: int = 120) -> None:
     raise AssertionError(f"not reached by {most} times Tab: {wanted}")
 
 
+@pytest.mark.exhaustive
 def test_from_a_new_job_to_its_repair_by_keys_alone(
     visit: VisitFactory, node: Tocsin, receiver: Receiver
 ) -> None:

@@ -7,6 +7,7 @@ from tests.support.process import wait_until
 from tests.support.service import Answer, answering
 
 
+@pytest.mark.exhaustive
 @pytest.mark.slow
 def test_many_jobs_are_marked_and_repaired_after_a_preview(visit, node):
     refused, paid = set(), []

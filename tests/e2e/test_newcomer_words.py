@@ -28,6 +28,7 @@ WORDS = """() => {
 """All that a person reads or hears on the page."""
 
 
+@pytest.mark.exhaustive
 def test_the_path_from_the_first_page_to_a_repair_has_no_retired_word(
     visit, tmp_path, empty_database
 ):

@@ -48,6 +48,7 @@ def test_a_monitor_that_is_down_stays_in_the_headline_after_its_incident_is_clos
     expect(page.get_by_role("heading", level=1)).to_contain_text("report")
 
 
+@pytest.mark.exhaustive
 def test_a_failing_job_of_another_team_is_two_clicks_from_an_empty_namespace(
     visit, start_node, receiver
 ):
@@ -156,6 +157,7 @@ def test_a_failure_is_one_row_with_its_undone_work_and_the_jobs_that_wait(visit,
     expect(down).to_have_count(0)
 
 
+@pytest.mark.exhaustive
 def test_long_pauses_are_one_quiet_row_until_they_are_called_intended(visit, node):
     names = ["backup", "bill", "dun", "report", "sync"]
     job = {"schedule": {"every": "30d"}, "target": {"log": "x"}}

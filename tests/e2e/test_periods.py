@@ -156,6 +156,7 @@ def test_the_grid_is_used_by_keyboard_and_on_a_phone(
     expect(page.locator("h1")).to_contain_text("extractSucceeded")
 
 
+@pytest.mark.exhaustive
 def test_a_repair_lists_what_needs_a_decision_and_a_viewer_cannot_start_it(
     visit: VisitFactory, node: Tocsin, service: Service
 ) -> None:

@@ -74,6 +74,7 @@ def test_the_incident_of_a_chain_has_one_cause_and_each_waiting_job_once(look, m
     expect(main.locator("a[href*='/executions/']")).to_have_count(1)
 
 
+@pytest.mark.exhaustive
 def test_a_period_names_its_zone_and_other_times_have_that_of_the_page(look):
     due = LAST_NIGHT.replace(minute=0)
     period = f"{due:%Y-%m-%d %H:%M} UTC"
@@ -85,6 +86,7 @@ def test_a_period_names_its_zone_and_other_times_have_that_of_the_page(look):
     expect(region(look.open("/undone"), "Undone work")).to_contain_text(period)
 
 
+@pytest.mark.exhaustive
 def test_notified_gives_the_time_of_the_first_alert(look, morning):
     path = f"{morning.incident}/deliveries"
     (*_, first) = wait_until(lambda: morning.node.get(path)["items"], "it is sent")
@@ -111,6 +113,7 @@ def test_the_overview_and_the_job_count_undone_work_once_and_alike(look):
     expect(undone).not_to_contain_text("Also undone")
 
 
+@pytest.mark.exhaustive
 def test_the_page_of_a_monitor_prints_its_error_and_its_schedule_once(look):
     page = look.open("/monitors/backup")
     expect(region(page, "Health history")).to_contain_text("Down")
@@ -149,6 +152,7 @@ def test_buttons_take_at_most_one_low_row_of_a_problem_on_a_phone(visit, morning
     assert (look.violations(), page.evaluate(CUT_OFF)) == ([], [])
 
 
+@pytest.mark.exhaustive
 @pytest.mark.needs("linux", "python39")
 def test_the_page_of_a_command_shows_its_last_output_once(visit, node, tmp_path):
     key = node.post("/runners", {"name": "db-1"})["key"]

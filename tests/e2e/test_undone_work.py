@@ -126,6 +126,7 @@ def test_run_asks_before_it_repeats_a_date_that_is_done(look, done):
     assert len(done["wages"]) == calls
 
 
+@pytest.mark.exhaustive
 def test_a_day_is_billed_once_whatever_extra_runs_fail(look, node, failures, done):
     trigger(node, "bill")
     page = look.open(trigger(node, "bill"))  # The alert links to the last failure.
@@ -181,6 +182,7 @@ def test_a_cancelled_payroll_is_not_paid_by_its_parents_repair(look, node, done)
     assert (done.get("pay"), listed(node, "pay")) == (None, [])
 
 
+@pytest.mark.exhaustive
 def test_the_nights_of_an_outage_run_only_if_they_are_selected(look, node, done):
     page = look.open("/")
     page.get_by_role("link", name="Undone work", exact=True).tap()
@@ -211,6 +213,7 @@ def test_resuming_offers_the_deliveries_that_the_pause_dropped(look, node, defin
     assert done["deploy"] == ["1", "2", "3"]
 
 
+@pytest.mark.exhaustive
 def test_a_pause_asks_about_its_times_and_resuming_offers_to_run_them(look, node, define, done):
     fields = {"schedule": {"every": "2s"}, "track": "every", "overlap": "allow"}
     node.create([define("meter", "{{ fire_time }}", **fields)])

@@ -96,6 +96,7 @@ def find_fault(server, request, place, shape):
     return fault and f"{request.method} {request.path} {place.path}: {shape.label}: {fault}"
 
 
+@pytest.mark.exhaustive
 def test_the_work_on_a_body_grows_with_its_size(server):
     faults, seen = [], set()
     for schema, requests in list_requests(server):

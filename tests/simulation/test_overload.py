@@ -172,6 +172,7 @@ def test_another_namespace_gets_slots_at_a_target_that_one_keeps_busy():
     World().run(story)
 
 
+@pytest.mark.exhaustive
 @pytest.mark.slow
 def test_two_namespaces_that_are_behind_share_the_node_evenly():
     async def story(world):
@@ -246,6 +247,7 @@ def test_no_claim_is_added_without_a_backlog_or_without_another_namespace(rate, 
     World().run(story, settle=False)
 
 
+@pytest.mark.exhaustive
 @pytest.mark.slow
 def test_a_namespace_with_a_sustainable_load_of_exact_jobs_catches_up_after_a_burst():
     async def story(world):

@@ -38,6 +38,7 @@ def test_the_oracle_times_a_message_from_when_it_became_due(seed):
     assert simulate(seed).oracle.violations == {}
 
 
+@pytest.mark.exhaustive
 @pytest.mark.slow
 def test_a_seed_replays_exactly(monkeypatch):
     """Also if every poll reaches the database."""

@@ -14,14 +14,14 @@ def check(shape, selected, store="sqlite"):
         pytest.fail(report, pytrace=False)
 
 
-@pytest.mark.exhaustive(except_for=["chain", "windows"])
+@pytest.mark.exhaustive(except_for=["chain"])
 @pytest.mark.slow
 @every_shape
 def test_the_promises_hold_after_a_failure_and_a_remedy(shape):
     check(shape, sequences.after_openings(shape))
 
 
-@pytest.mark.exhaustive(except_for=["diamond", "payday", "child-windows"])
+@pytest.mark.exhaustive(except_for=["diamond", "payday"])
 @pytest.mark.slow(except_for=["diamond"])
 @every_shape
 def test_the_promises_hold_after_long_sequences(shape):

@@ -101,12 +101,14 @@ def test_any_two_remedies_at_once_keep_the_promises(opening):
     race("chain", opening, CROWDS)
 
 
+@pytest.mark.exhaustive
 @pytest.mark.slow
-@pytest.mark.parametrize("opening", sampled(["slow:dump", "slow:load"], "slow:dump"))
+@pytest.mark.parametrize("opening", ["slow:dump", "slow:load"])
 def test_remedies_at_the_moment_of_a_success_keep_the_promises(opening):
     race("chain", opening, [("for:load",), ("for:purge", "repair:dump"), REMEDIES])
 
 
+@pytest.mark.exhaustive
 @pytest.mark.slow
 def test_sixty_triggers_from_twenty_threads_run_each_child_sixty_times():
     (user,) = race("unscheduled", "", [["trigger:root"] * 60])
