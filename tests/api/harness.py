@@ -209,6 +209,7 @@ def make_api(
             schema_revision="0001",
         ),
         call=call,
+        is_held=lambda: False,
         render=preview_request,
         limits=limits or StorageLimits(max_jobs=10_000, max_bytes=100_000_000),
         defaults=defaults or JobDefaults(),

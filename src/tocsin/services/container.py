@@ -171,7 +171,7 @@ def make_services(
     rate: Rate | None = None,
     sso_user: SsoUserLookup | None = None,
     credentials: CredentialCatalog | None = None,
-    is_held: Callable[[], bool] = lambda: False,
+    is_held: Callable[[], bool],
 ) -> Services:
     """Build all services.
 

@@ -492,7 +492,12 @@ async def test_a_large_response_is_searched_for_many_keywords_in_a_thread(monkey
     monkeypatch.setattr(Keywords, "check", note)
     async with delivering([response(b"y" * 900_000 + b"xx")]) as lab:
         caller = HttpCaller(
-            client=lab.client, clock=lab.clock, node_name="a", max_response=2**20, excerpt=4
+            client=lab.client,
+            clock=lab.clock,
+            node_name="a",
+            max_response=2**20,
+            excerpt=4,
+            may_send=lambda: True,
         )
         assert caller.prepare(lab.claim(keywords=keywords), NOW) is None
         result = await caller.call(lab.claim(keywords=keywords))
@@ -503,7 +508,12 @@ async def test_a_large_response_is_searched_for_many_keywords_in_a_thread(monkey
 async def test_a_keyword_is_found_at_the_end_of_a_large_response() -> None:
     async with delivering([ANSWER, response(b"x" * 900_000 + b"error")]) as lab:
         caller = HttpCaller(
-            client=lab.client, clock=lab.clock, node_name="a", max_response=2**20, excerpt=4
+            client=lab.client,
+            clock=lab.clock,
+            node_name="a",
+            max_response=2**20,
+            excerpt=4,
+            may_send=lambda: True,
         )
         result = await caller.call(lab.claim(keywords=Keywords(failure=("error",))))
     assert result.attempt.error == 'the response contains "error"'

@@ -99,7 +99,7 @@ class RunnerPolls:
         bus: Bus,
         deferred: DeferredService,
         now: Callable[[], Millis],
-        is_held: Callable[[], bool] = lambda: False,
+        is_held: Callable[[], bool],
     ) -> None:
         self._is_held = is_held
         self._store = store

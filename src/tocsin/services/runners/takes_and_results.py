@@ -97,7 +97,7 @@ class CommandRunService:
         deferred: DeferredService,
         vault: Vault,
         now: Callable[[], Millis],
-        is_held: Callable[[], bool] = lambda: False,
+        is_held: Callable[[], bool],
     ) -> None:
         self._is_held = is_held
         self._store = store

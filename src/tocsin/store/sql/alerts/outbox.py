@@ -30,7 +30,6 @@ from tocsin.domain.alerts.rules_and_silences import FOREVER, AlertPolicy
 from tocsin.domain.instant import MINUTE, Millis
 from tocsin.store.port.alerts import Delivery
 from tocsin.store.port.outbox import Message, MessagePart, OutboxStore, QueuedOutput
-from tocsin.store.sql.alerts.digest_messages import begin_attempt, end_attempt, next_digest_message
 from tocsin.store.sql.alerts.incident_list import store_delivery
 from tocsin.store.sql.alerts.incidents import (
     load_incident_views,
@@ -55,6 +54,11 @@ from tocsin.store.sql.alerts.output_messages import (
     next_output_message,
 )
 from tocsin.store.sql.alerts.policies import StoredPolicies
+from tocsin.store.sql.alerts.scheduled_messages import (
+    begin_attempt,
+    end_attempt,
+    next_scheduled_message,
+)
 from tocsin.store.sql.alerts.signals import lock_incidents
 from tocsin.store.sql.alerts.tables import (
     HAS_PENDING,
@@ -225,9 +229,11 @@ class _ChannelQueue:
         self._now = now
         self._params = {"of": namespace, "to": name, "now": now}
         self._state = load_channels(conn, namespace)[name]
-        digest = next_digest_message(conn, namespace, name)
+        scheduled = next_scheduled_message(conn, namespace, name)
         reports = [
-            message for message in (digest, next_output_message(conn, namespace, name)) if message
+            message
+            for message in (scheduled, next_output_message(conn, namespace, name))
+            if message
         ]
         self._summary = min(reports, key=lambda message: message.due_at, default=None)
 

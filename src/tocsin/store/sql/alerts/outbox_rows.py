@@ -56,7 +56,7 @@ _RETRY = (
     .where(*OF_CHANNEL, text(HAS_PENDING), notices.c.error.is_not(None))
     .values(due_at=bindparam("at"))
 )
-_RETRY_DIGESTS = (
+_RETRY_SCHEDULED = (
     update(digests)
     .where(digests.c.namespace == bindparam("of"), digests.c.channel == bindparam("to"))
     .where(digests.c.due_at.is_not(None))
@@ -164,8 +164,8 @@ def retry_failed_messages(tx: Transaction, namespace: str, name: str, now: Milli
     """Make a channel's failed messages due now, after an edit, a successful test or a start."""
     conn = tx.conn
     params = {"of": namespace, "to": name, "at": now}
-    has_digest = conn.execute(_RETRY_DIGESTS, params).rowcount > 0
-    if (state := load_channels(conn, namespace).get(name)) is not None or has_digest:
+    has_scheduled = conn.execute(_RETRY_SCHEDULED, params).rowcount > 0
+    if (state := load_channels(conn, namespace).get(name)) is not None or has_scheduled:
         conn.execute(_RETRY, params)
         conn.execute(_RETRY_OUTPUT, params)
         schedule_channel_check(conn, namespace, name, state, now)

@@ -14,7 +14,7 @@ from tocsin.domain.instant import Millis
 from tocsin.domain.monitors.model import Health
 from tocsin.store.port.attention import AttentionStore, SubjectCounts, Troubles
 from tocsin.store.sql.access.audit import write_audit
-from tocsin.store.sql.alerts import digest_messages
+from tocsin.store.sql.alerts import scheduled_messages
 from tocsin.store.sql.alerts.outbox_rows import load_alert_times
 from tocsin.store.sql.alerts.policies import StoredPolicies
 from tocsin.store.sql.alerts.tables import incidents
@@ -37,8 +37,8 @@ class SqlAttention(StoreBase, AttentionStore):
     """The SQL implementation of ``AttentionStore``."""
 
     list_warnings = read_method(load_warnings)
-    last_summaries = read_method(digest_messages.load_last_summaries)
-    queue_daily_summary = write_method(digest_messages.queue_daily_summary)
+    last_summaries = read_method(scheduled_messages.load_last_summaries)
+    queue_daily_summary = write_method(scheduled_messages.queue_daily_summary)
 
     @override
     @read_transaction

@@ -17,7 +17,7 @@ from tocsin.domain.reliability.table import CountTable
 from tocsin.store.port.documents import Document
 from tocsin.store.port.monitors import LAST_AVAILABLE_AT
 from tocsin.store.port.reliability import ROLL_UP_RESULTS, ReliabilityStore
-from tocsin.store.sql.alerts.digest_messages import last_queued_period, queue_digest_message
+from tocsin.store.sql.alerts.scheduled_messages import last_queued_period, queue_digest_message
 from tocsin.store.sql.common.base import StoreBase, read_transaction, write_transaction
 from tocsin.store.sql.common.ids import min_id_at_time
 from tocsin.store.sql.common.metadata_keys import get_metadata

@@ -112,8 +112,8 @@ def _save_message(
     tx.alerts.wake = True
 
 
-def next_digest_message(conn: Connection, namespace: str, channel: str) -> QueuedSummary | None:
-    """Return the pending digest message that a channel is to send next."""
+def next_scheduled_message(conn: Connection, namespace: str, channel: str) -> QueuedSummary | None:
+    """Return the pending scheduled message that a channel is to send next."""
     row = conn.execute(_NEXT, {"of": namespace, "to": channel}).first()
     if row is None or (summary := _SUMMARY.try_load(row.data)) is None:
         return None
@@ -127,7 +127,7 @@ def next_digest_message(conn: Connection, namespace: str, channel: str) -> Queue
 
 
 def begin_attempt(conn: Connection, namespace: str, queued: QueuedSummary) -> None:
-    """Increment the attempt count of a digest message, before it is sent."""
+    """Increment the attempt count of a scheduled message, before it is sent."""
     conn.execute(
         update(digests)
         .where(*_key_conditions(namespace, queued.name))
@@ -150,7 +150,9 @@ def end_attempt(
     conn.execute(update(digests).where(*same).values(due_at=due_at))
 
 
-def discard_digest_message(conn: Connection, namespace: str, name: str, *, deleted: bool) -> None:
+def discard_scheduled_message(
+    conn: Connection, namespace: str, name: str, *, deleted: bool
+) -> None:
     """Discard a scheduled message after an edit, or its row after deletion."""
     entry = delete(digests).where(*_key_conditions(namespace, name))
     conn.execute(entry if deleted else entry.where(_PENDING))
