@@ -52,11 +52,10 @@ class ClaimReconciler:
             if incarnation != self._lease.incarnation:
                 return 0
             strays = self._dispatcher.reconcile(fetch, versions, claims)
-            can_execute = self._dispatcher.can_execute
-            self._dispatcher.add_claims([claim for claim in strays if can_execute(claim.job)])
-        # After an edit, a claim may need a capability that only other nodes have.
-        if foreign := [claim.execution.id for claim in strays if not can_execute(claim.job)]:
-            await self._claimer.release(foreign)
+            may_keep = self._dispatcher.may_keep
+            self._dispatcher.add_claims(list(filter(may_keep, strays)))
+        if outdated := [claim.execution.id for claim in strays if not may_keep(claim)]:
+            await self._claimer.release(outdated)
         self._dispatcher.capacity.release_unconfirmed(unconfirmed)
         return len(strays)
 

@@ -1,6 +1,7 @@
 """Runs that began side by side take turns once an edit has forbidden overlap."""
 
 import asyncio
+from itertools import pairwise
 
 import pytest
 
@@ -66,3 +67,32 @@ def test_runs_that_began_under_allow_retry_one_at_a_time(begin, overlap):
     assert judge(history).violations == {}
     (job,) = history.jobs.values()
     assert [(run.state, len(run.calls)) for run in job.runs] == [("failed", 3)] * 2
+
+
+def test_retries_that_are_claimed_but_not_yet_due_take_turns_too():
+    async def story():
+        job = await world.add_job(
+            "fail slowly",
+            schedule={"every": "1h"},
+            retry=RETRY | {"initial": 60},
+            target={"timeout": 10},
+        )
+        for _ in range(2):
+            await world.send("POST /jobs/{ref}/trigger", job.id)
+        for state in ("pending", "claimed"):
+            while await list_states() != [state] * 2:
+                await asyncio.sleep(1)
+        assert len(job.calls) == 2
+        await world.send("PATCH /jobs/{ref}", job.id, {"overlap": "queue"})
+        await asyncio.sleep(200)
+
+    async def list_states():
+        _, listed = await world.send("GET /executions")
+        return [run["state"] for run in listed["items"]]
+
+    world = World(seed=2)  # Its nodes claim 30 s ahead.
+    history = world.run(story)
+    (job,) = history.jobs.values()
+    retries = sorted((call.started, call.ended) for run in job.runs for call in run.calls[1:])
+    assert len(retries) == 4
+    assert all(earlier[1] <= later[0] for earlier, later in pairwise(retries))
