@@ -29,3 +29,4 @@ def test_what_needs_attention_is_listed_with_its_errors_and_the_rest_is_counted(
     shown = "".join(capsys.readouterr())
     assert shown.count("NEEDS ATTENTION") == 1
     assert all(text in shown for text in ("channel ops", "failing", "no such host", "and 2 more"))
+    assert "ago" not in shown

@@ -49,7 +49,7 @@ class ClaimLoop:
         self._poll = poll
         self._wake = asyncio.Event()
         self._backoff = LoopBackoff(self.name, claimer.meter)
-        self.last_step = float("-inf")
+        self._last_step = float("-inf")
         """When a claim last succeeded or was found needless, on the monotonic clock."""
         self._next_claim_at = float("inf")
         """When the next claim begins; infinite during one, so that no ``notify_due`` is lost."""
@@ -62,6 +62,11 @@ class ClaimLoop:
     def last_error(self) -> str:
         """The store error of the last claim, if it failed."""
         return self._backoff.last_error
+
+    @property
+    def stalled_for(self) -> float:
+        """The seconds since a claim last succeeded or was needless; 0 once the loop is stopped."""
+        return 0 if self._stopping else self._clock.monotonic() - self._last_step
 
     def notify_due(self, due_at: Millis) -> None:
         """Wake the loop if its next poll would be too late for work due at ``due_at``.
@@ -97,7 +102,7 @@ class ClaimLoop:
         if not (self._lease.held and self._clock.ready):
             return now + self._poll
         claimed = await self._claim_batch(now) if self._claimer.allowed.is_set() else None
-        self.last_step = self._clock.monotonic()
+        self._last_step = self._clock.monotonic()
         if claimed is None:
             return now + self._poll
         # Claim again at once only after progress. If work remains but none could be claimed, the
@@ -196,7 +201,7 @@ class RestingClaimLoop(ClaimLoop):
             self._timer.cancel()
             delay = max(self._poll, VALID_FOR) / 1_000
             self._timer = asyncio.get_running_loop().call_later(delay, self._wake.set)
-            self._is_resting, self.last_step = True, self._clock.monotonic()
+            self._is_resting, self._last_step = True, self._clock.monotonic()
         elif self._is_resting:
             self._wake.set()
 
@@ -234,7 +239,7 @@ class DueClaimLoop(RestingClaimLoop):
     def record_result(self, now: Millis, result: ClaimOutcome) -> None:
         """Adjust this loop's batch size and next poll time from the result of a claim request."""
         claimed, need_slots, turned_away = result
-        self.last_step = self._clock.monotonic()
+        self._last_step = self._clock.monotonic()
         self._claimer.exact_demand.next_at = claimed.exact_at
         self._pool_at = claimed.pool_at or NEVER
         if turned_away:

@@ -177,9 +177,8 @@ class EngineCore:
             found.append(clock_problem)
         elif not self.lease.held:
             found.append("this node holds no lease: the store did not respond in time")
-        loop = min((self.fire, self.fire_exact), key=lambda loop: loop.last_step)
-        silent = self.clock.monotonic() - loop.last_step
-        if silent > max(5.0, 10 * self.options.poll / 1_000):
+        loop = max((self.fire, self.fire_exact), key=lambda loop: loop.stalled_for)
+        if loop.stalled_for > max(5.0, 10 * self.options.poll / 1_000):
             reason = f": {loop.last_error}" if loop.last_error else "; see the log"
             found.append(f"the node has been unable to fetch due runs for over 5 s{reason}")
         return found

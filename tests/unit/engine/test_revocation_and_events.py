@@ -147,6 +147,18 @@ def test_a_node_without_a_lease_says_that_it_does_not_fire() -> None:
     play(story)
 
 
+def test_a_node_that_stops_claiming_in_order_to_shut_down_reports_no_fault() -> None:
+    async def story() -> None:
+        whole = Whole()
+        for loop in whole.engine.core.claim_loops:
+            loop.stop()
+        whole.clock.pass_by(6_000)
+        await whole.join()
+        assert whole.engine.core.problems() == []
+
+    play(story)
+
+
 def test_each_heartbeat_reports_the_load_of_the_node() -> None:
     async def story() -> None:
         whole = Whole()

@@ -103,7 +103,8 @@ def print_attention(attention: Mapping[str, Any]) -> None:
         table.add(
             single_line(name + f" and {others:,} more" * (others > 0)),
             Text(", ".join([problem, *handled[:1]]), style=style),
-            format_relative_time(item["since"], now),
+            # A channel's time is that of its last attempt, which would make an outage look new.
+            "" if item["kind"] == "channel" else format_relative_time(item["since"], now),
             str(item["incident"] or ""),
             single_line("; ".join(filter(None, [*_describe_effects(item), item["error"]]))),
         )
