@@ -13,6 +13,8 @@ async def insert(api, table, rows):
         conn.execute(table.insert(), rows)
         if conn.dialect.name == "postgresql":
             conn.exec_driver_sql(f"ANALYZE {table.name}")
+            # A vacuum between two measurements would change the order of a plan's conditions.
+            conn.exec_driver_sql(f"ALTER TABLE {table.name} SET (autovacuum_enabled = off)")
 
     await api.store._db.write(write)
 
