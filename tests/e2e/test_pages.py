@@ -203,7 +203,7 @@ def test_the_palette_finds_pages_and_jobs(visit: VisitFactory, alive: dict[str, 
     page.keyboard.press("Escape")
     expect(page.get_by_role("dialog")).to_have_count(0)
     page.keyboard.press("Control+k")
-    page.get_by_label("Search resources and commands").fill("failed exec")
+    page.get_by_label("Search resources and commands").fill("failed runs")
     page.keyboard.press("Enter")
     expect(page).to_have_url(re.compile(r"/executions\?state=failed$"))
 

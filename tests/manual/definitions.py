@@ -66,6 +66,8 @@ def _send(sandbox, value):
             sandbox.request("POST", "/monitors/sample/reports", value)
         case {"target": _}:
             sandbox.request("POST", "/jobs", {"schedule": JOB["schedule"]} | value)
+        case {"retry": _}:
+            _send(sandbox, value | {"target": JOB["target"]})
         case {"url": _}:
             _send(sandbox, {"target": value})
         case {"cron": _} | {"oncalendar": _} | {"every": _} | {"at": _}:

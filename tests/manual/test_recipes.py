@@ -111,7 +111,8 @@ class TestGitHub:
         assert ended(sandbox.node, trigger(sandbox.node, "start-nightly"))["state"] == "failed"
         assert github.runs == 1
         wait_until(lambda: sandbox.node.get("/incidents")["items"], "the incident")
-        sandbox.shell("tocsin jobs update start-nightly --delivery at-least-once")
+        defaults = {"delivery": None, "retry": None}
+        sandbox.request("PATCH", "/jobs/start-nightly", defaults)
         ended(sandbox.node, trigger(sandbox.node, "start-nightly"))
         assert github.runs == 1 + 3
 
