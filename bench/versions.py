@@ -22,6 +22,9 @@ STEADY_JOBS = 500
 
 MONITORS = 200
 
+IDLE_SECONDS = 60
+"""The nodes start seconds apart, so a shorter time could hold only one's periodic tasks."""
+
 _NO_BASELINE = "name the other version: --baseline COMMIT, or the path of its tocsin"
 
 
@@ -62,7 +65,7 @@ def run(bench: Bench, *, postgres: bool = False) -> list[Figure]:
             for kind in ("at", "cron"):
                 add(f"CPU per {kind} job in batches", "µs", _batches(pair, kind, bench.burst_size))
             time.sleep(3)  # Checkpoints and garbage collection follow the batches.
-            add("CPU while those jobs wait", "%", pairs.idle_percent(pair, seconds))
+            add("CPU while those jobs wait", "%", pairs.idle_percent(pair, IDLE_SECONDS))
             for cluster in pair:
                 cluster.create(lateness.definitions(receiver, STEADY_JOBS, now_ms()))
             steady = pairs.cpu_per_fire(pair, STEADY_JOBS, 2 * seconds)
