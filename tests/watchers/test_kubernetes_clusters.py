@@ -3,6 +3,7 @@
 import json
 import ssl
 import threading
+from datetime import UTC, datetime, timedelta
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
 import pytest
@@ -112,14 +113,15 @@ def test_cron_jobs_that_are_already_broken_give_one_alert(scene):
         cluster.make_due(name)
     cluster.create("fresh")
     cluster.create("forgotten", startingDeadlineSeconds=10)
-    old = dict.fromkeys(["lastScheduleTime", "lastSuccessfulTime"], "2020-01-01T00:00:00Z")
+    last_run = f"{datetime.now(UTC) - timedelta(days=2000):%Y-%m-%dT%H:%M:%SZ}"
+    old = dict.fromkeys(["lastScheduleTime", "lastSuccessfulTime"], last_run)
     cluster.call("PATCH", f"{cluster.batch}/cronjobs/forgotten/status", {"status": old})
     cluster.finish(cluster.pod("failed"), 3, "Error")
     cluster.finish(cluster.pod("works"))
     cluster.set_state(cluster.pod("stuck"), "Pending", **NO_IMAGE)
     scene.pass_deadline(6)
     scene.watch()
-    causes = {"failed": "status 3", "stuck": "ImagePullBackOff", "forgotten": "since 2020-01-01"}
+    causes = {"failed": "status 3", "stuck": "ImagePullBackOff", "forgotten": "for 2000d"}
     for name, cause in causes.items():
         assert cause in scene.wait_alert(name)["error"]
     assert (scene.alerts().keys(), len(scene.messages())) == (causes.keys(), 1)
