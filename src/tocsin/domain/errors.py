@@ -141,6 +141,10 @@ class NotLeader(StoreUnavailable):
     """A write has not reached the leader of a replicated cluster; nothing was changed."""
 
 
+class NodeStopping(StoreUnavailable):
+    """This node is shutting down; another node, or this one after its restart, can respond."""
+
+
 class StoreFull(StoreError):
     """No space left to write to; reads still work, nothing was changed."""
 

@@ -43,7 +43,9 @@ async def test_a_waiting_poll_is_woken_and_ends_with_the_node(quick):
     execution = await quick.trigger()
     assert await poll == [f"{execution}.1"]
     quick.api.context.services.runner_polls.close()
-    await runner.post("poll", 503, json={**runner.host, "capacity": 1, "wait": 50})
+    refusal = await runner.post("poll", 503, json={**runner.host, "capacity": 1, "wait": 50})
+    assert refusal["code"] == "store_unavailable"
+    assert refusal["detail"].startswith("this node is stopping")
 
 
 @pytest.mark.parametrize("method", ["find_runners", "list_runs"])

@@ -17,6 +17,7 @@ from tocsin.domain.errors import (
     FieldProblem,
     Forbidden,
     InvalidInput,
+    NodeStopping,
     NotFound,
     RateLimitExceeded,
     StoreCorrupt,
@@ -150,7 +151,7 @@ def error_response(error: TocsinError, *, reading: bool = False) -> Response:
             return problem_response(429, error.code, str(error), headers=headers)
         case CapacityExceeded() | StoreFull():
             return problem_response(507, error.code, str(error))
-        case WorkerFailed():
+        case WorkerFailed() | NodeStopping():
             headers = {"Retry-After": RETRY_AFTER}
             return problem_response(503, error.code, str(error), headers=headers)
         case StoreLocked():

@@ -7,7 +7,7 @@ from dataclasses import dataclass, field
 
 from tocsin.cluster.bus import Bus, ChangeEvent, CommandsWaiting, ExecutionsChanged
 from tocsin.domain.deferred.attempts import DeferredAttempt, DeferredRun
-from tocsin.domain.errors import StoreUnavailable
+from tocsin.domain.errors import NodeStopping
 from tocsin.domain.instant import Millis
 from tocsin.domain.runners.model import Runner
 from tocsin.group_commit import GroupCommit
@@ -98,7 +98,7 @@ class EarlyRunRequests:
                 take.hand_over = None
                 answer = (await asyncio.shield(hand_over)).answers.get(request)
             elif self._closed:
-                raise StoreUnavailable("this node is stopping; ask again")
+                raise NodeStopping("this node is stopping; ask again")
             elif take.runs_waiting:
                 take.runs_waiting = False
                 answer = await self._commit.submit(request)

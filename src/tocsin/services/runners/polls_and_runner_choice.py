@@ -12,7 +12,7 @@ import structlog
 
 from tocsin.cluster.bus import Bus, ChangeEvent, CommandsWaiting
 from tocsin.domain.deferred.attempts import DeferredRun, Phase
-from tocsin.domain.errors import StoreError, StoreUnavailable
+from tocsin.domain.errors import NodeStopping, StoreError, StoreUnavailable
 from tocsin.domain.instant import SECOND, Millis
 from tocsin.domain.jobs.model import Overlap
 from tocsin.domain.runners import command_runs
@@ -134,7 +134,7 @@ class RunnerPolls:
         Raises ``Conflict`` if another instance holds the runner's key.
         """
         if self._closed:
-            raise StoreUnavailable("this node is stopping; poll again")
+            raise NodeStopping("this node is stopping; poll again")
         runner = await self._presence.admit(runner, host)
         poll = Poll(runner=runner, capacity=capacity, max_upcoming=max_upcoming)
         self._announcing |= max_upcoming > 0
