@@ -30,12 +30,13 @@ def test_a_line_without_its_user_sends_no_password(crontab, command):
     assert "hunter2" not in entry.key
 
 
-def test_a_script_that_run_parts_ignores_is_a_problem(crontab):
+@pytest.mark.parametrize("pattern", ["/etc/cron.daily/helper.py", "*/helper.*"])
+def test_a_script_that_run_parts_ignores_is_a_problem(crontab, pattern):
     daily = crontab.parent / "etc/cron.daily"
     daily.mkdir(parents=True)
     for name in ("backup.sh", "helper.py", "prune", "prune.dpkg-old"):
         (daily / name).touch(0o755)
-    lines = cron_entries.CronEntries(Settings(exclude=["/etc/cron.daily/helper.py"]), {})
+    lines = cron_entries.CronEntries(Settings(exclude=[pattern]), {})
     [entry] = lines.read()
     assert entry.fields["description"].endswith("such as prune")
     assert lines.problems == ["/etc/cron.daily/backup.sh: cron ignores a file with this name"]
