@@ -11,10 +11,13 @@ from tests.simulation.month.record import ZONE
 
 TASKS = {
     "sync-carts": ("29,59 3-4,13 * * 0,4,5", 80),
-    "expire-links": ("0,20,40 4,10-11,14 * * 0,3,4", 1),
+    "expire-links": ("0,20,40 4,10-14 * * 0,3,4", 1),
     "send-statements": ("10 5 * * *", 200),
 }
-"""The schedule and the seconds of each task. The first two run during deploys and reboots."""
+"""The schedule and the seconds of each task. The first two run during deploys and reboots.
+
+With a gap in a working day, two deploys could hit two runs in a row, which rightly alerts.
+"""
 
 
 class NodeApplication:
