@@ -52,6 +52,13 @@ esac
 """
 
 
+def _read_unless_gone(path: Path) -> str:
+    try:
+        return path.read_text()
+    except OSError:
+        return ""
+
+
 class Engine:
     """``env`` makes the ``docker`` command, and so Compose and ``make``, use this engine."""
 
@@ -161,8 +168,13 @@ class Engine:
         return self.docker("ps", "--all", "--format", "{{.Names}}").split()
 
     def processes(self) -> str:
-        """The process lists of all containers, as one text."""
-        return "".join(self.docker("top", name, check=False) for name in self.containers())
+        """The command lines in all containers, as one text. `docker top` would need `ps`."""
+        lines = []
+        for listing in self._cgroup().glob("docker/*/cgroup.procs"):
+            for pid in _read_unless_gone(listing).split():
+                lines.append(_read_unless_gone(Path("/proc", pid, "cmdline")))
+        assert lines, "no process of any container was found"
+        return "\n".join(lines).replace("\0", " ")
 
     def clear(self) -> None:
         """Remove all containers, volumes and networks. Images and the build cache stay."""
