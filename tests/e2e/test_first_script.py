@@ -80,7 +80,7 @@ def test_the_demonstration_is_broken_with_a_button_and_recovers_by_repair(visit,
     wait_until(
         lambda: not node.get("/incidents", open="true")["items"], f"{incident['number']} closes"
     )
-    assert node.get("/undone")["items"] == []
+    wait_until(lambda: node.get("/undone")["items"] == [], "the rest of the chain has run")
 
     viewer = visit(at=node, key=node.post("/keys", {"name": "viewer", "role": "viewer"})["key"])
     viewer.open("/")
