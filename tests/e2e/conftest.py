@@ -255,7 +255,9 @@ def visit(contexts: ContextPool, request: pytest.FixtureRequest) -> Iterator[Vis
         def on_console(message: ConsoleMessage) -> None:
             # That a request was refused is shown on the page, and looked at there.
             expected = re.search(r"Failed to load resource|net::ERR_|EventSource", message.text)
-            if message.type == "error" and not expected:
+            # Playwright cancels a tap whose element has moved, and then taps again.
+            is_repeated_tap = message.text.startswith("Ignored attempt to cancel a touchstart")
+            if message.type == "error" and not (expected or is_repeated_tap):
                 made.problems.append(message.text)
 
         def on_request(sent: Request) -> None:
