@@ -4,6 +4,7 @@ import base64
 import time
 from collections.abc import Iterator, Mapping
 from contextlib import closing
+from datetime import datetime
 from itertools import product
 from pathlib import Path
 from typing import Any
@@ -111,6 +112,16 @@ def drop_new_outcomes(responses):
         del responses["undone"]
 
 
+def undone_at_recording(client, responses):
+    """The undone work, without the fire times that jobs have missed since the recording."""
+    recorded_at = max(datetime.fromisoformat(entry["at"]) for entry in responses["audit"])
+    return [
+        entry
+        for entry in listed(client, "/api/v1/undone")
+        if datetime.fromisoformat(entry["period"]["fire_time"]) <= recorded_at
+    ]
+
+
 def needs_its_code(url, secret):
     """Whether the password alone is refused, and accepted with the authenticator's code."""
     account = {"email": "guarded@example.com", "password": "another released password, with a code"}
@@ -184,7 +195,7 @@ def test_stored_data_is_returned_unchanged(
                 job: node.get(f"/jobs/{job}/backfills") for job in before.get("backfills", ())
             },
             "people": node.get("/people")["items"],
-            "undone": listed(client, "/api/v1/undone"),
+            "undone": undone_at_recording(client, before),
             "marked": {
                 job: listed(client, f"/api/v1/jobs/{job}/periods")
                 for job in before.get("marked", ())
