@@ -14,7 +14,7 @@ from pathlib import Path
 
 HERE = Path(__file__).parent
 
-FORMATS = {"0005": 1, "0007": 2, "0016": 3, "0030": 4, "0032": 5, "0037": 6, "0042": 7}
+FORMATS = {"0005": 1, "0007": 2, "0016": 3, "0030": 4, "0032": 5, "0037": 6, "0042": 7, "0044": 7}
 COMMITS = {
     "0005": "c8d41d9",
     "0007": "9aa2209",
@@ -23,6 +23,7 @@ COMMITS = {
     "0032": "569162d2",
     "0037": "de5f6974",
     "0042": "00d001c4",
+    "0044": "dffbe98b",
 }
 
 MASTER_KEY = "AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8="

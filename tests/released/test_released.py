@@ -209,6 +209,11 @@ def test_stored_data_is_returned_unchanged(
                 for monitor in before.get("monitors", ())
                 if monitor["name"] == "authenticator"
             ],
+            "confirmed pauses are listed": [
+                "retired" in {pause["name"] for pause in node.get("/pauses")["items"]}
+                for job in before["jobs"]
+                if job["name"] == "refund"
+            ],
             "numbers": {
                 name: node.get(f"/monitors/{name}/numbers") for name in before.get("numbers", ())
             },

@@ -41,7 +41,7 @@ def registration(number):
 @pytest.mark.parametrize("release", RELEASES[-2:])
 def test_a_migration_leaves_the_format_to_the_nodes(kind, release, tmp_path):
     url = restored(kind, release, tmp_path)
-    assert (databases.migrate(url), databases.migrate(url)) == (True, False)
+    assert (databases.migrate(url), databases.migrate(url)) == (release != HEAD, False)
     stored = execute(url, "SELECT version_num, format FROM tocsin_version")
     assert stored == [(HEAD, FORMATS[release])]
     assert FORMATS[LATEST] == PREVIOUS_FORMAT
