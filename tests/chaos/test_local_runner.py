@@ -1,6 +1,7 @@
 """The runner that a node starts beside itself, driven through the CLI."""
 
 import subprocess
+import sys
 from contextlib import closing
 from pathlib import Path
 
@@ -47,6 +48,18 @@ def online(node):
     return [one["name"] for one in node.get("/runners")["items"] if one["status"] == "online"]
 
 
+def output_of(node, run):
+    return "".join(chunk["text"] for chunk in node.get(f"{run}/output")["items"])
+
+
+def run_once(node, target):
+    """Create a job, run it, and return its output."""
+    job = node.post("/jobs", {"target": target})["id"]
+    run = f"/executions/{node.post(f'/jobs/{job}/trigger', expect=202)['id']}"
+    wait_until(lambda: node.get(run)["finished_at"], "the command ends")
+    return output_of(node, run)
+
+
 @pytest.mark.smoke
 def test_a_node_runs_named_commands_if_its_operator_turns_that_on(tmp_path):
     env = {"TOCSIN_RUNNER_FILE": runner_file(tmp_path), "TOCSIN_NODE_NAME": "Node 1"}
@@ -63,8 +76,7 @@ def test_a_node_runs_named_commands_if_its_operator_turns_that_on(tmp_path):
         def run():
             path = f"/executions/{node.post('/jobs/hello/trigger', expect=202)['id']}"
             wait_until(lambda: node.get(path)["finished_at"], "the command ends")
-            output = "".join(one["text"] for one in node.get(f"{path}/output")["items"])
-            return node.get(path), output
+            return node.get(path), output_of(node, path)
 
         cli(
             *("jobs", "create", "hello", "--cron", "0 0 1 1 *", "--command", "hello"),
@@ -117,6 +129,29 @@ def test_one_option_lets_the_server_run_the_scripts_of_those_who_may_define_comm
         headers = {"X-API-Key": editor}
         refused = httpx.post(url, json={"target": SCRIPT}, headers=headers, trust_env=False)
         assert refused.status_code == 403
+
+
+def test_scripts_get_the_servers_path_and_time_zone_and_named_commands_do_not(tmp_path):
+    env = {
+        "TOCSIN_RUNNER_FILE": runner_file(tmp_path),
+        "PATH": "/opt/tools:/usr/bin::bin:/bin",
+        "TZ": "Asia/Tokyo",
+        "LANG": "C.UTF-8",
+        "DATABASE_PASSWORD": "of the server",
+    }
+    with closing(Tocsin(tmp_path, options=["--run-commands"], env=env)) as node:
+        node.start()
+
+        def variables(target):
+            lines = (line.partition("=") for line in run_once(node, target).splitlines())
+            return {name: value for name, _, value in lines if name in {*env, "TOCSIN_KEY"}}
+
+        script = SCRIPT | {"command": "/usr/bin/env"}
+        path = f"/usr/bin:/bin:/opt/tools:{Path(sys.executable).parent}"
+        assert variables(script) == {"PATH": path, "TZ": "Asia/Tokyo"}
+        own = {"PATH": "/opt/job", "TZ": "UTC"}
+        assert variables(script | {"env": own}) == own
+        assert variables({"command": "hello", "runner": ["server"]}) == {"PATH": "/usr/bin:/bin"}
 
 
 def test_neither_the_demonstration_nor_the_older_switch_starts_a_runner(tmp_path):

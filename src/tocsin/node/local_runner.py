@@ -2,9 +2,11 @@
 
 import asyncio
 import fcntl
+import json
 import os
 import re
 import sys
+import sysconfig
 import textwrap
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
@@ -19,7 +21,7 @@ from tocsin.domain.instant import Millis
 from tocsin.domain.runners import model as runners
 from tocsin.node.settings import Settings
 from tocsin.services.access.random_secrets import new_runner_key
-from tocsin.standalone.runner.policy import find_account
+from tocsin.standalone.runner.policy import DEFAULT_PATH, SCRIPT_ENV_VARIABLE, find_account
 from tocsin.store.port import RunnerStore
 
 log = structlog.stdlib.get_logger("tocsin")
@@ -53,6 +55,7 @@ async def run_local_runner(
     if sys.platform == "linux":
         command = [sys.executable, "-c", _END_WITH_PARENT, *command]
     environment = {key: os.environ[key] for key in _INHERITED if key in os.environ}
+    environment[SCRIPT_ENV_VARIABLE] = json.dumps(_build_script_env())
     # A certificate is valid for the public name, not for the listening address.
     environment["TOCSIN_SERVER"] = (settings.tls_cert and settings.public_url) or url
     while True:
@@ -74,6 +77,19 @@ async def run_local_runner(
         else:
             log.error("runner.exited", runner=name, status=status)
         await asyncio.sleep(RESTART_DELAY)
+
+
+def _build_script_env() -> dict[str, str]:
+    """Return the variables that scripts get from the server: ``PATH``, and ``TZ`` if it is set.
+
+    Cron's folders come first, so that a script finds the same programs as on any other runner.
+    Relative folders are left out, because a script has another working directory than the server.
+    """
+    folders = [*DEFAULT_PATH.split(":"), *os.get_exec_path(), sysconfig.get_path("scripts")]
+    env = {"PATH": ":".join(dict.fromkeys(filter(os.path.isabs, folders)))}
+    if "TZ" in os.environ:
+        env["TZ"] = os.environ["TZ"]
+    return env
 
 
 def _warn_about_scripts(settings: Settings) -> None:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import argparse
+import json
 import os
 import signal
 import sys
@@ -19,7 +20,7 @@ from tocsin.standalone.runner.journal import ConnectionSettings, Journal
 from tocsin.standalone.runner.log import log
 from tocsin.standalone.runner.options import DEFAULT_MAX_RUNS, HELP, MAX_RUNS, OPTIONS
 from tocsin.standalone.runner.parser import create_parser
-from tocsin.standalone.runner.policy import Policy
+from tocsin.standalone.runner.policy import SCRIPT_ENV_VARIABLE, Policy
 from tocsin.standalone.runner.server import RunnerClient
 from tocsin.standalone.runner.service import record_connection
 from tocsin.standalone.runner.templates import CONFIG, STATE_DIRECTORY, UNIT, unit_allows_http
@@ -70,7 +71,8 @@ def main(args: Sequence[str], version: str) -> int:
     journal.write_settings(settings)
     log("runner.started", version=version, config=str(path), commands=len(config.commands))
     files.keep_copy(directory)
-    policy = Policy(files, free_form=options.allow_any_command)
+    script_env = json.loads(os.environ.get(SCRIPT_ENV_VARIABLE, "{}"))
+    policy = Policy(files, free_form=options.allow_any_command, script_env=script_env)
     policy.log_rejections()
     runner = Runner(RunnerClient(settings, version), journal, policy, max_runs)
 

@@ -23,6 +23,12 @@ KILL_AFTER = 10.0
 
 RUN_VARIABLE = "TOCSIN_RUN_ID"
 
+DEFAULT_PATH = "/usr/bin:/bin"
+"""The ``PATH`` that cron gives to commands."""
+
+SCRIPT_ENV_VARIABLE = "TOCSIN_SCRIPT_ENV"
+"""The variable in which a node gives its own runner the variables for scripts, as JSON."""
+
 _VARIABLES = ("execution_id", "job_id", "job_name", "fire_time", "period", "period_key", "attempt")
 
 
@@ -64,9 +70,13 @@ class ProcessSpec(NamedTuple):
 class Policy:
     """The commands that this host allows: those configured, or any if ``free_form`` is set."""
 
-    def __init__(self, files: ConfigFiles, *, free_form: bool) -> None:
+    def __init__(
+        self, files: ConfigFiles, *, free_form: bool, script_env: dict[str, str] | None = None
+    ) -> None:
+        """``script_env`` is to the scripts of jobs what ``env`` is to a named command."""
         self.files = files
         self.free_form = free_form
+        self._script_env = script_env or {}
 
     @property
     def commands(self) -> Mapping[str, Command]:
@@ -111,7 +121,7 @@ class Policy:
             "LOGNAME": account.name,
             "USER": account.name,
             "SHELL": command.shell,
-            "PATH": "/usr/bin:/bin",
+            "PATH": DEFAULT_PATH,
             **command.env,
             **(run.get("env") or {}),
             **{f"TOCSIN_{name.upper()}": str(run.get(name) or "") for name in _VARIABLES},
@@ -154,6 +164,7 @@ class Policy:
             shell=run["shell"],
             user=run.get("user"),
             directory=run.get("directory"),
+            env=self._script_env,
         )
 
     def _named_command(self, run: Assignment) -> Command:
