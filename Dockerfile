@@ -1,6 +1,6 @@
 # The image of Tocsin: docker build -t tocsin .
 # It needs BuildKit, which Docker has since version 23. docs/operations/deployment.md has the arguments.
-# All stages have one base: what builds stays behind, and the last holds Python, etcd and /opt/tocsin.
+# All stages have one base: what builds stays behind, and the last holds Python, etcd, curl and /opt/tocsin.
 
 ARG PYTHON_IMAGE=python:3.13-slim-bookworm
 ARG PACKAGE_INDEX=https://pypi.org/simple
@@ -28,8 +28,9 @@ RUN --mount=type=cache,target=/var/cache/pip --mount=type=cache,target=/root/.np
     --mount=type=secret,id=netrc,target=/root/.netrc --mount=type=secret,id=npmrc,target=/root/.npmrc \
     python3 tools/ui.py build
 
-# For a replicated cluster. Unpacked, not installed: its user and its service are not wanted.
-FROM ${PYTHON_IMAGE} AS etcd
+# etcd is for a replicated cluster. Unpacked, not installed: its user and its service are not wanted.
+# curl is for scripts. It is only downloaded here, so that the image names no mirror.
+FROM ${PYTHON_IMAGE} AS debs
 ARG CA_CERTIFICATE
 RUN printf '%s\n' "${CA_CERTIFICATE}" >>/etc/ssl/certs/ca-certificates.crt
 ARG DEBIAN_MIRROR
@@ -37,7 +38,10 @@ WORKDIR /tmp
 RUN --mount=type=secret,id=netrc,target=/etc/apt/auth.conf \
     find /etc/apt/sources.list* -type f -exec sed -i "s|http://deb.debian.org|${DEBIAN_MIRROR}|" {} + \
     && apt-get update && apt-get download etcd-server \
-    && dpkg-deb --extract etcd-server_*.deb /etcd
+    && dpkg-deb --extract etcd-server_*.deb /etcd \
+    && mkdir --parents /curl/partial \
+    && apt-get install --yes --download-only --reinstall --no-install-recommends \
+        --option Dir::Cache::Archives=/curl curl
 
 FROM ${PYTHON_IMAGE} AS build
 ARG CA_CERTIFICATE
@@ -92,8 +96,9 @@ RUN groupadd --gid 10001 tocsin \
     && useradd --uid 10001 --gid tocsin --no-create-home --home-dir /data --shell /usr/sbin/nologin tocsin \
     && install --directory --owner tocsin --group tocsin --mode 0750 /data /backups
 
-COPY --from=etcd /etcd/usr/bin/etcd /usr/bin/
-COPY --from=etcd /etcd/usr/share/doc/etcd-server/copyright /usr/share/doc/etcd-server/
+RUN --mount=from=debs,source=/curl,target=/curl dpkg --install /curl/*.deb
+COPY --from=debs /etcd/usr/bin/etcd /usr/bin/
+COPY --from=debs /etcd/usr/share/doc/etcd-server/copyright /usr/share/doc/etcd-server/
 COPY --from=build /opt/tocsin /opt/tocsin
 ENV PATH=/opt/tocsin/bin:$PATH
 # Python's image carries no bytecode of the standard library. This keeps that of the modules which

@@ -106,6 +106,7 @@ def test_the_container_has_no_privileges_and_all_that_it_needs(host):
     assert "CapBnd:\t0000000000000000\n" in status
     assert "Read-only file system" in host.shell(f"{EXEC} touch /opt/file", succeeds=False)
     host.shell(f"{EXEC} etcd --version")
+    host.shell(f"{EXEC} curl --fail {URL}/healthz")
     host.shell(f"{EXEC} sh -c 'test -s /opt/tocsin/lib/*/*/tocsin/ui/static/licenses.md'")
 
 

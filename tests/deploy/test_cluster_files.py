@@ -357,7 +357,7 @@ def test_the_image_compiles_only_existing_modules() -> None:
 
 
 def test_the_image_has_what_replication_needs() -> None:
-    assert "--from=etcd /etcd/usr/bin/etcd /usr/bin/" in instruction("COPY")
+    assert "--from=debs /etcd/usr/bin/etcd /usr/bin/" in instruction("COPY")
     [check] = re.findall(r'python -c "(.*session.load_library.*)"', stages()[""])
     exec(check, {})
 
@@ -390,7 +390,7 @@ def test_a_change_of_the_python_code_does_not_rebuild_the_ui() -> None:
 def test_downloads_use_the_given_index_and_certificate_authority() -> None:
     """And nothing of them, nor a password for them, is left in the image."""
     built = stages()
-    assert list(built) == ["pages", "etcd", "build", ""]
+    assert list(built) == ["pages", "debs", "build", ""]
     for name in ("pages", "build"):
         assert {"CA_CERTIFICATE", "PACKAGE_INDEX"} <= set(
             re.findall(r"^ARG (\w+)$", built[name], re.MULTILINE)
@@ -400,7 +400,7 @@ def test_downloads_use_the_given_index_and_certificate_authority() -> None:
             assert "--mount=type=secret,id=netrc,target=/root/.netrc" in command
     assert "npm_config_registry=${NPM_REGISTRY}" in built["pages"]
     assert "UV_DEFAULT_INDEX=${PACKAGE_INDEX}" in built["build"]
-    assert {"ARG CA_CERTIFICATE", "ARG DEBIAN_MIRROR"} <= set(built["etcd"].splitlines())
+    assert {"ARG CA_CERTIFICATE", "ARG DEBIAN_MIRROR"} <= set(built["debs"].splitlines())
     assert not re.search("CA_CERTIFICATE|MIRROR|INDEX|REGISTRY|netrc|npmrc|pip |uv ", built[""])
 
 
