@@ -111,10 +111,12 @@ RUN python -c "from tocsin.store.replicated import session; session.load_library
 # From here on nothing is written outside /data and /backups: the root file system can be read-only.
 # The database is that of a node on its own, or its copy in a replicated cluster.
 # The host is a variable, not an option of CMD, which any arguments of `docker run` would replace.
+# Commands end with the container, so a stopping node must wait for them.
 ENV PYTHONDONTWRITEBYTECODE=1 \
     PYTHONUNBUFFERED=1 \
     TOCSIN_DATABASE=sqlite:////data/tocsin.db \
-    TOCSIN_HOST=0.0.0.0
+    TOCSIN_HOST=0.0.0.0 \
+    TOCSIN_RUNNER_STOP_COMMANDS=true
 USER 10001:10001
 WORKDIR /data
 EXPOSE 8080

@@ -1,5 +1,7 @@
 """The runner that a node starts beside itself, driven through the CLI."""
 
+import os
+import signal
 import subprocess
 import sys
 from contextlib import closing
@@ -12,6 +14,7 @@ from tests.support.process import (
     KEY,
     Tocsin,
     clean_environment,
+    free_port,
     run_tocsin,
     wait_until,
 )
@@ -52,10 +55,15 @@ def output_of(node, run):
     return "".join(chunk["text"] for chunk in node.get(f"{run}/output")["items"])
 
 
+def trigger(node, target):
+    """Create a job, trigger it, and return the path of its run."""
+    job = node.post("/jobs", {"target": target})["id"]
+    return f"/executions/{node.post(f'/jobs/{job}/trigger', expect=202)['id']}"
+
+
 def run_once(node, target):
     """Create a job, run it, and return its output."""
-    job = node.post("/jobs", {"target": target})["id"]
-    run = f"/executions/{node.post(f'/jobs/{job}/trigger', expect=202)['id']}"
+    run = trigger(node, target)
     wait_until(lambda: node.get(run)["finished_at"], "the command ends")
     return output_of(node, run)
 
@@ -152,6 +160,73 @@ def test_scripts_get_the_servers_path_and_time_zone_and_named_commands_do_not(tm
         own = {"PATH": "/opt/job", "TZ": "UTC"}
         assert variables(script | {"env": own}) == own
         assert variables({"command": "hello", "runner": ["server"]}) == {"PATH": "/usr/bin:/bin"}
+
+
+UNTIL_RELEASED = 'until [ -e release ]; do sleep 0.05; done; exit "$1"'
+STOP_COMMANDS = ("--run-commands", "--runner-stop-commands")
+
+
+def start_script(node, script, *args):
+    """Start a script in the node's folder; return the path of its run when it has printed."""
+    run = trigger(node, SCRIPT | {"command": script, "args": args, "directory": str(node.home)})
+    wait_until(lambda: output_of(node, run), "the script runs")
+    return run
+
+
+def restart_without_runner(node):
+    """No runner sends a result late, so the node shows only what it stored before its end."""
+    node.options, node.env = (), {}
+    node.start()
+
+
+def test_a_stop_waits_for_scripts_and_starts_no_more(tmp_path):
+    with closing(Tocsin(tmp_path, options=[*STOP_COMMANDS, "--shutdown-grace", "10m"])) as node:
+        node.start()
+        good, bad = (start_script(node, f"echo; {UNTIL_RELEASED}", code) for code in "03")
+        node.send(signal.SIGTERM)
+        wait_until(lambda: "runner.stopping" in node.log(), "the runner waits")
+        late = trigger(node, SCRIPT | {"command": f"touch {tmp_path}/late"})
+        (tmp_path / "release").touch()
+        assert node.wait() == 0
+        assert "does not stop running commands" not in node.log()
+
+        restart_without_runner(node)
+        assert node.get(good)["state"] == "succeeded"
+        assert node.get(bad)["attempts"][0]["error"] == "exit status 3 (expected 0)"
+        assert not node.get(late)["finished_at"]
+        assert not (tmp_path / "late").exists()
+
+
+def test_a_stop_ends_long_scripts_and_their_runs_name_it(tmp_path):
+    with closing(Tocsin(tmp_path, options=[*STOP_COMMANDS, "--shutdown-grace", "4s"])) as node:
+        node.start()
+        polite = start_script(node, f"trap 'echo clean; exit 0' TERM; echo; {UNTIL_RELEASED}", "0")
+        # The supervisor of the first script is then no child of the runner that is told to stop.
+        [first_runner] = Path(f"/proc/{node.pid}/task/{node.pid}/children").read_text().split()
+        os.kill(int(first_runner), signal.SIGKILL)
+        deaf = start_script(node, f"trap '' TERM; echo $$; {UNTIL_RELEASED}", "0")
+        try:
+            assert node.terminate() == 0
+            restart_without_runner(node)
+            for run in map(node.get, (polite, deaf)):
+                assert run["state"] == "failed"
+                assert "the Tocsin server was stopping" in run["attempts"][0]["error"]
+            assert "clean" in output_of(node, polite)
+            assert not Path("/proc", output_of(node, deaf).strip()).exists()
+        finally:
+            (tmp_path / "release").touch()
+
+
+def test_by_default_a_script_outlives_the_server_and_reports_to_the_next(tmp_path):
+    options = ["--run-commands", "--shutdown-grace", "0s", "--port", str(free_port())]
+    with closing(Tocsin(tmp_path, options=options)) as node:
+        node.start()
+        run = start_script(node, f"echo; {UNTIL_RELEASED}", "0")
+        assert node.terminate() == 0
+        (tmp_path / "release").touch()
+        node.start()
+        wait_until(lambda: node.get(run)["finished_at"], "the result arrives")
+        assert node.get(run)["state"] == "succeeded"
 
 
 def test_neither_the_demonstration_nor_the_older_switch_starts_a_runner(tmp_path):

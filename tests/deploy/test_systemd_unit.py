@@ -1,6 +1,7 @@
 """The systemd unit is valid, matches the program, and gives it time to stop."""
 
 import configparser
+import re
 import socket
 import subprocess
 import sys
@@ -44,12 +45,24 @@ def test_a_stopping_node_is_given_its_shutdown_grace(service: configparser.Secti
     assert given > Settings.model_validate({}).shutdown_grace + LAST_RESULTS_AND_REQUESTS_MS
 
 
+def unit_settings() -> Settings:
+    names = {setting.variable: setting.name for setting in settings_catalogue()}
+    text = UNIT.read_text(encoding="utf-8").replace("%S", "/var/lib")
+    given = re.findall(r"^Environment=(\w+)=(.*)$", text, re.MULTILINE)
+    return Settings.model_validate({names[variable]: value for variable, value in given})
+
+
+def test_a_stop_reaches_only_the_node_which_then_waits_for_its_commands(
+    service: configparser.SectionProxy,
+) -> None:
+    assert service["KillMode"] == "mixed"
+    assert unit_settings().runner_stop_commands
+
+
 def test_the_database_is_in_the_folder_that_systemd_makes(
     service: configparser.SectionProxy,
 ) -> None:
-    name, _, value = service["Environment"].partition("=")
-    assert name in {setting.variable for setting in settings_catalogue()}
-    database = Settings(database=value.replace("%S", "/var/lib")).database
+    database = unit_settings().database
     assert database == f"sqlite:////var/lib/{service['StateDirectory']}/tocsin.db"
 
 

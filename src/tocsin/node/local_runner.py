@@ -17,11 +17,16 @@ import structlog
 from tocsin.domain.access.keys import secret_hash
 from tocsin.domain.access.permissions import DEFAULT_NAMESPACE
 from tocsin.domain.errors import StoreError
-from tocsin.domain.instant import Millis
+from tocsin.domain.instant import SECOND, Millis
 from tocsin.domain.runners import model as runners
 from tocsin.node.settings import Settings
 from tocsin.services.access.random_secrets import new_runner_key
 from tocsin.standalone.runner.policy import DEFAULT_PATH, SCRIPT_ENV_VARIABLE, find_account
+from tocsin.standalone.runner.server_stop import (
+    REPORT_TIME,
+    SERVER_STOP_SIGNAL,
+    STOP_GRACE_VARIABLE,
+)
 from tocsin.store.port import RunnerStore
 
 log = structlog.stdlib.get_logger("tocsin")
@@ -42,7 +47,8 @@ async def run_local_runner(
 ) -> None:
     """Run a command runner as a child process, and restart it when it exits, until cancelled.
 
-    Commands that the runner has started keep running after it exits.
+    Commands that the runner has started keep running after it exits. With ``runner_stop_commands``
+    a cancellation waits for them instead, and the API must still take their results meanwhile.
     """
     command = [sys.executable, "-m", "tocsin", "runner", "--allow-http"]
     state_dir = Path(settings.runner_state_dir)
@@ -56,6 +62,9 @@ async def run_local_runner(
         command = [sys.executable, "-c", _END_WITH_PARENT, *command]
     environment = {key: os.environ[key] for key in _INHERITED if key in os.environ}
     environment[SCRIPT_ENV_VARIABLE] = json.dumps(_build_script_env())
+    grace = settings.shutdown_grace / SECOND if settings.runner_stop_commands else None
+    if grace is not None:
+        environment[STOP_GRACE_VARIABLE] = str(grace)
     # A certificate is valid for the public name, not for the listening address.
     environment["TOCSIN_SERVER"] = (settings.tls_cert and settings.public_url) or url
     while True:
@@ -71,7 +80,7 @@ async def run_local_runner(
                     key_hash=secret_hash(key),
                     now=now(),
                 )
-                status = await _run_process(command, environment | {"TOCSIN_KEY": key})
+                status = await _run_process(command, environment | {"TOCSIN_KEY": key}, grace)
         except (StoreError, OSError) as error:
             log.warning("runner.not_started", runner=name, error=str(error))
         else:
@@ -128,7 +137,7 @@ def _lock_runner_name(state_dir: Path, node_name: str) -> Iterator[str]:
         yield name
 
 
-async def _run_process(command: list[str], environment: dict[str, str]) -> int:
+async def _run_process(command: list[str], environment: dict[str, str], grace: float | None) -> int:
     process = await asyncio.create_subprocess_exec(
         *command,
         env=environment,
@@ -139,4 +148,17 @@ async def _run_process(command: list[str], environment: dict[str, str]) -> int:
         return await process.wait()
     finally:
         with suppress(ProcessLookupError):
-            process.terminate()
+            if grace is None:
+                process.terminate()
+            else:
+                await _stop_with_commands(process, grace)
+
+
+async def _stop_with_commands(process: asyncio.subprocess.Process, grace: float) -> None:
+    process.send_signal(SERVER_STOP_SIGNAL)
+    try:
+        # Even a grace of zero leaves time to store the results of the killed commands.
+        await asyncio.wait_for(process.wait(), max(grace, REPORT_TIME))
+    except TimeoutError:
+        log.warning("runner.results_not_stored", meaning="the next start reports these runs")
+        process.kill()

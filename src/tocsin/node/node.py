@@ -75,9 +75,11 @@ class Node:
         await parts.engine.start()
         serving = asyncio.create_task(parts.server.serve(sockets=[listener]))
         stopping = asyncio.create_task(parts.stopping.wait())
+        stopped_with_calls: list[asyncio.Task[None]] = []
         if parts.settings.has_runner and parts.is_first_process:
             runner = run_local_runner(parts.settings, parts.store, parts.url, parts.clock.now)
-            background.append(asyncio.create_task(runner, name="runner"))
+            tasks = stopped_with_calls if parts.settings.runner_stop_commands else background
+            tasks.append(asyncio.create_task(runner, name="runner"))
         if parts.settings.auth == "off":
             log.warning(
                 "auth.off",
@@ -99,12 +101,15 @@ class Node:
         self.started.set()
         await asyncio.wait({serving, stopping}, return_when=asyncio.FIRST_COMPLETED)
         log.info("stopping", in_flight=parts.engine.core.dispatcher.in_flight)
+        for task in stopped_with_calls:
+            task.cancel()
         parts.services.runner_polls.close()
         parts.services.command_runs.early_takes.close()
         if parts.participant is not None:
             await parts.engine.stop_alerts()
             await parts.participant.resign_for_shutdown()
         await parts.engine.stop(drain)
+        await asyncio.gather(*stopped_with_calls, return_exceptions=True)
         parts.events.close()
         parts.server.begin_shutdown()
         stopping.cancel()

@@ -27,6 +27,12 @@ class RunnerSettings(BaseModel):
         description="Whether the server's runner also runs shell text that a job sends, rather "
         "than only the commands in `runner_file`. Without that file, it starts no runner.",
     )
+    runner_stop_commands: bool = Field(
+        False,
+        description="Whether a stopping node waits for the commands of its runner, and ends them "
+        "within `shutdown_grace`. Set it where they cannot outlive the node. The container image "
+        "and the supplied systemd unit do.",
+    )
 
     @property
     def has_runner(self) -> bool:

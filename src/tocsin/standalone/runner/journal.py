@@ -13,6 +13,7 @@ import enum
 import fcntl
 import json
 import os
+import struct
 from contextlib import suppress
 from pathlib import Path
 from typing import Any, NamedTuple
@@ -28,6 +29,9 @@ _SETTINGS_SIZE = 16_384
 _SIZE = _SETTINGS_OFFSET + _SETTINGS_SIZE
 
 _STOPPED = "stopped"
+
+_FLOCK = struct.Struct("hhqqi0q")
+"""Linux's ``struct flock``: type, whence, start, length and process id."""
 
 
 class State(enum.Enum):
@@ -159,6 +163,11 @@ class Journal:
             return True
         self.unlock(slot)
         return False
+
+    def find_holder(self, slot: int) -> int:
+        """Return the id of the other process that holds a slot's lock, or 0 if none is visible."""
+        wanted = _FLOCK.pack(fcntl.F_WRLCK, os.SEEK_SET, slot * _SLOT_SIZE, 1, 0)
+        return max(0, int(_FLOCK.unpack(fcntl.fcntl(self.descriptor, fcntl.F_GETLK, wanted))[4]))
 
     def spool_path(self, entry: Entry) -> Path:
         """Return the file for a run's unsent output."""

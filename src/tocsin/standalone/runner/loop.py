@@ -21,6 +21,7 @@ from tocsin.standalone.runner.policy import Policy
 from tocsin.standalone.runner.processes import become_supervisor, close_descriptors
 from tocsin.standalone.runner.schedules import ScheduleSender
 from tocsin.standalone.runner.server import Refused, RunnerClient, Unavailable
+from tocsin.standalone.runner.server_stop import SERVER_STOP_SIGNAL
 from tocsin.standalone.runner.supervisor import STOP_SIGNALS, StartGrant, Supervisor, take_run
 
 POLL_WAIT = 45
@@ -51,13 +52,20 @@ class Runner:
     """Polls the server for commands to run. It uses a single thread, so that it can fork safely."""
 
     def __init__(
-        self, server: RunnerClient, journal: Journal, policy: Policy, max_runs: int
+        self,
+        server: RunnerClient,
+        journal: Journal,
+        policy: Policy,
+        max_runs: int,
+        stop_grace: float,
     ) -> None:
+        """``stop_grace`` is how many seconds ``finish_runs`` gives to commands and results."""
         self._server = server
         self._journal = journal
         self._policy = policy
         self._schedules = ScheduleSender(policy.files)
         self._max_runs = max_runs
+        self._stop_grace = stop_grace
         self._drift, self._drift_due = "", 0.0
         self._entries = {slot: entry for slot in range(SLOTS) if (entry := journal.read(slot))}
         self._active = dict.fromkeys(self._entries, 0.0)
@@ -78,6 +86,17 @@ class Runner:
         on_admission()
         while True:
             self._step()
+
+    def finish_runs(self) -> None:
+        """Have the supervisors end their commands within the grace, and wait for their reports."""
+        self._admitted = False  # so that no supervisor is replaced
+        # A new child has no lock yet, and the supervisors of an earlier runner are no children.
+        for pid in {*self._children, *map(self._journal.find_holder, self._active)} - {0}:
+            with suppress(ProcessLookupError):
+                os.kill(pid, SERVER_STOP_SIGNAL)
+        while self._children or any(map(self._journal.is_locked, self._active)):
+            time.sleep(0.05)
+            self._check_supervisors()
 
     def _step(self) -> None:
         with suppress(_PollOutdated):
@@ -282,7 +301,9 @@ class Runner:
             # Another supervisor may have held the lock in the meantime.
             entry = self._journal.read(expected.slot)
             if entry and entry.claim == expected.claim and entry.state is not State.REPORTED:
-                supervisor = Supervisor(self._journal, entry, self._server, self._policy)
+                supervisor = Supervisor(
+                    self._journal, entry, self._server, self._policy, self._stop_grace
+                )
                 supervisor.supervise(grant, upcoming=upcoming)
         except Exception:  # noqa: BLE001  # the runner starts another supervisor
             sys.excepthook(*sys.exc_info())

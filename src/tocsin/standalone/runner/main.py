@@ -22,6 +22,7 @@ from tocsin.standalone.runner.options import DEFAULT_MAX_RUNS, HELP, MAX_RUNS, O
 from tocsin.standalone.runner.parser import create_parser
 from tocsin.standalone.runner.policy import SCRIPT_ENV_VARIABLE, Policy
 from tocsin.standalone.runner.server import RunnerClient
+from tocsin.standalone.runner.server_stop import SERVER_STOP_SIGNAL, STOP_GRACE_VARIABLE
 from tocsin.standalone.runner.service import record_connection
 from tocsin.standalone.runner.templates import CONFIG, STATE_DIRECTORY, UNIT, unit_allows_http
 
@@ -74,7 +75,18 @@ def main(args: Sequence[str], version: str) -> int:
     script_env = json.loads(os.environ.get(SCRIPT_ENV_VARIABLE, "{}"))
     policy = Policy(files, free_form=options.allow_any_command, script_env=script_env)
     policy.log_rejections()
-    runner = Runner(RunnerClient(settings, version), journal, policy, max_runs)
+    stop_grace = float(os.environ.get(STOP_GRACE_VARIABLE, "0"))
+    runner = Runner(RunnerClient(settings, version), journal, policy, max_runs, stop_grace)
+
+    def stop_with_server(*_: object) -> None:
+        journal.record_stop()
+        log("runner.stopping", note="running commands must end before the server does")
+        runner.finish_runs()
+        log("runner.stopped")
+        os._exit(0)
+
+    if STOP_GRACE_VARIABLE in os.environ:
+        signal.signal(SERVER_STOP_SIGNAL, stop_with_server)
 
     def on_admission() -> None:
         _exit_on_signals(journal)
@@ -158,7 +170,7 @@ def _exit_on_signals(journal: Journal | None) -> None:
     def stop(*_: object) -> None:
         if journal:
             journal.record_stop()
-        log("runner.stopped", note="running commands continue and report their results")
+        log("runner.stopped", note="the runner does not stop running commands")
         os._exit(0)
 
     for number in (signal.SIGTERM, signal.SIGINT):

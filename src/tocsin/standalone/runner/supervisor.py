@@ -21,6 +21,7 @@ from tocsin.standalone.runner.processes import (
 )
 from tocsin.standalone.runner.reporter import Reporter
 from tocsin.standalone.runner.server import Refused, RunnerClient, Unavailable
+from tocsin.standalone.runner.server_stop import REPORT_TIME, SERVER_STOP_SIGNAL
 from tocsin.standalone.runner.service import is_host_stopping
 from tocsin.standalone.runner.tree import ProcessTree, Waker
 
@@ -46,7 +47,7 @@ SHUTDOWN_GRACE = 2.0
 MAX_ERROR_BYTES = 400
 """The limit for an error message, so that a result fits into a journal slot even when escaped."""
 
-STOP_SIGNALS = (signal.SIGTERM, signal.SIGINT, signal.SIGHUP)
+STOP_SIGNALS = (signal.SIGTERM, signal.SIGINT, signal.SIGHUP, SERVER_STOP_SIGNAL)
 
 
 class _RunNotGranted(Exception):
@@ -74,7 +75,12 @@ class Supervisor:
     """Starts, watches and reports one run, while holding the lock on its journal entry."""
 
     def __init__(
-        self, journal: Journal, entry: Entry, server: RunnerClient, policy: Policy
+        self,
+        journal: Journal,
+        entry: Entry,
+        server: RunnerClient,
+        policy: Policy,
+        stop_grace: float,
     ) -> None:
         self._journal = journal
         self._entry = entry
@@ -85,6 +91,9 @@ class Supervisor:
         self._reporter: Reporter | None = None
         self._tree: ProcessTree | None = None
         self._shutting_down = False
+        self._stop_grace = stop_grace
+        self._end_by: float | None = None
+        """The monotonic time by which the command must have ended, once the server is stopping."""
         self._awaiting_grant = False
         for number in STOP_SIGNALS:
             signal.signal(number, self._on_stop_signal)
@@ -167,6 +176,8 @@ class Supervisor:
             reason = str(error) if isinstance(error, NotStarted) else f"cannot start: {error}"
             masked = masker.feed(reason.encode(errors="replace"), final=True)
             return {"error": masked[:MAX_ERROR_BYTES].decode(errors="ignore")}
+        if self._end_by is not None:  # the signal came during the start
+            tree.end_by(self._end_by)
         if upcoming:
             tree.leave_alone(REPORT_DELAY)
         self._save_state(State.STARTED, {**details, "started_at_ms": tree.started_at_ms})
@@ -185,7 +196,7 @@ class Supervisor:
         self._awaiting_grant = True
         try:
             while grant is None or not (self._await_fire_time(grant) and grant.is_fresh()):
-                if self._shutting_down:
+                if self._shutting_down or self._end_by is not None:
                     raise SystemExit
                 wait, grant = max(0, wait_until - time.monotonic()), None
                 try:
@@ -262,9 +273,14 @@ class Supervisor:
             if state is State.ENDED:
                 self._journal.sync()
 
-    def _on_stop_signal(self, *_: object) -> None:
+    def _on_stop_signal(self, number: int, _: object) -> None:
         """Arrange to exit once the result is saved; the signal is not passed to the command."""
-        self._shutting_down = True
+        if number == SERVER_STOP_SIGNAL:
+            self._end_by = time.monotonic() + self._stop_grace - REPORT_TIME
+            if self._tree:
+                self._tree.end_by(self._end_by)
+        else:
+            self._shutting_down = True
         if self._awaiting_grant:
             raise SystemExit  # which closes the connection, so that another runner gets the run
 

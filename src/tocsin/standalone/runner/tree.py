@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import fcntl
+import math
 import os
 import select
 import signal
@@ -23,6 +24,11 @@ UNKILLABLE_AFTER = 5.0
 
 _READ_SIZE = 1_048_576
 _F_GETPIPE_SZ = 1032
+
+_STOPPED_WITH_SERVER = {
+    "stopped": "lost",
+    "error": "the Tocsin server was stopping, and ended the command before it had finished",
+}
 
 
 class Waker:
@@ -66,6 +72,15 @@ class ProcessTree:
         self._emptied_at: float | None = None
         self._cpu_seconds = 0.0
         self._peak_memory = 0
+        self._term_by = self._kill_by = math.inf
+
+    def end_by(self, deadline: float) -> None:
+        """Make ``wait`` end all processes by a monotonic time, because the server is stopping.
+
+        The command gets at least half of the time to finish, and the rest to react to SIGTERM.
+        """
+        left = max(0, deadline - time.monotonic())
+        self._term_by, self._kill_by = deadline - min(self._spec.kill_after, left / 2), deadline
 
     def leave_alone(self, seconds: float) -> None:
         """Use no CPU for a fixed time, except to note when the command ends."""
@@ -79,11 +94,20 @@ class ProcessTree:
 
     def wait(self, is_cancelled: Callable[[], bool]) -> dict[str, Any]:
         """Relay output until the run has ended, stopping it if necessary; return the result."""
-        spec, stopped, count = self._spec, None, 0
-        remaining = (spec.timeout or float("inf")) - (time.monotonic() - self._began)
-        self._relay_until(lambda: self._status is not None or is_cancelled(), remaining)
+        spec, cause, count = self._spec, {}, 0
+        timeout_at = self._began + (spec.timeout or math.inf)
+        self._relay_until(
+            lambda: self._status is not None or is_cancelled(),
+            timeout_at - time.monotonic(),
+            lambda: self._term_by,
+        )
         if self._status is None:
-            stopped = "cancel" if is_cancelled() else "timeout"
+            if is_cancelled():
+                cause = {"stopped": "cancel"}
+            elif timeout_at <= self._term_by:
+                cause = {"stopped": "timeout"}
+            else:
+                cause = _STOPPED_WITH_SERVER
             self._terminate()
         else:
             self._relay_until(lambda: self._is_empty, LEFTOVER_GRACE)
@@ -95,7 +119,8 @@ class ProcessTree:
         return {
             "exit_code": code if code >= 0 else None,
             "signal": _signal_name(-code) if code < 0 else None,
-            "stopped": stopped,
+            "stopped": None,
+            **cause,
             "started_at_ms": self.started_at_ms,
             "duration_ms": round(((self._emptied_at or time.monotonic()) - self._began) * 1_000),
             "cpu_ms": round(self._cpu_seconds * 1_000),
@@ -116,7 +141,7 @@ class ProcessTree:
     def _terminate(self) -> int:
         """Stop all processes with SIGTERM and then SIGKILL; return how many were running."""
         processes = signal_descendants(signal.SIGTERM, signal.SIGCONT)
-        self._relay_until(lambda: self._is_empty, self._spec.kill_after)
+        self._relay_until(lambda: self._is_empty, self._spec.kill_after, lambda: self._kill_by)
         note_at, interval = time.monotonic() + UNKILLABLE_AFTER, KILL_INTERVAL
         while not self._is_empty:
             living = signal_descendants(signal.SIGKILL)
@@ -127,11 +152,17 @@ class ProcessTree:
             self._relay_until(lambda: self._is_empty, interval)
         return len(processes)
 
-    def _relay_until(self, done: Callable[[], bool], seconds: float) -> None:
+    def _relay_until(
+        self,
+        done: Callable[[], bool],
+        seconds: float,
+        latest: Callable[[], float] = lambda: math.inf,
+    ) -> None:
+        """Relay output; ``latest`` is a monotonic time that a signal handler may bring forward."""
         deadline = time.monotonic() + seconds
         while True:
             self._reap()
-            left = deadline - time.monotonic()
+            left = min(deadline, latest()) - time.monotonic()
             if done() or left <= 0:
                 return
             self._waker.wait(left, self._pipe)
