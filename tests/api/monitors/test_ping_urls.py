@@ -428,11 +428,15 @@ FAILURES = (
     "-1",
     "137",
     "199",
+    "200.5",
+    "209",
+    "255",
+    "299",
     "300",
     "503",
     "9" * 5_000,
 )
-SUCCESSES = ("ok", "success", "succeeded", "done", "0", "200", "299")
+SUCCESSES = ("ok", "success", "succeeded", "done", "0", "200", "204", "208", "226")
 KEYWORDS = {"start_keywords": ["start"], "failure_keywords": ["ERROR"]}
 
 
@@ -448,10 +452,18 @@ KEYWORDS = {"start_keywords": ["start"], "failure_keywords": ["ERROR"]}
         ("?status=up&msg=finish", "succeeded", False),
         *(
             (f"?{name}={word}", "failed", False)
-            for name in ("status", "state")
+            for name in ("status", "state", "status_code", "exit_code")
             for word in FAILURES
         ),
-        *((f"?status={word}", "succeeded", False) for word in SUCCESSES),
+        *(
+            (f"?{name}={word}", "succeeded", False)
+            for name in ("status", "status_code")
+            for word in SUCCESSES
+        ),
+        ("?exit_code=0", "succeeded", False),
+        ("?Exit_Code=200", "failed", False),
+        ("?exit_code=ok", "ended", False),
+        ("?state=complete&status_code=1", "failed", False),
         ("?Status=+Failed%0A", "failed", False),
         ("?status=up&msg=OK&ping=&status=down", "failed", True),
         ("?status=down&status=up", "failed", False),

@@ -20,6 +20,9 @@ _STATUS_OF_WORD = {
     **dict.fromkeys(("in_progress", "run"), ReportStatus.STARTED),
 }
 _NUMBER = re.compile(r"[-+]?[0-9]+(?:\.[0-9]+)?")
+_SUCCESSFUL_NUMBERS = frozenset({0, *range(200, 209), 226})
+"""The exit status 0, and the HTTP statuses of success. Others, such as 255, are exit statuses."""
+_RESULT_PARAMETERS = frozenset({"status", "state", "status_code", "exit_code"})
 _WORST_FIRST = (
     ReportStatus.FAILED,
     ReportStatus.ENDED,
@@ -35,7 +38,7 @@ class PingQuery(NamedTuple):
     run: str = ""
     create: str | None = None
     status: ReportStatus | None = None
-    """The worst result in ``status`` and ``state``. An unknown word gives ``ENDED``."""
+    """The worst result that a parameter states. An unknown word gives ``ENDED``."""
     unknown_word: str = ""
     """The parameter that gives the status ``ENDED``, such as ``status=partial``."""
     message: str = ""
@@ -54,8 +57,8 @@ def parse_query(query: bytes) -> PingQuery:
         name, value = map(unquote_plus, pair.partition("=")[::2])
         if name in {"msg", "message"}:
             messages.append(value)
-        elif name.lower() in {"status", "state"} and (word := value.strip()):
-            stated.setdefault(_read_status(word), f"{name}={word[:_MAX_QUOTED]}")
+        elif name.lower() in _RESULT_PARAMETERS and (word := value.strip()):
+            stated.setdefault(_read_status(name.lower(), word), f"{name}={word[:_MAX_QUOTED]}")
         else:
             first.setdefault(name, value)
     status = min(stated, key=_WORST_FIRST.index, default=None)
@@ -69,10 +72,11 @@ def parse_query(query: bytes) -> PingQuery:
     )
 
 
-def _read_status(word: str) -> ReportStatus:
-    """Read a word, an exit status or an HTTP status."""
+def _read_status(parameter: str, word: str) -> ReportStatus:
+    """Read a word, an exit status or an HTTP status. In ``exit_code``, only 0 is a success."""
+    is_exit_code = parameter == "exit_code"
     if _NUMBER.fullmatch(word):
-        number = float(word)
-        is_success = number == 0 or 200 <= number < 300
+        is_success = float(word) in ({0} if is_exit_code else _SUCCESSFUL_NUMBERS)
         return ReportStatus.SUCCEEDED if is_success else ReportStatus.FAILED
-    return _STATUS_OF_WORD.get(word.lower(), ReportStatus.ENDED)
+    status = _STATUS_OF_WORD.get(word.lower(), ReportStatus.ENDED)
+    return ReportStatus.ENDED if is_exit_code and status is not ReportStatus.FAILED else status

@@ -96,7 +96,7 @@ _NO_METHOD = _text_response(405, "method not allowed", headers=((b"allow", _ALLO
 _IGNORED_PARAMETER = (
     b"tocsin-warning",
     b"a query parameter was ignored; valid are rid, msg, message, create=1 with a slug, and "
-    b"status or state without a suffix",
+    b"status, state, status_code or exit_code without a suffix",
 )
 _UNAVAILABLE = _text_response(503, "try again", headers=((b"retry-after", b"2"),))
 
