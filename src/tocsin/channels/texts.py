@@ -16,10 +16,10 @@ from tocsin.domain.alerts.incident import (
     Closing,
     Subject,
     SubjectKind,
-    causes_first,
     measure_downtime,
 )
 from tocsin.domain.alerts.notification import Notification, NotificationType
+from tocsin.domain.alerts.subject_order import worst_first
 from tocsin.domain.alerts.wording import (
     ALERT_LABELS,
     add_missed_runs,
@@ -224,7 +224,7 @@ def format_of_subject(subject: Subject, notice: Notification) -> str:
 
 
 def list_failing_subjects(notice: Notification) -> list[Subject]:
-    """Return the listed subjects that are down in an open incident, causes first."""
+    """Return the listed subjects that are down in an open incident, the worst first."""
     subjects, _ = subjects_to_list(notice, len(notice.incident.subjects))
     return [
         subject for subject in subjects if notice.incident.open and subject.recovered_at is None
@@ -286,16 +286,11 @@ def describe_failure(subject: Subject, notice: Notification) -> str:
 def subjects_to_list(notice: Notification, limit: int) -> tuple[Sequence[Subject], int]:
     """Return up to ``limit`` of an incident's jobs and monitors, and the number omitted.
 
-    They are in the order of ``causes_first``. Among equals, jobs that a rule has paused come first,
-    and then the newest if the notification reports added failures.
+    They are in the order of ``worst_first``. If the notification reports added failures, the newest
+    come first among equals.
     """
     incident, grew = notice.incident, notice.notification_type is NotificationType.GREW
-    ordered = causes_first(
-        sorted(
-            incident.subjects,
-            key=lambda subject: (not subject.paused_by_rule, -subject.since if grew else 0),
-        )
-    )
+    ordered = worst_first(sorted(incident.subjects, key=lambda own: -own.since if grew else 0))
     return ordered[:limit], max(0, len(ordered) - limit) + incident.more
 
 

@@ -38,6 +38,7 @@ The main modules are:
 - ``job_deadlines``, ``overdue_jobs``: by when a job must succeed, and what is overdue
 - ``safety_net``, ``unproven_jobs``: warnings about what has raised no alert, but has no proof
 - ``grouping``: opens, extends and closes incidents in response to signals
+- ``subject_order``: which subject gives an incident its title
 - ``rules_and_silences``: rules, silences and routing
 - ``incident_lifecycle``: reminders, escalation, acknowledgement and expiry
 - ``due_notifications``: compares an incident with the last message that each channel received

@@ -47,6 +47,7 @@ from tocsin.domain.alerts.safety_net import (
     is_share_too_high,
 )
 from tocsin.domain.alerts.signal import Signal, SignalKind
+from tocsin.domain.alerts.subject_order import track_worst
 from tocsin.domain.alerts.subjects import SubjectInfo, refresh_entry
 from tocsin.domain.components.problem import TWIN_HOSTS
 from tocsin.domain.instant import MINUTE, Millis
@@ -471,7 +472,8 @@ class _IncidentGrouper:
     def _save_incident(
         self, state: IncidentState, subject: Subject, *, visible: bool = True
     ) -> None:
-        state = replace(state, updated_at=self._now, revision=state.revision + visible)
+        worst = track_worst(state.worst, subject)
+        state = replace(state, updated_at=self._now, revision=state.revision + visible, worst=worst)
         self._incidents[state.id] = self.result.incidents[state.id] = state
         self._memberships[subject.id][state.id] = subject
         membership = IncidentMembership(incident_id=state.id, subject=subject)

@@ -1,6 +1,6 @@
 """Incidents, which track jobs and monitors that fail for one cause until they recover."""
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Sequence
 from dataclasses import dataclass
 from enum import StrEnum
 
@@ -152,6 +152,13 @@ class Subject:
     """When the latest of those runs was missed."""
     quiet_until: Millis | None = None
     """The monitor's first deadline after the silence in which it missed runs."""
+    severity: Severity | None = None
+    """The severity that its rule gave its last alert; ``None`` for the default of ``trouble``."""
+
+    @property
+    def is_down(self) -> bool:
+        """Whether the subject has neither recovered nor left its incident."""
+        return self.recovered_at is None
 
     @property
     def paused_by_rule(self) -> bool:
@@ -182,7 +189,7 @@ class Incident:
     cause: str
     """The grouping key, such as a target's host."""
     subjects: tuple[Subject, ...]
-    """The listed subjects: those that are down first, each after its causes, then by time."""
+    """The listed subjects, in the order of ``order_subjects``."""
     more: int = 0
     """The number of jobs and monitors that are omitted from ``subjects``."""
     more_down: int = 0
@@ -230,25 +237,6 @@ class Incident:
     def down_count(self) -> int:
         """The number of the incident's jobs and monitors that are still down."""
         return len(self.down) + self.more_down
-
-
-def causes_first(subjects: Iterable[Subject]) -> list[Subject]:
-    """Order an incident's subjects: those that are down first, and each after its causes.
-
-    The first one gives the incident its title and error. The given order decides the rest.
-    """
-    ordered: list[Subject] = []
-    remaining = list(subjects)
-    while remaining:
-        ids = {subject.id for subject in remaining}
-        causes = [subject for subject in remaining if ids.isdisjoint(subject.caused_by)]
-        if not causes:
-            # Subjects that were added before and after an edit of their parents can name each other
-            # as causes. Leave those in their given order.
-            break
-        ordered += causes
-        remaining = [subject for subject in remaining if not ids.isdisjoint(subject.caused_by)]
-    return sorted(ordered + remaining, key=lambda subject: subject.recovered_at is not None)
 
 
 def measure_downtime(

@@ -58,6 +58,8 @@ class IncidentState(Value, frozen=True, kw_only=True, omit_defaults=True):
     """When a job or monitor last joined the incident."""
     newest: tuple[str, ...] = ()
     """The ids of the jobs and monitors that joined last. Messages always list these."""
+    worst: tuple[tuple[str, tuple[int, ...]], ...] = ()
+    """The ids and ranks of its worst subjects, which are listed however many others it has."""
     last_join_down: tuple[Millis, int] | None = None
     """The ``joined`` value of the last subject to join among those that are still down.
 

@@ -274,6 +274,8 @@ class AlertPolicy:
         """
         rule, silences = self._find_matching(subject)
         severity = rule.severity or DEFAULT_SEVERITY[subject.trouble]
+        if subject.severity is not rule.severity:
+            subject = replace(subject, severity=rule.severity)
         named = rule.channels if overrides is None else overrides
         muted = named is not None and not named
         channels = self.resolve_channels(named)

@@ -182,7 +182,7 @@ def down_item(alert: Alert, edited_at: Millis | None) -> AttentionItem:
 def add_subjects(
     item: AttentionItem, listed: Sequence[Subject], down: int, quiet: Container[str] = ()
 ) -> AttentionItem:
-    """Complete an incident's item from some of its ``down`` subjects, causes first.
+    """Complete an incident's item from some of its ``down`` subjects, the worst first.
 
     The silenced and muted ones, whose ids are ``quiet``, are left out unless there are no others.
     """

@@ -13,7 +13,6 @@ from tocsin.domain.alerts.incident import (
     Closing,
     Severity,
     SubjectKind,
-    causes_first,
     measure_downtime,
 )
 from tocsin.domain.alerts.incident_lifecycle import (
@@ -26,6 +25,7 @@ from tocsin.domain.alerts.incident_state import IncidentMembership, IncidentStat
 from tocsin.domain.alerts.rules_and_silences import AlertPolicy, RoutableChannel, Rule, Silence
 from tocsin.domain.alerts.selectors import SubjectSelector
 from tocsin.domain.alerts.signal import Signal, SignalKind
+from tocsin.domain.alerts.subject_order import worst_first
 from tocsin.domain.alerts.subjects import SubjectInfo
 
 OPS = (RoutableChannel(name="ops", default=True),)
@@ -202,7 +202,7 @@ def test_the_downtime_of_a_relapse_counts_each_moment_once(again, downtime):
 
 def test_subjects_that_cause_each_other_are_still_listed():
     subjects = subject("a", caused_by=("id-b",)), subject("b", caused_by=("id-a",)), subject("c")
-    assert [listed.name for listed in causes_first(subjects)] == ["c", "a", "b"]
+    assert [listed.name for listed in worst_first(subjects)] == ["c", "a", "b"]
 
 
 def apply_to(state, signal, silences=()):

@@ -8,9 +8,10 @@ from msgspec.structs import replace
 from sqlalchemy import ColumnElement, Connection, Select, bindparam, func, or_, select, text, update
 
 from tocsin.domain.alerts.due_notifications import OutboxEntry, reconcile_outbox
-from tocsin.domain.alerts.incident import Subject, causes_first
+from tocsin.domain.alerts.incident import Subject
 from tocsin.domain.alerts.incident_state import IncidentMembership, IncidentState
 from tocsin.domain.alerts.rules_and_silences import AlertPolicy
+from tocsin.domain.alerts.subject_order import order_subjects, worst_first
 from tocsin.domain.instant import SECOND, Millis
 from tocsin.store.port.alerts import MAX_LISTED_SUBJECTS, IncidentView
 from tocsin.store.sql.alerts.outbox_rows import (
@@ -40,7 +41,7 @@ _SUBJECTS = select(incident_subjects.c.incident_id, incident_subjects.c.data).wh
 )
 _FIRST_SUBJECTS = _SUBJECTS.order_by(
     incident_subjects.c.recovered_at.is_not(None),
-    incident_subjects.c.subject_id.not_in(bindparam("newest", expanding=True)),
+    incident_subjects.c.subject_id.not_in(bindparam("wanted", expanding=True)),
     incident_subjects.c.subject_id,
 ).limit(MAX_LISTED_SUBJECTS)
 _NAMED_SUBJECTS = _SUBJECTS.where(
@@ -75,13 +76,16 @@ def load_incidents(conn: Connection, ids: Collection[str]) -> list[IncidentState
 
 
 def load_incident_views(conn: Connection, states: Sequence[IncidentState]) -> list[IncidentView]:
-    """Load up to ``MAX_LISTED_SUBJECTS`` subjects of each incident: down ones and causes first."""
+    """Load up to ``MAX_LISTED_SUBJECTS`` subjects of each incident: the worst and the newest."""
     small = [state.id for state in states if state.subjects <= MAX_LISTED_SUBJECTS]
     queries = [(_SUBJECTS, {"ids": part}) for part in sorted_chunks(small)]
-    # Add the incident's id, which matches no subject, so that the list `newest` is never empty.
+    # Add the incident's id, which matches no subject, so that the list `wanted` is never empty.
     # PostgreSQL cannot infer the type of an empty list.
     queries += [
-        (_FIRST_SUBJECTS, {"ids": [state.id], "newest": [*state.newest, state.id]})
+        (
+            _FIRST_SUBJECTS,
+            {"ids": [state.id], "wanted": [*dict(state.worst), *state.newest, state.id]},
+        )
         for state in states
         if state.subjects > MAX_LISTED_SUBJECTS
     ]
@@ -94,8 +98,7 @@ def load_incident_views(conn: Connection, states: Sequence[IncidentState]) -> li
         subjects = SUBJECT.load_readable(rows[state.id])
         if state.subjects > MAX_LISTED_SUBJECTS:
             subjects = _include_causes(conn, state.id, subjects)
-        subjects.sort(key=lambda subject: (subject.since, subject.id))
-        views.append(IncidentView(state=state, subjects=causes_first(subjects)))
+        views.append(IncidentView(state=state, subjects=order_subjects(subjects)))
     return views
 
 
@@ -108,9 +111,7 @@ def _include_causes(conn: Connection, incident_id: str, listed: list[Subject]) -
         rows = conn.execute(_NAMED_SUBJECTS, {"ids": [incident_id], "named": sorted(named)})
         found = SUBJECT.load_readable(row.data for row in rows)
         causes = found + causes
-    if not causes:
-        return listed
-    return causes_first(causes + listed)[:MAX_LISTED_SUBJECTS]
+    return worst_first(causes + listed)[:MAX_LISTED_SUBJECTS]
 
 
 def omit_relapsed_subjects(conn: Connection, views: Sequence[IncidentView]) -> list[IncidentView]:

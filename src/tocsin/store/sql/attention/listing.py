@@ -7,9 +7,10 @@ from typing import Any
 
 from sqlalchemy import Connection, Select, select, text
 
-from tocsin.domain.alerts.incident import AlertType, Subject, SubjectKind, causes_first
+from tocsin.domain.alerts.incident import AlertType, Subject, SubjectKind
 from tocsin.domain.alerts.incident_state import IncidentState
 from tocsin.domain.alerts.rules_and_silences import AlertPolicy
+from tocsin.domain.alerts.subject_order import order_subjects
 from tocsin.domain.alerts.subjects import SubjectInfo, refresh_entry
 from tocsin.domain.attention.items import (
     AttentionItem,
@@ -194,7 +195,7 @@ class AttentionReader:
         """Return, by visible incident, its first subjects that are down, and the ids of all."""
         if self._tags is not None:
             tagged = _load_tagged_subjects(self._conn, [state.id for state in states], self._tags)
-            first = {key: causes_first(own[:MAX_LISTED_SUBJECTS]) for key, own in tagged.items()}
+            first = {key: order_subjects(own)[:MAX_LISTED_SUBJECTS] for key, own in tagged.items()}
             return first, {key: [subject.id for subject in own] for key, own in tagged.items()}
         first, ids = {}, dict[str, Sequence[str]]()
         for view in load_incident_views(self._conn, states):
