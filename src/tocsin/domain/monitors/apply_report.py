@@ -15,7 +15,7 @@ from tocsin.domain.monitors.due_times import (
     run_time_limit,
     stale_at,
 )
-from tocsin.domain.monitors.ends_without_result import apply_end_without_result
+from tocsin.domain.monitors.ends_without_result import apply_end_without_result, ends_problem
 from tocsin.domain.monitors.model import Health, Monitor
 from tocsin.domain.monitors.pauses_and_edits import resume
 from tocsin.domain.monitors.proof import (
@@ -88,7 +88,7 @@ def apply_classified_report(monitor: Monitor, state: MonitorState, report: Repor
             return update_state_only(monitor, state, record_obstacle(state, report))
         return MonitorUpdate(state=state)
     if paused and not monitor.spec.resume_on_report:
-        return _ignore_in_pause(state, report)
+        return _ignore_in_pause(_end_unresolved(monitor, state, report), report)
     if is_duplicate(monitor.spec, state, report) or is_overtaken_start(monitor, state, report):
         return MonitorUpdate(state=state)
     if paused:
@@ -99,9 +99,19 @@ def apply_classified_report(monitor: Monitor, state: MonitorState, report: Repor
     if report.status in RESULTS:
         return _apply_result(monitor, state, report)
     if report.status in NO_RESULTS:
-        return apply_end_without_result(monitor, state, report)
+        return apply_end_without_result(monitor, _end_unresolved(monitor, state, report), report)
     handle = _apply_start if report.status is ReportStatus.STARTED else _apply_heartbeat
     return handle(monitor, record_last_seen(state, report), report)
+
+
+def _end_unresolved(monitor: Monitor, state: MonitorState, report: Report) -> MonitorState:
+    """Forget the problem from before a pause if the report would have ended its alert."""
+    if state.unresolved is not None and (
+        report.status is ReportStatus.SUCCEEDED
+        or (report.status in NO_RESULTS and ends_problem(monitor, state.unresolved.trouble, report))
+    ):
+        return replace(state, unresolved=None)
+    return state
 
 
 def _ignore_in_pause(state: MonitorState, report: Report) -> MonitorUpdate:
@@ -113,8 +123,6 @@ def _ignore_in_pause(state: MonitorState, report: Report) -> MonitorUpdate:
         error, _ = describe_failure(report)
         failure = Unresolved(trouble=AlertType.FAILED, since=since, count=count, error=error)
         state = replace(state, unresolved=failure)
-    elif report.status is ReportStatus.SUCCEEDED:
-        state = replace(state, unresolved=None)
     return MonitorUpdate(state=state, report=replace(report, ignored=True))
 
 

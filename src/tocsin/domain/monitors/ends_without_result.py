@@ -39,21 +39,35 @@ from tocsin.domain.monitors.transitions import (
 _STATUS_1 = "exit status 1, from its guard or from its work"
 
 
+def ends_problem(monitor: Monitor, trouble: AlertType | None, report: Report) -> bool:
+    """Whether an ``ended`` or ``skipped`` report ends an alert, or what a pause has left of one.
+
+    A run that found its lock taken ends none, and nor does one that may not have started. A failure
+    ends only with the exit status 0, which is the best that a line like ``dump | gzip`` can report.
+    """
+    if _may_have_run(monitor, report) or find_outcome(monitor, report) is Outcome.LOCKED:
+        return False
+    is_clean = report.status is ReportStatus.ENDED and report.exit_status == 0
+    return is_clean or trouble is not AlertType.FAILED
+
+
+def _may_have_run(monitor: Monitor, report: Report) -> bool:
+    """Whether an adapter reports that it could not see if a run has started at all."""
+    return monitor.has_adapter and report.status is ReportStatus.ENDED and not report.run
+
+
 def apply_end_without_result(
     monitor: Monitor, state: MonitorState, report: Report
 ) -> MonitorUpdate:
     """Apply an ``ended`` or ``skipped`` report, which counts as a run but has no result.
 
-    It can end an alert about a missing run, but never one about a run that is alive. It ends one
-    about a failure only with the exit status 0, which is the best that a line such as
-    ``dump | gzip`` can report. A run that found its lock taken ends no alert.
+    It ends an alert if ``ends_problem`` says so, but never one about a run that is alive.
     """
     spec, at, is_skipped = monitor.spec, report.happened_at, report.status is ReportStatus.SKIPPED
     outcome = find_outcome(monitor, report)
-    # An adapter's `ended` without a run id means that it could not see whether a run has started at
-    # all. That can only excuse a due time that has passed and has not alerted yet. Without a
-    # schedule there is none, and the last success no longer shows that the job works.
-    if monitor.has_adapter and not (report.run or is_skipped):
+    # A run that may not have started can only excuse a due time that has passed and has not alerted
+    # yet. Without a schedule there is none, and the last success no longer shows that it works.
+    if _may_have_run(monitor, report):
         if spec.schedule is None and not state.alerting:
             text = report.error or "may have run"
             after = replace(state, held_since=None, no_result=text)
@@ -74,7 +88,9 @@ def apply_end_without_result(
         after = replace(after, unproven=None, excused_run_at=at)
     is_overlong = state.trouble is AlertType.OVERRUN and any(run.expired for run in after.runs)
     keeps_alert = state.alerting and (
-        outcome is Outcome.LOCKED or (is_skipped and is_overlong) or is_hanging(spec, after, at)
+        not ends_problem(monitor, state.trouble, report)
+        or (is_skipped and is_overlong)
+        or is_hanging(spec, after, at)
     )
     if is_skipped and outcome is None and not (state.alerting or spec.accept_unproven):
         return set_health(monitor, state, replace(after, no_result=None), Health.UP, at)
@@ -82,8 +98,7 @@ def apply_end_without_result(
     # No run is doing the work of one that a false condition has skipped.
     if report.skip_reason is SkipReason.INFERRED and outcome and state.health is Health.UP:
         changes_nothing = False
-    keeps_failure = state.trouble is AlertType.FAILED and (is_skipped or report.exit_status != 0)
-    if keeps_failure or keeps_alert or changes_nothing:
+    if keeps_alert or changes_nothing:
         return update_state_only(monitor, state, after)
     text = ": ".join(filter(None, ["skipped" if is_skipped else text, report.error]))
     if state.trouble is AlertType.FAILED and after.unproven:  # A recovery would need proof.

@@ -61,7 +61,10 @@ def _find_unresolved(state: MonitorState) -> Unresolved | None:
         count, error = (
             (state.misses, state.obstacle) if is_missed else (state.failures, state.error)
         )
-        return Unresolved(trouble=state.trouble, since=state.since, count=count, error=error)
+        due = state.overdue.since if is_missed and state.overdue else None
+        return Unresolved(
+            trouble=state.trouble, since=state.since, count=count, error=error, due_at=due
+        )
     if state.failures:
         since = state.failed_at or state.since
         return Unresolved(
@@ -148,6 +151,8 @@ def _apply_schedule(
     monitor: Monitor, before: MonitorSpec, state: MonitorState, now: Millis
 ) -> MonitorUpdate:
     spec = monitor.spec
+    if spec.schedule != before.schedule and _excuses_unresolved_miss(monitor, state, now):
+        state = replace(state, unresolved=None)
     if spec.schedule == before.schedule or state.health is Health.PAUSED:
         same = replace(state, check_at=next_check(spec, state))
         return MonitorUpdate(state=same)
@@ -172,6 +177,15 @@ def _apply_schedule(
     # the next check would announce them again.
     announced = state.health is Health.DOWN and state.misses > overdue.earlier_misses
     return update_state_only(monitor, state, counted if announced else after)
+
+
+def _excuses_unresolved_miss(monitor: Monitor, state: MonitorState, now: Millis) -> bool:
+    """Whether a new schedule would have ended the alert about a run missed before a pause."""
+    if (earlier := state.unresolved) is None or earlier.trouble is not AlertType.MISSED:
+        return False
+    due = _due_after_last_run(monitor, replace(state, counted_from=monitor.created_at))
+    due = due_not_before(monitor.spec, due, earlier.due_at or 0)
+    return due is None or report_deadline(monitor.spec, due) > now
 
 
 def _due_after_last_run(monitor: Monitor, state: MonitorState) -> Millis | None:

@@ -203,12 +203,14 @@ class Unproven(Value, frozen=True, kw_only=True, omit_defaults=True):
 
 
 class Unresolved(Value, frozen=True, kw_only=True, omit_defaults=True):
-    """A problem from before or during a pause, which is kept until the monitor is up or down."""
+    """A problem from before or during a pause, which is kept as long as its alert would be."""
 
     trouble: AlertType
     since: Millis
     count: int
     error: str | None = None
+    due_at: Millis | None = None
+    """When the first missed run was due."""
 
 
 class Durations(Value, frozen=True, kw_only=True, array_like=True):
