@@ -28,6 +28,10 @@ class Story:
     """For each line of Monday's summary, texts that it has."""
     detail: str = ""
     """A text below the headline."""
+    page: str = "Everything works"
+    """The headline of the public status page, which shows only monitors."""
+    badge: str = "up"
+    """What the badges without a word for unknown say about ``backup`` and about all monitors."""
 
 
 STORIES = {}
@@ -78,6 +82,8 @@ async def pause_and_resume(site, path):
 
 FAILED = ("down", "Down", "The last run failed")
 PAUSED = ("paused", "Paused", None)
+ONE_DOWN = {"page": "1 of 2 is down", "badge": "down"}
+ONE_UNKNOWN = {"page": "1 of 2 is unknown", "badge": "late"}
 
 
 @story("ok", GREEN, labels={"jobs/bill": ("up", "Up", None)})
@@ -245,6 +251,7 @@ async def a_silence_of_everything_is_forgotten(site):
     "backup is failing",
     labels={"monitors/backup": FAILED},
     summary=[["backup: failed", "disk full", "(incident 1)"]],
+    **ONE_DOWN,
 )
 async def a_monitor_fails(site):
     await run_monitor(site)
@@ -255,19 +262,20 @@ async def a_monitor_fails(site):
     "backup missed a run",
     labels={"monitors/backup": ("down", "Down", "Missed a run")},
     summary=[["backup: missed"]],
+    **ONE_DOWN,
 )
 async def a_monitor_misses_a_run(site):
     await run_monitor(site, "succeeded", schedule={"cron": "0 2 12,13 * *"}, grace="1m")
     await site.go(1, 2, stay=130)
 
 
-@story("warning", "backup is down", rows=[], labels={"monitors/backup": FAILED})
+@story("warning", "backup is down", rows=[], labels={"monitors/backup": FAILED}, **ONE_DOWN)
 async def a_failed_monitors_incident_is_closed(site):
     await run_monitor(site)
     await site.api("POST", "/incidents/1/close")
 
 
-@story("warning", "backup is down", rows=[], labels={"monitors/backup": FAILED})
+@story("warning", "backup is down", rows=[], labels={"monitors/backup": FAILED}, **ONE_DOWN)
 async def a_rule_tolerates_a_monitors_failure(site):
     await site.api("PUT", "/rules/calm", {"failures": 3})
     await run_monitor(site)
@@ -278,6 +286,7 @@ async def a_rule_tolerates_a_monitors_failure(site):
     "backup is failing",
     labels={"monitors/backup": FAILED},
     summary=[["backup: failed", "disk full"]],
+    **ONE_DOWN,
 )
 async def the_incident_of_a_one_off_monitor_expires(site):
     await run_monitor(site, schedule={"at": to_rfc3339(2 * 3_600)})
@@ -289,6 +298,7 @@ async def the_incident_of_a_one_off_monitor_expires(site):
     "backup is failing",
     labels={"monitors/backup": ("unknown", "Unknown", "The last run failed")},
     summary=[["backup: failed since Tue 12 Jan 02:00", "disk full"]],
+    **ONE_UNKNOWN,
 )
 async def a_failed_monitor_is_paused_and_resumed(site):
     await run_monitor(site)
@@ -302,6 +312,7 @@ async def a_failed_monitor_is_paused_and_resumed(site):
     labels={"monitors/backup": ("paused", "Paused", "Reported a failure")},
     summary=[["1 paused for over a week: backup"]],
     detail="1 monitor paused",
+    page="1 of 2 is paused after a failure",
 )
 async def a_paused_monitor_reports_a_failure(site):
     await run_monitor(site, "succeeded")
@@ -337,6 +348,7 @@ async def a_monitor_reports_an_unusual_number(site):
     "backup has an unknown result",
     rows=[],
     labels={"monitors/backup": ("unknown", "Unknown", "Waiting for the next report")},
+    **ONE_UNKNOWN,
 )
 async def a_failed_monitor_succeeds_during_its_pause(site):
     await run_monitor(site)
@@ -350,6 +362,7 @@ async def a_failed_monitor_succeeds_during_its_pause(site):
     "backup has an unknown result",
     rows=[],
     labels={"monitors/backup": ("unknown", "Unknown", "The last run failed")},
+    **ONE_UNKNOWN,
 )
 async def a_monitor_whose_incident_was_closed_is_paused_and_resumed(site):
     await run_monitor(site)
@@ -362,3 +375,62 @@ async def a_failed_monitor_is_paused_and_resumed_and_succeeds(site):
     await run_monitor(site)
     await pause_and_resume(site, "/monitors/backup")
     await report(site, "succeeded")
+
+
+async def miss_a_run(site, **fields):
+    schedule = {"cron": "0 2 12,13 * *"}
+    await run_monitor(site, "succeeded", schedule=schedule, grace="1m", **fields)
+    await site.go(1, 2, stay=130)
+
+
+def unknown_result(summary, **expected):
+    labels = {"monitors/backup": ("unknown", "Unknown", summary)}
+    headline = "backup has an unknown result"
+    return story("warning", headline, rows=[], labels=labels, **ONE_UNKNOWN | expected)
+
+
+@unknown_result("Ran, result unknown", badge="up")
+async def a_monitor_that_missed_a_run_is_resumed_and_runs_without_a_result(site):
+    await miss_a_run(site, accept_unproven=True)
+    await pause_and_resume(site, "/monitors/backup")
+    await report(site, "ended")
+
+
+@unknown_result("Waiting for the next report")
+async def a_monitor_that_missed_a_run_runs_during_its_pause(site):
+    await miss_a_run(site)
+    await site.api("POST", "/monitors/backup/pause")
+    await report(site, "ended")
+    await site.api("POST", "/monitors/backup/resume")
+
+
+@unknown_result("Waiting for the next report")
+async def a_monitors_wrong_schedule_is_corrected_during_its_pause(site):
+    await miss_a_run(site)
+    await site.api("POST", "/monitors/backup/pause")
+    await site.api("PATCH", "/monitors/backup", {"schedule": {"cron": MONTHLY}})
+    await site.api("POST", "/monitors/backup/resume")
+
+
+@story(
+    "critical",
+    "backup missed a run",
+    labels={"monitors/backup": ("unknown", "Unknown", "Missed a run")},
+    summary=[["backup: missed"]],
+    **ONE_UNKNOWN,
+)
+async def a_resumed_monitors_new_schedule_also_expects_the_missed_run(site):
+    await miss_a_run(site)
+    await pause_and_resume(site, "/monitors/backup")
+    await site.api("PATCH", "/monitors/backup", {"schedule": {"cron": "0 2 11,12,13 * *"}})
+
+
+@unknown_result("Ran, result unknown", badge="up")
+async def a_monitors_unknown_results_are_accepted(site):
+    await run_monitor(site, "ended", accept_unproven=True)
+
+
+@unknown_result("Ran, result unknown")
+async def a_monitors_result_is_unknown(site):
+    await site.api("PUT", "/monitors/backup", {})
+    await report(site, "ended")

@@ -1,4 +1,6 @@
-"""The API, the command line and the daily summary give one answer to "what is wrong?"."""
+"""The API, the command line, the summary and the public pages agree on what is wrong."""
+
+import re
 
 import pytest
 
@@ -59,6 +61,25 @@ async def check_command_line(site, expected):
         assert (summary or "") in "".join(details.splitlines()[:3])
 
 
+async def check_public_pages(site, expected):
+    async def get(path):
+        return (await site.deployment.request("GET", path))[1]
+
+    page = await get("/status")
+    assert f"<h1>{expected.page}</h1>" in page
+    rows = dict(re.findall(r"<li><span>(.*?)</span><span .*?>(.*?)</span>", page))
+    listed = {row["name"]: row["health"] for row in (await site.api("GET", "/monitors"))["items"]}
+    assert {name: word.lower() for name, word in rows.items()} == listed
+    for name, health in listed.items():
+        assert f": {health}</title>" in await get(f"/badge/default/{name}.svg")
+
+    for name in {"*", *listed} - {"other"}:
+        assert (await get(f"/badge/default/{name}.json"))["status"] == expected.badge
+        assert (await get(f"/badge/default/{name}.shields"))["message"] == expected.badge
+        two = await get(f"/badge/default/{name}.json?states=2")
+        assert two["status"] == ("down" if expected.badge == "down" else "up")
+
+
 def check_summary(site, expected):
     text = site.summaries().get(MONDAY, "")
     lines = [line for line in text.splitlines() if line.startswith("•")]
@@ -80,6 +101,7 @@ def test_every_view_agrees(name, store):
         await play(site, name)
         await check_api(site, STORIES[name])
         await check_command_line(site, STORIES[name])
+        await check_public_pages(site, STORIES[name])
         check_summary(site, STORIES[name])
 
-    run(story, store)
+    run(story, store, public_status="default")

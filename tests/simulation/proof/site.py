@@ -99,4 +99,4 @@ def run(story, store="sqlite"):
         await story(site)
 
     with patch.object(MailServer, "send", deliver):
-        simulate(main, site=site, channel=False)
+        simulate(main, site=site, channel=False, public_status="default")

@@ -10,9 +10,11 @@ from tests.simulation.quiet.beginnings import lose_second_ping, reboot
 WARNING = "No report while Tocsin was down: backup"
 
 
-async def count_alerting(site):
-    """Count the unknown monitors that the status page and badges show as down."""
-    return (await site.node().parts.store.count_monitors(None, site.deployment.clock.now())).silent
+async def get_badges(site):
+    """Return what the SVG and the JSON badge of the monitor say."""
+    _, svg = await site.deployment.request("GET", "/badge/default/backup.svg")
+    _, counts = await site.deployment.request("GET", "/badge/default/backup.json")
+    return svg.partition("</title>")[0].split()[-1], counts["status"]
 
 
 @pytest.mark.slow
@@ -70,12 +72,12 @@ def test_a_rare_run_warns_once_with_the_times_of_the_outage_and_closing_ends_tha
         assert "from Wed 03:59 to Wed 04:01" in text
         assert "close this incident" in text
 
-        assert await count_alerting(site) == 1
+        assert await get_badges(site) == ("unknown", "down")
         (incident,) = await site.open_incidents()
         await site.api("POST", f"/incidents/{incident['id']}/close")
         await site.until(site.time + MINUTE)
         after = await site.api("GET", "/monitors/backup")
-        assert (after["health"], await count_alerting(site)) == ("unknown", 0)
+        assert (after["health"], *await get_badges(site)) == ("unknown", "unknown", "late")
         assert after["last_report_at"].startswith("2027-01-12T04:00")
 
         site.inbox.clear()

@@ -3,7 +3,9 @@
 They show only names and health: no errors, addresses or owners.
 """
 
-from collections.abc import Sequence
+import asyncio
+from collections import Counter
+from collections.abc import Container, Sequence
 from html import escape
 from typing import Annotated, Literal, TypeAlias
 
@@ -13,11 +15,16 @@ from tocsin.api.auth.route_requirements import public_route
 from tocsin.api.context import ApiContext
 from tocsin.api.http.error_responses import RequestRejected
 from tocsin.api.http.responses import json_response
+from tocsin.domain.attention.public_health import (
+    PublicHealth,
+    format_status_headline,
+    publish_health,
+)
 from tocsin.domain.instant import SECOND, Millis, format_instant
 from tocsin.domain.monitors.model import Health
 from tocsin.services.common.scope import CallerScope
 from tocsin.services.monitors.service import MonitorService
-from tocsin.store.port.monitors import HealthCount, MonitorQuery, MonitorSort, MonitorWithState
+from tocsin.store.port.monitors import MonitorQuery, MonitorSort, MonitorWithState
 
 MAX_AGE: Millis = 10 * SECOND
 """How long pages and counts are cached."""
@@ -61,31 +68,35 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     if not context.public_status:
         return
     pages: dict[str, tuple[Millis, str]] = {}
-    counts: dict[tuple[str, str | None], tuple[Millis, HealthCount]] = {}
+    counts: dict[tuple[str, str | None], tuple[Millis, Counter[PublicHealth]]] = {}
+    counting = asyncio.Lock()  # Visitors who come together share one count.
 
     def public_monitors(namespace: str) -> MonitorService:
         if namespace not in context.public_status:
             raise RequestRejected(404, "not_found", "there is no such page, or it is not public")
         return context.services.monitors.with_scope(CallerScope(namespace=namespace))
 
-    async def cached_count(namespace: str, tag: str | None) -> HealthCount:
-        cached = counts.get((namespace, tag))
-        if cached is None or abs(context.now() - cached[0]) > MAX_AGE:
-            cached = context.now(), await public_monitors(namespace).count(tag)
-            if cached[1].total:  # Made-up tags must not fill the cache.
-                counts[namespace, tag] = cached
-        return cached[1]
+    async def cached_count(namespace: str, tag: str | None) -> Counter[PublicHealth]:
+        async with counting:
+            cached = counts.get((namespace, tag))
+            if cached is None or abs(context.now() - cached[0]) > MAX_AGE:
+                counted = await public_monitors(namespace).count_public_health(tag)
+                cached = context.now(), counted
+                if counted:  # Made-up tags must not fill the cache.
+                    counts[namespace, tag] = cached
+            return cached[1]
 
     async def status_page(namespace: str) -> Response:
-        cached, now = pages.get(namespace), context.now()
-        if cached is None or abs(now - cached[0]) > MAX_AGE:
-            monitors = public_monitors(namespace)
-            query = MonitorQuery(sort=MonitorSort.HEALTH, limit=MAX_ROWS, now=now)
-            listed = await monitors.page(query)
-            restore = await context.services.restores.get()
-            is_held = restore is not None and restore.is_held
-            page = _render_page(listed.items, await monitors.count(), now, is_held=is_held)
-            cached = pages[namespace] = now, page
+        async with counting:
+            cached, now = pages.get(namespace), context.now()
+            if cached is None or abs(now - cached[0]) > MAX_AGE:
+                monitors = public_monitors(namespace)
+                query = MonitorQuery(sort=MonitorSort.HEALTH, limit=MAX_ROWS, now=now)
+                listed, counted = await monitors.page(query), await monitors.count_public_health()
+                restore = await context.services.restores.get()
+                is_held = restore is not None and restore.is_held
+                page = _render_page(listed.items, counted, now, is_held=is_held)
+                cached = pages[namespace] = now, page
         headers = {"Cache-Control": f"public, max-age={MAX_AGE // SECOND}"}
         return Response(cached[1], 200, headers, "text/html")
 
@@ -108,64 +119,57 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         else:
             found = await public_monitors(namespace).find(name)
             named = [found] if found is not None and found.monitor.name == name else []
-            counted = HealthCount(
-                healths={_displayed_health(entry, context.now()): 1 for entry in named}
-            )
-        if not counted.total and name != ALL:
+            counted = Counter(_publish(entry, context.now()) for entry in named)
+        if not counted and name != ALL:
             raise RequestRejected(404, "not_found", "no monitor has this name, and none this tag")
-        healths = counted.healths | {Health.DOWN: _count_down_monitors(counted)}
-        if states == "2":
-            healths[Health.LATE] = 0
         headers = {"Cache-Control": "no-cache"}
         label = namespace if name == ALL else tag or name
+        statuses, healths = Counter[Health](), {own.health for own in counted}
+        for own, count in counted.items():
+            statuses[own.status] += count
+        if states == "2":
+            healths = {Health.DOWN} if statuses[Health.DOWN] else healths - {Health.LATE}
+            del statuses[Health.LATE]
         if form == "svg":
-            worst = next((health for health in _HEALTH_STYLES if healths.get(health)), Health.UP)
-            return Response(render_badge(label, worst), 200, headers, "image/svg+xml")
-        stats = _badge_json(label, healths, counted.total, shields=form == "shields")
+            return Response(render_badge(label, _worst(healths)), 200, headers, "image/svg+xml")
+        stats = _badge_json(label, statuses, counted.total(), shields=form == "shields")
         return json_response(stats, 200, headers)
 
 
-def _displayed_health(monitor: MonitorWithState, now: Millis) -> Health:
-    """Return the health to show for a monitor; a new or unknown one is down if it is alerting."""
-    health = monitor.state.health_at(now)
-    silent = health in {Health.NEW, Health.UNKNOWN} and monitor.state.alerting
-    return Health.DOWN if silent else health
+def _publish(found: MonitorWithState, now: Millis) -> PublicHealth:
+    return publish_health(found.monitor.spec, found.state, now)
 
 
-def _count_down_monitors(counted: HealthCount) -> int:
-    return counted.healths.get(Health.DOWN, 0) + counted.silent
+def _worst(healths: Container[Health]) -> Health:
+    return next((health for health in _HEALTH_STYLES if health in healths), Health.UP)
 
 
 def _badge_json(
-    label: str, healths: dict[Health, int], total: int, *, shields: bool
+    label: str, statuses: Counter[Health], total: int, *, shields: bool
 ) -> dict[str, object]:
-    down, late = healths[Health.DOWN], healths.get(Health.LATE, 0)
-    status = "down" if down else "late" if late else "up"
+    status = _worst(statuses).value
     if shields:
         colour = {"down": "critical", "late": "important", "up": "success"}[status]
         return {"schemaVersion": 1, "label": label, "message": status, "color": colour}
+    down, late = statuses[Health.DOWN], statuses[Health.LATE]
     return {"status": status, "total": total, "grace": late, "down": down}
 
 
-def _format_page_title(counted: HealthCount) -> str:
-    unknown = counted.healths.get(Health.UNKNOWN, 0)
-    for count, state in ((_count_down_monitors(counted), "down"), (unknown, "unknown")):
-        if count:
-            return f"{count:,} of {counted.total:,} {'is' if count == 1 else 'are'} {state}"
-    return "Everything works" if counted.total else "No monitors yet"
-
-
 def _render_page(
-    listed: Sequence[MonitorWithState], counted: HealthCount, now: Millis, *, is_held: bool
+    listed: Sequence[MonitorWithState],
+    counted: Counter[PublicHealth],
+    now: Millis,
+    *,
+    is_held: bool,
 ) -> str:
-    title, rows = "Monitoring is on hold" if is_held else _format_page_title(counted), []
-    for entry in sorted(listed, key=lambda entry: _displayed_health(entry, now) is not Health.DOWN):
-        text, light, dark = _HEALTH_STYLES[_displayed_health(entry, now)]
+    title, rows = "Monitoring is on hold" if is_held else format_status_headline(counted), []
+    for entry in sorted(listed, key=lambda entry: _publish(entry, now).health is not Health.DOWN):
+        text, light, dark = _HEALTH_STYLES[_publish(entry, now).health]
         name = escape(entry.monitor.spec.title or entry.monitor.name)
         style = f"color: light-dark({light}, {dark})"
         rows.append(f'<li><span>{name}</span><span style="{style}">{text}</span></li>')
-    if counted.total > len(listed):
-        rows.append(f"<li>and {counted.total - len(listed):,} more</li>")
+    if counted.total() > len(listed):
+        rows.append(f"<li>and {counted.total() - len(listed):,} more</li>")
     return (
         '<!doctype html>\n<html lang="en">\n<meta charset="utf-8">\n'
         '<meta name="viewport" content="width=device-width, initial-scale=1">\n'

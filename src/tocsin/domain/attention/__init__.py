@@ -5,6 +5,6 @@ It detects nothing itself: it reads incidents, health, undone work, channels and
 
 ``items`` defines the kinds of item, and ``pauses`` the quiet one about what is switched off.
 ``merging`` folds the items of one trouble into one, and ``headline`` sums up the list. ``reasons``
-gives the words that accompany the health of one job or monitor. ``store/sql/attention`` loads the
-list.
+gives the words that accompany the health of one job or monitor, and ``public_health`` what the
+status page and the badges show of it. ``store/sql/attention`` loads the list.
 """

@@ -1,9 +1,11 @@
 """Reading of monitors and their history."""
 
+from collections import Counter
 from collections.abc import Sequence
 from dataclasses import replace
 from typing import Protocol
 
+from tocsin.domain.attention.public_health import PublicHealth, publish_health
 from tocsin.domain.errors import NotFound, StoreCorrupt
 from tocsin.domain.monitors.state import Report, Transition
 from tocsin.services.common.ids import parse_id_or_name
@@ -51,6 +53,20 @@ class MonitorQueries(AuditedService[MonitorServiceStore]):
     async def count(self, tag: str | None = None) -> HealthCount:
         """Count the namespace's monitors by health."""
         return await self._store.count_monitors(self._scope.namespace, self._now(), tag)
+
+    async def count_public_health(self, tag: str | None = None) -> Counter[PublicHealth]:
+        """Count the namespace's monitors by what the status page and the badges show."""
+        healths, counted = Counter((await self.count(tag)).healths), Counter[PublicHealth]()
+        query = MonitorQuery(tags=() if tag is None else (tag,), in_doubt=True, limit=1_000)
+        while True:
+            page = await self.page(query)
+            healths -= Counter(found.state.health for found in page.items)
+            counted.update(
+                publish_health(found.monitor.spec, found.state, self._now()) for found in page.items
+            )
+            if page.next is None:
+                return counted + Counter({PublicHealth.of(key): n for key, n in healths.items()})
+            query = replace(query, cursor=page.next)
 
     async def reports(
         self, ref: str, *, limit: int, before: str | None

@@ -70,6 +70,8 @@ class MonitorQuery:
     """Filter by whether the monitor was registered with a scheduler id."""
     has_source: bool | None = None
     """Filter by whether the monitor has the tag of a source."""
+    in_doubt: bool = False
+    """Only the unknown monitors, and the new or paused ones that have an alert or a problem."""
     sort: MonitorSort = MonitorSort.NAME
     limit: int = 100
     cursor: Cursor | None = None
@@ -81,8 +83,6 @@ class HealthCount:
     """The number of monitors in each health status, as shown to users."""
 
     healths: dict[Health, int]
-    silent: int = 0
-    """How many of the new and unknown monitors have caused an alert by not reporting."""
 
     @property
     def total(self) -> int:

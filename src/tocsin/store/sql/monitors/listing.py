@@ -12,7 +12,7 @@ from tocsin.domain.sources.names import source_tag
 from tocsin.store.port import Cursor, Page
 from tocsin.store.port.monitors import HealthCount, MonitorQuery, MonitorSort, MonitorWithState
 from tocsin.store.sql.common.ids import is_id
-from tocsin.store.sql.common.json_fields import json_equals
+from tocsin.store.sql.common.json_fields import json_equals, json_has_field
 from tocsin.store.sql.common.rows import sanitize_text
 from tocsin.store.sql.common.scans import contains_text
 from tocsin.store.sql.monitors.rows import try_decode_monitor
@@ -24,7 +24,14 @@ ORDER = (Health.DOWN, Health.UNKNOWN, Health.LATE, Health.NEW, Health.PAUSED, He
 IS_ALERTING = json_equals(watches.c.data, "told", value=True)
 """The SQL condition that a monitor has an active alert (``alerting``, stored as ``told``)."""
 
-_SILENT = watches.c.health.in_([Health.NEW.value, Health.UNKNOWN.value]) & IS_ALERTING
+_IN_DOUBT = (
+    text(NOT_UP),
+    or_(
+        watches.c.health == Health.UNKNOWN.value,
+        (watches.c.health == Health.NEW.value) & IS_ALERTING,
+        (watches.c.health == Health.PAUSED.value) & json_has_field(watches.c.data, "unresolved"),
+    ),
+)
 
 
 def list_monitors(conn: Connection, query: MonitorQuery) -> Page[MonitorWithState]:
@@ -90,7 +97,7 @@ def count_monitors(
     seen = case(
         (_health_condition(Health.LATE, now), Health.LATE.value), else_=watches.c.health
     ).label("seen")
-    counted = select(seen, func.count(), func.count().filter(_SILENT)).group_by(seen)
+    counted = select(seen, func.count()).group_by(seen)
     if (tags := any_tags if tag is None else [tag]) is not None:
         has_tag = monitor_tags.c.tag.in_([sanitize_text(name) for name in tags])
         tagged = select(monitor_tags.c.monitor_id).where(has_tag)
@@ -98,11 +105,7 @@ def count_monitors(
     if namespace is not None:
         counted = counted.join_from(watches, monitors, watches.c.monitor_id == monitors.c.id)
         counted = counted.where(monitors.c.namespace == sanitize_text(namespace))
-    rows = conn.execute(counted).all()
-    return HealthCount(
-        healths={Health(name): count for name, count, _ in rows},
-        silent=sum(silent for _, _, silent in rows),
-    )
+    return HealthCount(healths={Health(name): count for name, count in conn.execute(counted).all()})
 
 
 def select_with_health(
@@ -125,6 +128,8 @@ def _page_query(conn: Connection, query: MonitorQuery) -> Select[Any]:
         page = page.where(
             _tag_condition(monitor_tags.c.tag.in_([sanitize_text(tag) for tag in query.any_tags]))
         )
+    if query.in_doubt:
+        page = page.where(*_IN_DOUBT)
     if query.text:
         page = page.where(contains_text(conn, monitors.c.search, query.text))
     if query.registered is not None:

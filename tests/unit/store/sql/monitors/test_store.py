@@ -100,16 +100,19 @@ async def test_monitors_sort_by_urgency_and_are_late_only_after_their_due_time(d
     assert (await desk.store.count_monitors(None, NOW)).healths == dict.fromkeys(Health, 1)
 
 
-async def test_new_and_unknown_monitors_count_as_silent_once_they_alert(desk):
+async def test_unknown_monitors_are_in_doubt_and_new_ones_once_they_alert(desk):
     for health in (Health.NEW, Health.UNKNOWN, Health.DOWN):
         for alerting in (False, True):
-            await add_in_state(desk.store, monitor(tags=("db",)), health=health, alerting=alerting)
+            made = monitor(f"{health}-{alerting}".lower(), tags=("db",))
+            await add_in_state(desk.store, made, health=health, alerting=alerting)
     await desk.monitor("other", tags=("web",))
     await desk.monitor("foreign", tags=("db",), namespace="ops")
 
-    count = await desk.store.count_monitors("default", NOW, "db")
+    page = await desk.store.list_monitors(MonitorQuery(in_doubt=True))
 
-    assert (count.silent, count.total) == (2, 6)
+    names = [found.monitor.name for found in page.items]
+    assert names == ["new-true", "unknown-false", "unknown-true"]
+    assert (await desk.store.count_monitors("default", NOW, "db")).total == 6
 
 
 async def test_identifiers_find_only_the_monitors_of_their_namespace(desk):
