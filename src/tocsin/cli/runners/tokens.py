@@ -1,5 +1,6 @@
 """The ``tocsin runners`` commands for enrolment tokens."""
 
+import os
 import shlex
 from typing import Annotated
 
@@ -38,10 +39,11 @@ def create_token(
     }
     names = {"labels": "--label", "expires_in": "--expires-in"}
     with errors_with_option_names(names), connect(server) as client:
-        made, url = client.call("POST", "/enrolment-tokens", body=body), client.server
+        made = client.call("POST", "/enrolment-tokens", body=body)
     if as_json:
         print_json(made)
         return
+    url = find_url_for_hosts(client.server)
     plain = url.startswith("http:") and not is_this_machine(url)
     print_note(f"valid for {expires_in}; on each host, run:")
     typer.echo(
@@ -50,10 +52,26 @@ def create_token(
         f"    {'--allow-http ' * plain}--token TOKEN",
         err=True,
     )
+    if is_this_machine(url):
+        print_note("other hosts cannot reach that address; there, use the server's public URL")
     if allow_schedules:
         print_note("to move its crontabs too, write 'adopt' instead of 'setup'")
     print_note("the token, which is shown once:")
     print(made["token"])
+
+
+def find_url_for_hosts(server: str) -> str:
+    """Return the URL at which hosts reach the server that this command reaches at ``server``.
+
+    In the server's container, the command connects to a loopback address and an inner port, which
+    lead nowhere outside. It shares the server's variables there, and so knows the public URL.
+    """
+    public_url = os.environ.get("TOCSIN_PUBLIC_URL", "").strip().rstrip("/")
+    if not (public_url and is_this_machine(server)):
+        return server
+    from tocsin.node.listening import replace_wildcard
+
+    return replace_wildcard(public_url)
 
 
 def list_tokens(server: Server = DEFAULT_SERVER, as_json: AsJson = False) -> None:
