@@ -7,9 +7,6 @@ from tests.support.process import WAIT_TIMEOUT
 from tests.support.redis import RedisServer
 from tocsin.cluster.redis_transport import RedisTransport
 
-OLD = "tocsin:news:/tocsin"
-"""What older nodes call their channel, in all clusters whose databases have the same name."""
-
 
 class OtherWay:
     """Remembers what was sent by it."""
@@ -29,9 +26,7 @@ class Ear:
         self.heard: list[bytes] = []
         self.missed = 0
         self._changed = asyncio.Event()
-        self.news = RedisTransport(
-            server.url, channel=channel, old_channel=OLD, fallback=self.other_way
-        )
+        self.news = RedisTransport(server.url, channel=channel, fallback=self.other_way)
 
     async def start(self) -> None:
         await self.news.start(self._receive, self._miss)

@@ -4,7 +4,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.postgres.redis_listeners import OLD, Ear, started
+from tests.postgres.redis_listeners import Ear, started
 from tests.support.process import WAIT_TIMEOUT
 from tests.support.redis import RedisServer, redis_with_tls
 
@@ -30,28 +30,6 @@ async def test_news_reaches_every_node_of_the_channel() -> None:
     assert one.other_way.sent == []
     for ear in (one, two, stranger):
         await ear.news.stop()
-    server.close()
-
-
-async def test_older_nodes_hear_and_are_heard_once() -> None:
-    server = RedisServer().start()
-    one, two = Ear(server), Ear(server)
-    await started(one, two)
-    with server.client() as older, older.pubsub(ignore_subscribe_messages=True) as ear:
-        await one.news.send(b"for nobody older")
-        await two.until(lambda: bool(two.heard))
-        ear.subscribe(OLD)
-        assert ear.get_message(timeout=60) is None, "the answer to the subscription"
-        await one.news.send(b"for all")
-        message = ear.get_message(timeout=60)
-        assert message is not None
-        assert message["data"] == b"for all"
-        older.publish(OLD, b"from an older one")
-        for each in (one, two):
-            await each.until(lambda each=each: b"from an older one" in each.heard)  # type: ignore[misc]
-            assert each.heard == [b"for nobody older", b"for all", b"from an older one"]
-    for each in (one, two):
-        await each.news.stop()
     server.close()
 
 

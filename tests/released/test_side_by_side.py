@@ -60,6 +60,22 @@ def test_an_unfinished_upgrade_from_0_5_0_continues_once_its_nodes_have_stopped(
 
 
 @ON_BOTH
+def test_a_node_of_format_6_is_refused_although_no_migration_is_due(kind, tmp_path):
+    url = restored(kind, "0037", tmp_path)
+    assert databases.migrate(url)
+    execute(url, registration(6))
+    for attempt in (databases.migrate, databases.check_schema):
+        with pytest.raises(
+            SchemaMismatch, match=r"too old to run beside this version: old \(0.x\)"
+        ):
+            attempt(url)
+
+    execute(url, "UPDATE nodes SET lease_until = 1")
+    assert not databases.migrate(url)
+    databases.check_schema(url)
+
+
+@ON_BOTH
 def test_an_unfinished_upgrade_from_0_4_0_continues_once_its_nodes_have_stopped(kind, tmp_path):
     url = restored(kind, "0037", tmp_path)
     unfinished = "version_num = '0032', hidden_revision = '0037', format = 5"

@@ -118,7 +118,7 @@ def _encode_execution(execution: Execution, started: bool) -> bytes:
         # A lone surrogate cannot be encoded as UTF-8.
         error = error[:MAX_ERROR].encode("utf-8", "replace").decode()
     item = orjson.dumps(("run", started, *values, *summary, last.error_kind, error, last.node))
-    # A separate item: nodes of version 0.1 skip unknown items, but reject longer ones.
+    # A separate item: nodes skip unknown items, but reject one that is longer than they expect.
     if not first.started:
         return b'%b,["unstarted"]' % item
     return b'%b,["delay",%d]' % (item, first.send_delay_ms) if first.send_delay_ms else item

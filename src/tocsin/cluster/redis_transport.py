@@ -4,7 +4,6 @@ Delivery is best effort on both transports; polling finds any change whose messa
 """
 
 import asyncio
-from collections import deque
 from collections.abc import Callable
 from typing import Any
 
@@ -27,30 +26,20 @@ IDLE_TIMEOUT = 15.0
 """Seconds without traffic after which a connection is considered dead."""
 
 
-DEDUP_WINDOW = 1_000
-"""Recent messages remembered for deduplication."""
-
-
 class RedisTransport:
     """Broadcasts messages over Redis pub/sub, or over ``fallback`` while Redis is down.
 
-    Redis channels span databases, so ``channel`` is unique per cluster. Older nodes use
-    ``old_channel``, which clusters may share. That channel is always read, but written only while
-    an older node subscribes.
+    Redis channels span databases, so ``channel`` is unique per cluster.
 
     The ``receive`` callback gets every message, including this node's, in the event loop. The
     ``missed`` callback runs when messages may have been lost.
     """
 
-    def __init__(self, url: str, *, channel: str, old_channel: str, fallback: Transport) -> None:
+    def __init__(self, url: str, *, channel: str, fallback: Transport) -> None:
         self._client: Redis = Redis.from_pool(
             make_pool(url, connect_timeout=TIMEOUT, read_timeout=None)
         )
         self._channel = channel
-        self._old_channel = old_channel
-        self._not_old = f"{old_channel}:not-old"
-        """A marker channel: its subscribers do not need the old channel."""
-        self._recent: deque[int] = deque(maxlen=DEDUP_WINDOW)
         self._fallback = fallback
         self._listening: asyncio.Task[None] | None = None
         self._loss_logged = False
@@ -75,20 +64,12 @@ class RedisTransport:
         if self.up:
             try:
                 async with asyncio.timeout(TIMEOUT):
-                    await self._publish_message(message)
+                    await self._client.publish(self._channel, message)
             except Exception as error:  # noqa: BLE001  # the fallback is used after any error
                 self._on_disconnected(error)
             else:
                 return
         await self._fallback.send(message)
-
-    async def _publish_message(self, message: bytes) -> None:
-        async with self._client.pipeline(transaction=False) as pipeline:
-            pipeline.publish(self._channel, message)
-            pipeline.pubsub_numsub(self._old_channel, self._not_old)
-            _, ((_, listening), (_, not_old)) = await pipeline.execute()
-        if listening > not_old:
-            await self._client.publish(self._old_channel, message)
 
     async def _listen_forever(
         self, receive: Callable[[bytes], None], missed: Callable[[], None]
@@ -105,9 +86,8 @@ class RedisTransport:
         self, listener: Any, receive: Callable[[bytes], None], missed: Callable[[], None]
     ) -> None:
         loop = asyncio.get_running_loop()
-        channels = self._channel, self._old_channel, self._not_old
         async with asyncio.timeout(TIMEOUT):
-            await listener.subscribe(*channels)
+            await listener.subscribe(self._channel)
         received_at = loop.time()
         while True:
             message = await listener.get_message(timeout=PING_EVERY)
@@ -117,19 +97,11 @@ class RedisTransport:
                 await listener.ping()
                 continue
             received_at = loop.time()
-            if message["type"] == "subscribe" and message["data"] == len(channels):
+            if message["type"] == "subscribe":
                 self._on_connected()
                 missed()
             elif message["type"] == "message":
-                self._on_message(message["channel"].decode(), message["data"], receive)
-
-    def _on_message(self, channel: str, message: bytes, receive: Callable[[bytes], None]) -> None:
-        """Pass a message to ``receive``, unless it is a duplicate on the legacy Redis channel."""
-        if channel == self._channel:
-            self._recent.append(hash(message))
-        elif hash(message) in self._recent:
-            return
-        receive(message)
+                receive(message["data"])
 
     def _on_connected(self) -> None:
         self.up = True

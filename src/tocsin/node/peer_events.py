@@ -2,7 +2,6 @@
 
 from collections.abc import Callable
 from typing import TYPE_CHECKING
-from urllib.parse import urlsplit
 
 from tocsin.api.events.log import EventLog
 from tocsin.cluster.bus import Bus
@@ -45,10 +44,7 @@ class PeerEvents:
             from tocsin.cluster import redis_transport  # slow to import, and optional
 
             transport = self._redis = redis_transport.RedisTransport(
-                settings.redis,
-                channel=f"tocsin:news:{cluster}",
-                old_channel=f"tocsin:news:{urlsplit(settings.database).path}",
-                fallback=transport,
+                settings.redis, channel=f"tocsin:news:{cluster}", fallback=transport
             )
         relay = self._relay = Relay(
             bus=bus,

@@ -10,6 +10,7 @@ from tests.chaos.conftest import ON_REPLICAS
 from tests.released.releases import LATEST, released_code
 from tests.support.process import wait_until
 from tests.support.replicas import Replicas
+from tocsin.store.migrations import HEAD
 
 pytestmark = [*ON_REPLICAS, pytest.mark.exhaustive, pytest.mark.needs("git")]
 
@@ -25,8 +26,9 @@ def test_each_delivery_runs_once_or_is_reported(tmp_path, others):
         entry = cluster.followers()[0]
         if entry.env.pop("PYTHONPATH", None):
             assert entry.terminate() == 0
-            cluster.start().wait_healthy()  # It takes the lead, to migrate.
-            assert entry.terminate() == 0
+            if others != HEAD:
+                cluster.start().wait_healthy()  # It takes the lead, to migrate.
+                assert entry.terminate() == 0
             assert cluster.leader() is not entry
             cluster.start().wait_healthy()
         entry.post("/jobs", {"name": "deploy", "target": {"log": "x"}})

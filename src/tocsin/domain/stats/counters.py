@@ -86,7 +86,7 @@ class ExecutionCounters:
         return float(BOUNDS_MS[-1])
 
     def to_json(self) -> dict[str, int | list[int]]:
-        """Encode the counters as JSON for storage, without ``excused``: older nodes reject it."""
+        """Encode the counters as JSON for storage, without ``excused``, which has its own rows."""
         return {
             field.name: getattr(self, field.name)
             for field in fields(self)

@@ -131,9 +131,9 @@ class Program:
         """Return the capability string that nodes advertise if they can run a declared job."""
         return function_capability(f"{self.name}/{job}")
 
-    def is_other_release(self, capabilities: frozenset[str] | None) -> bool:
-        """Whether a node with these capabilities may run another version of this program."""
-        return capabilities is None or any(
+    def is_other_release(self, capabilities: frozenset[str]) -> bool:
+        """Whether a node with these capabilities runs another version of this program."""
+        return any(
             capability.startswith(f"release:{self.name}/") and capability != self._release
             for capability in capabilities
         )

@@ -62,9 +62,7 @@ class JobSync:
             # Its target may need no capability: a route's URL, or what version 0.1.0 stored.
             self._excluded_jobs.add(owned[name])
             capability = self._program.job_capability(name)
-            if not any(
-                node.capabilities is None or capability in node.capabilities for node in others
-            ):
+            if not any(capability in node.capabilities for node in others):
                 try:
                     await self._client.jobs.delete(owned[name])
                     log.warning("function.job_deleted", job=name, reason="not declared any more")

@@ -39,7 +39,7 @@ async def wait_for_other_workers(
                 for node in await store.nodes()
                 if node.incarnation != incarnation()
                 and node.lease_until >= now()
-                and job.spec.target.required_capability in (node.capabilities or ())
+                and job.spec.target.required_capability in node.capabilities
             ]
             if not workers or not await _may_be_running_job(store, workers, job):
                 return

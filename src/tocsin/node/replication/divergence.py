@@ -105,7 +105,8 @@ class DivergenceCheck:
         copies = [copy for copy in status.roster.replicas() if copy.usable]
         nodes = set(await self._voters() if self._voters else (copy.address for copy in copies))
         responses = await self._fetch_fingerprints(nodes - {own})
-        # Older versions cannot be asked, and must not block a rolling upgrade.
+        # Nodes before 0.2.0 cannot be asked. Without their votes this node would wait for ever,
+        # instead of reaching the migration, which refuses to run beside them and names them.
         agreeing = {own, *(copy.address for copy in copies if not copy.has_fingerprint)}
         differing = []
         for address, theirs in responses.items():

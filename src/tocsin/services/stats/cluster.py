@@ -158,7 +158,7 @@ def _build_node_status(node: Node, *, now: Millis, this: str) -> NodeStatus:
         clock_offset=_read_float(node.load, "clock_offset_ms"),
         round_trip=_read_float(node.load, "round_trip_ms"),
         set_back=_read_float(node.load, "clock_set_back_ms"),
-        capabilities=node.capabilities or frozenset(),
+        capabilities=node.capabilities,
         zone_rules=_read_text(node.load, "zone_rules"),
         this=node.incarnation == this,
     )

@@ -36,10 +36,10 @@ class Node:
         return 3 if "capabilities" in load else 2 if "zone_rules" in load else 1
 
     @property
-    def capabilities(self) -> frozenset[str] | None:
-        """The capabilities that jobs can require and this node has; ``None`` for version 0.1.0."""
+    def capabilities(self) -> frozenset[str]:
+        """The capabilities that jobs can require and this node has."""
         found = self.load.get("capabilities") if isinstance(self.load, dict) else None
-        return frozenset(map(str, found)) if isinstance(found, list) else None
+        return frozenset(map(str, found) if isinstance(found, list) else ())
 
 
 class NodeReader(Protocol):

@@ -1,7 +1,7 @@
 """Merging of the daily partitions of ``executions`` that releases up to 0.2.0 created.
 
 Every statement locked and planned each of them. Now all rows belong in ``executions_default``; the
-table stays partitioned only because nodes of those releases attach partitions to it.
+table stays partitioned, because making it a plain table would take a migration.
 
 Detaching locks the whole table, so a step waits briefly for the lock and moves few rows under it.
 A day with more rows is detached as ``executions_moving_DATE``, and emptied in batches. No name is

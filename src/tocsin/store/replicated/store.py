@@ -6,6 +6,7 @@ of calls that the node started while it was leader. API requests are proxied by 
 
 import asyncio
 from collections.abc import Awaitable, Callable, Collection, Mapping, Sequence
+from contextlib import suppress
 from functools import partial
 from operator import itemgetter
 from typing import Any, TypeVar
@@ -21,6 +22,7 @@ from tocsin.domain.executions.model import Attempt, Execution
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.codec import attempts_from_json, attempts_to_json
 from tocsin.domain.jobs.model import Json
+from tocsin.store.migrations import admits_outdated_nodes, reject_outdated_nodes
 from tocsin.store.port import CancelCheck, Claim, Node, RecordResult
 from tocsin.store.port.deferred import HandOverResult, RunRequest
 from tocsin.store.port.replication import Peers
@@ -28,7 +30,6 @@ from tocsin.store.replicated.log import RETRY_DELAY
 from tocsin.store.replicated.replica import Replica
 from tocsin.store.sql.changes.staged_batches import StagedBatch
 from tocsin.store.sql.common.rows import (
-    EXECUTION_WIDTH,
     execution_from_row,
     execution_row,
     node_from_row,
@@ -94,9 +95,20 @@ class ReplicatedStore(SqlStore):
     async def open(self) -> None:
         try:
             await self._replica.open()
+            await self._reject_outdated_nodes()
         except BaseException:
             await self.close()
             raise
+
+    async def _reject_outdated_nodes(self) -> None:
+        """Raise ``SchemaMismatch`` if the cluster has running nodes that are too old."""
+        if not await self._db.read(admits_outdated_nodes):
+            return
+        # In a copy that is behind, the leases of running nodes seem to have ended. Without a
+        # leader the node starts anyway, to serve reads and report the problem.
+        with suppress(StoreUnavailable):
+            await self._catch_up_with_leader()
+        await self._db.read(partial(reject_outdated_nodes, name=str(self._replica.copy.path)))
 
     @override
     async def time(self) -> Millis | None:
@@ -175,7 +187,7 @@ class ReplicatedStore(SqlStore):
             "record",
             lambda: [incarnation, list(map(execution_row, results)), now],
             lambda encoded: RecordResult(
-                stored=list(map(_decode_execution, encoded[0])), rejected=encoded[1]
+                stored=list(map(execution_from_row, encoded[0])), rejected=encoded[1]
             ),
         )
 
@@ -195,7 +207,7 @@ class ReplicatedStore(SqlStore):
                 [(encode_attempt(attempt), version) for attempt, version in attempts],
             ],
             lambda rows: HandOverResult(
-                executions=[row and _decode_execution(row) for row in rows]
+                executions=[row and execution_from_row(row) for row in rows]
             ),
         )
 
@@ -214,7 +226,7 @@ class ReplicatedStore(SqlStore):
             partial(super().record_response, execution_id, call, **options),
             "record_response",
             lambda: [execution_id, attempts_to_json([call]), options],
-            lambda rows: list(map(_decode_execution, rows)),
+            lambda rows: list(map(execution_from_row, rows)),
         )
 
     @override
@@ -278,7 +290,7 @@ class ReplicatedStore(SqlStore):
                 return await super().replan_timers(moves, key=key, value=value, if_value=old)
             case "record":
                 incarnation, rows, now = params
-                results = list(map(_decode_execution, rows))
+                results = list(map(execution_from_row, rows))
                 # Callbacks cannot be sent over RPC; every engine passes this one.
                 done = await super().record(
                     incarnation, results, now=now, cancel_check=after_attempt.cancellation_reason
@@ -333,8 +345,3 @@ class ReplicatedStore(SqlStore):
                 if not again or loop.time() + RETRY_DELAY >= give_up_at:
                     raise
                 await asyncio.sleep(RETRY_DELAY)
-
-
-def _decode_execution(row: Sequence[Any]) -> Execution:
-    """Decode an execution row from another node, padding columns that older versions omit."""
-    return execution_from_row((*row, *[None] * (EXECUTION_WIDTH - len(row))))

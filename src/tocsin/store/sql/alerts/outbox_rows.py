@@ -90,7 +90,7 @@ def entry_from_row(row: Any, stored: IncidentState) -> OutboxEntry:
 
 
 def entry_row(entry: OutboxEntry, namespace: str) -> dict[str, object]:
-    """Encode an outbox entry as a row that nodes of version 0.1 can also read."""
+    """Encode an outbox entry as a row; ``data`` is valid only if ``told`` and ``wanted`` match."""
     return {
         "incident_id": entry.incident_id,
         "channel": entry.channel,

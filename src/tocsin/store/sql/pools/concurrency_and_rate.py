@@ -299,7 +299,7 @@ class PoolAdmission:
             return head
         offered = set(request.capabilities)
         for row in conn.execute(select(nodes).where(nodes.c.lease_until >= request.now)):
-            offered.update(node_from_row(row._asdict()).capabilities or ())
+            offered.update(node_from_row(row._asdict()).capabilities)
         runnable = or_(_CAPABILITY.is_(None), _CAPABILITY.in_(sorted(offered)))
         return conn.execute(query.where(runnable), parameters).all()
 

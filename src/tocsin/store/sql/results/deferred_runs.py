@@ -98,7 +98,7 @@ def load_run(
 def end_if_superseded(run: DeferredRun) -> DeferredRun:
     """Return the run with its attempt marked as ended, if the execution no longer waits for it.
 
-    A node of an older version can cancel an execution without updating its deferred attempt.
+    An older version may have cancelled an execution without updating its deferred attempt.
     """
     execution = run.execution
     if execution.deferred and run.attempt.number == len(execution.attempts) + 1:

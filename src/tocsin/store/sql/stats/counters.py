@@ -15,7 +15,7 @@ BYTES = "bytes"
 EXCUSED = "excused:"
 """The prefix of the per-minute counts of executions that do not count against their jobs.
 
-They have rows of their own, because older nodes sum all rows but reject an unknown count in one.
+They have rows of their own, which is where all versions of format 7 read and write them.
 """
 _JOBS = "jobs."
 COUNTED_STATUSES: tuple[JobStatus, ...] = tuple(
