@@ -14,7 +14,7 @@ from tocsin.domain.components.problem import (
 )
 from tocsin.domain.instant import DAY, SECOND, Millis
 from tocsin.domain.runners.instances import clone_hosts
-from tocsin.domain.runners.model import SERVER_LABEL, Runner, RunnerStatus
+from tocsin.domain.runners.model import Runner, RunnerStatus
 
 LONG_GONE: Millis = 7 * DAY
 """A runner that has been offline for longer when it is first noticed has been retired."""
@@ -41,7 +41,7 @@ def _runner_problems(runner: Runner, now: Millis) -> Iterator[Problem]:
     name, host = runner.name, runner.host.hostname
     if runner.status(now) is RunnerStatus.OFFLINE:
         check = "run `systemctl status tocsin-runner` there"
-        if SERVER_LABEL in runner.labels and name.startswith(f"{SERVER_LABEL}-"):
+        if runner.is_on_server:
             check = "that its Tocsin server was started with --run-commands or --runner-file"
         yield RUNNER_OFFLINE.problem(
             name,

@@ -71,7 +71,7 @@ def review_runners(run: DeferredRun, registered: Sequence[Runner], now: Millis) 
     if target is None or not command_runs.awaits_runner(run):
         return run
     if run.attempt.phase is Phase.WAITING:
-        absent = [runner for runner in registered if runner.has_labels(target.runner)]
+        absent = [runner for runner in registered if runner.is_selected_by(target)]
     else:
         waiting = {name for name, progress in runners.items() if progress.waiting}
         queued = {name for name in waiting if runners[name].queued}

@@ -143,7 +143,7 @@ def is_eligible(run: DeferredRun, runner: Runner) -> bool:
     return (
         target is not None
         and runner.namespace == run.attempt.namespace
-        and runner.matches(target.runner)
+        and runner.matches(target)
         and runner.allows(target)
         and not run.should_stop
     )
@@ -158,7 +158,7 @@ def assign_to_runner(
         return run
     runners = progress_by_runner(run)
     if run.attempt.phase is Phase.WAITING:
-        names = [runner.name for runner in registered if runner.matches(target.runner)]
+        names = [runner.name for runner in registered if runner.matches(target)]
         runners = {
             other: runners.get(other) or RunnerProgress(heartbeat_at=now)
             for other in names

@@ -1,9 +1,9 @@
 """Runners: programs on other hosts that take and execute commands."""
 
 import re
-from collections.abc import Sequence
 from enum import StrEnum
 
+from tocsin.domain.access.permissions import DEFAULT_NAMESPACE
 from tocsin.domain.instant import SECOND, Millis
 from tocsin.domain.targets.command import CommandTarget
 from tocsin.domain.value import Value
@@ -89,6 +89,20 @@ class Runner(Value, frozen=True, kw_only=True):
     host: RunnerHost = RunnerHost()
     instances: Instances = Instances()
     drained_at: Millis | None = None
+    label_taken: bool = False
+    """Whether this is a node's own runner, and a host's runner has the name ``SERVER_LABEL``.
+
+    It is not stored, but looked up whenever the runner is read.
+    """
+
+    @property
+    def is_on_server(self) -> bool:
+        """Whether it is registered as a node registers its own runner."""
+        return (
+            self.namespace == DEFAULT_NAMESPACE
+            and SERVER_LABEL in self.labels
+            and self.name.startswith(f"{SERVER_LABEL}-")
+        )
 
     @property
     def drained(self) -> bool:
@@ -102,13 +116,19 @@ class Runner(Value, frozen=True, kw_only=True):
         online = now - self.last_seen_at < OFFLINE_AFTER
         return RunnerStatus.ONLINE if online else RunnerStatus.OFFLINE
 
-    def matches(self, labels: Sequence[str]) -> bool:
-        """Whether the runner takes work for these labels: it has all, and is not drained."""
-        return not self.drained and self.has_labels(labels)
+    def matches(self, target: CommandTarget) -> bool:
+        """Whether the runner takes a target's work: it is selected, and not drained."""
+        return not self.drained and self.is_selected_by(target)
 
-    def has_labels(self, labels: Sequence[str]) -> bool:
-        """Whether the runner has all of the labels."""
-        return all(label == self.name or label in self.labels for label in labels)
+    def is_selected_by(self, target: CommandTarget) -> bool:
+        """Whether the runner has all of a target's labels.
+
+        A script for a host named ``server`` must not run beside Tocsin's database instead. A named
+        command may, because it runs only what the operator has put into the server's own file.
+        """
+        if self.label_taken and target.shell is not None and SERVER_LABEL in target.runner:
+            return False
+        return all(label == self.name or label in self.labels for label in target.runner)
 
     def allows(self, target: CommandTarget) -> bool:
         """Whether the runner's configuration permits the command. The runner checks this again."""

@@ -27,7 +27,7 @@ def describe_retirement(job: Job) -> str:
 
 def runner_warning(target: CommandTarget, registered: Sequence[Runner]) -> str | None:
     """Say which label or command the runners lack, if they cannot run a target."""
-    matching = [runner for runner in registered if runner.has_labels(target.runner)]
+    matching = [runner for runner in registered if runner.is_selected_by(target)]
     if not matching:
         known = {label for runner in registered for label in (runner.name, *runner.labels)}
         unknown = next((label for label in target.runner if label not in known), None)

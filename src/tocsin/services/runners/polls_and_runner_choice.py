@@ -169,8 +169,9 @@ class RunnerPolls:
                 del polls[runner.name]
 
     def end_poll(self, runner: Runner) -> None:
-        """End a runner's poll, because its labels or its key have changed."""
-        if poll := self._polls.get(runner.namespace, {}).get(runner.name):
+        """End the poll of a runner that has changed, and of those with its name as a label."""
+        polls = self._polls.get(runner.namespace, {}).values()
+        for poll in _index_by_label(polls).get(runner.name, ()):
             poll.done.set()
 
     def fail_polls(self) -> None:
@@ -310,7 +311,7 @@ class RunnerPolls:
                     poll
                     for poll in self._eligible_polls(ref, target, by_label)
                     if len(poll.upcoming) < poll.max_upcoming
-                    and poll.runner.matches(target.runner)
+                    and poll.runner.matches(target)
                     and poll.runner.allows(target)
                 ]
                 for poll in self._choose_polls(ref, target, able, attempt.due_at):

@@ -35,6 +35,8 @@ class RunnerPresence:
         self._seen: dict[str, Millis] = {}
         """The time of each poll that is not stored yet, by the hash of its runner's key."""
         self._seen_at: Millis = 0
+        self._warned: set[str] = set()
+        """The names of the nodes' own runners whose label is known to be taken."""
 
     async def admit(self, runner: Runner, host: RunnerHost) -> Runner:
         """Return the runner as it describes itself; raises ``Conflict`` to a second instance."""
@@ -56,7 +58,21 @@ class RunnerPresence:
             await self._store.mark_runner_seen(runner.key_hash, now, host=host)
         else:
             self._seen[runner.key_hash] = now
+        if runner.is_on_server and host.free_form:
+            self._warn_if_label_is_taken(runner)
         return replace(runner, host=host)
+
+    def _warn_if_label_is_taken(self, runner: Runner) -> None:
+        if not runner.label_taken:
+            self._warned.discard(runner.name)
+        elif runner.name not in self._warned:
+            self._warned.add(runner.name)
+            log.warning(
+                "runner.label_taken",
+                meaning="a host's runner is named server, so this server takes no scripts by "
+                "that label",
+                remedy=f"to run a script on this server, select the runner {runner.name}",
+            )
 
     async def store_last_seen(self, *, runs_waiting: bool) -> None:
         """Record the runners that have polled, unless that was done a moment ago."""

@@ -71,7 +71,7 @@ class RunnerWithKey:
 
 
 class RunnerService(AuditedService[_Store]):
-    """Manages runners, and calls ``changed`` when one is removed, relabelled or given a new key."""
+    """Manages runners, and calls ``changed`` when one is added, changed or removed."""
 
     def __init__(
         self,
@@ -128,6 +128,7 @@ class RunnerService(AuditedService[_Store]):
         if not await self._store.add_runner(runner, audit=[entry]):
             message = f"the runner {runner.name!r} already exists; rotate its key to get a new one"
             raise InvalidInput.of("name", message, "name_taken")
+        self._changed(runner)
         return RunnerWithKey(runner=runner, key=key)
 
     async def change(

@@ -22,7 +22,7 @@ from tocsin.store.sql.common.base import StoreBase, read_transaction, write_tran
 from tocsin.store.sql.common.rows import dump_json, sanitize_text
 from tocsin.store.sql.common.transaction import Transaction
 from tocsin.store.sql.common.upsert import insert_if_new
-from tocsin.store.sql.runners.rows import load_runners, runner_from_row
+from tocsin.store.sql.runners.rows import load_runners, runners_from_rows
 from tocsin.store.sql.runners.tables import runners
 
 
@@ -39,7 +39,7 @@ class SqlRunners(StoreBase, RunnerStore):
             query = query.where(runners.c.namespace == namespace)
         if name is not None:
             query = query.where(runners.c.name == sanitize_text(name))
-        return [runner_from_row(row) for row in conn.execute(query)]
+        return runners_from_rows(conn, conn.execute(query))
 
     @override
     @read_transaction
@@ -107,7 +107,7 @@ class SqlRunners(StoreBase, RunnerStore):
         if row is None:
             return None
         write_audit(tx, audit, [namespace])
-        return runner_from_row(row)
+        return runners_from_rows(tx.conn, [row])[0]
 
     @override
     @write_transaction
@@ -125,7 +125,7 @@ class SqlRunners(StoreBase, RunnerStore):
         if row is None:
             return None
         write_audit(tx, audit, [namespace])
-        return runner_from_row(row)
+        return runners_from_rows(tx.conn, [row])[0]
 
     @override
     @write_transaction
@@ -199,6 +199,7 @@ def _insert_runner(conn: Connection, runner: Runner) -> bool:
 
 def _runner_row(runner: Runner) -> dict[str, Any]:
     row: dict[str, Any] = to_builtins(runner)
+    del row["label_taken"]
     return row | {name: dump_json(row[name]) for name in ("labels", "host", "instances")}
 
 
