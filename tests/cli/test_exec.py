@@ -1,6 +1,7 @@
 """``tocsin exec``: what the monitor is told, and what becomes of reports that nobody takes."""
 
 import json
+import os
 import signal
 import socket
 import ssl
@@ -408,3 +409,17 @@ def test_it_loads_little() -> None:
 def test_the_server_address_may_end_in_the_api_prefix(lab):
     lab.run("true", options=("--server", f"{lab.api.url}/api/v1/"))
     assert lab.said == ["started", "succeeded"]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("at_terminal", [False, True])
+def test_a_command_that_hides_failures_gets_a_cure_and_keeps_its_result(lab, at_terminal):
+    reader, writer = os.openpty() if at_terminal else os.pipe()
+    done = lab.run("sh", "-c", "false | cat", capture_output=False, stderr=writer)
+    os.write(writer, b"end")
+    printed = os.read(reader, 4_096)
+    for descriptor in (reader, writer):
+        os.close(descriptor)
+    assert (done.returncode, lab.said) == (0, ["started", "succeeded"])
+    assert "write 'bash -c' instead" in lab.reports[0]["hint"]
+    assert b"pipefail" in printed if at_terminal else printed == b"end"

@@ -1,5 +1,7 @@
 """The command line passes on the warning about shell text that hides its failures."""
 
+import json
+
 import pytest
 
 from tests.cli.importing import convert_fixture, move_fixture, runner_file_fixture  # noqa: F401
@@ -39,3 +41,23 @@ def test_an_imported_line_gets_the_cure_for_a_job(move):
 
 def test_a_line_that_becomes_a_monitor_gets_the_cure_for_a_crontab(convert):
     assert "Put SHELL=/bin/bash above the line" in convert("@daily pg_dump | gzip\n").text
+
+
+@pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16"])
+def test_a_script_is_read_from_a_file_and_needs_no_shell(shell, tmp_path, encoding):
+    file = tmp_path / "dump.sh"
+
+    def save(verb, text, *options):
+        file.write_text(text, encoding=encoding, newline="\r\n")
+        shell.run("jobs", verb, "dump", "--script", str(file), *options)
+        target = json.loads(shell.run("jobs", "show", "dump", "--json"))["target"]
+        assert target["command"] == text
+        return target["shell"]
+
+    script = "#!/usr/bin/env bash\nset -eo pipefail\necho é\n"
+    assert save("create", script, "--every=30d", "--runner=db") == "/bin/bash"
+    assert save("update", "#!/usr/bin/perl -w\nprint 1;\n") == "/usr/bin/perl"
+    assert save("update", "date\n") == "/bin/sh"
+    assert save("update", script, "--shell=/bin/zsh") == "/bin/zsh"
+    both = shell.run("jobs", "update", "dump", "--script", str(file), "--command=a", status=2)
+    assert "either --script or --command" in both

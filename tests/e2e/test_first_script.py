@@ -36,6 +36,32 @@ def test_a_script_goes_from_the_first_page_to_a_succeeded_run(visit, start_node)
 
 
 @pytest.mark.exhaustive
+@pytest.mark.needs("linux")
+def test_a_dump_that_fails_in_the_editors_default_script_alerts(visit, start_node):
+    node = start_node(options=["--run-commands"])
+    page = visit(at=node).open("/")
+    page.get_by_role("link", name="Run a job").click()
+    page.get_by_text("Command", exact=True).click()
+    page.get_by_role("button", name="Create job").click()
+    expect(page.get_by_text("add the commands to run").first).to_be_visible()
+    script = page.get_by_role("textbox", name=re.compile("^Script"))
+    script.fill(script.input_value() + "ls /no-database | gzip >/dev/null\necho cleaned up")
+    page.get_by_role("button", name="Create job").click()
+    expect(page.get_by_role("link", name="Skip the test")).to_be_visible()
+    node.post("/jobs/ls/trigger", expect=202)
+    wait_until(lambda: node.get("/incidents", job="ls")["items"], "the failure alerts")
+    assert node.get("/jobs/ls")["last_execution"]["state"] == "failed"
+
+
+@pytest.mark.exhaustive
+def test_an_editor_learns_who_can_save_a_script_when_choosing_command(visit, node):
+    key = node.post("/keys", {"name": "editor", "role": "editor"})["key"]
+    page = visit(key=key).open("/")
+    type_a_script(page)
+    expect(page.get_by_role("alert")).to_contain_text("You cannot save a command job. An admin")
+
+
+@pytest.mark.exhaustive
 def test_the_editor_says_what_helps_if_nothing_can_run_a_script(visit, node):
     browser = visit()
     page = browser.open("/")

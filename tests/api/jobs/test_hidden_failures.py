@@ -3,9 +3,11 @@
 import pytest
 
 from tests.api.harness import JOBS
+from tests.api.runners.commands import CommandLab
 from tocsin.api.jobs import responses
 
 PIPELINE = "pg_dump shop | gzip > shop.gz"
+BASH = "`#!/bin/bash` and `set -eo pipefail`"
 HIDES = "its '|' hides a failure of the command before it. "
 
 
@@ -47,9 +49,26 @@ async def test_only_a_line_for_a_posix_shell_is_read(api, command, shell, warns)
     ("script", "shell", "cure"),
     [
         ("cd /srv\n./backup\necho done", "/bin/sh", "set -e"),
-        ("#!/bin/bash -e\ncd /srv\n./backup", "/bin/bash", "set -e"),
-        ("#!/bin/bash\nset -e\n./backup", "/bin/sh", "set the job's shell"),
-        ("#!/usr/bin/env python3\nprint(1)", "/bin/sh", "set the job's shell"),
+        ("#!/bin/bash -e\ncd /srv\n./backup", "/bin/bash", ""),
+        ("#!/usr/bin/env -S bash -x -e\ncd /srv\n./backup", None, ""),
+        ("#!/bin/bash -e\ncd /srv\n./backup", "/usr/local/bin/bash", "set -e"),
+        ("#!/bin/bash\nset -e\n./backup", "/bin/sh", ""),
+        ("#!/bin/bash\nset -e\n./backup", "/bin/dash", "set the job's shell"),
+        ("\n#!/bin/bash\nset -e\n./backup", "/bin/sh", "remove the space"),
+        ("#!/usr/bin/env python3\nimport os\nprint(1 | 2)", "/bin/sh", ""),
+        (f"set -e\n{PIPELINE}\nrm old", "/bin/sh", BASH),
+        (f"set -e\n{PIPELINE}", "/bin/bash", BASH),
+        (f"cd /srv || exit 1\n{PIPELINE}", "/bin/sh", BASH),
+        (f"#!/bin/sh\n{PIPELINE}", None, BASH),
+        (f"#!/bin/bash -e\n# pipefail is off\ncd /srv\n{PIPELINE}", None, BASH),
+        (f'set -e\ncd /srv\nsize="$({PIPELINE})"', "/bin/sh", BASH),
+        (f"set -e\ncat <<END\na\nEND\n{PIPELINE}", "/bin/sh", BASH),
+        (f"#!/bin/bash\n{PIPELINE}", None, "set -o pipefail"),
+        (f"# Nightly\n{PIPELINE}", "/bin/sh", "Set its shell to /bin/bash"),
+        (f"#!/bin/bash -eo pipefail\n{PIPELINE}", None, ""),
+        (f"#!/bin/bash\nset -eo pipefail\n{PIPELINE}\nrm old", None, ""),
+        ("#!/bin/bash\nset -eo pipefail\ncurl -s a.example\n", None, "Add -f to curl"),
+        ("set -e\ngrep -E 'a|b' log # c | d\nwork || exit\ncat <<E\n|\nE", "/bin/sh", ""),
         ("#!/usr/bin/env bash\r\nset -euo pipefail\r\n./backup", "/bin/bash", ""),
         ("cd /srv || exit 1\n./backup", "/bin/sh", ""),
         ("# Nightly\n./backup\n", "/bin/sh", ""),
@@ -72,3 +91,33 @@ async def test_a_batch_names_the_jobs_among_its_first_shell_texts(api, monkeypat
     assert text.startswith(f"a: {HIDES}")
     assert text.endswith('; failures are also hidden in "b"')
     assert await warning(api, "PUT", ":batch", {"jobs": jobs}) == ""
+
+
+@pytest.mark.parametrize(
+    ("line", "shell"),
+    [
+        ("#!/bin/bash -e", "/bin/bash"),
+        ("#! /usr/bin/perl -w\r", "/usr/bin/perl"),
+        ("#!/usr/bin/env bash", "/bin/bash"),
+        ("#!/usr/bin/env python3.12", "/usr/bin/python3.12"),
+        ("#!/usr/bin/env -S LC_ALL=C node --no-warnings", "/usr/bin/node"),
+    ],
+)
+async def test_a_script_without_a_shell_gets_the_program_of_its_first_line(api, line, shell):
+    saved = await api.ask("POST", JOBS, json=job("a", f"{line}\nwork", None), status=201)
+    assert saved.json()["target"]["shell"] == shell
+
+
+@pytest.mark.parametrize(
+    ("version", "line", "warns"),
+    [
+        ("0.7.0", "#!/bin/bash -e", True),
+        ("0.7.0", "#!/usr/bin/env bash", False),
+        ("0.8.0", "#!/bin/bash -e", False),
+    ],
+)
+async def test_saving_names_a_runner_that_would_ignore_an_option(api, version, line, warns):
+    await CommandLab(api).runner("db-1", version=version, free_form=True)
+    saved = await api.ask("POST", JOBS, json=job("a", f"{line}\nwork", None), status=201)
+    text = saved.json().get("warning", "")
+    assert text.startswith("the runner db-1 ignores the script's #! line") if warns else not text

@@ -18,6 +18,17 @@ async def test_the_error_of_a_traceback_is_its_last_line(api):
     assert response.json()["error"] == "OSError: disk full"
 
 
+async def test_the_hint_of_a_start_is_advice_until_a_start_without_one(api):
+    async def run(name, **start):
+        for report in ({"status": "started", "monitor": {}, **start}, {"status": "succeeded"}):
+            await api.ask("POST", f"{SYNC}/reports", status=202, json=report | {"run": name})
+        monitor = await api.get(SYNC)
+        return monitor["health"], monitor["advice"]
+
+    assert await run("1", hint="Add -f to curl") == ("up", "Add -f to curl")
+    assert await run("2") == ("up", None)
+
+
 @pytest.mark.parametrize(
     ("skew", "delay"),
     [(-15 * MINUTE, 0), (2 * HOUR, 0), (-2 * HOUR, 10 * MINUTE), (2 * HOUR, 10 * MINUTE)],

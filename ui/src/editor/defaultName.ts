@@ -1,5 +1,6 @@
 import { suggestName } from "../forms/inputs";
 import { type Definition, isObject } from "../lib/definition";
+import { isScript } from "../targets/command";
 
 /** A path segment with digits or capitals may be a token, which must not end up in a name. */
 const WORDS = /^[a-z][a-z_-]{1,30}$/;
@@ -11,9 +12,10 @@ export function defaultJobName({ target }: Definition): string {
     /^\w+:\/\/(?:[^/@]*@)?([^/:?#]*)[^/?#]*([^?#]*)/.exec(String(url)) ?? [];
   const site = host.replace(/^(www|api)\./, "").split(".")[0] ?? "";
   const words = [site, path.split("/").findLast((segment) => WORDS.test(segment)) ?? ""];
-  const program = [shell ? programOf(String(command)) : command, called].find(
-    (name) => typeof name === "string",
-  );
+  const program = [
+    isScript({ shell, command }) ? programOf(String(command)) : command,
+    called,
+  ].find((name) => typeof name === "string");
   const text = program ?? words.filter((word) => /^[a-z]/i.test(word)).join("-");
   return suggestName(text.slice(0, 60)) || "job";
 }

@@ -121,6 +121,11 @@ export function MonitorProblem({
   );
 }
 
+/** How the command of the last run hides failures, and the cure. */
+export function MonitorAdvice({ monitor: { advice } }: { monitor: MonitorOut }) {
+  return advice && <p className="note warn wrap">{capitalize(advice)}.</p>;
+}
+
 const hasFailed = (run: MonitorRun) => run.status === "failed";
 
 function NoResult({ monitor: { no_result } }: { monitor: MonitorOut }) {

@@ -13,7 +13,7 @@ import { useTitle } from "../lib/useTitle";
 import { HealthLog } from "../monitors/HealthLog";
 import { MonitorHeader } from "../monitors/MonitorHeader";
 import { MonitorSettings } from "../monitors/MonitorSettings";
-import { MonitorProblem } from "../monitors/MonitorState";
+import { MonitorAdvice, MonitorProblem } from "../monitors/MonitorState";
 import { monitorQuery, reportsQuery, transitionsQuery } from "../monitors/queries";
 import { RunList } from "../monitors/RunList";
 import { durationsOf, groupIntoRuns } from "../monitors/runs";
@@ -76,6 +76,7 @@ function MonitorView({ monitor }: { monitor: MonitorOut }) {
       <MonitorProblem monitor={monitor} runs={runs} />
       <div className="grid">
         {first && <DeliveryWarning />}
+        <MonitorAdvice monitor={monitor} />
         <div className="grid cols-main">
           <div className="grid">
             {first && needsPings && <SnippetTabs monitor={monitor} />}

@@ -12,6 +12,9 @@ import type { FieldsProps } from "./kind";
 import { TargetInput } from "./TargetInput";
 import { WithPlaceholders } from "./WithPlaceholders";
 
+export const NEW_SCRIPT = "#!/bin/bash\nset -eo pipefail\n";
+export const DEFAULT_SHELL = "/bin/sh";
+
 export interface CommandForm extends KeywordForm {
   command: string;
   freeForm: boolean;
@@ -35,7 +38,9 @@ export interface CommandForm extends KeywordForm {
 export function CommandFields(form: FieldsProps<CommandForm>) {
   const { value, onChange, errors } = form;
   const runners = useQuery(runnersQuery).data?.items;
-  const mayUseServer = useSession().namespace === "default";
+  const { namespace, refusal } = useSession();
+  const mayUseServer = namespace === "default";
+  const mayNotSave = refusal("command") !== null;
 
   // The server is suggested once, unless commands run only on other hosts here.
   const hasSuggested = useRef(false);
@@ -64,6 +69,15 @@ export function CommandFields(form: FieldsProps<CommandForm>) {
   });
   return (
     <div className="fields">
+      {mayNotSave && (
+        <div role="alert" className="note warn" style={{ gridColumn: "1 / -1" }}>
+          <div className="wrap">
+            <strong>You cannot save a command job.</strong> An admin can save it for you, make you
+            an admin, or give you a key with the actions <code>define</code> and{" "}
+            <code>command</code>.
+          </div>
+        </div>
+      )}
       <div style={{ gridColumn: "1 / -1" }}>
         <Segments
           label="Command type"
@@ -72,22 +86,30 @@ export function CommandFields(form: FieldsProps<CommandForm>) {
             { value: "named", label: "Named command" },
           ]}
           value={value.freeForm ? "free" : "named"}
-          onChange={(kind) => onChange({ freeForm: kind === "free" })}
+          onChange={(kind) => {
+            const freeForm = kind === "free";
+            const isBlank = value.command === "" || value.command === NEW_SCRIPT;
+            onChange(isBlank ? { freeForm, command: freeForm ? NEW_SCRIPT : "" } : { freeForm });
+          }}
         />
       </div>
       {value.freeForm ? (
         <Textarea
           label="Script"
-          description={`${value.shell} runs it, with PATH=/usr/bin:/bin. To fail at the first error, begin it with set -e.`}
-          placeholder="echo hello"
+          description={
+            value.command.startsWith("#!")
+              ? "It runs as its #! line says, as a file would."
+              : `${value.shell || DEFAULT_SHELL} runs it. To fail at the first error, begin it with #!/bin/bash and set -eo pipefail.`
+          }
           autoCapitalize="none"
           required
           {...textareaProps("command", 12)}
-          minRows={3}
+          minRows={4}
           onChange={({ currentTarget: { value: command } }) => {
-            const shell = interpreterOf(command);
-            const isNew = shell && shell !== interpreterOf(value.command);
-            onChange(isNew ? { command, shell } : { command });
+            // Without a shell, the server stores the program of the new #! line.
+            const isNew =
+              command.startsWith("#!") && firstLine(command) !== firstLine(value.command);
+            onChange(isNew ? { command, shell: "" } : { command });
           }}
         />
       ) : (
@@ -132,7 +154,7 @@ export function CommandFields(form: FieldsProps<CommandForm>) {
           onChange={(event) => onChange({ all_runners: event.currentTarget.value === "all" })}
         />
       )}
-      {runners && (
+      {runners && !mayNotSave && (
         <WhereItRuns
           runners={runners}
           labels={value.runner}
@@ -160,7 +182,13 @@ export function CommandFields(form: FieldsProps<CommandForm>) {
         <Textarea label="Standard input" {...textareaProps("stdin", 12)} minRows={1} />
         {value.freeForm && (
           <>
-            <TargetInput form={form} name="shell" span={4} label="Shell" required />
+            <TargetInput
+              form={form}
+              name="shell"
+              span={4}
+              label="Shell"
+              placeholder="From the #! line"
+            />
             <TargetInput form={form} name="user" span={4} label="User" />
             <TargetInput form={form} name="directory" span={4} label="Directory" />
           </>
@@ -208,12 +236,7 @@ export function CommandFields(form: FieldsProps<CommandForm>) {
   );
 }
 
-/** The program that a script's `#!` line names. The runner does not read that line. */
-function interpreterOf(script: string): string | undefined {
-  const [, path, word] = /^#! *(\/\S+)(?: +([\w.]+))?/.exec(script) ?? [];
-  if (!path?.endsWith("/env")) return path;
-  return word && `${word.endsWith("sh") ? "/bin" : "/usr/bin"}/${word}`;
-}
+const firstLine = (script: string) => script.split("\n", 1)[0];
 
 function inputSummary({ args, env, stdin, freeForm, shell, user, directory }: CommandForm): string {
   const ofScript = freeForm ? [shell, user && `as ${user}`, directory && `in ${directory}`] : [];

@@ -1,5 +1,5 @@
 import { type FieldError, omitUndefined, optionalNumber, optionalText } from "../lib/fields";
-import { CommandFields, type CommandForm } from "./CommandFields";
+import { CommandFields, type CommandForm, DEFAULT_SHELL, NEW_SCRIPT } from "./CommandFields";
 import { keywordForm, keywordsOf } from "./KeywordFields";
 import type { TargetKind } from "./kind";
 
@@ -32,19 +32,31 @@ function variables(value: string, errors: FieldError[]): Record<string, string> 
   return Object.fromEntries(pairs);
 }
 
+/** A script that is still only the editor's first lines would succeed without doing anything. */
+function commandOf(form: CommandForm, errors: FieldError[]): string {
+  if (form.command.trim() === NEW_SCRIPT.trim()) {
+    errors.push({ field: "target.command", message: "add the commands to run" });
+  }
+  return form.freeForm ? form.command : form.command.trim();
+}
+
+export function isScript({ shell, command }: { shell?: unknown; command?: unknown }): boolean {
+  return Boolean(shell) || String(command).startsWith("#!");
+}
+
 export const command: TargetKind<CommandForm> = {
   label: "Command",
   testCallUnavailable: "To test a command, save the job and run it.",
   ignoresStatusCodes: true,
   retryNote: (on) => (on?.includes("exit") ? "" : " (failed commands are not retried)"),
   summary: (target) =>
-    `Runs ${target.shell ? "a shell script" : `the command ${target.command}`} on ${
+    `Runs ${isScript(target) ? "a script" : `the command ${target.command}`} on ${
       target.all_runners ? "every" : "one"
     } runner that matches ${target.runner?.join(", ")}`,
   toForm: (target) => ({
-    command: target.command ?? "",
-    freeForm: target.shell !== undefined || target.command === undefined,
-    shell: target.shell ?? "/bin/sh",
+    command: target.command ?? NEW_SCRIPT,
+    freeForm: isScript(target) || target.command === undefined,
+    shell: target.shell ?? "",
     runner: target.runner ?? [],
     all_runners: target.all_runners ?? false,
     args: (target.args ?? []).map(toLine).join("\n"),
@@ -64,11 +76,13 @@ export const command: TargetKind<CommandForm> = {
   }),
   toTarget: (form, errors) =>
     omitUndefined({
-      command: form.freeForm ? form.command : form.command.trim(),
+      command: commandOf(form, errors),
       runner: form.runner,
       all_runners: form.all_runners,
       ...(form.freeForm && {
-        shell: form.shell.trim(),
+        shell:
+          optionalText(form.shell) ??
+          (/^#![ \t]*\//.test(form.command) ? undefined : DEFAULT_SHELL),
         user: optionalText(form.user),
         directory: optionalText(form.directory),
       }),

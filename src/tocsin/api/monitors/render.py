@@ -43,6 +43,7 @@ def monitor_json(record: MonitorWithState, now: Millis, *, ping_base: str | None
         "reason": state.trouble or (waiver and _REASONS[waiver]),
         "error": state.error,
         "no_result": state.no_result if state.health is Health.UNKNOWN else None,
+        "advice": state.advice,
         "failures_in_a_row": state.failures,
         "due_at": format_optional(due),
         "deadline_at": None if due is None else format_instant(report_deadline(spec, due)),
@@ -78,6 +79,7 @@ def redacted_monitor_json(record: MonitorWithState, now: Millis) -> dict[str, An
         "slug": "",
         "entry": None,
         "error": None,
+        "advice": None,
         "runs": [],
     }
     return monitor_json(record, now, ping_base=None) | blank

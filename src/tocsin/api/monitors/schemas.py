@@ -92,6 +92,9 @@ class MonitorOut(TypedDict):
     ]
     error: Annotated[str | None, Field(description="Of the last failure.")]
     no_result: Annotated[str | None, Field(description="Why the last run has left it `unknown`.")]
+    advice: Annotated[
+        str | None, Field(description="How the last run's command hides failures, and the cure.")
+    ]
     failures_in_a_row: int
     due_at: Annotated[Instant | None, Field(description="When the next report is due.")]
     deadline_at: Annotated[Instant | None, Field(description="The deadline for that report.")]

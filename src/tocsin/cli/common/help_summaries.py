@@ -26,7 +26,7 @@ def _set_from_file(kind: str, name: str, content: str) -> Summary:
 
 _JOB_OPTIONS = (
     "--cron --every --at --timezone --after --url --method --header --body --timeout --command "
-    "--runner --preset"
+    "--script --runner --preset"
 )
 _MONITOR_OPTIONS = "--cron --every --timezone --grace --longest-run --failures --channel --tag"
 

@@ -203,6 +203,10 @@ def create(
         str | None,
         _command(help="Run this command of a runner's file; with --shell, text.", metavar="NAME"),
     ] = None,
+    script: Annotated[
+        str | None,
+        _command(help="Run the script in this file; - is standard input.", metavar="FILE"),
+    ] = None,
     runner: Annotated[
         list[str] | None,
         _command(
@@ -227,10 +231,10 @@ def create(
         list[str] | None, _command(help="An environment variable; repeatable.", metavar="K=V")
     ] = None,
     user: Annotated[
-        str | None, _command(help="With --shell: run as this user.", metavar="NAME")
+        str | None, _command(help="For a script: run as this user.", metavar="NAME")
     ] = None,
     directory: Annotated[
-        str | None, _command(help="With --shell: the working directory.", metavar="PATH")
+        str | None, _command(help="For a script: the working directory.", metavar="PATH")
     ] = None,
     stdin: Annotated[
         str | None, _command(help="Standard input; @FILE reads a file.", metavar="TEXT|@FILE")

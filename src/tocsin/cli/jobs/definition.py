@@ -11,12 +11,13 @@ from typing import Any
 from tocsin.cli.common.failure import usage_error
 from tocsin.cli.common.number_options import parse_bounds
 from tocsin.cli.common.times import load_zone, now_ms, parse_user_time
-from tocsin.cli.files.text_input import read_input
+from tocsin.cli.files.text_input import input_name, read_input
 from tocsin.cli.jobs.parents import parse_parents
 from tocsin.domain.duration import NoFixedLengthError, parse_duration
 from tocsin.domain.instant import format_instant
 from tocsin.domain.json_errors import RepeatedKey, explain_json_error, reject_repeated_keys
 from tocsin.standalone.repeats import warn_about_repeats
+from tocsin.standalone.runner.shebang import default_shell
 
 OPTIONS = {
     "name": "NAME",
@@ -351,8 +352,20 @@ _PARSERS: dict[str, Callable[[str, Any], Any]] = {
 }
 
 
+def _read_script(options: Mapping[str, Any]) -> dict[str, str]:
+    """Return the options that ``--script`` stands for."""
+    if options["command"] is not None:
+        raise usage_error("give either --script or --command, not both")
+    text = read_input(options["script"], "--script: ")
+    if not text.strip():
+        raise usage_error(f"--script: {input_name(options['script'])} is empty")
+    return {"command": text, "shell": options["shell"] or default_shell(text)}
+
+
 def build_job_definition(options: Mapping[str, Any], *, as_patch: bool = False) -> dict[str, Any]:
     """Build a job definition from command-line options, or a merge patch if ``as_patch``."""
+    if options["script"] is not None:
+        options = {**options, **_read_script(options)}
     on_demand = {"on_demand": True} if options["on_demand"] else {}
     is_optional = as_patch or bool(on_demand) or any(options["after"] or ())
     schedule = ScheduleOptions.from_options(options).to_json(as_patch=is_optional)

@@ -119,6 +119,8 @@ def _format_plain_heading(monitor: Item, now: int) -> Text:
 def _add_failure_rows(table: DetailView, monitor: Item, now: int) -> None:
     if reason := monitor.get("no_result"):
         table.add("No result", Text(str(reason), style="yellow"))
+    if advice := monitor.get("advice"):
+        table.add("Advice", Text(str(advice), style="yellow"))
     if missed := find_missed_since(monitor):
         table.add("Missed", Text(f"every run since {format_timestamp(missed, now)}", style="red"))
     if error := monitor.get("error"):

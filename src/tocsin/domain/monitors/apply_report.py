@@ -130,7 +130,8 @@ def _apply_start(monitor: Monitor, state: MonitorState, report: Report) -> Monit
     at = report.happened_at
     run = find_continued_run(monitor.spec, state, report)
     if run is None:
-        return _record_run_start(monitor, state, add_run(state, report), report)
+        after = replace(add_run(state, report), advice=report.hint)
+        return _record_run_start(monitor, state, after, report)
     seen = replace(run, seen_at=report.at, awaits_retry=False, blocked_at=None, obstacle="")
     if run.blocked_at is not None:
         state = replace(state, obstacle=None)

@@ -331,6 +331,8 @@ class MonitorState(Value, frozen=True, kw_only=True, omit_defaults=True, rename=
     restarted_at: Millis | None = None
     """When the monitor's source last restarted while the run of an interval was awaited."""
     unresolved: Unresolved | None = None
+    advice: str | None = None
+    """The hint of the last start: how the command hides failures, and the cure."""
 
     @property
     def has_warned(self) -> bool:

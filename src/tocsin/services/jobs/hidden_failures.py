@@ -1,14 +1,28 @@
-"""The warning about a job whose shell text exits with 0 although its work has failed."""
+"""The warnings about a job whose script exits with 0 although its work has failed."""
 
 import re
+from collections.abc import Iterator, Sequence
 
 from tocsin.domain.jobs.model import Job
+from tocsin.domain.runners.model import Runner
 from tocsin.domain.targets.command import CommandTarget
 from tocsin.standalone.cron.commands import basename
 from tocsin.standalone.cron.cures import JOB_CURES, Reading, find_single_line
 from tocsin.standalone.cron.shells import SHELLS
+from tocsin.standalone.runner.shebang import find_shebang
 
-_HANDLES_FAILURES = re.compile(r"\bset -[A-Za-z]{0,9}e|\b(errexit|exit|trap)\b")
+_CURE = "begin it with the lines `#!/bin/bash` and `set -eo pipefail`"
+_SCRIPT_CURES = JOB_CURES._replace(bash=f"Instead of its first line, {_CURE}.")
+
+_HANDLES_FAILURES = re.compile(r"\bset( -\w{1,9}){0,5} -[A-Za-z]{0,9}e|\b(errexit|exit|trap)\b")
+_PIPE = re.compile(r"(?<![|>\\])\|(?!\|)")
+_PIPEFAIL = re.compile(r"(?<!\+o )\bpipe_?fail\b", re.IGNORECASE)
+_NO_CODE = re.compile(r"""("[^"$]*\$\([^"]*")|"[^"]*"|'[^']*'|\s#.*""")
+"""Quoted text and a comment. The group is quoted text that has a command in it."""
+_HERE_DOCUMENT = re.compile(r"(?<!<)<<-? ?[\"'\\]?([A-Za-z_]\w*)")
+_OPTIONS = re.compile(r"set [-+][\w +-]*")
+_BEFORE_SHEBANGS = re.compile(r"0\.[0-7]\.")
+"""The versions of the runner that give every script to its job's ``shell``."""
 
 
 def has_shell_text(job: Job) -> bool:
@@ -21,22 +35,64 @@ def describe_hidden_failures(job: Job) -> str | None:
     target = job.spec.target
     if not isinstance(target, CommandTarget) or target.shell is None:
         return None
-    line = find_single_line(target.command, target.shell)
-    if not line:
-        return _describe_script(target.command.replace("\\\n", ""), basename(target.shell))
-    doubt = Reading(line, target.shell).explain_hiding(JOB_CURES)
+    line = find_shebang(target.command, target.shell)
+    if line is None and (ignored := _describe_ignored_line(target.command, target.shell)):
+        return ignored
+    shell, *options = line.interpreter if line else [target.shell]
+    if basename(shell) not in SHELLS:
+        return None
+    commands = list(_read_commands(target.command))
+    code = [" ".join(["set", *options])] * bool(options) + commands
+    if len(commands) > 1 and (warning := _describe_script("\n".join(code))):
+        return warning
+    # Apart from the shell's options, a script may have only one line, which can be read exactly.
+    settings = [command for command in code if _OPTIONS.fullmatch(command)]
+    work = [command for command in commands if not _OPTIONS.fullmatch(command)]
+    if not (text := find_single_line("; ".join([*settings, "\n".join(work)]), shell)):
+        return None
+    doubt = Reading(text, shell).explain_hiding(_SCRIPT_CURES if line else JOB_CURES)
     return doubt and doubt.describe()
 
 
-def _describe_script(script: str, shell: str) -> str | None:
-    lines = [line for line in map(str.strip, script.splitlines()) if line]
-    if lines and lines[0].startswith("#!") and shell not in map(basename, lines[0][2:].split()):
-        return (
-            f"the script's #! line is ignored, and {shell} runs it; "
-            "set the job's shell to the program in that line"
-        )
-    code = "\n".join(line for line in lines if not line.startswith("#"))
-    has_several = "\n" in code.partition("<<")[0]  # The lines of a here-document are no commands.
-    if shell in SHELLS and has_several and not _HANDLES_FAILURES.search(code):
-        return "the script succeeds whenever its last command does; begin it with `set -e`"
+def _describe_ignored_line(script: str, shell: str) -> str | None:
+    first, name = script.lstrip().partition("\n")[0], basename(shell)
+    if not first.startswith("#!") or name in map(basename, first[2:].split()):
+        return None
+    cure = "set the job's shell to the program in that line"
+    if not script.startswith("#!"):
+        cure = "remove the space or the empty lines before it"
+    return f"the script's #! line is ignored, and {name} runs it; {cure}"
+
+
+def _read_commands(script: str) -> Iterator[str]:
+    """Yield a script's lines, without comments and the text of here-documents."""
+    lines = map(str.strip, re.sub(r"\\\r?\n|^\ufeff", "", script).splitlines())
+    for line in lines:
+        if line and not line.startswith("#"):
+            yield line
+            if here := _HERE_DOCUMENT.search(line):
+                next((end for end in lines if end == here[1]), None)
+
+
+def _describe_script(code: str) -> str | None:
+    bare = "\n".join(_NO_CODE.sub(r"\1", line) for line in code.splitlines())
+    if _PIPE.search(bare) and not _PIPEFAIL.search(bare):
+        return f"the script's '|' hides a failure of the command before it; {_CURE}"
+    if not _HANDLES_FAILURES.search(code):
+        return f"the script succeeds whenever its last command does; {_CURE}"
+    return None
+
+
+def describe_older_runners(target: CommandTarget, registered: Sequence[Runner]) -> str | None:
+    """Name a matching runner that is too old to run a script as its ``#!`` line says."""
+    line = find_shebang(target.command, target.shell or "")
+    if line is None or list(map(basename, line.interpreter)) == [basename(target.shell or "")]:
+        return None
+    for runner in registered:
+        is_older = _BEFORE_SHEBANGS.match(runner.host.version)
+        if is_older and runner.is_selected_by(target) and runner.allows(target):
+            return (
+                f"the runner {runner.name} ignores the script's #! line with its options, and "
+                f"gives the script to {target.shell}; upgrade it to 0.8.0 or later"
+            )
     return None

@@ -13,6 +13,7 @@ from tocsin.domain.runners.warnings import describe_retirement, runner_warning, 
 from tocsin.services.common.ids import looks_like_uuid, parse_id_or_name
 from tocsin.services.common.scope import AuditedService
 from tocsin.services.jobs.dependencies import ParentFinder, Relatives
+from tocsin.services.jobs.hidden_failures import describe_older_runners
 from tocsin.store.port import (
     AuditStore,
     ChildReader,
@@ -38,10 +39,13 @@ class JobLookup(AuditedService[_StoreT_co]):
     """The part of ``JobService`` that changes nothing."""
 
     async def find_warnings(self, jobs: Sequence[Job]) -> dict[str, str]:
-        """Return, by job id, why valid jobs cannot run, such as an unknown runner or command."""
+        """Return, by job id, why valid jobs cannot run as defined, such as an unknown runner."""
         commands = {job.id: target for job in jobs if (target := wanted_command(job))}
         runners = await self._store.list_runners(self._scope.namespace) if commands else ()
-        found = {key: runner_warning(target, runners) for key, target in commands.items()}
+        found = {
+            key: runner_warning(target, runners) or describe_older_runners(target, runners)
+            for key, target in commands.items()
+        }
         names = sorted({name for job in jobs for name in parent_job_names(job.spec)})
         stored = await self._store.resolve_jobs(self._scope.namespace, names) if names else {}
         parents = {name: job for name, job in stored.items() if self._scope.can_see(job)}

@@ -256,6 +256,7 @@ class ReportIn(TypedDict, total=False):
         Field(
             max_length=10_000,
             description="With `ended` or `skipped`: the cure, for the warning about unproven runs. "
+            "With `started`: the monitor's `advice`. "
             "The first 300 characters are kept.",
         ),
     ]
@@ -368,6 +369,7 @@ READ_ONLY: Final = frozenset(
         "error",
         "failures_in_a_row",
         "no_result",
+        "advice",
         "paused_until",
         "ignored_fields",
         "source",

@@ -1,7 +1,7 @@
 """Why the exit status of a line misleads, and how to change the line so that it does not.
 
-The watcher, ``runner adopt``, ``runner --check``, ``discover``, ``import`` and the server all take
-their advice from here. Monitors with the same cure share a warning, so a cure has nothing of a
+The watcher, ``runner adopt``, ``runner --check``, ``discover``, ``import``, ``exec`` and the server
+take their advice from here. Monitors with the same cure share a warning, so a cure has nothing of a
 single line in it.
 """
 
@@ -105,6 +105,7 @@ JOB_CURES = Cures(
     lock='If the lock only prevents overlapping runs, give the job overlap = "skip" in its place.',
     bash="Set its shell to /bin/bash, and begin the line with 'set -o pipefail;'.",
 )
+EXEC_CURES = JOB_CURES._replace(lock=WRAPPED_LOCK)
 
 
 def crontab_cures(setting: str, lock: str) -> Cures:

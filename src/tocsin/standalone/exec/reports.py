@@ -44,7 +44,13 @@ class RunReporter:
     Reports are retried until the process exits, by the rule in ``tocsin.client.resending``.
     """
 
-    def __init__(self, options: ExecOptions, started_at: int, on_done: Callable[[], None]) -> None:
+    def __init__(
+        self,
+        options: ExecOptions,
+        started_at: int,
+        on_done: Callable[[], None],
+        advice: str | None = None,
+    ) -> None:
         """Start sending reports; call ``on_done`` once the last is sent or abandoned."""
         self.done = False
         """Whether delivery of the final report has finished or been abandoned."""
@@ -67,6 +73,8 @@ class RunReporter:
             self._unchecked = f"tocsin exec has no option {options.unknown}"
         self._ended = False
         start = self._build_report("started", started_at)
+        if advice:
+            start["hint"] = advice
         if self._settings and self._settings.definition:
             start["monitor"] = self._settings.definition
         # The main thread appends, and the sender thread removes.

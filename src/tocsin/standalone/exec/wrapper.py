@@ -15,6 +15,8 @@ in ``cli.exec``.
 
 from __future__ import annotations
 
+import os
+
 from tocsin.standalone.exec.messages import print_warning
 from tocsin.standalone.exec.options import ExecOptions, parse_success_codes
 
@@ -45,7 +47,8 @@ def run(options: ExecOptions) -> int:
     try:
         from tocsin.standalone.exec.reports import RunReporter
 
-        reporter = RunReporter(options, child.started_at, child.wake)
+        advice = _find_advice(options.command)
+        reporter = RunReporter(options, child.started_at, child.wake, advice)
     except Exception as error:  # noqa: BLE001  # no error may stop the command
         print_warning(f"this run is not reported: {error}")
         child.wait()
@@ -61,9 +64,26 @@ def run(options: ExecOptions) -> int:
         print_warning(warning)
     if options.unknown:
         print_warning(f"there is no option {options.unknown}, so no run counts as a success")
+    if advice and os.isatty(2):
+        print_warning(advice)
     reporter.warn_about_ignored_options()
     reporter.warn_about_lost_reports()
     return child.detach()
+
+
+def _find_advice(command: list[str]) -> str | None:
+    """Return how a command hides a failure of its work, and the cure."""
+    try:
+        import shlex
+
+        from tocsin.standalone.cron.cures import EXEC_CURES, Reading, find_single_line
+
+        shell = os.path.realpath("/bin/sh")
+        line = find_single_line(shlex.join(command), "/bin/sh")
+        doubt = Reading(line, shell, shell).explain_hiding(EXEC_CURES)
+    except Exception:  # noqa: BLE001  # no error may keep the run from being reported
+        return None
+    return doubt and f"the command can succeed although its work fails: {doubt.describe()}"
 
 
 def _start_sender(options: ExecOptions) -> bool:

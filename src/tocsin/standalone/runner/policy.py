@@ -5,15 +5,18 @@ from __future__ import annotations
 import grp
 import os
 import pwd
+import shutil
 from collections.abc import Mapping
 from contextlib import suppress
 from pathlib import Path
 from typing import Any, NamedTuple
 
 from tocsin.standalone.adopt.cron_session import read_cron_session
+from tocsin.standalone.cron.commands import basename
 from tocsin.standalone.runner.config import Command
 from tocsin.standalone.runner.files import ConfigFiles
 from tocsin.standalone.runner.log import log
+from tocsin.standalone.runner.shebang import find_shebang
 
 Assignment = Mapping[str, Any]
 """The server's description of a run that this runner has taken."""
@@ -47,6 +50,14 @@ class Account(NamedTuple):
     """``None`` if the process keeps the runner's identity."""
 
 
+class Script(NamedTuple):
+    """A job's script that runs from a file, as its ``#!`` line says."""
+
+    name: str
+    text: str
+    interpreter: list[str]
+
+
 class ProcessSpec(NamedTuple):
     """The arguments, environment and limits of a process to start; durations are in seconds."""
 
@@ -65,6 +76,8 @@ class ProcessSpec(NamedTuple):
     mail_to: str | None = None
     is_unit: bool = False
     """Whether ``argv`` has the arguments of ``start_unit``, after the program that it needs."""
+    script: Script | None = None
+    """If set, ``argv`` has only the script's arguments until ``write_script`` has made its file."""
 
 
 class Policy:
@@ -137,8 +150,10 @@ class Policy:
         if command.unit:
             scope = "--user" if command.user_unit else "--system"
             argv = ("systemctl", scope, command.unit, *command.conditions)
+        script = _find_script(run, env, directory) if run.get("shell") else None
         return ProcessSpec(
-            argv=[*argv, *(run.get("args") or ())],
+            argv=[*(() if script else argv), *(run.get("args") or ())],
+            script=script,
             env=env,
             account=account,
             directory=directory,
@@ -185,6 +200,26 @@ class Policy:
             if run.get(field) is not None:
                 raise NotStarted(f"a job cannot change the {field} {location}")
         return command
+
+
+def _find_script(run: Assignment, env: dict[str, str], directory: str) -> Script | None:
+    """Return a job's script if its ``#!`` line runs it, and add what that needs to ``env``.
+
+    If this host lacks the line's programs, the job's ``shell`` runs the script instead.
+    """
+    text = run["command"].removeprefix("\ufeff")
+    if (line := find_shebang(text, run["shell"])) is None:
+        return None
+    program = line.interpreter[0]
+    if not all(shutil.which(needed, path=env["PATH"]) for needed in (line.path, program)):
+        log("run.interpreter_missing", run=run["id"], interpreter=program, shell=run["shell"])
+        return None
+    if basename(program).startswith("python"):
+        # Python imports from the folder of a file, where a job's script has no modules.
+        env["PYTHONPATH"] = ":".join(filter(None, (env.get("PYTHONPATH"), directory)))
+    if text.partition("\n")[0].endswith("\r"):
+        text = text.replace("\r\n", "\n")
+    return Script(run["job_name"], text, line.argv)
 
 
 def find_account(user: str | None, group: str | None) -> Account:

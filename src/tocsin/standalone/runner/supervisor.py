@@ -20,6 +20,7 @@ from tocsin.standalone.runner.processes import (
     send_signals,
 )
 from tocsin.standalone.runner.reporter import Reporter
+from tocsin.standalone.runner.script_file import new_folder_name, remove_script, write_script
 from tocsin.standalone.runner.server import Refused, RunnerClient, Unavailable
 from tocsin.standalone.runner.server_stop import REPORT_TIME, SERVER_STOP_SIGNAL
 from tocsin.standalone.runner.service import is_host_stopping
@@ -90,6 +91,8 @@ class Supervisor:
         self._output = OutputBuffer(journal.spool_path(entry))
         self._reporter: Reporter | None = None
         self._tree: ProcessTree | None = None
+        self._script: list[str] | None = entry.details.get("script")
+        """The folder and name of the run's script file, which a recovery removes too."""
         self._shutting_down = False
         self._stop_grace = stop_grace
         self._end_by: float | None = None
@@ -118,6 +121,9 @@ class Supervisor:
             except _RunNotGranted:
                 self._save_state(State.REPORTED, {})
                 return
+            finally:
+                if self._script:
+                    remove_script(*self._script)
             self._output.save()
             self._save_state(State.ENDED, result)
             logged = ("exit_code", "signal", "stopped", "error", "duration_ms", "stopped_processes")
@@ -163,8 +169,12 @@ class Supervisor:
             if spec.secrets:
                 masker = Masker([*(run.get("mask") or ()), *spec.secrets])
             launcher = launcher or Launcher()
-            details = {"process": launcher.process, "kill_after": spec.kill_after}
+            details: dict[str, Any] = {"process": launcher.process, "kill_after": spec.kill_after}
+            if spec.script:
+                details["script"] = self._script = [new_folder_name(), spec.script.name]
             self._journal.write(self._entry._replace(state=State.STARTED, details=details))
+            if self._script:
+                spec = write_script(spec, self._script[0])
             mail = OutputMail(spec, run["job_name"])
 
             def keep(data: bytes, *, final: bool = False) -> None:

@@ -15,6 +15,7 @@ from tocsin.services.common.durations import read_optional_duration
 from tocsin.services.common.schemas import Duration
 from tocsin.services.jobs.targets.base import Problems, TargetDefaults, TargetSchema, target_problem
 from tocsin.services.jobs.targets.http_schema import TIMEOUT_DESCRIPTION, KeywordsIn, KeywordsOut
+from tocsin.standalone.runner.shebang import read_shebang
 
 MAX_TEXT: Final = 65_536
 MAX_TIMEOUT: Millis = 30 * DAY
@@ -35,7 +36,7 @@ class _RequestFields(KeywordsIn, total=False):
         Field(
             min_length=1,
             max_length=MAX_TEXT,
-            description="The name of a command in the runner's file; with `shell`, shell text.",
+            description="The name of a command in the runner's file, or a script.",
             examples=["backup"],
         ),
     ]
@@ -48,7 +49,11 @@ class _RequestFields(KeywordsIn, total=False):
     ]
     shell: Annotated[
         str | None,
-        Field(max_length=4_096, description="Makes the command free-form.", examples=["/bin/sh"]),
+        Field(
+            max_length=4_096,
+            description="Makes the command a script. Default: the program of its `#!` line.",
+            examples=["/bin/sh"],
+        ),
     ]
     args: Annotated[
         list[_Value] | None, Field(max_length=100, description="Arguments, with placeholders.")
@@ -105,12 +110,12 @@ def _read_target(data: _RequestFields, problems: Problems, _: TargetDefaults) ->
     def duration(name: str, low: Millis, high: Millis) -> Millis | None:
         return read_optional_duration(data, f"target.{name}", low, high, problems)
 
-    codes = data.get("exit_codes")
+    codes, line = data.get("exit_codes"), read_shebang(str(data["command"]))
     target = CommandTarget(
         command=str(data["command"]),
         runner=tuple(dict.fromkeys(data.get("runner") or ())),
         all_runners=bool(data.get("all_runners")),
-        shell=data.get("shell"),
+        shell=line.shell if line and data.get("shell") is None else data.get("shell"),
         args=tuple(data.get("args") or ()),
         env=data.get("env") or {},
         user=data.get("user"),
@@ -172,7 +177,7 @@ def _check_named_command(target: CommandTarget, problems: Problems) -> None:
     if not COMMAND_NAME.fullmatch(target.command):
         message = (
             "must be the name of a command in a runner's file (up to 128 letters, digits, '.', "
-            "'_' and '-'); to run shell text, also set shell, such as /bin/sh"
+            "'_' and '-'); begin a script with #!/bin/bash, or set shell"
         )
         problems.append(target_problem("command", message, "pattern"))
     problems += [
