@@ -17,43 +17,18 @@ from tests.containers.docker_host import (
     send,
     wait_until_ready,
 )
+from tests.containers.docker_page import EXEC, RECEIVER, UP, add_channel, follow, start
 from tests.deploy.deploy_files import ROOT
-from tests.manual.pages import blocks, section, shell_commands
 from tests.released.releases import COMMITS
 from tests.support.process import KEY, wait_until
 from tests.support.service import Answer, answering
 
 pytestmark = [pytest.mark.exhaustive, pytest.mark.alone, pytest.mark.needs(*NEEDS)]
 
-PAGE = "docs/operations/docker.md"
-UP = "docker compose up --detach --wait"
-EXEC = "docker compose exec tocsin"
-RECEIVER = "http://host.docker.internal:3000"
-
 FORMER_COMMAND = """docker run --detach --publish 127.0.0.1:8080:8080 --volume tocsin:/data \
     --stop-timeout 45 --env TOCSIN_PUBLIC_URL=http://127.0.0.1:8080 \
     --add-host host.docker.internal:host-gateway --env-file .env example.com/tocsin:0.6.0"""
 """That of the manual of 0.6.0, with the way to the receiver."""
-
-
-def follow(host, heading):
-    """Put the settings of a section into ``.env``, and run its commands."""
-    text = section(PAGE, heading)
-    for language, lines in blocks(text):
-        if language == "ini":
-            host.append(".env", lines)
-    return "".join(map(host.shell, shell_commands(text)))
-
-
-def start(host):
-    host.shell(UP)
-    return follow_link(host.shell("docker compose logs"))
-
-
-def add_channel(api):
-    """Its URL is encrypted, so it works only as long as the master key is there."""
-    channel = {"kind": "webhook", "settings": {"url": f"{RECEIVER}/alert"}, "default": True}
-    api("PUT", "/channels/ops", channel)
 
 
 def check_alert(host, receiver, name):
@@ -236,6 +211,10 @@ def test_an_updated_checkout_upgrades_the_same_volume(release, source, host, rec
 @pytest.mark.parametrize("heading", ["Restore", "Restore to a new volume or host"])
 def test_a_backup_and_the_master_key_restore_the_installation(host, api, receiver, heading):
     wait_until(lambda: "tocsin-2" in host.shell(f"{EXEC} ls /backups"), "a daily backup", poll=2)
+    # The second backup must replace the first, in the volume and in the copy.
+    api("PUT", "/jobs/earlier", {"target": {"url": RECEIVER}})
+    follow(host, "Back up")
+    host.shell(f"{EXEC} tocsin jobs delete earlier --yes")
     follow(host, "Back up")
     assert list(host.clone.glob("backups/tocsin-*.db"))
     api("PUT", "/jobs/later", {"target": {"url": RECEIVER}})

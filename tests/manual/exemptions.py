@@ -53,6 +53,7 @@ BLOCKS = {
     ("sql", r"CREATE ROLE "): "PostgreSQL administration",
     ("python", r"# billing\.py"): "run by test_payments.py",
     ("ini", r"OTEL_"): "needs a collector; see tests/chaos/test_tracing.py",
+    ("yaml", r"services:\n  tocsin:\n    build:"): "run by tests/containers/test_scripts.py",
     ("yaml", r"sources:"): "Vector configuration",
     ("yaml", r"route:"): "Alertmanager configuration",
     ("yaml", r"display_information:"): "Slack app manifest",
