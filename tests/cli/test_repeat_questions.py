@@ -1,12 +1,16 @@
 """At a terminal, a command asks before it may do a period's work twice. A script is warned."""
 
 import json
+from datetime import UTC, datetime, timedelta
+from functools import partial
 
 import pytest
 
 from tests.cli.terminal import run_at_terminal
 from tests.support.process import wait_until
 from tests.unit.cli.fake_api import Answer, serving_fake
+from tocsin import Client
+from tocsin.client import Conflict
 
 DAY = "2024-03-30"
 
@@ -47,3 +51,41 @@ def test_a_plain_repair_says_what_it_leaves_out_and_a_script_is_only_warned(shel
     assert "1 period needs your decision" in shell.run("jobs", "repair", "bill")
     assert "which may be done" in shell.run("jobs", "trigger", "bill", "--for", DAY, "--wait")
     assert len(target.calls()) == 2
+
+
+@pytest.mark.slow
+def test_moving_a_refund_that_was_paid_asks_first(shell):
+    with serving_fake() as bank:
+        bank.on("POST", "/refund", {})
+        shell.run(
+            "jobs",
+            "create",
+            "refund",
+            "--at=now",
+            "--preset=never-twice",
+            f"--url={bank.url}/refund",
+        )
+        wait_until(bank.calls, "it is paid")
+        again = "jobs", "update", "refund", "--at=in 1h"
+        status, shown = run_at_terminal(*again, answer="n")
+        assert (status, "Run it anyway?" in shown) == (1, True), shown
+        assert json.loads(shell.run("jobs", "show", "refund", "--json"))["version"] == 1
+        assert "may have made its call" in " ".join(shell.run(*again).split())
+
+
+@pytest.mark.slow
+def test_the_client_refuses_a_repeat_only_if_it_is_told_to(shell):
+    with serving_fake() as bank, Client() as client:
+        bank.on("POST", "/refund", {})
+        refund = {"url": f"{bank.url}/refund", "delivery": "at_most_once"}
+        client.jobs.put("refund", at=datetime.now(UTC), **refund)
+        wait_until(bank.calls, "it is paid")
+        later = datetime.now(UTC) + timedelta(hours=1)
+        for request in (
+            partial(client.jobs.put, at=later, **refund),
+            partial(client.jobs.update, at=later),
+            client.jobs.trigger,
+        ):
+            with pytest.raises(Conflict):
+                request("refund", refuse_repeat=True)
+        assert client.jobs.update("refund", at=later).status == "active"

@@ -175,9 +175,9 @@ async def test_the_retry_of_an_incident_treats_a_refund_like_a_recurring_job(
     assert site.days("refund") == site.days("bill") == [12]
     for incident in await site.incidents():
         await site.act(f"/incidents/{incident['id']}/retry", {})
-        assert ("which may be done" if status == 500 else "leaves out") in site.warning
+        assert "whose work a later run has done" in site.warning
     await asyncio.sleep(STEP)
-    assert site.days("refund") == site.days("bill") == [12] * (2 if status == 500 else 1)
+    assert site.days("refund") == site.days("bill") == [12]
 
 
 @pytest.mark.slow

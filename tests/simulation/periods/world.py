@@ -135,6 +135,8 @@ class Namespace:
         """That of the last response."""
         self.broken = set()
         """The jobs whose targets fail."""
+        self.unreachable = set()
+        """The jobs whose targets refuse the connection."""
         self.error_status = 500
         self.failures = Counter()
         """How many of each job's next calls fail."""
@@ -146,6 +148,8 @@ class Namespace:
         """Whether a target completes its work when the node dies during the call."""
 
     async def respond(self, job, query, headers):
+        if job in self.unreachable:
+            raise ConnectionRefusedError
         fire_time = from_rfc3339(headers["tocsin-fire-time"].upper())
         call = Received(job, fire_time, headers["webhook-id"], query, self.world.now)
         call.period_key = headers.get("tocsin-period-key")

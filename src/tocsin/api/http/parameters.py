@@ -25,8 +25,8 @@ ExecutionRef: TypeAlias = Annotated[
 RefuseRepeat: TypeAlias = Annotated[
     bool,
     Query(
-        description="Start nothing, and respond with 409 `repeats_work`, if this may do a period's "
-        "work twice. Without it, the response has a warning."
+        description="Change nothing, and respond with 409 `repeats_work`, if this may do work "
+        "twice. Without it, the response has a warning."
     ),
 ]
 

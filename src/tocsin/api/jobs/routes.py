@@ -24,7 +24,7 @@ from tocsin.api.http.openapi import (
     with_ndjson_body,
 )
 from tocsin.api.http.paging import encode_cursor, read_job_cursor
-from tocsin.api.http.parameters import JobExtrasQuery, JobFilterQuery, JobRef
+from tocsin.api.http.parameters import JobExtrasQuery, JobFilterQuery, JobRef, RefuseRepeat
 from tocsin.api.http.responses import items_json, json_response, replay_headers
 from tocsin.api.http.warnings import ignore_fields, warn
 from tocsin.api.http.workers import read_batch
@@ -42,6 +42,7 @@ from tocsin.api.jobs.stream_results import JOB_LINES, JobLineOut
 from tocsin.domain.access.audit import ANONYMOUS
 from tocsin.domain.access.permissions import Action
 from tocsin.domain.executions.model import State
+from tocsin.domain.periods.warnings import warn_of_staying_cancelled
 from tocsin.services.common.pauses import read_pause_end
 from tocsin.services.common.slots import SlotLimiter
 from tocsin.services.jobs.hidden_failures import describe_hidden_failures
@@ -239,14 +240,19 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         openapi_extra=request_docs(JobIn, JOB, headers=[IF_MATCH, IF_NONE_MATCH]),
     )
     @requires(Action.DEFINE)
-    async def put_job(ref: JobRef, request: Request) -> Response:
+    async def put_job(
+        ref: JobRef, request: Request, refuse_repeat: RefuseRepeat = False
+    ) -> Response:
         match, only_new = parse_if_match(request), is_create_only(request)
         data = await read_json(request, limits.body)
         _warn_of_echoed_fields(request, [data])
-        saved = await scoped(request).put(ref, data, match=match, only_new=only_new)
+        saved = await scoped(request).put(
+            ref, data, match=match, only_new=only_new, refuse_repeat=refuse_repeat
+        )
         if saved.created:
             headers = {"Location": f"{PREFIX}/{saved.view.job.id}"}
             return await saved_response(request, saved.view, 201, headers)
+        warn(request, *warn_of_staying_cancelled(saved.view.job, context.now()))
         return await edited_response(request, saved.view)
 
     @app.patch(
@@ -259,11 +265,14 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         openapi_extra=request_docs(JobPatch, PATCH, media=_MERGE_PATCH, headers=[IF_MATCH]),
     )
     @requires(Action.DEFINE)
-    async def patch_job(ref: JobRef, request: Request) -> Response:
+    async def patch_job(
+        ref: JobRef, request: Request, refuse_repeat: RefuseRepeat = False
+    ) -> Response:
         match = parse_if_match(request)
         data = await read_json(request, limits.body)
         _warn_of_echoed_fields(request, [data])
-        return await edited_response(request, await scoped(request).patch(ref, data, match=match))
+        view = await scoped(request).patch(ref, data, match=match, refuse_repeat=refuse_repeat)
+        return await edited_response(request, view)
 
     @app.delete(
         f"{PREFIX}/{{ref}}",
@@ -344,9 +353,9 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     @requires(Action.CANCEL)
     async def cancel_job(ref: JobRef, request: Request) -> Response:
         jobs = scoped(request).with_note(await read_note(request))
-        return await job_response(
-            context, request, await jobs.cancel(ref, match=parse_if_match(request))
-        )
+        view = await jobs.cancel(ref, match=parse_if_match(request))
+        warn(request, *view.warnings)
+        return await job_response(context, request, view)
 
 
 def _warn_of_echoed_fields(request: Request, definitions: object) -> None:

@@ -9,6 +9,7 @@ from tocsin.api.auth.route_requirements import requires
 from tocsin.api.context import ApiContext
 from tocsin.api.http.body import parse_json
 from tocsin.api.http.openapi import request_docs, response_docs
+from tocsin.api.http.parameters import RefuseRepeat
 from tocsin.api.http.warnings import quote_names, warn
 from tocsin.api.http.workers import read_batch, respond_from_worker
 from tocsin.api.jobs.examples import BATCH, BATCH_PUT
@@ -17,6 +18,8 @@ from tocsin.api.jobs.routes import PREFIX
 from tocsin.api.jobs.upsert_responses import EXAMPLE, JobPutsOut, bulk_upsert_response
 from tocsin.domain.access.permissions import Action
 from tocsin.domain.errors import CapacityExceeded
+from tocsin.domain.instant import Millis
+from tocsin.domain.periods.warnings import warn_of_staying_cancelled
 from tocsin.services.jobs.schemas import BatchIn
 from tocsin.services.jobs.upserts import BatchPutIn, JobUpserter, Result, UpsertedJob
 from tocsin.services.workers.workspace import Workspace
@@ -46,19 +49,19 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         openapi_extra=request_docs(BatchPutIn, BATCH_PUT),
     )
     @requires(Action.DEFINE)
-    async def put_jobs(request: Request) -> Response:
+    async def put_jobs(request: Request, refuse_repeat: RefuseRepeat = False) -> Response:
         async with read_batch(context, request) as data:
-            return await put_batch(request, data)
+            return await put_batch(request, data, refuse_repeat)
 
-    async def put_batch(request: Request, data: object) -> Response:
+    async def put_batch(request: Request, data: object, refuse_repeat: bool) -> Response:
         jobs = context.services.jobs.with_scope(get_caller_scope(request))
         items = jobs.read_batch_items(data)
-        outcomes = await JobUpserter(jobs).put(items)
+        outcomes = await JobUpserter(jobs, refuse_repeat=refuse_repeat).put(items)
         for outcome in outcomes:
             if isinstance(outcome, CapacityExceeded):
                 context.metrics.count_rejection(outcome.limit)
         saved = [outcome for outcome in outcomes if isinstance(outcome, UpsertedJob)]
-        _warn_of_changes(request, saved)
+        _warn_of_changes(request, saved, context.now())
         changed = (put.job for put in saved if put.result is not Result.UNCHANGED)
         await warn_of_hidden_failures(request, changed)
         return await bulk_upsert_response(items, outcomes, stored=True)
@@ -77,12 +80,16 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         return await respond_from_worker(context, request, _compare, limit=limit)
 
 
-def _warn_of_changes(request: Request, jobs: Sequence[UpsertedJob]) -> None:
+def _warn_of_changes(request: Request, jobs: Sequence[UpsertedJob], now: Millis) -> None:
     """Pass on the warnings of the first few jobs that have any, because a header must be short."""
-    warned = [saved for saved in jobs if saved.warnings]
-    for saved in warned[:_MAX_WARNED]:
-        warn(request, f"{saved.job.name}: {'; '.join(saved.warnings)}")
-    if others := [saved.job.name for saved in warned[_MAX_WARNED:]]:
+    warned = [
+        (saved.job.name, warnings)
+        for saved in jobs
+        if (warnings := saved.warnings or warn_of_staying_cancelled(saved.job, now))
+    ]
+    for name, warnings in warned[:_MAX_WARNED]:
+        warn(request, f"{name}: {'; '.join(warnings)}")
+    if others := [name for name, _ in warned[_MAX_WARNED:]]:
         warn(request, f"there are also warnings for {quote_names(others)}")
 
 

@@ -30,7 +30,7 @@ from tocsin.cli.jobs.periods import describe_uncertain
 from tocsin.cli.remote.api import call_api, connect, resource_path
 from tocsin.cli.remote.completion import complete_open_incidents
 from tocsin.cli.remote.errors import errors_with_option_names
-from tocsin.cli.remote.repeats import post_after_asking
+from tocsin.cli.remote.repeats import send_after_asking
 from tocsin.domain.alerts.incident import PAUSED_BY_RULE
 from tocsin.domain.alerts.wording import label_alert_type
 
@@ -178,7 +178,7 @@ def retry(
         body["repeat_uncertain"] = True
     options = {"repeat_uncertain": "--repeat-uncertain"}
     with connect(server) as client, errors_with_option_names(options):
-        result = post_after_asking(client, resource_path("incidents", ref, "retry"), body=body)
+        result = send_after_asking(client, resource_path("incidents", ref, "retry"), body=body)
     if dry_run:
         print_line(f"to retry: {result['found']:,} (at most once: {result['at_most_once']:,})")
         # If the response does not list the uncertain periods, the server's warning mentions them.

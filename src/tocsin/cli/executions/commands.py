@@ -40,7 +40,7 @@ from tocsin.cli.jobs.details import print_execution
 from tocsin.cli.jobs.parameters import JobFilter, JobOption, resolve_job_argument
 from tocsin.cli.remote.api import connect, resource_path
 from tocsin.cli.remote.operations import NEWEST_NOTE, list_items, run_for_each_resource, show_item
-from tocsin.cli.remote.repeats import post_after_asking
+from tocsin.cli.remote.repeats import send_after_asking
 
 app = create_command_group("Inspect, cancel and retry runs.")
 
@@ -171,7 +171,7 @@ def retry(
     """Retry a finished run, or each run of a skipped range."""
     headers = {} if idempotency_key is None else {"Idempotency-Key": idempotency_key}
     with connect(server) as client:
-        new = post_after_asking(
+        new = send_after_asking(
             client, resource_path("executions", execution, "retry"), headers=headers
         )
         print_new_execution(client, new, wait=wait, as_json=as_json)

@@ -39,7 +39,7 @@ from tocsin.cli.jobs.periods import (
 )
 from tocsin.cli.remote.api import connect, resource_path
 from tocsin.cli.remote.errors import ApiError, errors_with_option_names
-from tocsin.cli.remote.repeats import post_after_asking
+from tocsin.cli.remote.repeats import send_after_asking
 
 if TYPE_CHECKING:
     from tocsin.cli.remote.client import Client
@@ -113,7 +113,7 @@ def backfill(
             action = "cancel" if cancel else "resume"
             found = client.call("POST", f"{path}:{action}", body=note_body(note))
         elif start is not None:
-            found = post_after_asking(client, path, body=request)
+            found = send_after_asking(client, path, body=request)
         elif (found := next(iter(client.get(path)["items"]), None)) is None:
             print_note(f"{job} has no backfill; start one with --from")
             return

@@ -67,7 +67,7 @@ from tocsin.cli.remote.operations import (
     run_for_each_resource,
     show_with_pause,
 )
-from tocsin.cli.remote.repeats import post_after_asking
+from tocsin.cli.remote.repeats import send_after_asking
 from tocsin.domain.jobs.health import JobHealth
 
 if TYPE_CHECKING:
@@ -297,7 +297,7 @@ def trigger(
     with connect(server) as client:
         path = resource_path("jobs", job, "trigger")
         with errors_with_option_names({"fire_time": "--for", "params": "--param"}):
-            execution = post_after_asking(client, path, body=payload, headers=headers)
+            execution = send_after_asking(client, path, body=payload, headers=headers)
         print_new_execution(client, execution, wait=wait, as_json=as_json)
 
 

@@ -1,17 +1,19 @@
 """Partial updates of a job through a JSON merge patch."""
 
+from functools import partial
 from typing import TYPE_CHECKING, Any
 
 from tocsin.cli.common.failure import usage_error
 from tocsin.cli.jobs.definition import HEARTBEAT_FIELDS, OPTIONS
 from tocsin.cli.remote.errors import errors_with_option_names
+from tocsin.cli.remote.repeats import send_after_asking
 
 if TYPE_CHECKING:
     from tocsin.cli.remote.client import Client
 
 
-def patch_job(client: "Client", path: str, change: dict[str, Any]) -> dict[str, Any]:
-    """Patch a job and return the result."""
+def patch_job(client: "Client", path: str, change: dict[str, Any], *, asks: bool) -> dict[str, Any]:
+    """Patch a job and return the result. With ``asks``, ask before it repeats a one-off call."""
     headers = {}
     target = change.get("target", {})
     heartbeat = {name: target[name] for name in HEARTBEAT_FIELDS if name in target}
@@ -26,7 +28,10 @@ def patch_job(client: "Client", path: str, change: dict[str, Any]) -> dict[str, 
         old = before.json()["target"].get("body")
         change = {**change, "target": {**target, "body": _build_merge_patch(old, target["body"])}}
     with errors_with_option_names(OPTIONS):
-        saved: dict[str, Any] = client.call("PATCH", path, body=change, headers=headers)
+        # A recurring job is saved first, because its repeat can still be skipped then.
+        is_one_off = asks and (change.get("schedule") or {}).get("at")
+        send = partial(send_after_asking, client) if is_one_off else client.call
+        saved: dict[str, Any] = send(method="PATCH", path=path, body=change, headers=headers)
     return saved
 
 

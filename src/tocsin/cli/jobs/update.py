@@ -54,7 +54,7 @@ def _update(
         path = resource_path("jobs", job)
         if preset:
             change = apply_preset(preset, change, client.get(path))
-        saved = patch_job(client, path, change)
+        saved = patch_job(client, path, change, asks=not (yes or as_json))
         print_confirmation("updated", saved, as_json=as_json)
         if "schedule" in change and not (yes or as_json):
             offer_to_skip_repeats(client, [saved["name"]])

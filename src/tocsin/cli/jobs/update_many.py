@@ -67,7 +67,7 @@ def update_tagged_jobs(
 
 def _update_job(client: "Client", job: dict[str, Any], change: dict[str, Any]) -> ApplyResult:
     try:
-        after = patch_job(client, resource_path("jobs", job["id"]), change)
+        after = patch_job(client, resource_path("jobs", job["id"]), change, asks=False)
     except CommandFailed as failure:
         if failure.exit_code is ExitCode.UNREACHABLE:
             raise

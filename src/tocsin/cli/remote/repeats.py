@@ -14,20 +14,20 @@ if TYPE_CHECKING:
     from tocsin.cli.remote.client import Client
 
 
-def post_after_asking(client: "Client", path: str, **options: Any) -> Any:
+def send_after_asking(client: "Client", path: str, *, method: str = "POST", **options: Any) -> Any:
     """Send a request that starts runs. At a terminal, ask first if it may repeat work.
 
     Raises ``CommandFailed`` on a no. A script gets the server's warning instead of the question.
     """
     if is_interactive():
         try:
-            return client.call("POST", path, params={"refuse_repeat": "true"}, **options)
+            return client.call(method, path, params={"refuse_repeat": "true"}, **options)
         except ApiError as error:
             if error.problem.get("code") == "repeats_work":
                 _confirm(single_line(error.problem["detail"]))
             elif not (error.status == 422 and "refuse_repeat" in str(error.problem)):
                 raise  # Otherwise the server is an older one, which can only warn.
-    return client.call("POST", path, **options)
+    return client.call(method, path, **options)
 
 
 def _confirm(risk: str) -> None:

@@ -37,10 +37,15 @@ class AsyncJobs:
         definition = {"name": name, **job_of(fields)}
         return Job.of(await self._transport.call("POST", "/jobs", body=definition, once=True))
 
-    async def put(self, name: str, **fields: Unpack[JobFields]) -> Job:
-        """Create a job, or replace the job that has this name; safe to repeat."""
-        path = _path("jobs", name)
-        return Job.of(await self._transport.call("PUT", path, body=job_of(fields)))
+    async def put(
+        self, name: str, *, refuse_repeat: bool = False, **fields: Unpack[JobFields]
+    ) -> Job:
+        """Create a job, or replace the job that has this name; safe to repeat.
+
+        With ``refuse_repeat``, raise ``Conflict`` instead if that may have work done twice.
+        """
+        path, query = _path("jobs", name), {"refuse_repeat": refuse_repeat or None}
+        return Job.of(await self._transport.call("PUT", path, params=query, body=job_of(fields)))
 
     async def get(self, ref: str) -> Job:
         """Return a job by id or name; raise ``NotFound`` if it does not exist."""
@@ -58,9 +63,12 @@ class AsyncJobs:
         async for item in self._transport.pages("/jobs", **filters):
             yield Job.of(item)
 
-    async def update(self, ref: str, **fields: Unpack[JobFields]) -> Job:
+    async def update(
+        self, ref: str, *, refuse_repeat: bool = False, **fields: Unpack[JobFields]
+    ) -> Job:
         """Update the given fields of a job; nested objects are merged rather than replaced."""
-        return Job.of(await self._transport.call("PATCH", _path("jobs", ref), body=job_of(fields)))
+        path, query = _path("jobs", ref), {"refuse_repeat": refuse_repeat or None}
+        return Job.of(await self._transport.call("PATCH", path, params=query, body=job_of(fields)))
 
     async def pause(
         self,
@@ -117,6 +125,7 @@ class AsyncJobs:
         *,
         params: Mapping[str, Any] | None = None,
         fire_time: Instant | date | None = None,
+        refuse_repeat: bool = False,
     ) -> Execution:
         """Run a job now, optionally with a different body, parameters, or for a past time."""
         options = plain({"params": params, "fire_time": fire_time})
@@ -124,6 +133,7 @@ class AsyncJobs:
             await self._transport.call(
                 "POST",
                 _path("jobs", ref, "trigger"),
+                params={"refuse_repeat": refuse_repeat or None},
                 body=given({"body": body, **options}),
                 once=True,
             )
@@ -183,10 +193,11 @@ class AsyncExecutions:
         body = given({"note": note})
         return Execution.of(await self._transport.call("POST", path, params=params, body=body))
 
-    async def retry(self, execution_id: str) -> Execution:
+    async def retry(self, execution_id: str, *, refuse_repeat: bool = False) -> Execution:
         """Run a finished execution again, and return the new execution."""
         path = _path("executions", execution_id, "retry")
-        return Execution.of(await self._transport.call("POST", path, once=True))
+        query = {"refuse_repeat": refuse_repeat or None}
+        return Execution.of(await self._transport.call("POST", path, params=query, once=True))
 
 
 class AsyncMonitors:

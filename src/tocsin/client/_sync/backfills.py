@@ -45,11 +45,18 @@ class Backfills:
         return BackfillPreview.of(self._transport.call("POST", path, body=body))
 
     def start(
-        self, job: str, start: Bound, end: Bound | None = None, **options: Unpack[BackfillOptions]
+        self,
+        job: str,
+        start: Bound,
+        end: Bound | None = None,
+        *,
+        refuse_repeat: bool = False,
+        **options: Unpack[BackfillOptions],
     ) -> Backfill:
         """Start a backfill; raise ``Conflict`` if the job has a running one."""
         path, body = _path("jobs", job, "backfills"), _request(start, end, options)
-        return Backfill.of(self._transport.call("POST", path, body=body, once=True))
+        query = {"refuse_repeat": refuse_repeat or None}
+        return Backfill.of(self._transport.call("POST", path, params=query, body=body, once=True))
 
     def list(self, job: str) -> Sequence[Backfill]:
         """Return a job's newest backfills, newest first."""

@@ -36,10 +36,13 @@ class Jobs:
         definition = {"name": name, **job_of(fields)}
         return Job.of(self._transport.call("POST", "/jobs", body=definition, once=True))
 
-    def put(self, name: str, **fields: Unpack[JobFields]) -> Job:
-        """Create a job, or replace the job that has this name; safe to repeat."""
-        path = _path("jobs", name)
-        return Job.of(self._transport.call("PUT", path, body=job_of(fields)))
+    def put(self, name: str, *, refuse_repeat: bool = False, **fields: Unpack[JobFields]) -> Job:
+        """Create a job, or replace the job that has this name; safe to repeat.
+
+        With ``refuse_repeat``, raise ``Conflict`` instead if that may have work done twice.
+        """
+        path, query = _path("jobs", name), {"refuse_repeat": refuse_repeat or None}
+        return Job.of(self._transport.call("PUT", path, params=query, body=job_of(fields)))
 
     def get(self, ref: str) -> Job:
         """Return a job by id or name; raise ``NotFound`` if it does not exist."""
@@ -57,9 +60,10 @@ class Jobs:
         for item in self._transport.pages("/jobs", **filters):
             yield Job.of(item)
 
-    def update(self, ref: str, **fields: Unpack[JobFields]) -> Job:
+    def update(self, ref: str, *, refuse_repeat: bool = False, **fields: Unpack[JobFields]) -> Job:
         """Update the given fields of a job; nested objects are merged rather than replaced."""
-        return Job.of(self._transport.call("PATCH", _path("jobs", ref), body=job_of(fields)))
+        path, query = _path("jobs", ref), {"refuse_repeat": refuse_repeat or None}
+        return Job.of(self._transport.call("PATCH", path, params=query, body=job_of(fields)))
 
     def pause(
         self,
@@ -114,6 +118,7 @@ class Jobs:
         *,
         params: Mapping[str, Any] | None = None,
         fire_time: Instant | date | None = None,
+        refuse_repeat: bool = False,
     ) -> Execution:
         """Run a job now, optionally with a different body, parameters, or for a past time."""
         options = plain({"params": params, "fire_time": fire_time})
@@ -121,6 +126,7 @@ class Jobs:
             self._transport.call(
                 "POST",
                 _path("jobs", ref, "trigger"),
+                params={"refuse_repeat": refuse_repeat or None},
                 body=given({"body": body, **options}),
                 once=True,
             )
@@ -180,10 +186,11 @@ class Executions:
         body = given({"note": note})
         return Execution.of(self._transport.call("POST", path, params=params, body=body))
 
-    def retry(self, execution_id: str) -> Execution:
+    def retry(self, execution_id: str, *, refuse_repeat: bool = False) -> Execution:
         """Run a finished execution again, and return the new execution."""
         path = _path("executions", execution_id, "retry")
-        return Execution.of(self._transport.call("POST", path, once=True))
+        query = {"refuse_repeat": refuse_repeat or None}
+        return Execution.of(self._transport.call("POST", path, params=query, once=True))
 
 
 class Monitors:

@@ -66,6 +66,7 @@ def describe_signal(
         from_worker=described.output_is_end,
         cause=described.grouping_key or signal.cause,
         hint=_explain_unconfirmed_calls(run, signal.hint),
+        may_have_worked=any(map(may_have_worked, run.attempts)),
     )
 
 

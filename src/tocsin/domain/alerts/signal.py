@@ -46,6 +46,8 @@ class Signal:
     """The failed execution. Like the five fields above, it is shown in the incident."""
     attempt: int | None = None
     """The number of the execution's failed attempt, whose description the store adds."""
+    may_have_worked: bool = False
+    """Whether a call of that execution may have done its work."""
     late: Millis | None = None
     lasted: Millis | None = None
     """The start delay and duration of a successful run, to compare with its alert rule's limits."""

@@ -44,6 +44,7 @@ class SubjectInfo:
     description: str = ""
     timezone: str | None = None
     one_off: bool = False
+    is_tracked_once: bool = False
     monitor_spec: MonitorSpec | None = None
     failures: int = 1
     """A monitor's own threshold of consecutive failures."""
@@ -113,13 +114,15 @@ class SubjectInfo:
         return self.refresh_subject(subject)
 
     def _build_hint(self, signal: Signal, trouble: AlertType) -> str | None:
-        """Add how to run a one-off job again, because no later run makes up for it."""
+        """Add how to recover a one-off job, because no later run makes up for it."""
         has_ended = signal.execution_id is not None and not signal.unfinished
         is_lost = has_ended and trouble in {AlertType.FAILED, AlertType.MISSED}
         if not (self.one_off and self.kind is SubjectKind.JOB and is_lost):
             return signal.hint
-        retry = f"To run this one-off job again: `tocsin runs retry {signal.execution_id}`"
-        return f"{signal.hint} {retry}" if signal.hint else retry
+        advice = f"To run this one-off job again: `tocsin runs retry {signal.execution_id}`"
+        if signal.may_have_worked and self.is_tracked_once:
+            advice = "Check whether the work is done before you decide about it in `tocsin undone`."
+        return f"{signal.hint} {advice}" if signal.hint else advice
 
     def refresh_subject(self, subject: Subject) -> Subject:
         """Update a job's or monitor's entry in an incident with its name, tags and contacts."""
@@ -158,6 +161,7 @@ def job_info(job: Job) -> SubjectInfo | None:
         target=mask_credentials(spec.target.label)[:MAX_DETAIL] or None,
         timezone=own_timezone(spec.schedule),
         one_off=spec.schedule.is_once,
+        is_tracked_once=spec.is_tracked_once,
         edited_at=job.updated_at if job.updated_at > job.created_at else None,
         stopped_at=(job.paused_at or job.updated_at) if stopped else None,
     )

@@ -26,6 +26,7 @@ from tocsin.domain.periods.monitors import list_standbys
 from tocsin.domain.periods.parents import CheckedNeed, NeedStatus, check_parents, needs_parents
 from tocsin.domain.periods.reader import PeriodReader
 from tocsin.domain.periods.reruns import Consent, ExclusionReason, find_exclusion_reason
+from tocsin.domain.periods.same_work import find_repeated
 from tocsin.domain.periods.state import Cause, DoubtKind, Period, PeriodState, Status
 from tocsin.domain.periods.tracking import Entry, is_extra
 
@@ -223,7 +224,7 @@ class _Planner:
                 f"Check whether the run for {period.doubt.counterpart} does this work. "
                 f"If so, mark this period as skipped, also for the jobs after it. If not, {how}."
             )
-        if period.may_be_done and not chosen:
+        if period.is_undone and not chosen and find_repeated(self._reader, job, period):
             how = self._how_to_repeat(job, period)
             return f"Check whether the target did this work. If so, mark it as done. If not, {how}."
         if exclusion is ExclusionReason.UNKNOWN:

@@ -120,6 +120,12 @@ class JobSpec(Value, frozen=True, kw_only=True, gc=False):
     """When a retired job left that file."""
 
     @property
+    def is_tracked_once(self) -> bool:
+        """Whether the job runs once, and is tracked or must never repeat a call."""
+        is_strict = self.track is Track.EVERY or self.delivery is DeliveryMode.AT_MOST_ONCE
+        return is_strict and self.schedule.is_once
+
+    @property
     def claim_when_due(self) -> bool:
         """Whether executions may be claimed only when they can start, instead of in advance.
 

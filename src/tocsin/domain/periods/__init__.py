@@ -31,4 +31,5 @@ What must stay true:
   ``PeriodReader``, which the store provides within a transaction.
 - Retries, backfills and repairs share one rule for what may run again (``reruns``). They apply it
   when they plan, and again under the job's lock.
+- They share with edits and triggers one rule for what would be done twice (``same_work``).
 """

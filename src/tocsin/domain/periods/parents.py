@@ -16,8 +16,8 @@ from tocsin.domain.dependencies.pairing import (
     scheduled_from,
 )
 from tocsin.domain.executions.model import Reason
-from tocsin.domain.instant import Millis
-from tocsin.domain.jobs.model import Job
+from tocsin.domain.instant import MAX_INSTANT, Millis
+from tocsin.domain.jobs.model import Job, Track
 from tocsin.domain.monitors.deadlines import miss_deadline
 from tocsin.domain.monitors.due_times import run_deadline
 from tocsin.domain.monitors.model import Health, Monitor
@@ -26,6 +26,7 @@ from tocsin.domain.periods.monitors import list_standbys, load_monitor_periods
 from tocsin.domain.periods.reader import PeriodReader
 from tocsin.domain.periods.starts import find_schedule_at, was_scheduled
 from tocsin.domain.periods.state import Cause, Period, PeriodState
+from tocsin.domain.periods.tracking import find_track
 from tocsin.domain.schedule.nominal_times import paired_time
 from tocsin.domain.sources.deadlines import hold_standby
 
@@ -92,12 +93,12 @@ def check_parents(
         if need.since is not None and need.since == parent.last_period:
             need = _pair_across_edit(reader, need, parent)
         same = before is not None and before.met and before.same_period(need)
-        found = _check(reader, need, parent, was_met=same)
+        found = _accept_later(reader, job, key, _check(reader, need, parent, was_met=same))
         flags = {
             "met": found.status is NeedStatus.MET,
             "blocked": found.status is NeedStatus.BLOCKED,
         }
-        checked.append(found._replace(need=replace(need, **flags)))
+        checked.append(found._replace(need=replace(found.need, **flags)))
     return checked
 
 
@@ -216,6 +217,32 @@ def _check(reader: PeriodReader, need: Need, parent: LinkedParent, *, was_met: b
     if period.state is PeriodState.IN_PROGRESS or _will_start(reader, parent, period):
         return CheckedNeed(need, parent, NeedStatus.PENDING, period, period.check_at)
     return CheckedNeed(need, parent, NeedStatus.BLOCKED, period)
+
+
+def _accept_later(
+    reader: PeriodReader, job: Job, key: PeriodKey, found: CheckedNeed
+) -> CheckedNeed:
+    """Let a later success make up for a misfire of a parent of which only the latest run matters.
+
+    It must come before the child's next time, whose own run would follow it otherwise.
+    """
+    need, parent, skipped = found.need, found.parent.subject, found.period
+    if not (isinstance(parent, Job) and skipped and skipped.reason is Reason.MISFIRE):
+        return found
+    if find_track(reader, parent) is not Track.LATEST:
+        return found
+    end = MAX_INSTANT
+    with suppress(ValueError):  # An unknown time zone must not fail the transaction.
+        end = job.spec.schedule.next_after(key.time) or end
+    keys, _ = reader.find_keys(parent, skipped.key.time + 1, min(end - 1, reader.now), limit=50)
+    later = reader.load_periods(parent, sorted(key for key in keys if key.is_regular)).values()
+    if done := next((period for period in later if period.state is PeriodState.DONE), None):
+        return CheckedNeed(replace(need, period=done.key.time), found.parent, NeedStatus.MET, done)
+    coming = reader.first_unplanned(parent) or end
+    if coming < end or any(period.state is PeriodState.IN_PROGRESS for period in later):
+        # With `since`, any result of the parent has the run checked again.
+        return CheckedNeed(replace(need, since=need.period), found.parent, NeedStatus.AWAITED)
+    return found
 
 
 def _load_period(reader: PeriodReader, parent: LinkedParent, need: Need) -> Period | None:

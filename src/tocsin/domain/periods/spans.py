@@ -18,7 +18,7 @@ MAX_RUNS = 3
 They are compared only if both have the same number of runs in it.
 """
 
-_LONGEST_SPAN: Millis = 33 * DAY
+LONGEST_SPAN: Millis = 33 * DAY
 """A month, and the difference between any two time zones."""
 
 
@@ -56,6 +56,12 @@ def find_span(day: date, gap: Millis) -> Span:
     return Span("today", day, day)
 
 
+def find_own_day(schedule: Schedule, time: Millis) -> Span | None:
+    """Return a time's day if a schedule runs daily or less often, so that a date names the work."""
+    is_rare = (schedule.shortest_gap() or 0) >= DAY
+    return find_span(find_date(time, schedule.timezone), 0) if is_rare else None
+
+
 def find_date(time: Millis, timezone: str) -> date:
     """Return the date that a time has in a time zone."""
     return to_local_datetime(time, timezone).date()
@@ -68,7 +74,7 @@ def list_counterparts(job: Job, past: Sequence[PastSchedule], time: Millis) -> I
     """
     own, others, since = find_schedule_of(job, past, time), [job.spec.schedule], 0
     for until, schedule in past:
-        if since - _LONGEST_SPAN < time < until + _LONGEST_SPAN and schedule not in others:
+        if since - LONGEST_SPAN < time < until + LONGEST_SPAN and schedule not in others:
             others.append(schedule)
         since = until
     for other in others:

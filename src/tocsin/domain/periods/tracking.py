@@ -4,17 +4,16 @@ from collections.abc import Callable, Sequence
 from typing import NamedTuple
 
 from tocsin.domain.calls.placeholders import DATE_NAMES
-from tocsin.domain.executions.model import Execution, Reason, State, TriggerKind
+from tocsin.domain.executions.model import Reason, TriggerKind
 from tocsin.domain.executions.run_context import NO_CONTEXT
 from tocsin.domain.executions.since_windows import find_time_before, find_window
 from tocsin.domain.instant import DAY, HOUR, Millis
 from tocsin.domain.jobs.model import DeliveryMode, Job, JobStatus, MisfirePolicy, Track
 from tocsin.domain.periods.identity import PeriodKey
-from tocsin.domain.periods.listing import find_unsettled, list_scheduled_keys
+from tocsin.domain.periods.listing import find_unsettled
 from tocsin.domain.periods.reader import PeriodReader
 from tocsin.domain.periods.starts import find_schedule_at
 from tocsin.domain.periods.state import Cause, DoubtKind, Period, PeriodState, is_frequent
-from tocsin.domain.periods.windows import load_periods_between
 
 MAX_ENTRIES = 1_000
 ENTRY_RETENTION: Millis = 400 * DAY
@@ -183,23 +182,6 @@ def is_extra(reader: PeriodReader, job: Job, period: Period) -> bool:
     # Runs from before format 6 do not record whether they were extra, so infer it. A trigger of a
     # job without a schedule, or with a trigger URL, is taken for the job's own work.
     return not (schedule.is_on_demand or reader.has_trigger_url(job))
-
-
-def find_changed_keys(reader: PeriodReader, job: Job, runs: Sequence[Execution]) -> set[PeriodKey]:
-    """Return the periods whose state the end of some runs may have changed."""
-    keys = set(reader.find_periods_of(job, runs).values())
-    for run in runs:
-        if run.skipped_until:
-            keys.update(
-                list_scheduled_keys(reader, job, run.fire_time, run.skipped_until, MAX_ENTRIES)
-            )
-        elif window := find_window(run):
-            since, end = window
-            keys.update(key for key in reader.list_entries(job) if since < key.time <= end)
-            if run.state is not State.SUCCEEDED:
-                inside = load_periods_between(reader, job, since, end)
-                keys.update(period.key for period in inside if period.runs or period.uncertain_call)
-    return keys
 
 
 def find_latest_period(reader: PeriodReader, job: Job) -> Period | None:

@@ -1,5 +1,6 @@
 """Warnings about the periods that a user's action repeats, cancels or leaves undone."""
 
+from collections import defaultdict
 from collections.abc import Collection, Iterator, Sequence
 from contextlib import suppress
 from typing import NamedTuple
@@ -10,9 +11,10 @@ from tocsin.domain.instant import MAX_INSTANT, Millis
 from tocsin.domain.jobs.lifecycle import JobView
 from tocsin.domain.jobs.model import Job, JobStatus, Track
 from tocsin.domain.periods.descriptions import format_period
-from tocsin.domain.periods.effects import Effect, find_pending_time, overtakes_schedule
-from tocsin.domain.periods.identity import period_key
+from tocsin.domain.periods.effects import Effect, overtakes_schedule
+from tocsin.domain.periods.identity import PeriodKey, period_key
 from tocsin.domain.periods.reader import PeriodReader
+from tocsin.domain.periods.same_work import ENDED, find_pending_time, find_repeated, waits_for_pool
 from tocsin.domain.periods.state import Cause, Period, PeriodState
 from tocsin.domain.periods.tracking import Entry, find_latest_period, find_track
 from tocsin.domain.schedule.zones import format_local_time
@@ -29,47 +31,71 @@ class DroppedRun(NamedTuple):
 
 
 def warn_of_repeats(
-    entries: Sequence[Entry], *, refuse: bool, is_single: bool = False
+    reader: PeriodReader, entries: Sequence[Entry], *, refuse: bool, is_single: bool = False
 ) -> list[str]:
-    """Warn of those periods of a request that are done, may be done, or have an unfinished run.
+    """Warn of those periods of a request whose work may be done, or is about to be.
 
     With ``refuse``, raises ``Conflict`` instead, so that a client can ask its user first.
     ``is_single`` is for a request that starts one run of a job that the user has named.
     """
-    repeats = [(entry, risk) for entry in entries if (risk := _describe_risk(entry.period))]
+    starting: dict[str, set[PeriodKey]] = defaultdict(set)
+    repeats = []
+    for job, period in entries:
+        if other := find_repeated(reader, job, period, starting=starting[job.id]):
+            is_twice = other.key in starting[job.id] and not other.may_be_done
+            risk = "this starts too" if is_twice else _describe_risk(job, other, period.key)
+            repeats.append((job, other, risk))
+        starting[job.id].add(period.key)
     if not repeats:
         return []
-    (job, period), risk = repeats[0]
-    name = f"the period {format_period(job, period)}"
+    job, other, risk = repeats[0]
+    name = f"the period {format_period(job, other)}"
     warning = f"this run repeats {name}" if is_single else f"this repeats {name} of {job.name}"
     warning += f", which {risk}"
     if more := len(repeats) - 1:
         warning += f", and {more:,} more such {'period' if more == 1 else 'periods'}"
+    return _warn_or_refuse(warning, refuse=refuse)
+
+
+def _warn_or_refuse(warning: str, *, refuse: bool) -> list[str]:
     if refuse:
         raise Conflict(warning, code=REPEATS_WORK)
     return [warning]
 
 
-def _describe_risk(period: Period) -> str | None:
-    if period.state is PeriodState.DONE:
-        return "is done"
-    if period.may_be_done:
-        return "may be done"
-    return "has an unfinished run" if period.reason is Cause.RUNNING else None
+def _describe_risk(job: Job, period: Period, started: PeriodKey | None = None) -> str:
+    if period.state is not PeriodState.IN_PROGRESS:
+        return "is done" if period.state is PeriodState.DONE else "may be done"
+    if (run := period.decided_by) is None or period.reason is Cause.EXPECTED:
+        return "is still to run"
+    if period.key != started and waits_for_pool(run):
+        return f"has a run that will call when the pool {job.spec.pool} has room"
+    if period.key != started and run.attempts and run.available_at and not run.deferred:
+        return f"has a run that will call again at {_format(job, run.available_at)}"
+    return "has an unfinished run"
 
 
 def warn_of_trigger(
     reader: PeriodReader, job: Job, run: Execution, *, refuse_repeat: bool
 ) -> list[str]:
-    """Warn if a trigger repeats a period, or will not count for a latest period that is not done.
+    """Warn if a trigger repeats work, or will not count for a latest period that is not done.
 
     ``run`` must not be stored yet. Raises like ``warn_of_repeats``.
     """
     if run.original_fire_time is not None:
         (period,) = reader.load_periods(job, [period_key(job.spec, run)]).values()
-        return warn_of_repeats([Entry(job, period)], refuse=refuse_repeat, is_single=True)
+        return warn_of_repeats(reader, [Entry(job, period)], refuse=refuse_repeat, is_single=True)
     if job.spec.schedule.is_on_demand or job.spec.target.uses_since:
         return []
+    found = []
+    if not run.is_custom and (other := find_repeated(reader, job, run.fire_time)):
+        name, risk = format_period(job, other), _describe_risk(job, other)
+        warning = f"this run repeats the period {name}, which {risk}"
+        found = _warn_or_refuse(warning, refuse=refuse_repeat)
+    return found + _warn_of_extra_run(reader, job, run)
+
+
+def _warn_of_extra_run(reader: PeriodReader, job: Job, run: Execution) -> list[str]:
     if job.spec.schedule.is_once and (time := find_pending_time(reader, job)):
         return _warn_of_early_trigger(reader, job, run, time)
     if run.is_custom:
@@ -134,6 +160,29 @@ def warn_of_change(
     return found
 
 
+def refuse_repeating_change(job: Job, effect: Effect) -> None:
+    """Raise ``Conflict`` if the change that leads to ``job`` may have work done twice."""
+    if effect.repeat:
+        was, again = (_format(job, time) for time in effect.repeat)
+        warning = f"the job was due {effect.span} at {was}, and would be due again at {again}"
+    elif effect.called:
+        warning = f"{_describe_call(job, effect.called)}, and would make another"
+    else:
+        return
+    raise Conflict(warning, code=REPEATS_WORK)
+
+
+def warn_of_staying_cancelled(job: Job, now: Millis) -> list[str]:
+    """Warn that a cancelled job that was put again without a change will not run at its time."""
+    with suppress(ValueError):  # An unknown time zone must not fail the request.
+        if job.status is JobStatus.CANCELLED and (time := job.spec.schedule.next_after(now)):
+            return [
+                f"the job stays cancelled, and will not run at {_format(job, time)}; to bring it "
+                f'back, send PATCH /api/v1/jobs/{job.name} with {{"schedule": {{}}}}'
+            ]
+    return []
+
+
 def warn_of_longer_pause(reader: PeriodReader, job: Job, former_end: Millis) -> list[str]:
     """Warn if a pause that was to last until ``former_end`` now makes further times owed."""
     if any(pause.owed for pause in reader.list_pauses(job.id, MAX_INSTANT, MAX_INSTANT)):
@@ -166,6 +215,16 @@ def warn_of_uncertain(count: int) -> list[str]:
     ]
 
 
+def warn_of_done(count: int) -> list[str]:
+    """Warn that the retry of an incident leaves out work that a later run has done."""
+    if not count:
+        return []
+    return [
+        f"this leaves out {count:,} {'period' if count == 1 else 'periods'} whose work a later run "
+        "has done; see 'tocsin undone'"
+    ]
+
+
 def _warn_of_dropped(job: Job, dropped: Collection[DroppedRun]) -> Iterator[str]:
     if times := [run.time for run in dropped if not run.was_attempted]:
         yield f"this drops {_name(job, times)}, which had not run yet"
@@ -189,6 +248,9 @@ def _describe_effect(old: Job, job: Job, effect: Effect) -> Iterator[str]:
             f"the job was due {effect.span} at {was}, {outcome}; to skip that run after this "
             f"change, use `tocsin jobs mark {job.name} skipped {again} --downstream`{choice}"
         )
+    if effect.called:
+        outcome = "this does not undo it" if job.status in ENDED else "will make another"
+        yield f"{_describe_call(job, effect.called)}, and {outcome}"
     for lost in (_format(job, time) for time in effect.lost):
         yield f"the job loses a run {effect.span}, because {lost} has passed" + (
             f"; to run it after this change, use `tocsin jobs repair {job.name} --period {lost}`"
@@ -200,6 +262,10 @@ def _describe_effect(old: Job, job: Job, effect: Effect) -> Iterator[str]:
             yield f"this forgets {work}"
         else:
             yield f"the job has {work} to repair or mark; see 'tocsin undone {job.name}'"
+
+
+def _describe_call(job: Job, time: Millis) -> str:
+    return f"the job may have made its call at {_format(job, time)}"
 
 
 def _name(job: Job, times: Collection[Millis]) -> str:

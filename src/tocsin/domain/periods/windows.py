@@ -1,16 +1,16 @@
 """What the states of periods mean for ``{{ since }}`` windows."""
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 
 from msgspec.structs import replace
 
-from tocsin.domain.executions.model import Execution, TriggerKind
+from tocsin.domain.executions.model import Execution, State, TriggerKind
 from tocsin.domain.executions.run_context import NO_CONTEXT, update_context
 from tocsin.domain.executions.since_windows import find_window
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.model import Job
 from tocsin.domain.periods.identity import PeriodKey
-from tocsin.domain.periods.listing import list_newest_times
+from tocsin.domain.periods.listing import list_newest_times, list_scheduled_keys
 from tocsin.domain.periods.parents import NeedStatus, check_needs_of_period
 from tocsin.domain.periods.reader import KeyPage, PeriodReader
 from tocsin.domain.periods.series import pack_times
@@ -22,6 +22,7 @@ from tocsin.domain.periods.state import (
     creation_order,
     has_unknown_outcome,
 )
+from tocsin.domain.periods.tracking import MAX_ENTRIES
 
 MAX_COVERED = 1_000
 """How many scheduled times, and about how many runs, are read of a window, newest first.
@@ -189,3 +190,20 @@ def _list_times(job: Job, first: Millis, last: Millis, limit: int) -> list[Milli
         return list_newest_times(job.spec.schedule, first, last, limit)
     except ValueError:  # An unknown time zone must not fail the claims of other jobs.
         return []
+
+
+def find_changed_keys(reader: PeriodReader, job: Job, runs: Sequence[Execution]) -> set[PeriodKey]:
+    """Return the periods whose state the end of some runs may have changed."""
+    keys = set(reader.find_periods_of(job, runs).values())
+    for run in runs:
+        if run.skipped_until:
+            keys.update(
+                list_scheduled_keys(reader, job, run.fire_time, run.skipped_until, MAX_ENTRIES)
+            )
+        elif window := find_window(run):
+            since, end = window
+            keys.update(key for key in reader.list_entries(job) if since < key.time <= end)
+            if run.state is not State.SUCCEEDED:
+                inside = load_periods_between(reader, job, since, end)
+                keys.update(period.key for period in inside if period.runs or period.uncertain_call)
+    return keys

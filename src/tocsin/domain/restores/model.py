@@ -12,8 +12,8 @@ HELD = "this installation was restored from a backup, and starts no work until a
 LOST_CHANGES = (
     "Cancellations, deletions, pauses, moves, skips and marks since the backup are lost, so the "
     "work that they stopped will run unless you repeat them. Cancel a one-off job that you moved "
-    "to an earlier time and that has run, or it runs again at its old time. New passwords and "
-    "second factors are lost too."
+    "to an earlier time and that has run, or it runs again at its old time. Jobs created since "
+    "the backup are gone, so schedule them again. New passwords and second factors are lost too."
 )
 LOOK_AHEAD: Millis = DAY
 """How far ahead the preview of a release lists runs."""

@@ -87,6 +87,7 @@ class IncidentRetryService(ScopedService):
             jobs,
             latest_only=bool(fields.get("latest_only")),
             repeat_uncertain=bool(fields.get("repeat_uncertain")),
+            omit_done=True,
         )
         result, _ = await self._scheduler.with_scope(self._scope).schedule(
             selection,

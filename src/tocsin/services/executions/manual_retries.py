@@ -14,7 +14,6 @@ from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.model import Job, JobStatus
 from tocsin.domain.periods.repeats import find_duplicate_run, is_range_lost
 from tocsin.domain.periods.tracking import Entry
-from tocsin.domain.periods.warnings import warn_of_repeats
 from tocsin.services.common.durations import read_optional_duration
 from tocsin.services.common.idempotency import IdempotencyKey
 from tocsin.services.common.instants import read_instant
@@ -132,7 +131,7 @@ class RetryService(ScopedService):
         if wanted and (len(periods) == 1 or not is_runnable(job)):
             # To name a success is to ask for its repeat.
             entries = [] if before.state is State.SUCCEEDED else [Entry(job, wanted[0].period)]
-            warnings = warn_of_repeats(entries, refuse=refuse_repeat, is_single=True)
+            warnings = await retries.warn_of_repeats(entries, refuse=refuse_repeat, is_single=True)
             requested = await retries.retry_period(wanted[0], keyed=keyed)
             return replace(requested, warnings=() if requested.replayed else warnings), None
         result, added = await self._scheduler.with_scope(self._scope).schedule(

@@ -23,6 +23,9 @@ from tocsin.domain.periods.repeats import (
     omit_further_tries,
 )
 from tocsin.domain.periods.reruns import Consent, build_rerun
+from tocsin.domain.periods.same_work import is_done_by_later_run
+from tocsin.domain.periods.tracking import Entry
+from tocsin.domain.periods.warnings import warn_of_repeats
 from tocsin.services.common.idempotency import IdempotencyKey
 from tocsin.services.executions.manual_runs import retry_context
 from tocsin.services.executions.requests import RequestedExecution, RunRequestService
@@ -48,6 +51,25 @@ class PeriodRetries(RunRequestService):
         def read(reader: PeriodReader) -> list[Repeat]:
             found = find_repeats(reader, finished, jobs)
             return omit_further_tries(reader, found, jobs) if in_bulk else found
+
+        return await self._store.read_periods(read, now=self._now())
+
+    async def warn_of_repeats(
+        self, entries: Sequence[Entry], *, refuse: bool, is_single: bool = False
+    ) -> list[str]:
+        """Warn if these retries may do work twice; with ``refuse``, raise ``Conflict``."""
+        warn = partial(warn_of_repeats, entries=entries, refuse=refuse, is_single=is_single)
+        return await self._store.read_periods(warn, now=self._now()) if entries else []
+
+    async def omit_done(self, repeats: Sequence[Repeat], jobs: Mapping[str, Job]) -> list[Repeat]:
+        """Leave out the undone periods whose work a later run has done."""
+
+        def read(reader: PeriodReader) -> list[Repeat]:
+            return [
+                Repeat(run, period)
+                for run, period in repeats
+                if not (period.is_undone and is_done_by_later_run(reader, jobs[run.job_id], period))
+            ]
 
         return await self._store.read_periods(read, now=self._now())
 

@@ -21,6 +21,7 @@ from tocsin.domain.executions.model import (
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.lifecycle import reject_retired
 from tocsin.domain.jobs.model import Job
+from tocsin.domain.periods.warnings import REPEATS_WORK
 from tocsin.services.common.idempotency import IdempotencyKey
 from tocsin.services.common.scope import AuditedService
 from tocsin.services.executions.service import ExecutionService
@@ -30,7 +31,7 @@ from tocsin.store.port import (
     IdempotentRequest,
     PeriodStore,
 )
-from tocsin.store.port.executions import NamedPeriod
+from tocsin.store.port.executions import Guard, NamedPeriod
 
 
 class RequestStore(ExecutionStore, IndirectChangeStore, PeriodStore, Protocol):
@@ -74,6 +75,7 @@ class RunRequestService(AuditedService[RequestStore]):
         period: NamedPeriod | None,
         is_alone: bool = False,
         holds_schedule: bool = False,
+        guard: Guard | None = None,
     ) -> RequestedExecution:
         request = None if keyed is None else keyed.to_record([execution.id], now)
         admit = partial(_admit, execution)
@@ -90,9 +92,10 @@ class RunRequestService(AuditedService[RequestStore]):
                 request=request,
                 audit=audit,
                 holds_schedule=holds_schedule,
+                guard=guard,
             )
         except Conflict as error:
-            if error.code == "wrong_status":
+            if error.code in {"wrong_status", REPEATS_WORK}:
                 raise
             raise Conflict(
                 f"job {execution.job_name!r} is cancelled; give it a new schedule to make "

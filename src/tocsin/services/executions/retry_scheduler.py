@@ -14,7 +14,7 @@ from tocsin.domain.periods.repeats import Repeat, is_range_lost, select_undone
 from tocsin.domain.periods.reruns import Consent, ExclusionReason, find_exclusion_reason
 from tocsin.domain.periods.state import has_unknown_outcome
 from tocsin.domain.periods.tracking import Entry
-from tocsin.domain.periods.warnings import warn_of_repeats
+from tocsin.domain.periods.warnings import warn_of_done
 from tocsin.services.common.idempotency import IdempotencyKey
 from tocsin.services.common.scope import ScopedService
 from tocsin.services.executions.period_retries import PeriodRetries, RetryTiming
@@ -63,6 +63,8 @@ class RetrySelection:
     """``None`` if the user has named their execution, so that they ignore parents and marks."""
     uncertain: int = 0
     """How many it leaves out because they are uncertain."""
+    done: int = 0
+    """How many it leaves out because a later run has done their work."""
     more: bool = False
     unknown: int = 0
     """Further periods, whose fire times are no longer known."""
@@ -86,6 +88,7 @@ class RetryScheduler(ScopedService):
         more: bool = False,
         latest_only: bool = False,
         repeat_uncertain: bool = False,
+        omit_done: bool = False,
     ) -> RetrySelection:
         """Select the periods of finished executions that are neither done nor in progress.
 
@@ -100,6 +103,10 @@ class RetryScheduler(ScopedService):
             latest = {repeat.execution.job_id: repeat for repeat in periods}
             periods = [repeat for repeat in periods if repeat is latest[repeat.execution.job_id]]
             lost = []
+        found = len(periods)
+        if omit_done:
+            periods = await self._periods.omit_done(periods, jobs)
+        done = found - len(periods)
         uncertain = sum(
             find_exclusion_reason(repeat.period, consent) is ExclusionReason.UNCERTAIN
             for repeat in periods
@@ -110,6 +117,7 @@ class RetryScheduler(ScopedService):
             jobs=jobs,
             consent=consent,
             uncertain=uncertain,
+            done=done,
             more=more or len(periods) > MAX_RETRIED,
             unknown=sum(execution.skipped_count or 0 for execution in lost),
         )
@@ -134,6 +142,7 @@ class RetryScheduler(ScopedService):
         # The option that runs uncertain periods says that a repeat is wanted.
         is_wanted = selection.consent is not None and selection.consent.uncertain
         unasked = [Entry(jobs[run.job_id], period) for run, period in fitting if not is_wanted]
+        repeats = await self._periods.warn_of_repeats(unasked, refuse=refuse_repeat and not dry_run)
         result = BulkRetryResult(
             found=found,
             left_out=found - len(fitting),
@@ -143,7 +152,7 @@ class RetryScheduler(ScopedService):
                 jobs[job_id].spec.delivery is DeliveryMode.AT_MOST_ONCE for job_id in job_ids
             ),
             uncertain=selection.uncertain,
-            warnings=warn_of_repeats(unasked, refuse=refuse_repeat and not dry_run),
+            warnings=[*warn_of_done(selection.done), *repeats],
         )
         if dry_run:
             return result, ()

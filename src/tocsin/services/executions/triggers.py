@@ -57,15 +57,25 @@ class TriggerService(RunRequestService):
         is_alone = False
         if text is not None or not job.spec.schedule.is_on_demand:
             execution, warnings, is_alone = await self._store.read_periods(
-                partial(_place_trigger, job, execution, text, refuse_repeat), now=now
+                partial(_place_trigger, job, execution, text), now=now
             )
         if text is not None and not execution.is_custom:
             named = NamedPeriod(key=PeriodKey(execution.logical_time), supersedes=True)
         subject = AuditSubject(type="job", id=job.id, name=job.name)
         entry = self._new_audit_entry("job.trigger", subject, after=describe_trigger(execution))
         holds = overtakes_schedule(job, execution)
+        # Under the job's lock, so that a replay is not refused, and one of two triggers is.
+        guard = partial(warn_of_trigger, job=job, run=execution, refuse_repeat=True)
         stored = await self._store_execution(
-            job, execution, keyed, now, entry, period=named, is_alone=is_alone, holds_schedule=holds
+            job,
+            execution,
+            keyed,
+            now,
+            entry,
+            period=named,
+            is_alone=is_alone,
+            holds_schedule=holds,
+            guard=guard if refuse_repeat else None,
         )
         if stored.replayed or (holds and not stored.execution.live):
             return stored
@@ -75,7 +85,7 @@ class TriggerService(RunRequestService):
 
 
 def _place_trigger(
-    job: Job, run: Execution, fire_time: str | None, refuse_repeat: bool, reader: PeriodReader
+    job: Job, run: Execution, fire_time: str | None, reader: PeriodReader
 ) -> tuple[Execution, list[str], bool]:
     """Return a triggered run in the period that ``fire_time`` names, and the warnings about it.
 
@@ -85,7 +95,7 @@ def _place_trigger(
         run = name_period(reader, job, run, fire_time)
     # An unscheduled job may have followers in a batch that is not stored completely.
     may_start = job.spec.schedule.is_on_demand or job.spec.after or reader.list_children(job.id, 1)
-    return run, warn_of_trigger(reader, job, run, refuse_repeat=refuse_repeat), not may_start
+    return run, warn_of_trigger(reader, job, run, refuse_repeat=False), not may_start
 
 
 def _read_body(body: Json, target: Target) -> str | None:

@@ -172,12 +172,14 @@ class JobService(JobLookup[_Store]):
         match: VersionCondition | None = None,
         only_new: bool = False,
         wake: bool = True,
+        refuse_repeat: bool = False,
     ) -> SavedJob:
         """Create a job by name, or replace its definition if that differs.
 
         With ``wake``, an ended job becomes active again if it has future fire times. Raises
         ``InvalidInput`` for invalid data, ``NotFound`` for an unknown id, ``Conflict`` if the
-        condition ``match`` or ``only_new`` fails, and ``CapacityExceeded`` at a storage limit.
+        condition ``match``, ``only_new`` or ``refuse_repeat`` fails, and ``CapacityExceeded`` at a
+        storage limit.
         """
         for _ in range(TRIES):
             view = await self._find(ref)
@@ -200,7 +202,7 @@ class JobService(JobLookup[_Store]):
             _require_version(view, match)
             change = await self._plan_replacement(view, ref, data, wake)
             action = _EDIT_ACTIONS.get(change.event if change else "", "job.update")
-            after = await self._writer.save(view, change, action)
+            after = await self._writer.save(view, change, action, refuse_repeat=refuse_repeat)
             if after is not None:
                 return SavedJob(view=after, created=False)
         raise _contention_error(ref)
@@ -228,7 +230,12 @@ class JobService(JobLookup[_Store]):
         return await self._plan_edit(view, definition, self._now(), wake=wake)
 
     async def patch(
-        self, ref: str, data: object, *, match: VersionCondition | None = None
+        self,
+        ref: str,
+        data: object,
+        *,
+        match: VersionCondition | None = None,
+        refuse_repeat: bool = False,
     ) -> JobView:
         """Change a part of a definition by a JSON merge patch (see ``merge_patch``)."""
         patch = require_object(data)
@@ -241,7 +248,9 @@ class JobService(JobLookup[_Store]):
             wake = patch.get("schedule") is not None
             return await self._plan_edit(view, definition, now, wake=wake)
 
-        return await self._change_with_retry(ref, match, decide, "job.update")
+        return await self._change_with_retry(
+            ref, match, decide, "job.update", refuse_repeat=refuse_repeat
+        )
 
     async def pause(
         self,
@@ -363,13 +372,19 @@ class JobService(JobLookup[_Store]):
         await self._change_with_retry(ref, match, decide, "job.delete")
 
     async def _change_with_retry(
-        self, ref: str, match: VersionCondition | None, decide: Decider, action: str
+        self,
+        ref: str,
+        match: VersionCondition | None,
+        decide: Decider,
+        action: str,
+        *,
+        refuse_repeat: bool = False,
     ) -> JobView:
         for _ in range(TRIES):
             view = await self.get(ref)
             _require_version(view, match)
             change = await decide(view, self._now())
-            after = await self._writer.save(view, change, action)
+            after = await self._writer.save(view, change, action, refuse_repeat=refuse_repeat)
             if after is not None:
                 return after
         raise _contention_error(ref)

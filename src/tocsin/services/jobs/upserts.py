@@ -83,8 +83,9 @@ class JobUpserter:
     Jobs fail independently. A ``StoreError`` aborts the request, which is safe to repeat.
     """
 
-    def __init__(self, jobs: JobService) -> None:
+    def __init__(self, jobs: JobService, *, refuse_repeat: bool = False) -> None:
         self._jobs = jobs
+        self._refuse_repeat = refuse_repeat
         self._generations: dict[str, int] = {}
 
     async def put(
@@ -164,7 +165,9 @@ class JobUpserter:
         if version is None and before is not None and await self._is_unchanged(before, name, data):
             return UpsertedJob(result=Result.UNCHANGED, job=before)
         match = VersionCondition(versions=frozenset({version})) if version else None
-        saved = await self._jobs.put(name, data, match=match, only_new=version == 0)
+        saved = await self._jobs.put(
+            name, data, match=match, only_new=version == 0, refuse_repeat=self._refuse_repeat
+        )
         if saved.created or before is None:
             return UpsertedJob(result=Result.CREATED, job=saved.view.job)
         return _replacement_result(before, saved.view.job, saved.view.warnings)

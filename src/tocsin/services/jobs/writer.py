@@ -24,7 +24,7 @@ from tocsin.domain.periods.effects import (
     predict_ended,
     skip_first_held,
 )
-from tocsin.domain.periods.warnings import find_dropped, warn_of_change
+from tocsin.domain.periods.warnings import find_dropped, refuse_repeating_change, warn_of_change
 from tocsin.services.common.masking import masked_definition, masked_diff
 from tocsin.services.common.scope import AuditedService
 from tocsin.services.jobs.indirect_changes import IndirectChanges, IndirectChangeStore
@@ -55,7 +55,9 @@ class JobWriter(AuditedService[WriterStore]):
         self._limits = limits
         self._namespace_limits = namespace_limits
 
-    async def save(self, view: JobView, change: JobChange | None, action: str) -> JobView | None:
+    async def save(
+        self, view: JobView, change: JobChange | None, action: str, *, refuse_repeat: bool = False
+    ) -> JobView | None:
         """Store a job change; return ``None`` if a user or the engine changed the job first."""
         if change is None:
             await self._record_note(action, _audit_subject(view.job))
@@ -66,6 +68,8 @@ class JobWriter(AuditedService[WriterStore]):
         if change.job.status is JobStatus.CANCELLED:
             indirect += await reviewer.review_end_of_backfill(view.job)
         effect, now = await self._find_effect(view.job, change.job), self._now()
+        if refuse_repeat:
+            refuse_repeating_change(change.job, effect)
         stored: JobChange | None = change
 
         def rebase(fire_at: Millis, last_planned: Millis | None) -> JobChange | None:

@@ -10,6 +10,7 @@ from tocsin.domain.executions.model import ErrorKind, Execution, Reason, State
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.model import Job
 from tocsin.domain.periods.identity import PeriodKey
+from tocsin.domain.periods.reader import PeriodReader
 from tocsin.domain.periods.state import Period
 from tocsin.store.port.idempotency_keys import IdempotentRequest
 from tocsin.store.port.page import Cursor, Page
@@ -111,6 +112,9 @@ Rebuild: TypeAlias = Callable[
 ]
 """Builds an execution, its request and its audit entries for another fire time."""
 
+Guard: TypeAlias = Callable[[PeriodReader], object]
+"""Reads a locked job's periods, and raises if a new execution must not be stored."""
+
 
 class ExecutionStore(CancellationStore, Protocol):
     """Storage for executions."""
@@ -126,6 +130,7 @@ class ExecutionStore(CancellationStore, Protocol):
         audit: Sequence[AuditEntry] = (),
         rebuild: Rebuild | None = None,
         holds_schedule: bool = False,
+        guard: Guard | None = None,
     ) -> tuple[Execution, Sequence[Execution]] | IdempotentRequest:
         """Store a manually triggered execution, subject to the job's overlap policy.
 

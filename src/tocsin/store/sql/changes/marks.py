@@ -18,9 +18,9 @@ from tocsin.domain.jobs.model import Job, JobStatus
 from tocsin.domain.monitors.model import Monitor
 from tocsin.domain.monitors.proof import apply_marked_time
 from tocsin.domain.periods import marking
-from tocsin.domain.periods.effects import find_pending_time
 from tocsin.domain.periods.identity import PeriodKey
 from tocsin.domain.periods.marks import Mark, MarkKind
+from tocsin.domain.periods.same_work import find_pending_time
 from tocsin.domain.periods.state import Cause, Period
 from tocsin.store.port.periods import MarkResult
 from tocsin.store.sql.access.audit import write_audit

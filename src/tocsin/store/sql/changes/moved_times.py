@@ -4,9 +4,10 @@ from tocsin.domain.claims.misfire_and_overlap import skipped_execution
 from tocsin.domain.executions.model import Reason
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.model import Job
-from tocsin.domain.periods.effects import Effect, find_effect, may_hold_repeats
+from tocsin.domain.periods.effects import Effect, find_effect, is_moved
 from tocsin.domain.periods.identity import PeriodKey
 from tocsin.domain.periods.marks import Mark, MarkKind
+from tocsin.domain.periods.same_work import may_hold_repeats
 from tocsin.store.sql.common.transaction import Transaction
 from tocsin.store.sql.periods.marks import delete_mark, save_marks
 from tocsin.store.sql.periods.reader import read_periods_in
@@ -14,7 +15,7 @@ from tocsin.store.sql.periods.reader import read_periods_in
 
 def find_held_times(tx: Transaction, old: Job, new: Job, now: Millis) -> Effect:
     """Return the effect of an edit that is not stored yet, if it may hold back runs."""
-    if old.spec.schedule == new.spec.schedule or not may_hold_repeats(new):
+    if not (is_moved(old, new) and may_hold_repeats(new)):
         return Effect()
     return find_effect(read_periods_in(tx, now), old, new)
 
@@ -41,7 +42,7 @@ def note_lost_times(tx: Transaction, old: Job, new: Job, now: Millis) -> None:
 
     A job with ``{{ since }}`` needs no check, because its next window includes their time.
     """
-    if old.spec.schedule == new.spec.schedule or new.spec.target.uses_since:
+    if not is_moved(old, new) or new.spec.target.uses_since:
         return
     effect = find_effect(read_periods_in(tx, now), old, new)
     lost = [time for time in effect.lost if time > new.created_at]

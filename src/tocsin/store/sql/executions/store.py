@@ -27,7 +27,7 @@ from tocsin.store.port import (
     ExecutionStore,
     IdempotentRequest,
 )
-from tocsin.store.port.executions import NamedPeriod, Rebuild
+from tocsin.store.port.executions import Guard, NamedPeriod, Rebuild
 from tocsin.store.sql.access.audit import write_audit
 from tocsin.store.sql.changes.marks import hold_one_off
 from tocsin.store.sql.common.base import StoreBase, read_method, write_transaction
@@ -158,6 +158,7 @@ class SqlExecutions(StoreBase, ExecutionStore):
         audit: Sequence[AuditEntry] = (),
         rebuild: Rebuild | None = None,
         holds_schedule: bool = False,
+        guard: Guard | None = None,
     ) -> tuple[Execution, Sequence[Execution]] | IdempotentRequest:
         conn = tx.conn
         job_id = execution.job_id
@@ -184,6 +185,8 @@ class SqlExecutions(StoreBase, ExecutionStore):
             if period and (duplicate := period.find_duplicate(found)) is not None:
                 return find_execution(conn, duplicate.id) or duplicate, ()
             execution = join_period(execution, found, job, reader.list_past_schedules(job))
+        if guard is not None:
+            guard(read_periods_in(tx, now))
         live = count_for_admission(conn, self._statements, job, execution)
         admission = admit(job, live)
         if (admission.replaces or admission.reason is Reason.OVERLAP) and is_held(conn):

@@ -1,0 +1,261 @@
+"""Whether a start would repeat work that may have been done, or that another run is about to do.
+
+``find_repeated`` is the one rule for that, for edits, triggers, retries, backfills and repairs. It
+reads the job's runs, marks and past schedules, so it does not matter by which requests they arose.
+"""
+
+from collections.abc import Collection, Iterator, Sequence
+from contextlib import suppress
+from itertools import takewhile
+
+from tocsin.domain.executions.after_attempt import cancellation_reason
+from tocsin.domain.executions.model import Execution, State, TriggerKind
+from tocsin.domain.instant import DAY, Millis
+from tocsin.domain.jobs.model import DeliveryMode, Job, JobStatus, Track
+from tocsin.domain.periods.doubts import can_have_worked
+from tocsin.domain.periods.identity import PeriodKey
+from tocsin.domain.periods.listing import list_scheduled_keys
+from tocsin.domain.periods.reader import PeriodReader
+from tocsin.domain.periods.spans import (
+    LONGEST_SPAN,
+    MAX_RUNS,
+    Span,
+    find_date,
+    find_own_day,
+    find_span,
+)
+from tocsin.domain.periods.starts import find_schedule_at, find_schedule_of
+from tocsin.domain.periods.state import Cause, DoubtKind, Period, PeriodState, Status
+from tocsin.domain.periods.tracking import (
+    find_recorded_extra,
+    find_track,
+    is_extra,
+    tracks_schedule,
+)
+from tocsin.domain.schedule import Schedule
+
+ENDED = frozenset({JobStatus.CANCELLED, JobStatus.DELETED})
+
+_RUNS_READ = 50
+_MAY_BE_DONE = frozenset({PeriodState.DONE, PeriodState.UNCERTAIN, PeriodState.UNKNOWN})
+
+
+def find_repeated(
+    reader: PeriodReader,
+    job: Job,
+    start: Period | Millis,
+    *,
+    edited: Job | None = None,
+    starting: Collection[PeriodKey] = (),
+) -> Period | None:
+    """Return a period that may have done the work of a start, or whose run is about to do it.
+
+    ``start`` is a period that is to run again, together with those in ``starting``. Or it is the
+    time of a new run: one that an edit gives to the ``edited`` job, or else a plain trigger's.
+    """
+    period, time = (start, start.key.time) if isinstance(start, Period) else (None, start)
+    if period and (
+        period.state is PeriodState.DONE or period.may_be_done or period.reason is Cause.RUNNING
+    ):
+        return period
+    after = edited or job
+    if after.spec.target.uses_since or (period and not period.is_usual):
+        return None
+    others: list[Period] = []
+    with suppress(ValueError):  # An unknown time zone must not fail the request.
+        if edited:
+            others += _list_moved(reader, job, edited, time)
+        if may_hold_repeats(after) or (edited and edited.spec.is_tracked_once):
+            others += _list_same_work(reader, job, time, again=period, edited=edited)
+    for other in others:
+        is_other = period is None or other.key != period.key
+        if is_other and (other.key in starting or _may_do_work(other, after)):
+            return other
+    return None if period or edited else _find_waiting(reader, job)
+
+
+def is_done_by_later_run(reader: PeriodReader, job: Job, period: Period) -> bool:
+    """Whether a trigger or a moved run of a tracked job has done a period's work since its time."""
+    is_strict = may_hold_repeats(job) or find_track(reader, job) is Track.EVERY
+    if not (is_strict and period.is_usual) or job.spec.target.uses_since:
+        return False
+    # An extra run releases no child, so the period must still run if its job allows a repeat.
+    extras_count = may_hold_repeats(job) or not reader.list_children(job.id, 1)
+    with suppress(ValueError):  # An unknown time zone must not fail the request.
+        return any(
+            other.state is PeriodState.DONE and other.key.time > period.key.time
+            for other in _list_same_work(reader, job, period.key.time, again=period)
+            if other.key.is_regular or extras_count
+        )
+    return False
+
+
+def may_hold_repeats(job: Job) -> bool:
+    """Whether an edit must not give a job's day, week or month a second run that starts.
+
+    The windows of a job with ``{{ since }}`` do not overlap, so it repeats nothing.
+    """
+    return job.spec.delivery is DeliveryMode.AT_MOST_ONCE and not job.spec.target.uses_since
+
+
+def find_pending_time(reader: PeriodReader, job: Job) -> Millis | None:
+    """Return a job's next time if its run has yet to be created, and is not skipped."""
+    time = reader.first_unplanned(job)
+    if job.is_paused:  # It has no timer.
+        with suppress(ValueError):  # An unknown time zone must not fail the request.
+            time = job.spec.schedule.next_after(reader.now)
+    return None if time == job.skipped_fire_at else time
+
+
+def list_shared_spans(
+    reader: PeriodReader, job: Job, edited: Job
+) -> Iterator[tuple[Span, list[Period]]]:
+    """Yield the present days, weeks and months whose runs an edit moves, with their periods.
+
+    The new schedule must have as many runs there as the present one, or as an earlier one that has
+    been due there. It can be one day in the old time zone and another in the new one.
+    """
+    now, new, past = reader.now, edited.spec.schedule, reader.list_past_schedules(job)
+    formers = [] if job.spec.schedule.is_once else [job.spec.schedule]
+    for until, schedule in reversed(past):
+        formers += [schedule] * (until > now - LONGEST_SPAN and schedule not in formers)
+    for former in formers:
+        gap = min(schedule.shortest_gap() or 0 for schedule in (former, new))
+        days = sorted(find_date(now, schedule.timezone) for schedule in (former, new))
+        for span in dict.fromkeys(find_span(day, gap) for day in days):
+            if not 0 < len(span.list_times(former)) == len(span.list_times(new)) <= MAX_RUNS:
+                continue
+            periods = _list_periods_in(reader, job, span, extras=False)
+            due = (period for period in periods if period.status is not Status.SKIPPED)
+            if former == job.spec.schedule or any(
+                find_schedule_of(job, past, period.key.time) == former for period in due
+            ):
+                yield span, periods
+
+
+def _list_moved(reader: PeriodReader, job: Job, edited: Job, time: Millis) -> Iterator[Period]:
+    """Yield the periods because of which a new schedule's ``time`` is one run too many."""
+    for span, periods in list_shared_spans(reader, job, edited):
+        times = span.list_times(edited.spec.schedule)
+        worked = [period for period in periods if _may_do_work(period, edited)]
+        coming = sum(time <= later != edited.skipped_fire_at for later in times)
+        if time in times and len(worked) + coming > len(times):
+            yield worked[-1]
+
+
+def _list_same_work(
+    reader: PeriodReader,
+    job: Job,
+    time: Millis,
+    *,
+    again: Period | None = None,
+    edited: Job | None = None,
+) -> list[Period]:
+    """List the periods of a one-off job, or those of a date for which a job has one run."""
+    past = reader.list_past_schedules(job)
+    schedule = edited.spec.schedule if edited else find_schedule_at(job, past, time)
+    coming = None if edited else find_pending_time(reader, job)
+    if schedule.is_once or (schedule.is_on_demand and again and _was_one_off(again)):
+        periods = _list_calls(reader, job)
+        if not edited or edited.status in ENDED:
+            # People reuse names, so a call for an earlier time is other work unless it is moved.
+            since = min(time, schedule.at or 0)
+            periods = list(
+                takewhile(lambda p: not p.key.is_regular or p.key.time >= since, periods)
+            )
+        coming = coming if again else None  # A trigger holds that run back.
+    elif (day := find_own_day(schedule, time)) and time > job.created_at - DAY:
+        periods = [
+            period
+            for period in reversed(_list_periods_in(reader, job, day, extras=True))
+            if not edited or len(day.list_times(_find_origin(reader, job, period.key))) <= 1
+        ]
+        coming = coming if coming and day.includes(coming, job.spec.schedule.timezone) else None
+    else:
+        return []
+    if coming and coming != time:
+        key = PeriodKey(coming)  # A paused job's history does not show it.
+        periods.append(Period(key=key, state=PeriodState.IN_PROGRESS, reason=Cause.EXPECTED))
+    return periods
+
+
+def _was_one_off(period: Period) -> bool:
+    """Whether a period had a schedule where none is recorded, as a one-off job's is not."""
+    return bool(find_recorded_extra(period)) or any(
+        run.trigger is TriggerKind.SCHEDULE and run.parent_wait is None for run in period.runs
+    )
+
+
+def _list_calls(reader: PeriodReader, job: Job) -> list[Period]:
+    """List the periods since a job last had a recurring schedule, newest first."""
+    now, spec = reader.now, job.spec
+    if not (spec.schedule.is_once or spec.schedule.is_on_demand):
+        return []
+    past = reader.list_past_schedules(job)
+    first = max((until + 1 for until, former in past if not former.is_on_demand), default=0)
+    keys, _ = reader.find_keys(job, first, now + DAY, limit=_RUNS_READ)
+    keys.update(reader.load_marks(job.id, first, now))
+    keys.update(PeriodKey(time) for time in [spec.schedule.at] if time and time <= now)
+    return _load_own_work(reader, job, sorted(keys, reverse=True))
+
+
+def _list_periods_in(reader: PeriodReader, job: Job, span: Span, *, extras: bool) -> list[Period]:
+    """List the periods that have a span's dates, each in its own time zone, oldest first."""
+    first = span.find_start("UTC") - DAY
+    last = min(first + ((span.last - span.first).days + 3) * DAY, reader.now)
+    keys = set(list_scheduled_keys(reader, job, first, last, 4 * MAX_RUNS))
+    keys.update(key for key in reader.load_marks(job.id, first, last) if key.is_regular)
+    if extras:  # Nodes create a run shortly before its time.
+        keys |= reader.find_keys(job, first, last + DAY, limit=_RUNS_READ).keys
+    inside = (
+        key for key in keys if span.includes(key.time, _find_origin(reader, job, key).timezone)
+    )
+    return _load_own_work(reader, job, sorted(inside))
+
+
+def _find_origin(reader: PeriodReader, job: Job, key: PeriodKey) -> Schedule:
+    find = find_schedule_of if key.is_regular else find_schedule_at
+    return find(job, reader.list_past_schedules(job), key.time)
+
+
+def _load_own_work(reader: PeriodReader, job: Job, keys: Sequence[PeriodKey]) -> list[Period]:
+    """Load the scheduled periods and extra runs among ``keys``, without those that are held."""
+    return [
+        period
+        for period in reader.load_periods(job, keys).values()
+        if not period.is_held and (period.key.is_regular or is_extra(reader, job, period))
+    ]
+
+
+def _may_do_work(period: Period, job: Job) -> bool:
+    """Whether a period may have done its work, or has a run that goes on if ``job`` is saved."""
+    if period.state in _MAY_BE_DONE:
+        return True
+    if period.reason is Cause.EXPECTED:
+        return job.spec.schedule.fires_at(period.key.time) and job.status not in ENDED
+    if period.doubt is not None and period.doubt.kind is not DoubtKind.COUNTERPART:
+        return True
+    return any(
+        can_have_worked(run)
+        or run.state is State.CLAIMED
+        or (run.live and cancellation_reason(run, job) is None)
+        for run in period.runs
+    )
+
+
+def _find_waiting(reader: PeriodReader, job: Job) -> Period | None:
+    """Find a period of a tracked job whose run waits for its retry or its pool."""
+    if not (may_hold_repeats(job) or tracks_schedule(reader, job)):
+        return None
+    keys, _ = reader.find_keys(job, 0, reader.now, limit=_RUNS_READ, unsettled=True)
+    for period in _load_own_work(reader, job, sorted(keys)):
+        run = period.decided_by if period.reason is Cause.RUNNING else None
+        if run and (run.attempts or waits_for_pool(run)):
+            return period
+    return None
+
+
+def waits_for_pool(run: Execution) -> bool:
+    """Whether only its pool keeps a run from starting."""
+    is_free = run.state is State.PENDING and not (run.queued or run.awaits_parents)
+    return is_free and run.available_at is None
