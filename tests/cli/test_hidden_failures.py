@@ -57,7 +57,7 @@ def test_a_script_is_read_from_a_file_and_needs_no_shell(shell, tmp_path, encodi
     script = "#!/usr/bin/env bash\nset -eo pipefail\necho é\n"
     assert save("create", script, "--every=30d", "--runner=db") == "/bin/bash"
     assert save("update", "#!/usr/bin/perl -w\nprint 1;\n") == "/usr/bin/perl"
-    assert save("update", "date\n") == "/bin/sh"
     assert save("update", script, "--shell=/bin/zsh") == "/bin/zsh"
+    assert save("update", "date\n") == "/bin/zsh"
     both = shell.run("jobs", "update", "dump", "--script", str(file), "--command=a", status=2)
     assert "either --script or --command" in both

@@ -72,6 +72,12 @@ async def test_only_a_line_for_a_posix_shell_is_read(api, command, shell, warns)
         ("#!/usr/bin/env bash\r\nset -euo pipefail\r\n./backup", "/bin/bash", ""),
         ("cd /srv || exit 1\n./backup", "/bin/sh", ""),
         ("# Nightly\n./backup\n", "/bin/sh", ""),
+        (
+            "set -e\ncase $1 in\n a|b) work;;\nesac\n[[ $1 =~ (a|b) ]]\necho $((1|2))",
+            "/bin/bash",
+            "",
+        ),
+        ("cd /srv &&\n./backup &&\nrm old", "/bin/sh", ""),
         ("import sys\nsys.stdout.write('x')", "/usr/bin/python3", ""),
     ],
 )
@@ -121,3 +127,10 @@ async def test_saving_names_a_runner_that_would_ignore_an_option(api, version, l
     saved = await api.ask("POST", JOBS, json=job("a", f"{line}\nwork", None), status=201)
     text = saved.json().get("warning", "")
     assert text.startswith("the runner db-1 ignores the script's #! line") if warns else not text
+
+
+@pytest.mark.parametrize(("chosen", "shell"), [(None, "/usr/bin/perl"), ("/bin/zsh", "/bin/zsh")])
+async def test_a_new_first_line_replaces_only_a_shell_that_nobody_chose(api, chosen, shell):
+    await api.ask("POST", JOBS, json=job("a", "#!/bin/bash\nwork", chosen), status=201)
+    patch = {"target": {"command": "#!/usr/bin/perl\nwork"}}
+    assert (await api.ask("PATCH", f"{JOBS}/a", json=patch)).json()["target"]["shell"] == shell

@@ -29,6 +29,17 @@ async def test_the_hint_of_a_start_is_advice_until_a_start_without_one(api):
     assert await run("2") == ("up", None)
 
 
+async def test_a_start_does_not_turn_a_failed_monitor_green_after_a_pause(api):
+    async def report(status):
+        body = {"status": status, "monitor": {}}
+        return (await api.ask("POST", f"{SYNC}/reports", status=202, json=body)).json()["health"]
+
+    await report("failed")
+    for verb in ("pause", "resume"):
+        await api.ask("POST", f"{SYNC}/{verb}")
+    assert (await report("started"), await report("succeeded")) == ("unknown", "up")
+
+
 @pytest.mark.parametrize(
     ("skew", "delay"),
     [(-15 * MINUTE, 0), (2 * HOUR, 0), (-2 * HOUR, 10 * MINUTE), (2 * HOUR, 10 * MINUTE)],

@@ -105,7 +105,10 @@ export function CommandFields(form: FieldsProps<CommandForm>) {
           required
           {...textareaProps("command", 12)}
           minRows={4}
-          onChange={({ currentTarget: { value: command } }) => {
+          onChange={({ currentTarget: { value: typed } }) => {
+            // A pasted script with its own #! line replaces the lines that the editor began with.
+            const isPasted = typed.startsWith(`${NEW_SCRIPT}#!`);
+            const command = isPasted ? typed.slice(NEW_SCRIPT.length) : typed;
             // Without a shell, the server stores the program of the new #! line.
             const isNew =
               command.startsWith("#!") && firstLine(command) !== firstLine(value.command);

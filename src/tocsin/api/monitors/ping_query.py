@@ -77,6 +77,7 @@ def _read_status(parameter: str, word: str) -> ReportStatus:
     is_exit_code = parameter == "exit_code"
     if _NUMBER.fullmatch(word):
         is_success = float(word) in ({0} if is_exit_code else _SUCCESSFUL_NUMBERS)
+        is_success &= word != "000"  # The HTTP status that curl prints if it gets no response.
         return ReportStatus.SUCCEEDED if is_success else ReportStatus.FAILED
     status = _STATUS_OF_WORD.get(word.lower(), ReportStatus.ENDED)
     return ReportStatus.ENDED if is_exit_code and status is not ReportStatus.FAILED else status

@@ -17,7 +17,7 @@ from tocsin.domain.duration import NoFixedLengthError, parse_duration
 from tocsin.domain.instant import format_instant
 from tocsin.domain.json_errors import RepeatedKey, explain_json_error, reject_repeated_keys
 from tocsin.standalone.repeats import warn_about_repeats
-from tocsin.standalone.runner.shebang import default_shell
+from tocsin.standalone.runner.shebang import default_shell, read_shebang
 
 OPTIONS = {
     "name": "NAME",
@@ -352,20 +352,22 @@ _PARSERS: dict[str, Callable[[str, Any], Any]] = {
 }
 
 
-def _read_script(options: Mapping[str, Any]) -> dict[str, str]:
+def _read_script(options: Mapping[str, Any], *, as_patch: bool) -> dict[str, str | None]:
     """Return the options that ``--script`` stands for."""
     if options["command"] is not None:
         raise usage_error("give either --script or --command, not both")
     text = read_input(options["script"], "--script: ")
     if not text.strip():
         raise usage_error(f"--script: {input_name(options['script'])} is empty")
-    return {"command": text, "shell": options["shell"] or default_shell(text)}
+    keeps_shell = as_patch and read_shebang(text) is None
+    shell = options["shell"] or (None if keeps_shell else default_shell(text))
+    return {"command": text, "shell": shell}
 
 
 def build_job_definition(options: Mapping[str, Any], *, as_patch: bool = False) -> dict[str, Any]:
     """Build a job definition from command-line options, or a merge patch if ``as_patch``."""
     if options["script"] is not None:
-        options = {**options, **_read_script(options)}
+        options = {**options, **_read_script(options, as_patch=as_patch)}
     on_demand = {"on_demand": True} if options["on_demand"] else {}
     is_optional = as_patch or bool(on_demand) or any(options["after"] or ())
     schedule = ScheduleOptions.from_options(options).to_json(as_patch=is_optional)

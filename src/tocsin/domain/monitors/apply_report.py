@@ -311,12 +311,13 @@ def _mark_alive(
     """Mark a monitor up after a start or heartbeat, unless it has an active alert.
 
     Failure and miss counts are kept. A monitor whose runs an adapter reports keeps its health until
-    the run's result, because an adapter always reports one.
+    the run's result, because an adapter always reports one. So does one whose alert a pause has
+    ended, because a start would not have ended that alert.
     """
     if state.alerting:
         return update_state_only(monitor, state, after)
     after = replace(after, wait_until=None)
-    if state.health is not Health.UP and monitor.has_adapter:
+    if state.health is not Health.UP and (monitor.has_adapter or state.unresolved):
         return update_state_only(monitor, state, after)
     return set_health(monitor, state, after, Health.UP, at)
 

@@ -54,6 +54,7 @@ from tocsin.services.jobs.targets.registry import (
     drop_replaced_fields,
     read_target,
 )
+from tocsin.standalone.runner.shebang import read_shebang
 
 MAX_GRACE: Millis = 7 * DAY
 MAX_RETRY_INITIAL: Millis = DAY
@@ -176,9 +177,17 @@ def merge_patch(old: Mapping[str, Any], patch: Mapping[str, Any]) -> dict[str, A
     merged = merge_objects(old, patch)
     if isinstance(target := patch.get("target"), dict):
         drop_replaced_fields(merged["target"], target)
+        if _replaces_shebang(old.get("target", {}), target):
+            merged["target"].pop("shell", None)  # It is derived again, from the new line.
     if isinstance(schedule := patch.get("schedule"), dict):
         drop_replaced_kind(merged["schedule"], schedule)
     return merged
+
+
+def _replaces_shebang(old: Mapping[str, Any], patch: Mapping[str, Any]) -> bool:
+    """Whether a target's shell came from the ``#!`` line of a script that a patch replaces."""
+    was, new = (read_shebang(str(target.get("command"))) for target in (old, patch))
+    return bool(was and new and old.get("shell") == was.shell and "shell" not in patch)
 
 
 def _keeps_times(patch: Mapping[str, Any]) -> bool:

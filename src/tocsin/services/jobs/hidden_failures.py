@@ -17,8 +17,13 @@ _SCRIPT_CURES = JOB_CURES._replace(bash=f"Instead of its first line, {_CURE}.")
 _HANDLES_FAILURES = re.compile(r"\bset( -\w{1,9}){0,5} -[A-Za-z]{0,9}e|\b(errexit|exit|trap)\b")
 _PIPE = re.compile(r"(?<![|>\\])\|(?!\|)")
 _PIPEFAIL = re.compile(r"(?<!\+o )\bpipe_?fail\b", re.IGNORECASE)
-_NO_CODE = re.compile(r"""("[^"$]*\$\([^"]*")|"[^"]*"|'[^']*'|\s#.*""")
-"""Quoted text and a comment. The group is quoted text that has a command in it."""
+_NO_CODE = re.compile(
+    r"""("[^"$]*\$\([^"]*")|"[^"]*"|'[^']*'|\s#.*|\[\[ .{0,200}? \]\]|\(\([^()]*\)\)|^[^\s()]+\)"""
+)
+"""Quoted text, a comment, a test, arithmetic and the pattern of a ``case``.
+
+The group is quoted text that has a command in it.
+"""
 _HERE_DOCUMENT = re.compile(r"(?<!<)<<-? ?[\"'\\]?([A-Za-z_]\w*)")
 _OPTIONS = re.compile(r"set [-+][\w +-]*")
 _BEFORE_SHEBANGS = re.compile(r"0\.[0-7]\.")
@@ -66,7 +71,7 @@ def _describe_ignored_line(script: str, shell: str) -> str | None:
 
 def _read_commands(script: str) -> Iterator[str]:
     """Yield a script's lines, without comments and the text of here-documents."""
-    lines = map(str.strip, re.sub(r"\\\r?\n|^\ufeff", "", script).splitlines())
+    lines = map(str.strip, re.sub(r"(\\|(?<=&&))\r?\n|^\ufeff", "", script).splitlines())
     for line in lines:
         if line and not line.startswith("#"):
             yield line

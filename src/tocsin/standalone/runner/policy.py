@@ -219,7 +219,8 @@ def _find_script(run: Assignment, env: dict[str, str], directory: str) -> Script
         env["PYTHONPATH"] = ":".join(filter(None, (env.get("PYTHONPATH"), directory)))
     if text.partition("\n")[0].endswith("\r"):
         text = text.replace("\r\n", "\n")
-    return Script(run["job_name"], text, line.argv)
+    # A name such as `email.py` or `sync.json` would mean something to the interpreter.
+    return Script(run["job_name"].replace(".", "-"), text, line.argv)
 
 
 def find_account(user: str | None, group: str | None) -> Account:
