@@ -71,6 +71,30 @@ async def test_a_move_does_not_repeat_what_an_extra_run_has_paid(site):
     assert site.days("pay") == [12]
 
 
+@pytest.mark.slow(except_for=["daily"])
+@pytest.mark.parametrize("kind", ["daily", "monthly", "once"])
+@story
+async def test_work_that_is_marked_as_done_ahead_of_its_time_counts(site, kind):
+    before, after = {
+        "daily": ({"cron": NIGHTLY}, FIVE),
+        "monthly": ({"cron": "0 2 25 * *"}, {"cron": "0 2 26 * *"}),
+        "once": (once_at(DUE), once_at("01-12T05:00")),
+    }[kind]
+    await site.add_job("pay", schedule=before, **ONCE)
+    await site.mark("pay", "done", "next")
+    assert await ask(site, *move(after))
+    assert bool(await ask(site, *TRIGGER)) == (kind != "monthly")
+
+
+@story
+async def test_a_move_after_a_chosen_repeat_asks_again_but_holds_nothing(site):
+    await site.add_job("pay", NIGHTLY, **ONCE)
+    await site.trigger("pay")
+    assert "`tocsin jobs mark pay skipped next`" in site.warning
+    assert await ask(site, *move(FIVE))
+    assert not (await site.edit("pay", schedule=FIVE)).get("skipped_fire_at")
+
+
 @pytest.mark.slow
 @story
 async def test_another_number_of_runs_is_no_repeat(site):
@@ -131,7 +155,8 @@ async def test_a_refund_that_may_be_paid_asks_on_every_path(site, status):
         assert await ask(site, *move(once_at("01-12T11:00"))) is None
         return
     moved = site.definition("pay", schedule=once_at("01-12T11:00"), **ONCE)
-    for request in (TRIGGER, move(moved["schedule"]), ("PUT", "/jobs/pay", moved)):
+    puts = [("PUT", "/jobs/pay", moved | fields) for fields in ({}, {"delivery": "at_least_once"})]
+    for request in (TRIGGER, move(moved["schedule"]), *puts):
         assert "2027-01-12T10:00" in await ask(site, *request)
     batch = {"jobs": [moved, site.definition("other", NIGHTLY)]}
     results = (await site.act("/jobs:batch?refuse_repeat=true", batch, "PUT"))["items"]

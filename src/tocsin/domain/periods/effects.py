@@ -174,6 +174,6 @@ def _check_next_run(reader: PeriodReader, old: Job, new: Job) -> Effect | None:
     if schedule.is_once:
         return Effect(called=other.key.time)
     day, pending = find_own_day(schedule, time), find_pending_time(reader, old)
-    if day and pending and day.includes(pending, old.spec.schedule.timezone):
-        return None  # Somebody has chosen that repeat before this edit.
-    return Effect("today", repeat=(other.key.time, time), held=[time])
+    # If the day's run was still to come, somebody has chosen that repeat before this edit.
+    was_chosen = day and pending and day.includes(pending, old.spec.schedule.timezone)
+    return Effect("today", repeat=(other.key.time, time), held=[] if was_chosen else [time])

@@ -10,11 +10,12 @@ from itertools import takewhile
 
 from tocsin.domain.executions.after_attempt import cancellation_reason
 from tocsin.domain.executions.model import Execution, State, TriggerKind
-from tocsin.domain.instant import DAY, Millis
+from tocsin.domain.instant import DAY, MAX_INSTANT, Millis
 from tocsin.domain.jobs.model import DeliveryMode, Job, JobStatus, Track
 from tocsin.domain.periods.doubts import can_have_worked
 from tocsin.domain.periods.identity import PeriodKey
 from tocsin.domain.periods.listing import list_scheduled_keys
+from tocsin.domain.periods.marks import MarkKind
 from tocsin.domain.periods.reader import PeriodReader
 from tocsin.domain.periods.spans import (
     LONGEST_SPAN,
@@ -25,7 +26,7 @@ from tocsin.domain.periods.spans import (
     find_span,
 )
 from tocsin.domain.periods.starts import find_schedule_at, find_schedule_of
-from tocsin.domain.periods.state import Cause, DoubtKind, Period, PeriodState, Status
+from tocsin.domain.periods.state import Cause, DoubtKind, Period, PeriodState, Status, apply_mark
 from tocsin.domain.periods.tracking import (
     find_recorded_extra,
     find_track,
@@ -65,7 +66,9 @@ def find_repeated(
     with suppress(ValueError):  # An unknown time zone must not fail the request.
         if edited:
             others += _list_moved(reader, job, edited, time)
-        if may_hold_repeats(after) or (edited and edited.spec.is_tracked_once):
+        if may_hold_repeats(after) or (
+            edited and (edited.spec.is_tracked_once or job.spec.is_tracked_once)
+        ):
             others += _list_same_work(reader, job, time, again=period, edited=edited)
     for other in others:
         is_other = period is None or other.key != period.key
@@ -194,7 +197,7 @@ def _list_calls(reader: PeriodReader, job: Job) -> list[Period]:
     past = reader.list_past_schedules(job)
     first = max((until + 1 for until, former in past if not former.is_on_demand), default=0)
     keys, _ = reader.find_keys(job, first, now + DAY, limit=_RUNS_READ)
-    keys.update(reader.load_marks(job.id, first, now))
+    keys.update(_list_marked(reader, job, first, MAX_INSTANT))
     keys.update(PeriodKey(time) for time in [spec.schedule.at] if time and time <= now)
     return _load_own_work(reader, job, sorted(keys, reverse=True))
 
@@ -202,15 +205,25 @@ def _list_calls(reader: PeriodReader, job: Job) -> list[Period]:
 def _list_periods_in(reader: PeriodReader, job: Job, span: Span, *, extras: bool) -> list[Period]:
     """List the periods that have a span's dates, each in its own time zone, oldest first."""
     first = span.find_start("UTC") - DAY
-    last = min(first + ((span.last - span.first).days + 3) * DAY, reader.now)
+    end = first + ((span.last - span.first).days + 3) * DAY
+    last = min(end, reader.now)
     keys = set(list_scheduled_keys(reader, job, first, last, 4 * MAX_RUNS))
-    keys.update(key for key in reader.load_marks(job.id, first, last) if key.is_regular)
+    keys.update(_list_marked(reader, job, first, end))
     if extras:  # Nodes create a run shortly before its time.
         keys |= reader.find_keys(job, first, last + DAY, limit=_RUNS_READ).keys
     inside = (
         key for key in keys if span.includes(key.time, _find_origin(reader, job, key).timezone)
     )
     return _load_own_work(reader, job, sorted(inside))
+
+
+def _list_marked(reader: PeriodReader, job: Job, first: Millis, last: Millis) -> list[PeriodKey]:
+    """List the scheduled times that have a mark; of those to come, only the ones that are done."""
+    return [
+        key
+        for key, mark in reader.load_marks(job.id, first, last).items()
+        if key.is_regular and (key.time <= reader.now or mark.kind is MarkKind.DONE)
+    ]
 
 
 def _find_origin(reader: PeriodReader, job: Job, key: PeriodKey) -> Schedule:
@@ -220,11 +233,15 @@ def _find_origin(reader: PeriodReader, job: Job, key: PeriodKey) -> Schedule:
 
 def _load_own_work(reader: PeriodReader, job: Job, keys: Sequence[PeriodKey]) -> list[Period]:
     """Load the scheduled periods and extra runs among ``keys``, without those that are held."""
-    return [
-        period
-        for period in reader.load_periods(job, keys).values()
-        if not period.is_held and (period.key.is_regular or is_extra(reader, job, period))
-    ]
+    found = []
+    for key, period in reader.load_periods(job, keys).items():
+        # A period shows its mark only once its time has come.
+        mark = key.time > reader.now and reader.load_marks(job.id, key.time, key.time).get(key)
+        if mark and mark.kind is MarkKind.DONE:
+            found.append(apply_mark(period, mark))
+        elif not period.is_held and (key.is_regular or is_extra(reader, job, period)):
+            found.append(period)
+    return found
 
 
 def _may_do_work(period: Period, job: Job) -> bool:

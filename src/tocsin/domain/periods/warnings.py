@@ -91,6 +91,8 @@ def warn_of_trigger(
     if not run.is_custom and (other := find_repeated(reader, job, run.fire_time)):
         name, risk = format_period(job, other), _describe_risk(job, other)
         warning = f"this run repeats the period {name}, which {risk}"
+        if other.reason is Cause.EXPECTED and not job.is_paused:
+            warning += f"; to skip that run, use `tocsin jobs mark {job.name} skipped next`"
         found = _warn_or_refuse(warning, refuse=refuse_repeat)
     return found + _warn_of_extra_run(reader, job, run)
 
