@@ -33,6 +33,8 @@ class ImportedEntry:
     """For a command job, the text that its name has before that of its command."""
     identity: str | None = ""
     """What tells it from entries with the same definition; ``None`` if its name is given."""
+    replacement: str | None = None
+    """For a monitor of a crontab, its line wrapped in ``tocsin exec``."""
 
     def record_source(self, source: str) -> dict[str, Any]:
         """Return the definition with the file that it came from in its metadata."""
@@ -84,6 +86,7 @@ def name_entries(
                 entry,
                 definition=entry.definition | {"name": name},
                 comments=tuple(text.replace(NAME_MARKER, name) for text in entry.comments),
+                replacement=entry.replacement and entry.replacement.replace(NAME_MARKER, name),
             )
             if name == request.plain or name in existing:
                 continue

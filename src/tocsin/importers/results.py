@@ -163,6 +163,7 @@ class ImportCollector:
         command: CommandTable | None = None,
         host: str = "",
         identity: str | None = "",
+        replacement: str | None = None,
     ) -> None:
         """Add a validated definition under its plain name; see ``ImportedEntry`` for the rest."""
         self._append_entry(
@@ -176,6 +177,7 @@ class ImportCollector:
                 command=command,
                 host=host,
                 identity=identity,
+                replacement=replacement,
             )
         )
 

@@ -209,7 +209,8 @@ async def test_a_paused_resource_shows_who_paused_it_and_why(server, path):
         return (await api.get(f"{path}/pause"))["pause"]
 
     first = await pause_after("pause", note=" Disk swap ")
-    assert first == {"at": format_instant(api.clock.now), "by": "ana", "note": "Disk swap"}
+    at = format_instant(api.clock.now)
+    assert first == {"at": at, "by": "ana", "by_rule": False, "note": "Disk swap"}
     assert await pause_after("pause") == first
     assert (await pause_after("pause", note="Takes longer"))["note"] == "Takes longer"
     assert await pause_after("resume") is None

@@ -29,6 +29,10 @@ async def test_a_crontab_is_converted_and_saved_only_when_applied(api: Api) -> N
         ("monitors", "backup"),
     ]
     assert [item["location"] for item in converted["skipped"]] == ["line 3"]
+    job, monitor = converted["imported"]
+    assert "replacement" not in job
+    assert monitor["replacement"] == "15 4 * * * tocsin exec --monitor backup -- /opt/backup.sh"
+    assert monitor["notes"][-1].endswith(monitor["replacement"])
     assert (await api.get("/api/v1/monitors"))["items"] == []
 
     await api.client.post("/api/v1/apply", json={"resources": converted["resources"]})

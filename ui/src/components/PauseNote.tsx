@@ -36,7 +36,7 @@ export function PauseNote({
   const pause = data?.pause;
   if (!pause) return null;
   // Repeating a rule's pause would make it the user's, which ends the alerts.
-  const editable = refusal("pause") === null && !pause.by.startsWith("rule ");
+  const editable = refusal("pause") === null && !pause.by_rule;
   const label = pause.note ? "Change the note" : "Add a note";
   return (
     <div className="note silence-note trouble" data-testid="pause">

@@ -22,6 +22,8 @@ export interface StatusSummary {
   tone: Tone;
   title: string;
   detail: string;
+  /** Whether `detail` lists the problems of the cluster. */
+  isAboutCluster?: boolean;
 }
 
 const TONES: Record<HeadlineOut["level"], Tone> = {
@@ -55,7 +57,12 @@ export function summarizeStatus(status: StatusInput): StatusSummary {
   // Not capitalised, because most of these messages begin with a node's name.
   const clusterProblems = status.replication?.problems.join(" · ") ?? "";
   if (status.replication?.leader === null) {
-    return { tone: "bad", title: "No cluster leader", detail: clusterProblems };
+    return {
+      tone: "bad",
+      title: "No cluster leader",
+      detail: clusterProblems,
+      isAboutCluster: true,
+    };
   }
   if (status.ready === false) {
     return {
@@ -64,6 +71,7 @@ export function summarizeStatus(status: StatusInput): StatusSummary {
       detail:
         clusterProblems ||
         `${capitalize(status.readyProblems.filter(Boolean).join("; ") || "it is not ready")}.`,
+      isAboutCluster: clusterProblems !== "",
     };
   }
   if (status.isHeld) {
@@ -86,7 +94,12 @@ export function summarizeStatus(status: StatusInput): StatusSummary {
   const ofServer = { tone: toneOf(headline), title: headline.title, detail: headline.detail };
   if (headline.level === "critical") return ofServer;
   if (clusterProblems)
-    return { tone: "warn", title: "The cluster needs attention", detail: clusterProblems };
+    return {
+      tone: "warn",
+      title: "The cluster needs attention",
+      detail: clusterProblems,
+      isAboutCluster: true,
+    };
   if (lapsedNodes > 0) {
     return {
       tone: "warn",

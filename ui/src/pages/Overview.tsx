@@ -75,10 +75,7 @@ export default function Overview() {
         {summary && <ShowMore list={summary} limit={limit} onChange={setLimit} />}
         {undone.data && <UndoneLink list={undone.data} counted={counted} />}
       </section>
-      {/* Show the replication problems that the headline does not already mention. */}
-      <ClusterProblems
-        problems={replication?.problems.filter((problem) => !headline.detail.includes(problem))}
-      />
+      {!headline.isAboutCluster && <ClusterProblems problems={replication?.problems} />}
       <Demonstration />
       <OtherNamespaces isEmpty={Boolean(empty)} />
       {empty ? (

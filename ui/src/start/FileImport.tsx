@@ -17,7 +17,7 @@ import { LOCAL_ZONE } from "../lib/time";
 import { randomUuid } from "../lib/uuid";
 import { APPLY_MUTATION_KEY, Plan } from "../plan/Plan";
 import { requestPlan } from "../plan/requests";
-import { lastPaste, REWRITTEN } from "./crontab";
+import { lastPaste } from "./crontab";
 import { type Created, useProgress } from "./starts";
 import { TakenNames } from "./TakenNames";
 
@@ -40,9 +40,6 @@ const SECTIONS: Record<string, string> = {
   credentials: "Credential",
 };
 const MAX_ROWS = 200;
-
-/** A crontab's rewritten lines need the CLI on the host. The next step has lines that do not. */
-const isRelevant = (note: string) => !note.startsWith(REWRITTEN);
 
 function requestOf(form: Form): ImportIn {
   const assignments = form.variables.split("\n").filter((line) => line.trim());
@@ -293,16 +290,19 @@ function Conversion({
               </div>
             </li>
           ))}
-          {imported.slice(0, MAX_ROWS).map(({ section, name, location, notes }) => (
+          {imported.slice(0, MAX_ROWS).map(({ section, name, location, notes, replacement }) => (
             <li key={`${section}/${name}`}>
               <span>{SECTIONS[section]}</span>
               <div>
                 <strong>{name}</strong> <span className="dim">{location}</span>
-                {notes.filter(isRelevant).map((note) => (
-                  <div className="dim" key={note}>
-                    {note}
-                  </div>
-                ))}
+                {/* A rewritten line needs the CLI on the host. The next step has lines that do not. */}
+                {notes
+                  .filter((note) => !(replacement && note.endsWith(replacement)))
+                  .map((note) => (
+                    <div className="dim" key={note}>
+                      {note}
+                    </div>
+                  ))}
               </div>
             </li>
           ))}

@@ -1,9 +1,6 @@
 import type { ImportedOut } from "../api/schema";
 import { CURL_RESULT, CURL_START } from "../monitors/snippets";
 
-/** Begins the note that has a crontab's line, wrapped in `tocsin exec`. */
-export const REWRITTEN = "write instead: ";
-
 export interface PastedCrontab {
   text: string;
   imported: readonly ImportedOut[];
@@ -19,16 +16,15 @@ export function finishCrontab(
   pingUrls: ReadonlyMap<string, string>,
 ): string {
   const lines = text.trimEnd().split("\n");
-  for (const { section, name, location, notes } of imported) {
+  for (const { section, name, location, replacement } of imported) {
     const index = Number(/^line (\d+)$/.exec(location)?.[1]) - 1;
-    const rewritten = notes.find((note) => note.startsWith(REWRITTEN))?.slice(REWRITTEN.length);
     const ping = pingUrls.get(name);
     if (section === "jobs" && jobs.includes(name)) {
       lines[index] = `# Tocsin runs this as ${name}: ${lines[index]}`;
-    } else if (section === "monitors" && rewritten && ping) {
+    } else if (section === "monitors" && replacement && ping) {
       // It takes the same arguments as `tocsin exec`, and needs only curl on the host.
       const wrapper = `/bin/sh -c '${CURL_START} $0/start; "$@"; ${CURL_RESULT} $0/$?' '${ping.replaceAll("%", "\\%")}'`;
-      lines[index] = rewritten.replace(`tocsin exec --monitor ${name} --`, () => wrapper);
+      lines[index] = replacement.replace(`tocsin exec --monitor ${name} --`, () => wrapper);
     }
   }
   return `${lines.join("\n")}\n`;

@@ -17,6 +17,7 @@ from tocsin.api.http.responses import json_response
 from tocsin.api.http.schemas import Instant
 from tocsin.domain.access.audit import AuditEntry
 from tocsin.domain.access.permissions import Action
+from tocsin.domain.alerts.grouping import pausing_rule
 from tocsin.domain.instant import format_instant
 
 _Ref = Annotated[str, Path(description="Id or name.", min_length=1, max_length=100)]
@@ -28,6 +29,7 @@ class PauseOut(TypedDict):
 
     at: Instant
     by: Annotated[str, Field(description="A key, a user, or `rule NAME`.")]
+    by_rule: Annotated[bool, Field(description="Whether an alert rule paused it.")]
     note: str | None
 
 
@@ -75,5 +77,10 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
 
 
 def _response(entry: AuditEntry | None) -> Response:
-    pause = entry and {"at": format_instant(entry.at), "by": entry.actor.name, "note": entry.note}
+    pause = entry and {
+        "at": format_instant(entry.at),
+        "by": entry.actor.name,
+        "by_rule": pausing_rule(entry.actor) is not None,
+        "note": entry.note,
+    }
     return json_response({"pause": pause})

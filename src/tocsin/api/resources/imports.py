@@ -1,6 +1,6 @@
 """The route that converts another scheduler's file. It stores and logs none of it."""
 
-from typing import Annotated, Any, Required
+from typing import Annotated, Any, NotRequired, Required
 
 from fastapi import FastAPI, Request, Response
 from pydantic import ConfigDict, Field, with_config
@@ -41,6 +41,7 @@ class ImportedOut(TypedDict):
     name: str
     location: Annotated[str, Field(examples=["line 3"])]
     notes: list[str]
+    replacement: NotRequired[Annotated[str, Field(description="Its line, with `tocsin exec`.")]]
 
 
 class NotImportedOut(TypedDict):
@@ -142,4 +143,6 @@ def _convert(body: ImportIn, now: Millis) -> ImportOut:
             converted["skipped"].append({"location": entry.location, "reason": entry.reason})
         else:
             add(entry.kind, entry.record_source(PASTED), entry.location, list(entry.comments))
+            if entry.replacement:
+                converted["imported"][-1]["replacement"] = entry.replacement
     return converted

@@ -50,6 +50,7 @@ def read_crontab(table: Crontab, collector: ImportCollector) -> None:
             *line.warnings,
             f"write instead: {line.replacement}" if line.replacement else "",
             identity=None if is_wrapped else f"{line.user} {line.command.rstrip()}",
+            replacement=line.replacement,
         )
     for skipped in source.skipped:
         collector.skip(skipped.location, skipped.reason)
