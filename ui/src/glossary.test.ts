@@ -51,7 +51,7 @@ const LABELS = Object.entries(SOURCES).flatMap(([path, source]) =>
 it("finds the UI's headings and labels", () => {
   const texts = LABELS.map(({ text }) => text);
   expect(texts).toEqual(
-    expect.arrayContaining(["No jobs yet", "Maximum attempts", "Waiting", "Up since"]),
+    expect.arrayContaining(["No jobs yet", "Maximum attempts", "Waiting", "Waiting for"]),
   );
 });
 

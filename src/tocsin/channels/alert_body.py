@@ -8,7 +8,6 @@ from tocsin.channels.texts import (
     TRACEBACK,
     add_person,
     clean_lines,
-    describe_failure,
     describe_subject_status,
     error_text,
     format_of_subject,
@@ -19,6 +18,7 @@ from tocsin.channels.texts import (
     list_failing_subjects,
     mask_credentials_cached,
     one_line,
+    render_phrase,
     subjects_to_list,
     truncate,
     truncate_start,
@@ -27,6 +27,7 @@ from tocsin.domain.alerts.incident import AlertType, Subject, SubjectKind
 from tocsin.domain.alerts.notification import Notification, NotificationType, RunOutput
 from tocsin.domain.instant import parse_instant
 from tocsin.domain.sentences import capitalize
+from tocsin.domain.wording.subjects import describe_failure, get_subject_words
 
 _MAX_NOTE = 500
 _MAX_DESCRIPTIONS = 5
@@ -34,12 +35,6 @@ _OUTPUT_LINES = 20
 _CHAT_OUTPUT, _CHAT_OUTPUT_LINES = 1_400, 40
 """How much of a run's output fits in a message of every chat service."""
 
-_USUAL_HINTS = {
-    AlertType.NEVER_REPORTED: "This monitor is new, so its setup may be unfinished. Check that the "
-    "job runs at that time, and that it reports to Tocsin. The monitor's page shows how.",
-    AlertType.STALE: "A run has started, and then stopped reporting. Check whether its process has "
-    "died or hangs.",
-}
 _UNDONE_HINT = (
     "Hint: `tocsin undone` lists that work, and says whether it may have been done. Check that "
     "before you run it again with `tocsin jobs repair`."
@@ -119,7 +114,7 @@ def format_context(notice: Notification) -> list[str]:
 
 
 def _find_hint(subject: Subject) -> str | None:
-    return subject.hint or _USUAL_HINTS.get(subject.trouble)
+    return subject.hint or get_subject_words(subject).hint
 
 
 def _choose_described(down: Sequence[Subject]) -> list[Subject]:
@@ -192,7 +187,7 @@ def _single_subject_lines(subject: Subject, notice: Notification, error: int) ->
     description = describe_subject_status(subject, notice)
     lines = [_append_error(capitalize(description), subject, notice, error)]
     if subject.recovered_at is not None and subject.kind is not SubjectKind.COMPONENT:
-        lines.append(f"Before: {describe_failure(subject, notice)}")
+        lines.append(f"Before: {render_phrase(describe_failure(subject), notice)}")
     failed_once = subject.trouble is AlertType.FAILED and subject.count == 1
     if is_reminder(notice) and failed_once and not (subject.missed_since or subject.paused_by_rule):
         lines.append("This is a reminder of the same failure. No later run has had a result.")

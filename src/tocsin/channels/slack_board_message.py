@@ -32,6 +32,8 @@ from tocsin.domain.alerts.board import DAYS, BoardRow, BoardSnapshot, BoardState
 from tocsin.domain.instant import DAY, MINUTE, Millis
 from tocsin.domain.jobs.model import Json
 from tocsin.domain.schedule.zones import to_local_datetime
+from tocsin.domain.sentences import capitalize
+from tocsin.domain.wording.reasons import get_past_words
 
 _MAX_TABLE: Final = 9_500
 """Maximum total length of cells and URLs. Slack allows 10,000 characters."""
@@ -54,17 +56,17 @@ _COLUMNS: Final[list[Json]] = [
     {"is_wrapped": True},
 ]
 
-_STATUS_LABELS: Final[Mapping[RowStatus, tuple[str, str]]] = {
-    RowStatus.FAILED: ("🔴", "Failed"),
-    RowStatus.MISSED: ("🔴", "Missed"),
-    RowStatus.STALE: ("🔴", "No heartbeat"),
-    RowStatus.OVERRUN: ("🔴", "Running too long"),
-    RowStatus.LATE: ("🟡", "Late"),
-    RowStatus.UNKNOWN: ("❔", "Unknown"),
-    RowStatus.RUNNING: ("🔄", "Running"),
-    RowStatus.WAITING: ("⚪", "Waiting"),
-    RowStatus.COMPLETED: ("✅", "Completed"),
-    RowStatus.PAUSED: ("💤", "Paused"),
+_SIGNS: Final[Mapping[RowStatus, str]] = {
+    RowStatus.FAILED: "🔴",
+    RowStatus.MISSED: "🔴",
+    RowStatus.STALE: "🔴",
+    RowStatus.OVERRUN: "🔴",
+    RowStatus.LATE: "🟡",
+    RowStatus.UNKNOWN: "❔",
+    RowStatus.RUNNING: "🔄",
+    RowStatus.WAITING: "⚪",
+    RowStatus.COMPLETED: "✅",
+    RowStatus.PAUSED: "💤",
 }
 
 
@@ -210,7 +212,8 @@ def _render_table(snapshot: BoardSnapshot) -> Json:
 def _format_row_cells(
     row: BoardRow, snapshot: BoardSnapshot, name: int, error: int
 ) -> Sequence[str]:
-    sign, status = _STATUS_LABELS[row.status]
+    # A row's status has the value of the alert type that it stands for, or is its own label.
+    sign, status = _SIGNS[row.status], capitalize(get_past_words(row.status, row.error).label)
     zone = snapshot.board.window.timezone
     since = "" if row.since is None else _format_time(row.since, snapshot.at, zone)
     took = "" if row.duration is None else texts.format_elapsed(row.duration)

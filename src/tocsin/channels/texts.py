@@ -6,13 +6,12 @@ removed from user text.
 
 import re
 import unicodedata
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 from datetime import datetime
 from functools import lru_cache
 from typing import Final
 
 from tocsin.domain.alerts.incident import (
-    AlertType,
     Closing,
     Subject,
     SubjectKind,
@@ -20,19 +19,16 @@ from tocsin.domain.alerts.incident import (
 )
 from tocsin.domain.alerts.notification import Notification, NotificationType
 from tocsin.domain.alerts.subject_order import worst_first
-from tocsin.domain.alerts.wording import (
-    ALERT_LABELS,
-    add_missed_runs,
-    choose_timezone,
-    localize_times,
-)
-from tocsin.domain.components.problem import WORK_DROPPED, format_title
+from tocsin.domain.components.problem import format_title
 from tocsin.domain.executions.error_line import summary_line
 from tocsin.domain.instant import DAY, HOUR, MINUTE, SECOND, Millis
 from tocsin.domain.schedule.zones import to_local_datetime
 from tocsin.domain.secrets.credential_patterns import mask_credentials
 from tocsin.domain.sentences import capitalize
 from tocsin.domain.sources.names import source_of, source_tag
+from tocsin.domain.wording.alert_types import CLOSING_WORDS, NO_LONGER_CHECKED, get_alert_words
+from tocsin.domain.wording.phrases import Phrase, choose_timezone, format_phrase, localize_times
+from tocsin.domain.wording.subjects import describe_subject, get_subject_words, is_undone_work
 
 MAX_NAME: Final = 80
 """Maximum length of a job's or monitor's name within a line."""
@@ -47,37 +43,6 @@ _INVISIBLE = re.compile(
     r"[\x00-\x1f\x7f-\x9f\u061c\u200b\u200e\u200f\u2028-\u202e\u2060-\u2069\ud800-\udfff\ufeff]+"
 )
 """Control characters, line breaks, bidirectional and zero-width marks, and lone surrogates."""
-
-_FIRST_FAILURE: Mapping[AlertType, str] = {
-    AlertType.FAILED: "failed {}",
-    AlertType.MISSED: "missed the run of {}",
-    AlertType.LATE: "late since {}",
-    AlertType.OVERRUN: "running too long since {}",
-    AlertType.STALE: "heartbeat overdue since {}",
-    AlertType.NEVER_REPORTED: "never reported, expected since {}",
-    AlertType.SILENT: "no report since {}, after an outage of Tocsin",
-    AlertType.UNPROVEN: "no proven success since {}",
-    AlertType.UNAVAILABLE: "not working since {}",
-    AlertType.DEGRADED: "too many runs fail since {}",
-}
-
-_REPEATED_FAILURE: Mapping[AlertType, str] = {
-    AlertType.FAILED: "failing since {}, {} in a row",
-    AlertType.MISSED: "missing since {}, {} runs in a row",
-}
-
-_CLOSED: Mapping[Closing, str] = {
-    Closing.RECOVERED: "Recovered",
-    Closing.BY_HAND: "Closed manually",
-    Closing.MARKED: "Marked as done",
-    Closing.DELETED: "Closed, deleted",
-    Closing.PAUSED: "Closed, paused",
-    Closing.EXPIRED: "Closed, expired",
-    Closing.RESCHEDULED: "Closed, schedule changed",
-    Closing.CLOCK_RESET: "Closed, clock corrected",
-    Closing.ACCEPTED: "Closed, unproven results accepted",
-    Closing.SUPERSEDED: "Continued in a newer incident",
-}
 
 
 def one_line(text: str) -> str:
@@ -233,54 +198,24 @@ def list_failing_subjects(notice: Notification) -> list[Subject]:
 
 def describe_subject_status(subject: Subject, notice: Notification) -> str:
     """Return a job's or monitor's status as text: ``failing since Thu 01:30, 2 in a row``."""
-    if subject.recovered_at is not None:
-        if subject.set_aside:
-            is_warning = subject.trouble is AlertType.UNPROVEN or _is_undone_work(subject)
-            is_warning = is_warning or notice.incident.host_stopped
-            ended = "this warning ended" if is_warning else "no longer expected since"
-            return f"{ended} {format_time(subject.recovered_at, notice)}"
-        what = (
-            add_person("marked as done", subject.marked_by) + ","
-            if subject.marked_by
-            else "resolved"
-            if subject.kind is SubjectKind.COMPONENT
-            else "recovered"
-        )
-        after = format_elapsed(subject.recovered_at - subject.since)
-        at = format_time(subject.recovered_at, notice)
-        return f"{what} {at}, after {after}{_describe_open_periods(subject.open_periods)}"
     if subject.paused_by_rule:
         return f"{one_line(subject.changed or '')}; it does not run until it is resumed"
-    return describe_failure(subject, notice)
+    host_stopped = notice.incident.host_stopped
+    phrase = describe_subject(subject, host_stopped=host_stopped, clean_name=_clean_name)
+    has_recovered = not (subject.is_down or subject.set_aside)
+    left = _describe_open_periods(subject.open_periods) if has_recovered else ""
+    return render_phrase(phrase, notice) + left
 
 
-def _is_undone_work(subject: Subject) -> bool:
-    """Whether a subject is the warning about undone work, which ends whether or not it is done."""
-    return subject.kind is SubjectKind.COMPONENT and subject.tags[:1] == (WORK_DROPPED.name,)
+def render_phrase(phrase: Phrase, notice: Notification) -> str:
+    """Return a phrase as text, with its times in the notification's zone."""
+    return format_phrase(phrase, lambda instant: format_time(instant, notice), format_elapsed)
 
 
 def _describe_open_periods(count: int) -> str:
     if count <= 1:
         return "; 1 earlier run is still listed as undone work" * count
     return f"; {count} earlier runs are still listed as undone work"
-
-
-def describe_failure(subject: Subject, notice: Notification) -> str:
-    """Return how a job or monitor failed, even if it has recovered since."""
-    since = format_time(subject.since, notice)
-    if subject.kind is SubjectKind.COMPONENT:
-        return f"since {since}"
-    if subject.outage_end is not None:
-        until = format_time(subject.outage_end, notice)
-        return f"no report while Tocsin was down, from {since} to {until}"
-    if subject.is_longer_than_usual:
-        return f"no result since {since}, when the run started"
-    failure = _FIRST_FAILURE[subject.trouble].format(since)
-    if subject.count > 1 and subject.trouble in _REPEATED_FAILURE:
-        failure = _REPEATED_FAILURE[subject.trouble].format(since, subject.count)
-    if subject.missed_since is not None:
-        return add_missed_runs(failure, format_time(subject.missed_since, notice))
-    return failure
 
 
 def subjects_to_list(notice: Notification, limit: int) -> tuple[Sequence[Subject], int]:
@@ -311,19 +246,20 @@ def get_status_label(notice: Notification) -> str:
     if notice.notification_type is NotificationType.TEST:
         return "Test"
     if notice.superseded:
-        return "Continued in a newer incident"
+        return CLOSING_WORDS[Closing.SUPERSEDED].title
     if incident.host_stopped:
         return "Closed, a host stopped reporting"
-    if incident.closing is Closing.PAUSED and any(map(_is_undone_work, incident.subjects)):
+    if incident.closing is Closing.PAUSED and any(map(is_undone_work, incident.subjects)):
         return "Warning ended"
     if incident.closing is Closing.PAUSED and any(
         subject.kind is SubjectKind.COMPONENT for subject in incident.subjects
     ):
-        return "Closed, no longer checked"
+        return NO_LONGER_CHECKED.title
     if incident.closing is Closing.RECOVERED and _is_about_components(notice):
         return "Resolved"
     if not incident.open:
-        return add_person(_CLOSED[incident.closing or Closing.RECOVERED], incident.closed_by)
+        title = CLOSING_WORDS[incident.closing or Closing.RECOVERED].title
+        return add_person(title, incident.closed_by)
     if notice.notification_type is NotificationType.ACKNOWLEDGED:
         return add_person("Acknowledged", incident.acknowledged_by)
     if _count_paused(notice) == incident.down_count > 0:
@@ -336,11 +272,10 @@ def get_status_label(notice: Notification) -> str:
     if notice.notification_type is NotificationType.REOPENED:
         return "Down again"
     subjects = incident.down or incident.subjects
-    if subjects and all(subject.is_longer_than_usual for subject in subjects):
-        return "Longer than usual"
-    alert_types = {subject.trouble for subject in subjects}
-    label = ALERT_LABELS[alert_types.pop()] if len(alert_types) == 1 else "down"
-    return capitalize(label)
+    labels = {get_subject_words(subject).label for subject in subjects}
+    if len(labels) > 1:  # Overruns of set and of learned limits have the plain label in common.
+        labels = {get_alert_words(subject.trouble).label for subject in subjects}
+    return capitalize(labels.pop() if len(labels) == 1 else "down")
 
 
 def _is_about_components(notice: Notification) -> bool:
@@ -350,8 +285,12 @@ def _is_about_components(notice: Notification) -> bool:
 
 def add_person(action: str, by: str | None) -> str:
     """Return an action with who did it, if known: ``Acknowledged by Ada``."""
-    name = truncate(one_line(by or ""), MAX_NAME)
+    name = _clean_name(by or "")
     return f"{action} by {name}" if name else action
+
+
+def _clean_name(name: str) -> str:
+    return truncate(one_line(name), MAX_NAME)
 
 
 def _count_paused(notice: Notification) -> int:
@@ -404,7 +343,7 @@ def _summarize_incident(notice: Notification) -> str:
     if is_reminder(notice):
         since = min((subject.since for subject in down), default=incident.opened_at)
         return f"{text}, since {format_time(since, notice)}"
-    if len(down) == 1 and down[0].count > 1 and down[0].trouble in _REPEATED_FAILURE:
+    if len(down) == 1 and down[0].count > 1 and get_subject_words(down[0]).streak:
         return f"{text}, {down[0].count:,} in a row"
     return text
 

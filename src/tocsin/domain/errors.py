@@ -163,6 +163,10 @@ class SchemaMismatch(StoreError):
     code = "schema_mismatch"
 
 
+class NoTables(SchemaMismatch):
+    """The database has no tables of Tocsin yet."""
+
+
 class LeaseRevoked(StoreError):
     """Another node revoked this process's lease, so the process lost its claimed executions."""
 

@@ -74,6 +74,7 @@ async def test_a_blocked_job_is_late_and_its_health_names_no_hidden_parent(site,
     for client, parent in ((site.admin, "vault"), (editor, "a hidden parent")):
         (child,) = (await client.get(f"{JOBS}?health=late&include=health")).json()["items"]
         assert child["health"]["error"] == f"waiting for {parent}"
+        assert len(child["health"]["awaited"]) == (client is site.admin)
         member = (await client.get(f"{JOBS}/child/chain")).json()["members"][-1]
         assert member["condition"]["label"] == f"Waiting for {parent}"
     counts = (await editor.get(f"{JOBS}:count")).json()
@@ -124,3 +125,15 @@ async def test_advice_names_only_the_visible_monitors(site):
         {"advice": advice}
     )
     assert shown["advice"] == "It needs the monitor mine, a hidden parent and a parent first."
+
+
+@pytest.mark.parametrize("cut", [False, True])
+async def test_a_hidden_parent_stays_hidden_in_any_wording(site, cut):
+    hidden = await site.api.create(name="payroll-export")
+    mine = await site.api.create(name="mine", **MINE)
+    awaited = [{"kind": "job", "id": one["id"], "name": one["name"]} for one in (mine, hidden)]
+    text = "Held up. " * 12 + "Blame mine, or " + ("payroll-ex…" if cut else "payroll-export.")
+    scope = CallerScope(grant=Grant(role=Role.VIEWER, tags=frozenset({"mine"})))
+    concealer = site.api.context.services.hidden_parents.with_scope(scope)
+    shown = await concealer.conceal({"error": text, "awaited": awaited})
+    assert ("payroll" in str(shown), "mine, or a hidden parent" in shown["error"]) == (False, True)

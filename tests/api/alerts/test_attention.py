@@ -73,3 +73,18 @@ async def test_the_library_returns_the_list():
         client = AsyncClient("http://localhost", http=await server.of())
         (item,) = await client.attention()
         assert (item.kind, item.incident, item.names) == ("incident", 1, ("bill",))
+
+
+async def test_an_incident_that_was_closed_by_hand_hides_no_later_failure(api):
+    async def post(path, expected=200, **body):
+        api.clock.now += 1_000
+        await api.ask("POST", f"/api/v1/{path}", status=expected, json=body)
+
+    await post("monitors/backup/reports", 202, status="failed", monitor={})
+    await post("incidents/1/close")
+    assert summarize(await api.get(ATTENTION)) == []
+    await post("monitors/backup/reports", 202, status="succeeded")
+    await post("monitors/backup/pause")
+    await post("monitors/backup/reports", 202, status="failed")
+    await post("monitors/backup/resume")
+    assert summarize(await api.get(ATTENTION)) == [("down", "backup", "failed")]

@@ -50,6 +50,7 @@ async def test_the_recipients_come_with_the_conditions_of_the_rule_and_a_silence
         "muted": False,
         "silenced": True,
         "on": ["failed"],
+        "on_labels": ["failed"],
         "failures": 3,
         "escalate_to": ["boss"],
         "escalate_after": "1h",

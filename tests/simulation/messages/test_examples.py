@@ -6,8 +6,8 @@ import pytest
 
 from tests.simulation.messages.examples import SNAPSHOT, collect_examples, render
 from tocsin.domain.alerts.incident import AlertType
-from tocsin.domain.alerts.wording import ALERT_LABELS
 from tocsin.domain.components import problem as kinds
+from tocsin.domain.wording.alert_types import ALERT_WORDS
 
 EVERYDAY_PROBLEMS = (
     kinds.WORK_DROPPED,
@@ -42,7 +42,7 @@ def test_the_snapshot_has_a_title_for_each_declared_type_and_everyday_problem():
     titles = re.findall(r"=\n(.*)", SNAPSHOT.read_text("utf-8"))
     # Only components are unavailable, and they have titles of their own.
     of_jobs = set(AlertType) - {AlertType.UNAVAILABLE}
-    expected = [f"(?i){ALERT_LABELS[alert_type]}: " for alert_type in of_jobs]
+    expected = [f"(?i){ALERT_WORDS[alert_type].label}: " for alert_type in of_jobs]
     expected += (kind.title.format(".+") for kind in EVERYDAY_PROBLEMS)
     for pattern in (*expected, "Daily summary: ", "Longer than usual: "):
         assert any(re.match(pattern, title) for title in titles), pattern
@@ -51,7 +51,9 @@ def test_the_snapshot_has_a_title_for_each_declared_type_and_everyday_problem():
 @pytest.mark.parametrize("fault", UNREADABLE)
 def test_no_example_or_title_has(fault):
     titles = [kind.title for kind in kinds.PROBLEM_KINDS.values()]
-    text = "\n".join([SNAPSHOT.read_text("utf-8"), *titles, *ALERT_LABELS.values()])
+    text = "\n".join(
+        [SNAPSHOT.read_text("utf-8"), *titles, *(words.label for words in ALERT_WORDS.values())]
+    )
     assert not re.search(UNREADABLE[fault], text)
 
 

@@ -30,9 +30,8 @@ async def fail_once(site):
     await asyncio.sleep(5)
 
 
-def test_a_monitor_that_stops_after_a_failure_says_so_first_every_day(capfd, monkeypatch):
+def test_a_monitor_that_stops_after_a_failure_says_so_first_every_day(capfd):
     async def story(site):
-        monkeypatch.setattr(health, "now_ms", site.deployment.clock.now)
         await fail_once(site)
         assert (
             health.format_health(await site.api("GET", "/monitors/backup")).plain == "down failed"

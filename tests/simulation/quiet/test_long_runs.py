@@ -23,6 +23,12 @@ def test_a_run_past_its_learned_limit_is_longer_than_usual(has_successor):
         assert "up to 10m" in text
         assert "longest_run" in text
         assert (LOST in text, "may still be running" in text) == (has_successor, not has_successor)
+        summary = await site.api("GET", "/attention:summary")
+        assert summary["headline"]["title"] == "etl is taking longer than usual"
+        (item,) = summary["items"]
+        assert item["label"] == item["details"]["subjects"][0]["label"] == "longer than usual"
+        monitor = await site.api("GET", "/monitors/etl?include=condition")
+        assert monitor["condition"]["summary"] == "Longer than usual"
 
     run(story)
 

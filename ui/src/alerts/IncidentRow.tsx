@@ -10,14 +10,7 @@ import { serverTime } from "../lib/clock";
 import { useZone } from "../lib/prefs";
 import { capitalize } from "../lib/text";
 import { WorkButton } from "../work/WorkButton";
-import {
-  closeReasonLabel,
-  describeCondition,
-  formatDowntime,
-  incidentTitle,
-  jobsToRepair,
-  waitsForParent,
-} from "./format";
+import { describeCondition, formatDowntime, incidentTitle, jobsToRepair } from "./format";
 import { Links } from "./Links";
 import { IncidentMark } from "./Severity";
 import { SilenceMark } from "./Silenced";
@@ -55,15 +48,14 @@ export function IncidentCondition({ incident }: { incident: IncidentOut }) {
   if (incident.closed_at) {
     return (
       <div className="dim">
-        {capitalize(closeReasonLabel(incident.closing, first?.kind))} after{" "}
-        {formatDowntime(incident, 0)}
+        {capitalize(incident.closing_label ?? "closed")} after {formatDowntime(incident, 0)}
       </div>
     );
   }
   return (
     <>
-      <div>{capitalize(condition)}</div>
-      {first?.error && !waitsForParent(first) && <div className="dim cut">{first.error}</div>}
+      <div>{condition}</div>
+      {first?.error && !first.waits_for_parent && <div className="dim cut">{first.error}</div>}
       {incident.undeliverable && <div className="tone-warn">No working channel</div>}
       {incident.muted && <MutedNote />}
       {first && <Links links={first.links} />}

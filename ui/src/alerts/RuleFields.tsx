@@ -5,9 +5,9 @@ import { Segments } from "../components/Segments";
 import { Chips, type Editor, NameInput, Section } from "../forms";
 import { errorsAt } from "../lib/fields";
 import { capitalize } from "../lib/text";
-import { alertTypeLabel, SEVERITIES } from "./format";
+import { SEVERITIES } from "./format";
 import { channelsQuery } from "./queries";
-import { ALERT_TYPES, type RuleForm } from "./ruleForm";
+import { ALERT_TYPE_OPTIONS, ALERT_TYPES, type RuleForm } from "./ruleForm";
 import { ScopeFields } from "./ScopeFields";
 
 export function RuleFields({ editor }: { editor: Editor<RuleForm, RuleOut> }) {
@@ -50,7 +50,7 @@ export function RuleFields({ editor }: { editor: Editor<RuleForm, RuleOut> }) {
       <Section title="Conditions">
         <Chips
           label="Alert types (all if none is selected)"
-          options={ALERT_TYPES.map((type) => [type, capitalize(alertTypeLabel(type))] as const)}
+          options={ALERT_TYPES.map((type) => [type, ALERT_TYPE_OPTIONS[type].label] as const)}
           value={form.on}
           onChange={(on) => set({ on })}
         />

@@ -19,6 +19,10 @@ const subject = (overrides: Partial<SubjectOut>): SubjectOut => ({
   description: "",
   target: null,
   trouble: "failed",
+  label: "failed",
+  phrase: [],
+  waits_for_parent: false,
+  paused_by_rule: false,
   since: "2026-12-24T00:30:00Z",
   last_at: "2026-12-24T08:30:00Z",
   missed_since: null,
@@ -49,6 +53,7 @@ const incident = (overrides: Partial<IncidentOut>): IncidentOut => ({
   updated_at: "2026-12-24T00:30:00Z",
   closed_at: null,
   closing: null,
+  closing_label: null,
   downtime_ms: null,
   accept_sets: "accept_unproven",
   acknowledged_at: null,
@@ -65,22 +70,14 @@ const incident = (overrides: Partial<IncidentOut>): IncidentOut => ({
   ...overrides,
 });
 
-it("describes since when a subject is down, and how often it failed", () => {
+it("shows the server's words for a subject, with times in the reader's zone", () => {
   const condition = (overrides: Partial<SubjectOut>) =>
     describeCondition(subject(overrides), "Europe/Berlin", NOW);
-  expect(condition({})).toBe("failed 01:30");
-  expect(condition({ count: 2, since: "2026-12-22T00:30:00Z" })).toBe(
-    "failing since Tue 01:30, 2 in a row",
-  );
-  expect(condition({ trouble: "missed", since: "2026-12-03T01:00:00Z" })).toBe(
-    "missed the run due 3 Dec 02:00",
-  );
-  expect(condition({ recovered_at: "2026-12-24T02:00:00Z" })).toBe("recovered 03:00, after 1h 30m");
-  expect(condition({ recovered_at: "2026-12-24T02:00:00Z", set_aside: true })).toBe(
-    "no longer expected since 03:00",
-  );
-  // An alert type that only a newer server knows.
-  expect(condition({ trouble: "haunted" as SubjectOut["trouble"] })).toBe("haunted since 01:30");
+  const at = "2026-12-24T02:00:00Z";
+  const phrase = ["Recovered ", { at }, ", after ", { duration_ms: 5_400_000 }];
+  const wait = { phrase, waits_for_parent: true, error: "waiting for load" };
+  expect(condition(wait)).toBe("Waiting for load");
+  expect(condition({ ...wait, recovered_at: at })).toBe("Recovered 03:00, after 1h 30m");
 });
 
 it("titles an incident after the subjects that are down", () => {
@@ -136,11 +133,4 @@ describe("a job that its parent holds up", () => {
     const backfill = subject({ kind: "component", name: "backfill/mail" });
     expect(names(other, slow, load, report, backfill)).toEqual(["other", "load", "mail"]);
   });
-});
-
-it("says first that runs were missed after a failure", () => {
-  const stopped = subject({ missed_since: "2026-12-24T02:30:00Z" });
-  expect(describeCondition(stopped, "UTC", NOW)).toMatch(
-    /^missed every run since .*02:30; before that, failed .*00:30$/,
-  );
 });

@@ -1,15 +1,8 @@
-import type {
-  Closing,
-  IncidentOut,
-  NotificationType,
-  Severity,
-  SubjectOut,
-  Trouble,
-} from "../api/schema";
+import type { IncidentOut, NotificationType, Severity, SubjectOut } from "../api/schema";
 import type { Tone } from "../lib/labels";
+import { formatPhrase } from "../lib/phrase";
 import { capitalize, count } from "../lib/text";
-import { compactTime, formatDuration } from "../lib/time";
-import { isLongerThanUsual } from "../monitors/labels";
+import { formatDuration } from "../lib/time";
 import type { Named, Subject } from "../work/requests";
 
 export const SEVERITIES: readonly Severity[] = ["critical", "warning", "info"];
@@ -23,71 +16,10 @@ export function severityDisplay(severity: string): { label: string; tone: Tone }
   return labels[severity as Severity] ?? { label: capitalize(severity), tone: "quiet" };
 }
 
-/** A short label for an alert type. */
-export function alertTypeLabel(trouble: string): string {
-  const labels: Record<Trouble, string> = {
-    failed: "failed",
-    missed: "missed",
-    late: "late",
-    overrun: "running too long",
-    stale: "no heartbeat",
-    never_reported: "never reported",
-    silent: "no report after outage",
-    unproven: "no proven success",
-    unavailable: "not working",
-    degraded: "too many runs fail",
-  };
-  return labels[trouble as Trouble] ?? trouble;
-}
-
-type SubjectCondition = Pick<SubjectOut, "trouble" | "since" | "count" | "recovered_at"> & {
-  set_aside?: boolean;
-  error?: string | null;
-  marked_by?: string | null;
-  missed_since?: string | null;
-  kind?: SubjectOut["kind"];
-  caused_by?: readonly string[];
-};
-
-/** Whether a job is in an incident only because of its parents, which its `error` names. */
-export function waitsForParent({ kind, caused_by, error }: SubjectCondition): boolean {
-  return kind === "job" && Boolean(caused_by?.length && error?.includes("waiting for "));
-}
-
-/** Describes a subject's condition, such as `failing since Thu 01:30, 2 in a row`. */
-export function describeCondition(subject: SubjectCondition, zone: string, now: number): string {
-  const since = Date.parse(subject.since);
-  if (subject.recovered_at) {
-    const at = Date.parse(subject.recovered_at);
-    const ended =
-      subject.trouble === "unproven" ? "this warning ended" : "no longer expected since";
-    if (subject.set_aside) return `${ended} ${compactTime(at, zone, now)}`;
-    const what = subject.marked_by ? `marked as done by ${subject.marked_by},` : "recovered";
-    return `${what} ${compactTime(at, zone, now)}, after ${formatDuration(at - since)}`;
-  }
-  if (subject.error && waitsForParent(subject)) return subject.error;
-  const when = compactTime(since, zone, now);
-  const many = subject.count > 1;
-  const labels: Record<Trouble, string> = {
-    failed: many ? `failing since ${when}, ${subject.count} in a row` : `failed ${when}`,
-    missed: many
-      ? `missed ${subject.count} runs in a row since ${when}`
-      : `missed the run due ${when}`,
-    late: `late since ${when}`,
-    overrun: isLongerThanUsual(subject.error)
-      ? `no result since ${when}, when the run started`
-      : `running too long since ${when}`,
-    stale: `heartbeat overdue since ${when}`,
-    never_reported: `never reported, expected since ${when}`,
-    silent: `no report after outage, ${when}`,
-    unproven: `no proven success since ${when}`,
-    unavailable: `since ${when}`,
-    degraded: subject.kind === "component" ? `since ${when}` : `too many runs fail since ${when}`,
-  };
-  const condition = labels[subject.trouble as Trouble] ?? `${subject.trouble} since ${when}`;
-  if (!subject.missed_since) return condition;
-  const due = compactTime(Date.parse(subject.missed_since), zone, now);
-  return `missed every run since ${due}; before that, ${condition}`;
+/** A subject's condition. For a job that only waits, that is the error, which names its parents. */
+export function describeCondition(subject: SubjectOut, zone: string, now: number): string {
+  const wait = subject.waits_for_parent && !subject.recovered_at && subject.error;
+  return wait ? capitalize(wait) : formatPhrase(subject.phrase, zone, now);
 }
 
 export function displayName(subject: Pick<SubjectOut, "title" | "name">): string {
@@ -102,23 +34,6 @@ export function incidentTitle(incident: IncidentOut): string {
   if (!first) return `Incident ${incident.number}`;
   const many = incident.down_count || incident.subject_count;
   return many > 1 ? `${displayName(first)} and ${count(many - 1, "other")}` : displayName(first);
-}
-
-/** Why an incident closed. */
-export function closeReasonLabel(closing: string | null, kind?: SubjectOut["kind"]): string {
-  const labels: Record<Closing, string> = {
-    recovered: "recovered",
-    by_hand: "closed manually",
-    marked: "marked as done",
-    deleted: "closed on deletion",
-    paused: kind === "component" ? "no longer checked" : "closed on pause",
-    expired: "expired",
-    rescheduled: "closed on a schedule change",
-    clock_reset: "closed on a clock correction",
-    accepted: "unproven results accepted",
-    superseded: "continued in a newer incident",
-  };
-  return labels[closing as Closing] ?? closing ?? "closed";
 }
 
 export function notificationTypeLabel(notificationType: string): string {

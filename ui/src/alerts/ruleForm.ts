@@ -1,6 +1,5 @@
 import type { RuleIn, RuleOut, ScopeOut, Severity, Trouble } from "../api/schema";
 import type { Resource } from "../forms";
-import { alertTypeLabel } from "./format";
 import { abbreviateList, joinList, MATCH_ALL, scopeFrom } from "./scope";
 
 export const ALERT_TYPES: Readonly<RuleOut["on"]> = [
@@ -162,21 +161,21 @@ function describeAutoPause({ pause_after: after }: RuleForm): string[] {
   return after ? [`Pauses a job after ${after} consecutive failures.`] : [];
 }
 
-function alertTypeVerb(trouble: Trouble): string {
-  const known: Partial<Record<Trouble, string>> = {
-    failed: "fails",
-    never_reported: "has never reported",
-    missed: "misses a run",
-    late: "is late",
-    overrun: "runs too long",
-    stale: "sends no heartbeat",
-    silent: "has no report after an outage",
-    unproven: "has no proven success",
-    unavailable: "needs action",
-    degraded: "needs attention",
-  };
-  return known[trouble] ?? alertTypeLabel(trouble);
-}
+/** The form's option for each alert type, and its verb in the rule's description. */
+export const ALERT_TYPE_OPTIONS: Record<Trouble, { label: string; verb: string }> = {
+  failed: { label: "Failed", verb: "fails" },
+  never_reported: { label: "Never reported", verb: "has never reported" },
+  missed: { label: "Missed", verb: "misses a run" },
+  late: { label: "Late", verb: "is late" },
+  overrun: { label: "Running too long", verb: "runs too long" },
+  stale: { label: "No heartbeat", verb: "sends no heartbeat" },
+  silent: { label: "No report after outage", verb: "has no report after an outage" },
+  unproven: { label: "No proven success", verb: "has no proven success" },
+  unavailable: { label: "Not working", verb: "needs action" },
+  degraded: { label: "Too many runs fail", verb: "needs attention" },
+};
+
+const alertTypeVerb = (trouble: Trouble) => ALERT_TYPE_OPTIONS[trouble]?.verb ?? trouble;
 
 /** Sorts rules in evaluation order: by position, then by name. */
 export function sortByPosition(rules: readonly RuleOut[]): RuleOut[] {

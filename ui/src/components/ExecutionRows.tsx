@@ -9,7 +9,7 @@ import { bandsQuery, executionChunks, type HistoryFilter } from "../api/queries"
 import type { BandOut, ExecutionOut } from "../api/schema";
 import { awaitsParents, unmetNames } from "../dependencies/parents";
 import { beganBetween, NO_BANDS } from "../lib/bands";
-import { describeReason, explainError, shownState, triggerLabel } from "../lib/labels";
+import { explainError, shownState, triggerLabel } from "../lib/labels";
 import { hrefOf } from "../lib/namespace";
 import { formatParams, periodOf } from "../lib/runs";
 import { count } from "../lib/text";
@@ -366,7 +366,7 @@ function detailsText(execution: ExecutionOut): string {
       execution.skipped_count && execution.skipped_count > 1
         ? `${execution.skipped_count} runs: `
         : "";
-    return range + describeReason(execution.reason);
+    return range + (execution.reason_text ?? "");
   }
   if (execution.state === "pending" && execution.available_at === null)
     return "waiting for its pool";

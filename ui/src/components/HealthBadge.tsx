@@ -9,7 +9,8 @@ import {
   IconX,
 } from "@tabler/icons-react";
 import type { WarningOut as Warning } from "../api/schema";
-import { healthDisplay } from "../monitors/labels";
+import { capitalize } from "../lib/text";
+import { healthTone } from "../monitors/labels";
 
 // Each health has its own icon, so that colour is never the only cue.
 const ICONS: Record<string, typeof IconX> = {
@@ -45,12 +46,12 @@ export function HealthBadge({
   health: string;
   condition?: Condition | null;
 }) {
-  const plain = healthDisplay(health);
-  const isWarned = Boolean(condition?.warnings?.length) && ["good", "busy"].includes(plain.tone);
-  const label = condition?.label ?? plain.label;
+  const tone = healthTone(health);
+  const isWarned = Boolean(condition?.warnings?.length) && ["good", "busy"].includes(tone);
+  const label = condition?.label ?? capitalize(health);
   return (
     <span
-      className={`state health-badge tone-${isWarned ? "warn" : plain.tone}`}
+      className={`state health-badge tone-${isWarned ? "warn" : tone}`}
       data-health={health}
       data-tip={condition?.summary ?? undefined}
     >

@@ -90,7 +90,7 @@ function MemberState({ member, undone }: { member: ChainMemberOut; undone: numbe
   const { kind, health, condition, status, latest } = member;
   const shown = latest && shownStatus(latest);
   const isRunning = latest?.executions.some(({ state }) => state === "claimed");
-  const namesUndone = shown !== "waiting" && condition?.label.endsWith(" undone");
+  const namesUndone = shown !== "waiting" && condition?.counts_undone;
   const onlyWaits = shown === "waiting" && health !== "down" && health !== "paused";
   const badge =
     health === "ended" && status ? (

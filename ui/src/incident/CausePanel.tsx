@@ -1,5 +1,5 @@
 import { Link } from "react-router";
-import { alertTypeLabel, displayName, waitsForParent } from "../alerts/format";
+import { displayName } from "../alerts/format";
 import { abbreviateList } from "../alerts/scope";
 import type { IncidentOut, SubjectOut } from "../api/schema";
 import { Panel } from "../components/Panel";
@@ -27,14 +27,14 @@ function CauseView({ cause: { example, subjects }, named }: { cause: Cause; name
   const success = latestBy(subjects, "last_success_at");
   const changed = latestBy(subjects, "definition_updated_at");
   const output = example.output?.trim();
-  const waits = waitsForParent(example);
+  const waits = example.waits_for_parent;
   const error = example.error && waits ? capitalize(example.error) : example.error;
   const subjectSuffix = (subject: SubjectOut) =>
     subjects.length > 1 && <span className="dim"> · {displayName(subject)}</span>;
   return (
     <li>
       <div>
-        <div className="cause wrap">{error ?? headline(example.trouble)}</div>
+        <div className="cause wrap">{error ?? headline(example)}</div>
         {named && <div className="dim wrap">{abbreviateList(subjects.map(displayName))}</div>}
       </div>
       {output && !error?.includes(output) && (
@@ -95,9 +95,8 @@ function CauseView({ cause: { example, subjects }, named }: { cause: Cause; name
 }
 
 /** Names a cause that has no error message. */
-function headline(trouble: string): string {
-  const label = capitalize(alertTypeLabel(trouble));
-  return ["failed", "missed", "late"].includes(trouble) ? `${label} run` : label;
+function headline({ trouble, label }: SubjectOut): string {
+  return capitalize(["failed", "missed", "late"].includes(trouble) ? `${label} run` : label);
 }
 
 /** `changed` is a timestamp with its author and fields, or a sentence about an automatic pause. */

@@ -1,18 +1,11 @@
 import { Link } from "react-router";
-import {
-  describeCondition,
-  displayName,
-  subjectPath,
-  subjectsToMark,
-  waitsForParent,
-} from "../alerts/format";
+import { describeCondition, displayName, subjectPath, subjectsToMark } from "../alerts/format";
 import { Links } from "../alerts/Links";
 import { SilenceMark } from "../alerts/Silenced";
 import type { IncidentOut, SubjectOut } from "../api/schema";
 import { useTicking } from "../components/Time";
 import { serverTime } from "../lib/clock";
 import { useZone } from "../lib/prefs";
-import { capitalize } from "../lib/text";
 import { WorkButton } from "../work/WorkButton";
 
 interface Props {
@@ -33,7 +26,7 @@ export function SubjectRow({ subject, incident, isCause }: Props) {
   const matters =
     subject.kind === "job" ||
     incident.subjects.some((other) => other.caused_by?.includes(subject.id));
-  const waits = waitsForParent(subject);
+  const waits = subject.waits_for_parent;
   const markable = down && matters ? subjectsToMark([subject]) : [];
   return (
     <li data-subject={subject.name}>
@@ -52,7 +45,7 @@ export function SubjectRow({ subject, incident, isCause }: Props) {
               down ? `tone-${waits && subject.trouble === "late" ? "warn" : "bad"}` : "dim"
             }
           >
-            {capitalize(condition)}
+            {condition}
           </div>
           <div className="subject-links">
             {subject.execution_id && !isCause && !waits && (

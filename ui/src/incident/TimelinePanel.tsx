@@ -1,12 +1,7 @@
 import { Button } from "@mantine/core";
 import { useQuery } from "@tanstack/react-query";
 import { useState } from "react";
-import {
-  alertTypeLabel,
-  closeReasonLabel,
-  notificationTypeLabel,
-  waitsForParent,
-} from "../alerts/format";
+import { notificationTypeLabel } from "../alerts/format";
 import { incidentTimelineQuery } from "../alerts/queries";
 import { useIncident } from "../alerts/useIncident";
 import type { IncidentEventOut, IncidentOut } from "../api/schema";
@@ -26,7 +21,9 @@ export function TimelinePanel({ incident }: { incident: IncidentOut }) {
   const { askToAcknowledge } = useIncident(incident);
   const [all, setAll] = useState(false);
   // A job that waits did not go down, and the page lists it already.
-  const waiting = new Set(incident.subjects.filter(waitsForParent).map(({ name }) => name));
+  const waiting = new Set(
+    incident.subjects.filter((subject) => subject.waits_for_parent).map(({ name }) => name),
+  );
   const items = (timeline.data?.items ?? []).filter(
     ({ kind, names }) => kind !== "down" || !names.every((name) => waiting.has(name)),
   );
@@ -64,11 +61,10 @@ export function TimelinePanel({ incident }: { incident: IncidentOut }) {
   );
 }
 
-function detailOf({ kind, detail }: IncidentEventOut): string | null {
-  if (detail === null) return null;
-  if (kind === "down") return alertTypeLabel(detail.replaceAll(" ", "_"));
-  if (kind === "notified") return notificationTypeLabel(detail).toLowerCase();
-  return kind === "closed" ? closeReasonLabel(detail).replace(/^closed /, "") : detail;
+function detailOf({ kind, detail, label }: IncidentEventOut): string | null {
+  return detail && kind === "notified"
+    ? notificationTypeLabel(detail).toLowerCase()
+    : (label ?? detail);
 }
 
 function EventRow({ event }: { event: IncidentEventOut }) {

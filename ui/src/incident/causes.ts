@@ -1,4 +1,3 @@
-import { waitsForParent } from "../alerts/format";
 import type { IncidentOut, SubjectOut } from "../api/schema";
 
 /** Subjects that fail in the same way. */
@@ -18,7 +17,7 @@ export function causesOf(incident: Pick<IncidentOut, "subjects">): Cause[] {
   const subjects = down.length > 0 ? down : incident.subjects;
   const ids = new Set(subjects.map(({ id }) => id));
   for (const subject of subjects) {
-    if (waitsForParent(subject) && subject.caused_by.some((id) => ids.has(id))) continue;
+    if (subject.waits_for_parent && subject.caused_by.some((id) => ids.has(id))) continue;
     // Group jobs by host, because response bodies often differ by a request id. Group monitors by
     // output, because an error such as "exit status 1" does not identify the cause.
     const detail = subject.kind === "job" ? subject.host : subject.output;

@@ -1,5 +1,4 @@
 import { expect, it } from "vitest";
-import { describeCondition } from "../alerts/format";
 import type { DeliveryOut, SubjectOut } from "../api/schema";
 import { causesOf } from "./causes";
 import { failingDeliveries, firstToEachChannel } from "./notified";
@@ -12,7 +11,7 @@ function job(id: string, more: Partial<SubjectOut>): SubjectOut {
 }
 
 const waiting = (id: string, parent: string) =>
-  job(id, { trouble: "late", error: `waiting for ${parent}`, caused_by: [parent] });
+  job(id, { trouble: "late", waits_for_parent: true, caused_by: [parent] });
 
 const causes = (...subjects: SubjectOut[]) =>
   causesOf({ subjects }).map(({ example }) => example.id);
@@ -27,13 +26,6 @@ it("takes a waiting job for a cause only if its parent is not down", () => {
 it("keeps the failure of a job that had been waiting as a cause", () => {
   const failed = job("load", { error: "HTTP 500", caused_by: ["extract"] });
   expect(causes(job("extract", {}), failed)).toEqual(["extract", "load"]);
-});
-
-it("has one name for a report that is missing after an outage", () => {
-  const monitor = job("backup", { kind: "monitor", trouble: "silent" });
-  expect(describeCondition(monitor, "UTC", Date.parse(at(2)))).toBe(
-    "no report after outage, 01:00",
-  );
 });
 
 it("finds when a channel first heard of a problem, and whether it fails now", () => {

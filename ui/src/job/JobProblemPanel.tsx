@@ -10,6 +10,7 @@ import { ParentResults, WaitDeadline } from "../dependencies/ParentWait";
 import { unmetNames } from "../dependencies/parents";
 import { serverTime } from "../lib/clock";
 import type { Tone } from "../lib/labels";
+import { formatPhrase } from "../lib/phrase";
 import { useZone } from "../lib/prefs";
 import { capitalize, count } from "../lib/text";
 import { CHECK_HELP } from "../periods/states";
@@ -35,7 +36,9 @@ export function JobProblemPanel({
   const runId = onlyWaits ? null : problem.run;
   const run = useQuery({ ...executionQuery(runId ?? ""), enabled: runId !== null }).data;
   const described = useTicking(() =>
-    condition ? capitalize(describeCondition(condition, zone, serverTime.now())) : "",
+    entry && condition === entry
+      ? describeCondition(entry, zone, serverTime.now())
+      : formatPhrase(condition?.phrase, zone, serverTime.now()),
   );
   const [tone, headline] = summarize(job, problem, described);
   // The entry of an incident may be about an earlier run, and only a failure is told by its run.

@@ -1,6 +1,6 @@
 import { useQuery } from "@tanstack/react-query";
 import { executionPageQuery } from "../api/queries";
-import type { JobOut, Trouble } from "../api/schema";
+import type { JobOut } from "../api/schema";
 import { awaitsParents } from "../dependencies/parents";
 import { canTrigger } from "../jobs/query";
 import { PERIODS, POLL_INTERVAL_MS } from "../periods/queries";
@@ -31,23 +31,11 @@ export function useJobProblem(job: JobOut) {
   const choices = useQuery({ ...choicesQuery(job.id), enabled: mayRepair }).data ?? [];
   const toRepair = mayRepair ? choices.filter((choice) => choice.preselected) : [];
 
-  const { failing_since: since, failures_in_a_row: count } = job;
-  const failure = since
-    ? {
-        trouble: "failed" as const,
-        since,
-        count,
-        recovered_at: null,
-        missed_since: entry?.missed_since,
-      }
-    : null;
+  const { reason, since, execution_id, error, phrase, failure_phrase } = job.health ?? {};
+  const failure = job.failing_since ? { trouble: "failed", phrase: failure_phrase } : null;
   // A large incident lists only some of its jobs, but their health says the same.
-  const { reason, since: began, execution_id, error } = job.health ?? {};
   const alert =
-    entry ??
-    (reason && reason !== "undone" && began
-      ? { trouble: reason as Trouble, since: began, count: 1, recovered_at: null }
-      : null);
+    entry ?? (reason && reason !== "undone" && since ? { trouble: reason, phrase } : null);
   const waiting = hasParents ? runs?.find(awaitsParents) : undefined;
   const { total = 0, expired = 0 } = undone.data ?? {};
   const lacksWork = total + expired + toRepair.length > 0;

@@ -1,4 +1,4 @@
-import type { ErrorKind, ExecutionOut, JobStatus, Reason, State, TriggerKind } from "../api/schema";
+import type { ErrorKind, ExecutionOut, JobStatus, State, TriggerKind } from "../api/schema";
 
 export type Tone = "good" | "bad" | "warn" | "busy" | "quiet";
 
@@ -34,53 +34,6 @@ export function statusDisplay(status: string): { label: string; tone: Tone } {
   return known[status as JobStatus] ?? { label: status, tone: "quiet" };
 }
 
-/** Explains why an execution did not run, or ended without a result. */
-export function describeReason(reason: string | null): string {
-  if (reason === null) return "";
-  const known: Record<Reason, string> = {
-    misfire: "the scheduled time was noticed too late",
-    overlap: "the previous run was still in progress",
-    queue_full: "the queue was full",
-    paused: "the job was paused",
-    deleted: "the job was deleted",
-    retired: "the job was missing from its runner's file",
-    changed: "the job was changed",
-    replaced: "a newer run replaced it",
-    requested: "requested by a user",
-    purged: "a user purged the backlog of its pool",
-    expired: "it waited too long for its pool",
-    lost: "the node was lost during the call",
-    upstream: "its parents did not succeed in time",
-    not_needed: "the monitor did not miss this run",
-    superseded: "a user marked its work, or started another run for it",
-    restored: "Tocsin was restored from a backup, after which this may have run",
-  };
-  return known[reason as Reason] ?? reason;
-}
-
-/** A short label for a reason, for use in lists. */
-export function reasonLabel(reason: string): string {
-  const known: Record<Reason, string> = {
-    misfire: "too late",
-    overlap: "still running",
-    queue_full: "queue full",
-    paused: "job paused",
-    deleted: "job deleted",
-    retired: "job retired",
-    changed: "job changed",
-    replaced: "replaced",
-    requested: "by user",
-    purged: "purged",
-    expired: "expired",
-    upstream: "no result from parents",
-    not_needed: "not needed",
-    superseded: "superseded",
-    restored: "lost in a restore",
-    lost: "node lost",
-  };
-  return known[reason as Reason] ?? reason;
-}
-
 const KIND_LABELS: Record<ErrorKind, string> = {
   timeout: "timed out",
   connection: "connection failed",
@@ -109,18 +62,6 @@ export const ERROR_KINDS = (Object.keys(KIND_LABELS) as ErrorKind[]).filter(
 /** A short label for an error kind, for use in lists. */
 export function errorKindLabel(kind: string): string {
   return KIND_LABELS[kind as ErrorKind] ?? kind;
-}
-
-/** A short label for an outcome: the HTTP status, the error kind, or the reason for not running. */
-export function outcomeLabel(execution: {
-  http_status?: number | null;
-  error_kind?: string | null;
-  reason?: string | null;
-}): string {
-  if (execution.http_status && (!execution.error_kind || execution.error_kind === "http_status"))
-    return `HTTP ${execution.http_status}`;
-  if (execution.error_kind) return errorKindLabel(execution.error_kind);
-  return execution.reason ? reasonLabel(execution.reason) : "";
 }
 
 /** The label for what triggered an execution. */

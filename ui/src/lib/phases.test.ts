@@ -60,7 +60,7 @@ describe("the phase in which a call was interrupted", () => {
   });
 
   it.each([
-    ["it waited for a connection", attempt({}, { error: "waiting for a free connection to x" })],
+    ["it waited for a connection", attempt({}, { sent: false })],
     ["the remaining time is ambiguous", attempt({ connect_ms: 700 })],
     ["it took no time", attempt({ total_ms: 0 })],
   ])("is unknown if %s", (_, call) => {

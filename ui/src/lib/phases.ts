@@ -65,9 +65,8 @@ function interruptedPhase(attempt: AttemptOut, rest: number, total: number): Pha
   const timings = attempt.timings;
   if (!timings || total <= 0) return null;
   if (timings.first_byte_ms !== null) return "body";
-  // The wait for a pooled connection precedes all phases and is not measured.
-  if (attempt.error?.includes("waiting for a free connection")) return null;
-  if (rest >= total / 2) return "first_byte_ms";
+  // A call that was never sent has waited for a pooled connection, which is not measured.
+  if (rest >= total / 2) return attempt.sent === false ? null : "first_byte_ms";
   if (rest > total / 10) return null;
   return CONNECTION_PHASES.findLast((phase) => timings[phase] != null) ?? null;
 }

@@ -1,11 +1,11 @@
 import type { GlanceOut } from "../api/schema";
-import { describeReason, stateDisplay, type Tone } from "./labels";
+import { stateDisplay, type Tone } from "./labels";
 import { count } from "./text";
 import { exactTime, formatMillis } from "./time";
 
 /** What a bar shows of a job's execution, or of a monitor's report. */
 export type Result = Pick<GlanceOut, "fire_time" | "duration_ms"> &
-  Partial<Pick<GlanceOut, "waiting" | "http_status" | "reason">> & { state: string };
+  Partial<Pick<GlanceOut, "waiting" | "http_status" | "reason_text">> & { state: string };
 
 export const HEIGHT = 20;
 /** The distance between the left edges of two bars, in pixels. */
@@ -55,7 +55,7 @@ export function describeBar(execution: Result, zone: string): string {
     stateDisplay(shownState(execution)).label,
     execution.http_status ? String(execution.http_status) : "",
     execution.duration_ms === null ? "" : formatMillis(execution.duration_ms),
-    execution.reason ? describeReason(execution.reason) : "",
+    execution.reason_text,
   ];
   return `${parts.filter(Boolean).join(" · ")}\n${exactTime(Date.parse(execution.fire_time), zone)}`;
 }

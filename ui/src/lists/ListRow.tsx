@@ -10,7 +10,7 @@ import { type RowPosition, rowStyle } from "../components/WindowRows";
 import { serverTime } from "../lib/clock";
 import { hrefOf } from "../lib/namespace";
 import { useZone } from "../lib/prefs";
-import { healthDisplay } from "../monitors/labels";
+import { healthTone } from "../monitors/labels";
 import { RecentResults } from "./RecentResults";
 import type { Recent } from "./useRecent";
 
@@ -149,7 +149,7 @@ function Cause({ content }: { content: RowContent }) {
   const zone = useZone();
   const cause = useTicking(() => content.cause(zone, serverTime.now()));
   const hasFailedInPause = health === "paused" && Boolean(condition?.summary);
-  const tone = hasFailedInPause ? "warn" : healthDisplay(health).tone;
+  const tone = hasFailedInPause ? "warn" : healthTone(health);
   const isTrouble = tone === "bad" || tone === "warn";
   const [first] = condition?.warnings ?? [];
   const warning = first && (first.cause ?? first.title);

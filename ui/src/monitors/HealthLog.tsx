@@ -5,7 +5,7 @@ import { HealthBadge } from "../components/HealthBadge";
 import { Panel, SkeletonLines } from "../components/Panel";
 import { ClockTime } from "../components/Time";
 import { capitalize } from "../lib/text";
-import { describeTransition, durationSuffix } from "./labels";
+import { durationSuffix } from "./labels";
 import { transitionsQuery } from "./queries";
 
 /** The changes of a monitor's health, newest first. */
@@ -24,9 +24,7 @@ export function HealthLog({ monitor }: { monitor: MonitorOut }) {
             const next = items[index - 1];
             // The top of the page has the current error.
             const isShown = index === 0 && transition.detail === monitor.condition?.error;
-            const reason =
-              (isShown ? null : transition.detail) ??
-              describeTransition(transition.health, transition.reason);
+            const reason = (isShown ? null : transition.detail) ?? transition.summary;
             return (
               <li key={transition.id}>
                 <HealthBadge health={transition.health} />

@@ -29,7 +29,7 @@ function useCondition(monitor: MonitorOut) {
   const isUnhealthy = ["down", "late", "unknown"].includes(monitor.health);
   const text = useTicking(() =>
     entry && monitor.health === "up"
-      ? capitalize(describeCondition(entry, zone, serverTime.now()))
+      ? describeCondition(entry, zone, serverTime.now())
       : describeHealth(monitor, zone, serverTime.now()),
   );
   const hasFailedInPause = monitor.health === "paused" && monitor.condition?.summary;
@@ -69,7 +69,6 @@ export function MonitorFacts({ monitor }: { monitor: MonitorOut }) {
           )}
         </Fact>
       )}
-      {!isProblem && <NoResult monitor={monitor} />}
       {monitor.accept_unproven && (
         <span className="dim">Only starts are checked. A reported failure still alerts.</span>
       )}
@@ -95,6 +94,7 @@ export function MonitorProblem({
   }).data;
   const warnings = monitor.condition?.warnings ?? [];
   if (!isProblem) return <WarningPanel warnings={warnings} />;
+  const why = monitor.condition?.no_result_detail;
   const cause = monitor.condition?.error || entry?.error;
   const output = body?.slice(-OUTPUT_SHOWN) ?? entry?.output;
   return (
@@ -115,7 +115,7 @@ export function MonitorProblem({
         )
       }
     >
-      <NoResult monitor={monitor} />
+      {why && <div>Why: {why}</div>}
       <WarningLines warnings={warnings} besides={entry?.trouble} />
     </ProblemPanel>
   );
@@ -127,10 +127,6 @@ export function MonitorAdvice({ monitor: { advice } }: { monitor: MonitorOut }) 
 }
 
 const hasFailed = (run: MonitorRun) => run.status === "failed";
-
-function NoResult({ monitor: { no_result } }: { monitor: MonitorOut }) {
-  return no_result?.includes(":") && <div>{no_result.replace(/^[^:]*/, "Why")}</div>;
-}
 
 function Elapsed({ since }: { since: string }) {
   return <>{useTicking(() => formatDuration(serverTime.now() - Date.parse(since)))}</>;

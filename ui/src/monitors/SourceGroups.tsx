@@ -9,7 +9,7 @@ import type { ReactNode } from "react";
 import type { HealthCountOut, SourceOut } from "../api/schema";
 import { HealthIcon } from "../components/HealthBadge";
 import { RelTime } from "../components/Time";
-import { HEALTHS, healthDisplay } from "./labels";
+import { HEALTHS, healthTone } from "./labels";
 
 /** The group of the monitors without a source. No source can have this name. */
 export const NO_SOURCE = "-";
@@ -65,7 +65,7 @@ export function SourceGroups({
         <span className="source-details">{details}</span>
         <span className="source-counts">
           {HEALTHS.filter((health) => counts?.[health]).map((health) => (
-            <span key={health} className={`state tone-${healthDisplay(health).tone}`}>
+            <span key={health} className={`state tone-${healthTone(health)}`}>
               <HealthIcon health={health} />
               {counts?.[health].toLocaleString("en")} {health}
             </span>

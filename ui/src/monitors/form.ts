@@ -33,6 +33,7 @@ const MONITOR_READ_ONLY: Record<Exclude<keyof MonitorOut, keyof MonitorIn>, true
   source: true,
   entry: true,
   no_result: true,
+  missed_since: true,
   advice: true,
   warning: true,
 };

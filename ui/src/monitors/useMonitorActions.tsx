@@ -12,10 +12,8 @@ export function useMonitorActions(monitor: MonitorOut, onRemoved: () => void) {
   const client = useQueryClient();
   const showError = (error: unknown) =>
     notifications.show({ color: "red", title: "Action failed", message: messageOf(error) });
-  const updateCache = async (after: MonitorOut) => {
-    client.setQueryData(monitorQuery(after.name).queryKey, after);
-    await client.invalidateQueries({ queryKey: [MONITORS] });
-  };
+  // The response to an action lacks the words for the new health.
+  const updateCache = () => client.invalidateQueries({ queryKey: [MONITORS] });
   const pause = useMutation({
     mutationFn: (until: string | null) => monitorMutations.pause(monitor.id, until ?? undefined),
     onSuccess: updateCache,

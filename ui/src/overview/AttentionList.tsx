@@ -1,15 +1,16 @@
 import { Link } from "react-router";
-import { describeCondition, jobsToRepair, subjectPath } from "../alerts/format";
+import { jobsToRepair, subjectPath } from "../alerts/format";
 import { Acknowledge, IncidentCondition, MutedNote } from "../alerts/IncidentRow";
 import { SeverityMark } from "../alerts/Severity";
 import { SilencedBadge, SilenceMark } from "../alerts/Silenced";
-import type { Trouble, TroubleOut } from "../api/schema";
+import type { TroubleOut } from "../api/schema";
 import { describeSelection } from "../components/applyToEach";
 import { RelTime, useTicking } from "../components/Time";
 import { jobPath } from "../jobs/title";
 import { serverTime } from "../lib/clock";
+import { formatPhrase } from "../lib/phrase";
 import { useZone } from "../lib/prefs";
-import { capitalize, count } from "../lib/text";
+import { count } from "../lib/text";
 import { WorkButton } from "../work/WorkButton";
 import { PausedRow } from "./PausedRow";
 
@@ -75,14 +76,8 @@ function pathOf({ kind, incident, subjects: [first] }: TroubleOut): string {
 /** Since when an item without an incident has been as its title says. */
 function Condition({ item }: { item: TroubleOut }) {
   const zone = useZone();
-  const subject = {
-    ...item,
-    kind: undefined,
-    trouble: item.problem as Trouble,
-    recovered_at: null,
-  };
-  const condition = useTicking(() => describeCondition(subject, zone, serverTime.now()));
-  if (item.kind === "down") return <div>{capitalize(condition)}</div>;
+  const condition = useTicking(() => formatPhrase(item.phrase, zone, serverTime.now()));
+  if (item.kind === "down") return <div>{condition}</div>;
   return (
     <div>
       {item.kind === "channel" ? "The last message failed" : "Listed"} <RelTime at={item.since} />

@@ -3,7 +3,7 @@ import { SilenceCount } from "../alerts/Silenced";
 import { HealthBadge } from "../components/HealthBadge";
 import { Panel, SkeletonLines } from "../components/Panel";
 import { count } from "../lib/text";
-import { HEALTHS, healthDisplay } from "../monitors/labels";
+import { HEALTHS, healthTone } from "../monitors/labels";
 
 /** How many jobs or monitors have each health. */
 type HealthCounts = Partial<Record<string, number>>;
@@ -42,7 +42,7 @@ function HealthRow({ noun, counts }: { noun: string; counts: HealthCounts }) {
         {present.map(({ health, number }) => (
           <i
             key={health}
-            style={{ flexGrow: number, background: `var(--${healthDisplay(health).tone}-fill)` }}
+            style={{ flexGrow: number, background: `var(--${healthTone(health)}-fill)` }}
           />
         ))}
       </div>

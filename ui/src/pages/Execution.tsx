@@ -20,7 +20,7 @@ import { OpenAttempt } from "../execution/OpenAttempt";
 import { Output } from "../execution/Output";
 import { Statistics } from "../execution/Statistics";
 import { WorkActions, WorkNote } from "../execution/WorkActions";
-import { describeReason, shownState, stateDisplay } from "../lib/labels";
+import { shownState, stateDisplay } from "../lib/labels";
 import { useZone } from "../lib/prefs";
 import { formatParams, periodOf } from "../lib/runs";
 import { capitalize, count } from "../lib/text";
@@ -99,8 +99,8 @@ function ExecutionView({ execution }: { execution: ExecutionOut }) {
         {isCancelling(execution) && (
           <div className="note warn">
             <div>
-              <strong>Cancelling: {describeReason(execution.reason)}.</strong> The run ends when the
-              target confirms that it has stopped, or when it times out.
+              <strong>Cancelling: {execution.reason_text}.</strong> The run ends when the target
+              confirms that it has stopped, or when it times out.
             </div>
           </div>
         )}
@@ -113,7 +113,7 @@ function ExecutionView({ execution }: { execution: ExecutionOut }) {
                   : execution.state === "cancelled"
                     ? "Cancelled"
                     : "Ended"}
-                : {describeReason(execution.reason)}.
+                : {execution.reason_text}.
               </strong>{" "}
               <span className="dim mono">{execution.reason}</span>
               {execution.skipped_count !== null &&

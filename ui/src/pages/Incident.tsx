@@ -4,7 +4,6 @@ import { useQuery } from "@tanstack/react-query";
 import { Link, useParams } from "react-router";
 import { DeliveryWarning } from "../alerts/DeliveryWarning";
 import {
-  closeReasonLabel,
   formatDowntime,
   incidentTitle,
   isAboutUndoneWork,
@@ -120,7 +119,7 @@ function IncidentHeader({ incident }: { incident: IncidentOut }) {
           Incident {incident.number} ·{" "}
           {open
             ? `down for ${downtime}`
-            : `${closeReasonLabel(incident.closing, incident.subjects[0]?.kind)} after ${downtime} · ${severityDisplay(incident.severity).label}`}
+            : `${incident.closing_label} after ${downtime} · ${severityDisplay(incident.severity).label}`}
         </div>
       </div>
       <div className="actions incident-actions">

@@ -16,11 +16,11 @@ import { LinkButton } from "../components/LinkButton";
 import { useSelection } from "../components/selection";
 import { useJobActions } from "../components/useJobActions";
 import { isHeldUp } from "../dependencies/parents";
-import { describeJobHealth } from "../jobs/health";
 import { JobBulkBar } from "../jobs/JobBulkBar";
 import { JOB_LIST } from "../jobs/query";
 import { type MenuTarget, RowMenu } from "../jobs/RowMenu";
 import { jobPath, jobTitle } from "../jobs/title";
+import { formatPhrase } from "../lib/phrase";
 import { count } from "../lib/text";
 import { readQuery, usedFilters } from "../lists/kind";
 import { ListHead } from "../lists/ListHead";
@@ -93,7 +93,7 @@ function describe(job: JobOut): RowContent {
     path: jobPath(job),
     health: job.health?.state ?? "unknown",
     condition: job.health,
-    cause: (zone, now) => describeJobHealth(job, zone, now),
+    cause: (zone, now) => formatPhrase(job.health?.phrase, zone, now),
     error: isHeldUp(job.health?.state, job.health) ? null : job.health?.error,
     note: job.description,
     nextAt: job.next_fire_at,

@@ -10,7 +10,7 @@ import { RelTime } from "../components/Time";
 import { serverTime } from "../lib/clock";
 import { hrefOf } from "../lib/namespace";
 import { useZone } from "../lib/prefs";
-import { capitalize, count, percent } from "../lib/text";
+import { count, percent } from "../lib/text";
 import { useTitle } from "../lib/useTitle";
 import { namespaceSummaryQuery } from "../overview/queries";
 import { StatusIcon } from "../overview/StatusIcon";
@@ -151,7 +151,7 @@ function Cause({ subject }: { subject: SubjectOut | undefined }) {
   if (!subject) return null;
   return (
     <div className="dim cut">
-      {subject.error ?? capitalize(describeCondition(subject, zone, serverTime.now()))}
+      {subject.error ?? describeCondition(subject, zone, serverTime.now())}
     </div>
   );
 }

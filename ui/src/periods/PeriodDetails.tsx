@@ -3,7 +3,7 @@ import type { GridCellOut, GridRowOut, JobPeriodOut } from "../api/schema";
 import { StateMark } from "../components/State";
 import { RelTime } from "../components/Time";
 import { parentPage } from "../dependencies/parents";
-import { reasonLabel, triggerLabel } from "../lib/labels";
+import { triggerLabel } from "../lib/labels";
 import { formatParams } from "../lib/runs";
 import { count } from "../lib/text";
 import { WorkButton } from "../work/WorkButton";
@@ -89,7 +89,7 @@ function Runs({ period }: { period: JobPeriodOut }) {
               </>
             )}
           </Link>
-          {run.finished_at && run.reason && <span className="dim">{reasonLabel(run.reason)}</span>}
+          {run.finished_at && run.reason && <span className="dim">{run.reason_label}</span>}
         </li>
       ))}
     </ul>

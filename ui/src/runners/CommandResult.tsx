@@ -1,11 +1,10 @@
 import { ScrollX } from "../components/ScrollX";
-import { describeReason } from "../lib/labels";
 import { formatMillis } from "../lib/time";
 
 interface Outcome {
   status?: string;
   host?: string;
-  reason?: string;
+  reason_text?: string;
   error?: string;
   exit_code?: number;
   signal?: string;
@@ -66,8 +65,8 @@ export function CommandResult({ details }: { details: Record<string, unknown> })
   );
 }
 
-function describe({ error, signal, exit_code, status, reason }: Outcome): string {
-  if (reason) return `${status}: ${describeReason(reason)}`;
+function describe({ error, signal, exit_code, status, reason_text }: Outcome): string {
+  if (reason_text) return `${status}: ${reason_text}`;
   if (error) return error;
   if (signal) return `killed by ${signal}`;
   return exit_code === undefined ? (status ?? "no exit status") : `exit status ${exit_code}`;

@@ -1,7 +1,6 @@
 import { IconBellOff } from "@tabler/icons-react";
 import { useQuery } from "@tanstack/react-query";
 import { Link } from "react-router";
-import { alertTypeLabel } from "../alerts/format";
 import { api, unwrap } from "../api/client";
 import type { RecipientsOut } from "../api/schema";
 import { useSession } from "../api/session";
@@ -49,12 +48,20 @@ export function Recipients({
 }
 
 function describeConditions(recipients: RecipientsOut): string {
-  const { channels, muted, silenced, on, failures, escalate_after, escalate_to } = recipients;
+  const {
+    channels,
+    muted,
+    silenced,
+    on_labels: on,
+    failures,
+    escalate_after,
+    escalate_to,
+  } = recipients;
   const sends = channels.length > 0;
   const conditions = [
     !sends && (muted ? "set to notify no channel" : "no channel is enabled"),
     sends && silenced && "silenced now",
-    sends && on.length > 0 && `only for: ${on.map(alertTypeLabel).join(", ")}`,
+    sends && on.length > 0 && `only for: ${on.join(", ")}`,
     sends && failures > 1 && `after ${failures} failures in a row`,
     escalate_after && `after ${escalate_after}, escalated to ${escalate_to.join(", ")}`,
   ];

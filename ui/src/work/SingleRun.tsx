@@ -8,7 +8,7 @@ import type { ExecutionOut, JobOut } from "../api/schema";
 import { ErrorNote } from "../components/ErrorNote";
 import { showActionToast } from "../components/showActionToast";
 import { errorsAt } from "../lib/fields";
-import { AT_MOST_ONCE_WARNING, describeReason } from "../lib/labels";
+import { AT_MOST_ONCE_WARNING } from "../lib/labels";
 import { fetchSummary } from "../periods/queries";
 import { formatPeriod, needsAttention } from "../periods/states";
 import { confirmRepeat } from "./confirmRepeat";
@@ -52,9 +52,9 @@ export function SingleRun({ job, mode, time, zone, earlier, onDone }: Props) {
     },
     onSuccess: (run) => {
       if (!run) return;
-      const { id, state, reason } = run;
+      const { id, state, reason_text } = run;
       onDone();
-      const result = state === "skipped" ? `was skipped: ${describeReason(reason)}` : "started";
+      const result = state === "skipped" ? `was skipped: ${reason_text}` : "started";
       showActionToast(`${job.name} ${result}`, {}, (close) => (
         <Link className="link" to={`/executions/${id}`} onClick={close}>
           View run

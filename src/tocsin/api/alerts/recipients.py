@@ -15,6 +15,7 @@ from tocsin.api.http.responses import json_response
 from tocsin.domain.access.permissions import Action
 from tocsin.domain.alerts.incident import AlertType
 from tocsin.domain.duration import format_duration
+from tocsin.domain.wording.alert_types import get_alert_words
 from tocsin.services.alerts.recipients import Recipients
 
 
@@ -27,6 +28,7 @@ class RecipientsOut(TypedDict):
     muted: Annotated[bool, Field(description="Whether its rule or its own setting asks for none.")]
     silenced: Annotated[bool, Field(description="Whether a silence would hold the alert back.")]
     on: Annotated[list[AlertType], Field(description="Its rule's alert types; empty means all.")]
+    on_labels: Annotated[list[str], Field(description="`on` in words.")]
     failures: Annotated[int, Field(description="The consecutive failures that its rule waits for.")]
     escalate_to: list[str]
     escalate_after: str | None
@@ -68,6 +70,7 @@ def _recipients_json(recipients: Recipients) -> RecipientsOut:
         "muted": alert.muted,
         "silenced": alert.silenced,
         "on": list(rule.alert_types),
+        "on_labels": [get_alert_words(alert_type).label for alert_type in rule.alert_types],
         "failures": rule.failures,
         "escalate_to": list(recipients.escalate_to),
         "escalate_after": None if delay is None else format_duration(delay),

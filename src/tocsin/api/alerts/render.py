@@ -6,13 +6,23 @@ from typing import Any
 
 from tocsin.api.resources.documents import document_json
 from tocsin.domain.alerts.codec import silence_definition, silence_from_json
-from tocsin.domain.alerts.incident import Subject, measure_downtime
+from tocsin.domain.alerts.incident import (
+    Closing,
+    Subject,
+    SubjectKind,
+    awaited_json,
+    measure_downtime,
+)
 from tocsin.domain.alerts.rules_and_silences import FOREVER
 from tocsin.domain.components.problem import format_title
 from tocsin.domain.components.tracking import OpenProblem
 from tocsin.domain.instant import Millis, format_instant, format_optional
 from tocsin.domain.monitors.proof import find_offer
+from tocsin.domain.old_text import read_parents
 from tocsin.domain.secrets.credential_patterns import mask_credentials
+from tocsin.domain.wording.alert_types import CLOSING_WORDS, NO_LONGER_CHECKED
+from tocsin.domain.wording.phrases import phrase_json
+from tocsin.domain.wording.subjects import describe_subject, get_subject_words
 from tocsin.services.alerts.active_silences import ActiveSilence
 from tocsin.services.alerts.channels import ChannelState
 from tocsin.services.alerts.incident_timeline import IncidentTimeline
@@ -36,6 +46,7 @@ def incident_json(
         "updated_at": format_instant(state.updated_at),
         "closed_at": format_optional(state.closed_at),
         "closing": state.closing_reason,
+        "closing_label": _label_closing(view),
         "downtime_ms": _downtime(view),
         "acknowledged_at": format_optional(state.acknowledged_at),
         "acknowledged_by": state.acknowledged_by,
@@ -50,6 +61,14 @@ def incident_json(
         "down_count": state.down,
         "subjects": [_subject_json(subject, histories) for subject in view.subjects],
     }
+
+
+def _label_closing(view: IncidentView) -> str | None:
+    closing = view.state.closing_reason
+    is_component = any(subject.kind is SubjectKind.COMPONENT for subject in view.subjects[:1])
+    if closing is Closing.PAUSED and is_component:
+        return NO_LONGER_CHECKED.label
+    return None if closing is None else CLOSING_WORDS[closing].label
 
 
 def _downtime(view: IncidentView) -> Millis | None:
@@ -70,6 +89,9 @@ def _subject_json(
         "name": subject.name,
         "title": format_title(subject),
         "trouble": subject.trouble,
+        "label": get_subject_words(subject).label,
+        "phrase": phrase_json(describe_subject(subject)),
+        "waits_for_parent": _waits_for_parent(subject),
         "since": format_instant(subject.since),
         "last_at": format_instant(subject.last_at),
         "missed_since": format_optional(subject.missed_since),
@@ -85,13 +107,21 @@ def _subject_json(
         "links": [{"title": link.title, "url": link.url} for link in subject.links],
         "tags": list(subject.tags),
         "changed": subject.changed,
+        "paused_by_rule": subject.paused_by_rule,
         "last_success_at": history and format_optional(history.last_success_at),
         "definition_updated_at": history and format_instant(history.updated_at),
         "recovered_at": format_optional(subject.recovered_at),
         "set_aside": subject.set_aside,
         "marked_by": subject.marked_by,
         "caused_by": list(subject.caused_by),
+        **awaited_json(subject.awaited),
     }
+
+
+def _waits_for_parent(subject: Subject) -> bool:
+    """A job that has waited keeps its ``caused_by``, even if it then fails by itself."""
+    is_held_up = subject.kind is SubjectKind.JOB and bool(subject.caused_by)
+    return is_held_up and bool(subject.awaited or read_parents(subject.error or "", is_wait=True))
 
 
 def timeline_json(timeline: IncidentTimeline) -> dict[str, Any]:
@@ -106,6 +136,7 @@ def timeline_json(timeline: IncidentTimeline) -> dict[str, Any]:
             "by": event.by,
             "note": event.note,
             "detail": event.detail,
+            "label": event.label,
             "until": format_optional(event.until),
         }
         for event in timeline.events
@@ -155,6 +186,7 @@ def _problem_json(stored: OpenProblem, *, sees_all: bool) -> dict[str, Any]:
         "name": problem.name,
         "critical": problem.critical,
         "cause": mask_credentials(problem.cause),
+        **awaited_json(problem.awaited),
         "remedy": problem.remedy,
         "host": shown.host,
         "since": format_instant(stored.since),

@@ -5,7 +5,7 @@ from typing import Annotated, Any, Literal, NotRequired
 from pydantic import Field
 from typing_extensions import TypedDict
 
-from tocsin.api.http.schemas import DurationText, Instant, page_schema
+from tocsin.api.http.schemas import DurationText, Instant, NamesParents, PhraseOut, page_schema
 from tocsin.api.jobs.schemas import ScheduleOut
 from tocsin.api.resources.documents import DocumentOut
 from tocsin.domain.alerts.incident import AlertType, Closing, Severity, SubjectKind
@@ -15,7 +15,7 @@ from tocsin.domain.monitors.proof import Waiver
 from tocsin.services.alerts.schemas import AlertTypeName
 
 
-class SubjectOut(TypedDict):
+class SubjectOut(NamesParents):
     """A job or monitor that is affected by an incident."""
 
     kind: SubjectKind
@@ -23,6 +23,9 @@ class SubjectOut(TypedDict):
     name: str
     title: str
     trouble: AlertType
+    label: Annotated[str, Field(description="`trouble` in words.")]
+    phrase: PhraseOut
+    waits_for_parent: Annotated[bool, Field(description="Whether `error` names what it waits for.")]
     since: Instant
     last_at: Instant
     missed_since: Annotated[
@@ -62,6 +65,7 @@ class SubjectOut(TypedDict):
         str | None,
         Field(description="Who ended its alert by marking a period as done, without a success."),
     ]
+    paused_by_rule: bool
     caused_by: Annotated[
         list[str],
         Field(description="Ids of what holds up a job, or of a monitor's parent; listed earlier."),
@@ -94,6 +98,7 @@ class IncidentOut(TypedDict):
     updated_at: Instant
     closed_at: Instant | None
     closing: Annotated[Closing | None, Field(description="Why it closed.")]
+    closing_label: Annotated[str | None, Field(description="`closing` in words.")]
     downtime_ms: Annotated[
         int | None,
         Field(description="Once closed: how long it was down, without the time before a relapse."),
@@ -153,6 +158,7 @@ class IncidentEventOut(TypedDict):
         str | None,
         Field(description="The problem, the type of message or its error, or why it closed."),
     ]
+    label: Annotated[str | None, Field(description="The problem, or why it closed, in words.")]
     until: Annotated[Instant | None, Field(description="The end of a silence or a job's pause.")]
 
 
@@ -170,7 +176,7 @@ class FailingChannelOut(TypedDict):
     error: str
 
 
-class ComponentProblemOut(TypedDict):
+class ComponentProblemOut(NamesParents):
     """An open problem of a component, such as a runner that is offline."""
 
     id: Annotated[str, Field(description="The `subject` by which its incident can be found.")]

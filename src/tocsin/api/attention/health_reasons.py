@@ -3,14 +3,14 @@
 from typing import Annotated, Any
 
 from pydantic import Field
-from typing_extensions import TypedDict
 
-from tocsin.api.http.schemas import Instant
-from tocsin.domain.attention.reasons import HealthReason
+from tocsin.api.http.schemas import Instant, NamesParents
+from tocsin.domain.alerts.incident import awaited_json
 from tocsin.domain.instant import format_instant
+from tocsin.domain.wording.reasons import HealthReason
 
 
-class WarningOut(TypedDict):
+class WarningOut(NamesParents):
     """An open incident about a job or monitor that does not mean that it is down."""
 
     kind: str
@@ -21,7 +21,7 @@ class WarningOut(TypedDict):
     incident: Annotated[int, Field(description="The incident's number.")]
 
 
-class HealthReasonOut(TypedDict):
+class HealthWordsOut(NamesParents):
     """What people see of the health of a job or monitor. The texts may change in any version."""
 
     label: Annotated[str, Field(description="The health, or a reason instead of Late or Up.")]
@@ -31,12 +31,13 @@ class HealthReasonOut(TypedDict):
 
 
 def reason_json(reason: HealthReason) -> dict[str, Any]:
-    """Render a reason in the ``HealthReasonOut`` schema."""
+    """Render a reason in the ``HealthWordsOut`` schema."""
     warnings = [
         {
             "kind": warning.kind,
             "title": warning.title,
             "cause": warning.cause,
+            **awaited_json(warning.awaited),
             "remedy": warning.remedy,
             "since": format_instant(warning.since),
             "incident": warning.incident,

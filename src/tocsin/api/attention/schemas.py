@@ -6,7 +6,7 @@ from pydantic import Field
 from typing_extensions import TypedDict
 
 from tocsin.api.alerts.schemas import IncidentOut
-from tocsin.api.http.schemas import Instant
+from tocsin.api.http.schemas import Instant, NamesParents, PhraseOut
 from tocsin.api.jobs.schemas import JobCountOut
 from tocsin.api.monitors.schemas import HealthCountOut
 from tocsin.domain.alerts.incident import Severity
@@ -14,7 +14,7 @@ from tocsin.domain.attention.headline import Level
 from tocsin.domain.attention.items import AttentionKind
 
 
-class AttentionItemOut(TypedDict):
+class AttentionItemOut(NamesParents):
     """One thing that needs attention."""
 
     kind: AttentionKind
@@ -64,6 +64,8 @@ class TroubleOut(AttentionItemOut):
 
     id: str
     title: str
+    label: Annotated[str, Field(description="`problem` in words.")]
+    phrase: Annotated[PhraseOut, Field(description="Empty unless `kind` is `down`.")]
     subjects: Annotated[list[NamedOut], Field(description="Those in `names`.")]
     undone: Annotated[int, Field(description="The undone runs that it stands for.")]
     waiting: Annotated[list[str], Field(description="Up to three jobs that wait for it.")]

@@ -5,8 +5,9 @@ from typing import Annotated
 from pydantic import Field
 from typing_extensions import TypedDict
 
-from tocsin.api.http.schemas import Instant
+from tocsin.api.http.schemas import Instant, NamesParents
 from tocsin.api.periods.schemas import JobPeriodOut, PeriodOfJobOut, entry_json, period_json
+from tocsin.domain.alerts.incident import awaited_json
 from tocsin.domain.backfills.model import Backfill, BackfillState
 from tocsin.domain.backfills.next_run import find_repair_params
 from tocsin.domain.backfills.selection import Selection
@@ -42,7 +43,7 @@ class BackfillPreviewOut(TypedDict):
     downstream: Annotated[dict[str, int], Field(description="The periods of each further job.")]
 
 
-class BackfillFailureOut(TypedDict):
+class BackfillFailureOut(NamesParents):
     """A period whose run failed or was cancelled."""
 
     fire_time: Instant
@@ -126,7 +127,7 @@ class RepairStepOut(TypedDict):
     backfill_id: Annotated[str | None, Field(description="Null in a preview.")]
 
 
-class RemainingPeriodOut(PeriodOfJobOut):
+class RemainingPeriodOut(PeriodOfJobOut, NamesParents):
     """A period that a repair leaves to a user's decision."""
 
     advice: str
@@ -188,8 +189,8 @@ def repair_json(repair: RequestedRepair) -> RepairOut:
         "steps": steps,
         "remaining_total": len(plan.leftovers),
         "remaining": [
-            {**entry_json(Entry(job, period)), "advice": advice}
-            for job, period, advice in plan.leftovers[:MAX_REMAINING]
+            {**entry_json(Entry(job, period)), "advice": advice, **awaited_json(awaited)}
+            for job, period, advice, awaited in plan.leftovers[:MAX_REMAINING]
         ],
         "other_entries_total": len(others := plan.other_entries),
         "other_entries": list(map(entry_json, others[:MAX_REMAINING])),
@@ -258,6 +259,7 @@ def backfill_json(view: BackfillView) -> BackfillOut:
                 "fire_time": format_instant(failure.fire_time),
                 "execution_id": failure.execution_id,
                 "error": failure.error,
+                **awaited_json(failure.awaited),
             }
             for failure in backfill.failures
         ],

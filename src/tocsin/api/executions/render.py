@@ -1,5 +1,6 @@
 """JSON rendering of executions."""
 
+from collections.abc import Mapping
 from typing import Any, cast
 
 from tocsin.api.executions.schemas import (
@@ -17,6 +18,7 @@ from tocsin.domain.instant import format_instant, format_optional
 from tocsin.domain.jobs.codec import attempts_to_json
 from tocsin.domain.stats.counters import lateness
 from tocsin.domain.targets.description import AttemptDescription
+from tocsin.domain.wording.runs import RUN_WORDS
 from tocsin.services.executions.service import OutputPage
 
 
@@ -49,6 +51,8 @@ def summary_json(execution: Execution) -> ExecutionSummary:
         "error": None if last is None else last.error,
         "node": None if last is None else last.node,
     }
+    if execution.reason is not None:
+        summary["reason_text"] = RUN_WORDS[execution.reason].text
     if execution.is_repair:
         summary["repair"] = True
     if execution.context is not None and (wait := execution.context.wait) is not None:
@@ -74,6 +78,10 @@ def execution_json(execution: Execution, latest: AttemptDescription | None = Non
     """Render an execution as JSON, including all its attempts."""
     rendered = cast("ExecutionOut", summary_json(execution))
     rendered["attempts"] = cast("list[Any]", attempts_to_json(execution.attempts))
+    for attempt, encoded in zip(execution.attempts, rendered["attempts"], strict=True):
+        if attempt.shares:
+            shares = {runner: _share_json(share) for runner, share in attempt.shares.items()}
+            encoded["details"] = encoded["details"] | {"runners": shares}
     if execution.original_fire_time is not None:
         rendered["original_fire_time"] = format_instant(execution.original_fire_time)
     if (context := execution.context) is not None:
@@ -92,6 +100,11 @@ def execution_json(execution: Execution, latest: AttemptDescription | None = Non
             "warning": latest.warning,
         }
     return rendered
+
+
+def _share_json(share: Mapping[str, Any]) -> Mapping[str, Any]:
+    words = RUN_WORDS.get(share.get("reason", ""))
+    return {**share, "reason_text": words.text} if words else share
 
 
 def open_attempt_json(attempt: DeferredAttempt) -> OpenAttemptOut:

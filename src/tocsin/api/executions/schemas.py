@@ -48,6 +48,7 @@ class AttemptOut(TypedDict):
     `steps` lists the HTTP requests in order, and is present only if a redirect was followed.
     `details` holds results specific to the target kind, if there are any.
     `started` is present, and false, only if no runner started the command.
+    `sent` is present, and false, only if no byte of the call was sent.
     """
 
     number: int
@@ -63,6 +64,7 @@ class AttemptOut(TypedDict):
     steps: NotRequired[list[AttemptStep]]
     details: NotRequired[dict[str, Any]]
     started: NotRequired[bool]
+    sent: NotRequired[bool]
 
 
 class AwaitedParentOut(TypedDict):
@@ -101,6 +103,7 @@ class ExecutionSummary(TypedDict):
             "cancellation that the target has not confirmed."
         ),
     ]
+    reason_text: NotRequired[Annotated[str, Field(description="`reason` in words, if it is set.")]]
     queued: Annotated[bool, Field(description="Waits for older executions of its job to end.")]
     available_at: Annotated[
         Instant | None,

@@ -1,6 +1,6 @@
 """Common response schemas for timestamps, durations and errors."""
 
-from typing import Annotated, Any, TypeAlias, cast
+from typing import Annotated, Any, Literal, TypeAlias, cast
 
 from pydantic import Field, WithJsonSchema
 from typing_extensions import TypedDict
@@ -48,8 +48,40 @@ def page_schema(name: str, item: Any, description: str) -> Any:
     return schema
 
 
+class TimePartOut(TypedDict):
+    """An instant within a phrase."""
+
+    at: Instant
+
+
+class DurationPartOut(TypedDict):
+    """A duration within a phrase."""
+
+    duration_ms: int
+
+
+PhraseOut: TypeAlias = Annotated[
+    list[str | TimePartOut | DurationPartOut],
+    Field(description="Words for people, between times to format. They may change in any version."),
+]
+
+
 class LinkOut(TypedDict):
     """A titled link of a job or monitor, such as a runbook."""
 
     title: str
     url: str
+
+
+class AwaitedOut(TypedDict):
+    """A job or monitor that a job runs after."""
+
+    kind: Literal["job", "monitor"]
+    id: str
+    name: str
+
+
+class NamesParents(TypedDict, total=False):
+    """A record whose texts can name parents."""
+
+    awaited: Annotated[list[AwaitedOut], Field(description="The visible parents that it names.")]

@@ -8,7 +8,7 @@ from tocsin.api.attention.health_reasons import reason_json
 from tocsin.api.executions.render import summary_json
 from tocsin.api.executions.schemas import ExecutionSummary
 from tocsin.api.jobs.schemas import JobHealthOut, JobOut, JobStatusOut, PreviewOut
-from tocsin.domain.attention.reasons import HealthReason
+from tocsin.domain.alerts.incident import awaited_json
 from tocsin.domain.executions.model import Execution
 from tocsin.domain.instant import format_instant, format_optional
 from tocsin.domain.jobs.codec import spec_to_json
@@ -16,6 +16,9 @@ from tocsin.domain.jobs.health import JobCondition
 from tocsin.domain.jobs.model import JobSpec
 from tocsin.domain.schedule import Schedule
 from tocsin.domain.schedule.kinds import OnDemand
+from tocsin.domain.wording.health import describe_job, describe_job_failures
+from tocsin.domain.wording.phrases import phrase_json
+from tocsin.domain.wording.reasons import HealthReason
 from tocsin.services.executions.service import JobState
 from tocsin.services.jobs.previews import Preview
 from tocsin.store.port import JobView
@@ -49,7 +52,7 @@ def job_json(view: JobView, encoded: Mapping[str, Any] | None = None) -> JobOut:
     return cast("JobOut", data)
 
 
-def health_json(condition: JobCondition, reason: HealthReason) -> JobHealthOut:
+def health_json(view: JobView, condition: JobCondition, reason: HealthReason) -> JobHealthOut:
     """Render a job's health.
 
     It is sent only on request, because released clients send back the fields that they do not know.
@@ -61,6 +64,9 @@ def health_json(condition: JobCondition, reason: HealthReason) -> JobHealthOut:
         "missed_since": format_optional(condition.missed_since),
         "execution_id": condition.execution_id,
         "waits_for_parent": condition.waits_for_parent,
+        **awaited_json(condition.awaited),
+        "phrase": phrase_json(describe_job(view, condition)),
+        "failure_phrase": phrase_json(describe_job_failures(view, condition)),
     }
     return cast("JobHealthOut", rendered | reason_json(reason))
 

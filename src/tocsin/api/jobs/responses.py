@@ -17,9 +17,9 @@ from tocsin.api.jobs.hidden_parents import concealed_response
 from tocsin.api.jobs.render import health_json, job_json
 from tocsin.api.jobs.schemas import JobOut
 from tocsin.domain.attention.items import as_named
-from tocsin.domain.attention.reasons import explain_job
 from tocsin.domain.jobs.health import JobCondition, JobHealth
 from tocsin.domain.jobs.model import Job
+from tocsin.domain.wording.reasons import explain_job
 from tocsin.pacing import cooperatively
 from tocsin.services.jobs.creation import SavedBatch
 from tocsin.services.jobs.hidden_failures import describe_hidden_failures, has_shell_text
@@ -44,11 +44,11 @@ async def render_jobs(
         conditions = await services.jobs.with_scope(scope).get_conditions(views)
         named = [as_named(view.job) for view in views]
         warnings = await services.attention.with_scope(scope).list_warnings(named)
-        for job in rendered:
+        for job, view in zip(rendered, views, strict=True):
             # Retention may have removed the job in the meantime.
             condition = conditions.get(job["id"], _ENDED)
             reason = explain_job(condition, job["failures_in_a_row"], warnings.get(job["id"], ()))
-            job["health"] = health_json(condition, reason)
+            job["health"] = health_json(view, condition, reason)
     return rendered
 
 

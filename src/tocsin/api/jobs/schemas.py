@@ -5,9 +5,16 @@ from typing import Annotated, Any, Literal, NotRequired, TypeAlias
 from pydantic import Field
 from typing_extensions import TypedDict
 
-from tocsin.api.attention.health_reasons import HealthReasonOut
+from tocsin.api.attention.health_reasons import HealthWordsOut
 from tocsin.api.executions.schemas import ExecutionSummary
-from tocsin.api.http.schemas import DurationText, FieldProblemOut, Instant, LinkOut, page_schema
+from tocsin.api.http.schemas import (
+    DurationText,
+    FieldProblemOut,
+    Instant,
+    LinkOut,
+    PhraseOut,
+    page_schema,
+)
 from tocsin.domain.jobs.health import JobHealth
 from tocsin.domain.jobs.model import DeliveryMode, JobStatus, MisfirePolicy, Overlap, Track
 from tocsin.domain.schedule.when_closed_and_repeat import WhenClosed
@@ -93,7 +100,7 @@ class ParameterOut(TypedDict, total=False):
     path: str
 
 
-class JobHealthOut(HealthReasonOut):
+class JobHealthOut(HealthWordsOut):
     """Whether a job works. The cause is null unless it is `down`, `unknown` or `late`."""
 
     state: JobHealth
@@ -106,6 +113,8 @@ class JobHealthOut(HealthReasonOut):
     ]
     execution_id: Annotated[str | None, Field(description="The run that shows the problem.")]
     waits_for_parent: Annotated[bool, Field(description="Whether a parent holds the job up.")]
+    phrase: PhraseOut
+    failure_phrase: Annotated[PhraseOut, Field(description="About `failing_since`, if it is set.")]
 
 
 class JobCountOut(TypedDict):

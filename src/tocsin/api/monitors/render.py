@@ -3,13 +3,18 @@
 from collections.abc import Mapping, Sequence
 from typing import Any
 
+from tocsin.api.attention.health_reasons import reason_json
 from tocsin.domain.alerts.incident import AlertType
 from tocsin.domain.instant import Millis, format_instant, format_optional
 from tocsin.domain.monitors.codec import monitor_spec_to_json, scheduler_limits_to_json
-from tocsin.domain.monitors.due_times import report_deadline
+from tocsin.domain.monitors.due_times import find_missed_since, report_deadline
 from tocsin.domain.monitors.model import Health, MonitorSpec, SourceEntry
 from tocsin.domain.monitors.proof import find_waiver
 from tocsin.domain.monitors.state import Report, Transition
+from tocsin.domain.old_text import split_no_result
+from tocsin.domain.wording.health import describe_monitor, describe_transition
+from tocsin.domain.wording.phrases import phrase_json
+from tocsin.domain.wording.reasons import OpenWarning, explain_monitor
 from tocsin.services.monitors.self_registration import RegisteredProgram, read_details, status_name
 from tocsin.store.port.monitors import HealthCount, MonitorWithState
 
@@ -47,6 +52,7 @@ def monitor_json(record: MonitorWithState, now: Millis, *, ping_base: str | None
         "failures_in_a_row": state.failures,
         "due_at": format_optional(due),
         "deadline_at": None if due is None else format_instant(report_deadline(spec, due)),
+        "missed_since": format_optional(find_missed_since(spec, state, now)),
         "paused_until": format_optional(state.wait_until) if paused else None,
         "last_report_at": format_optional(state.seen_at),
         "last_duration_ms": state.duration,
@@ -62,6 +68,18 @@ def monitor_json(record: MonitorWithState, now: Millis, *, ping_base: str | None
         "version": monitor.version,
         "created_at": format_instant(monitor.created_at),
         "updated_at": format_instant(monitor.updated_at),
+    }
+
+
+def condition_json(
+    record: MonitorWithState, warnings: Sequence[OpenWarning], now: Millis
+) -> dict[str, Any]:
+    """Render a monitor's health in words, in the ``HealthReasonOut`` schema."""
+    monitor, state = record.monitor, record.state
+    detail = split_no_result(state.no_result or "")[1] if state.health is Health.UNKNOWN else None
+    return reason_json(explain_monitor(monitor.spec, state, warnings, now)) | {
+        "phrase": phrase_json(describe_monitor(monitor, state, now)),
+        "no_result_detail": detail or None,
     }
 
 
@@ -111,6 +129,7 @@ def transition_json(transition_id: str, change: Transition) -> dict[str, Any]:
         "before": change.before,
         "health": change.health,
         "reason": change.trouble,
+        "summary": describe_transition(change),
         "detail": change.detail,
     }
 

@@ -7,7 +7,6 @@ from fastapi import FastAPI, Path, Query, Request, Response
 from fastapi.responses import PlainTextResponse
 from pydantic import BaseModel, Field
 
-from tocsin.api.attention.health_reasons import reason_json
 from tocsin.api.auth.authenticator import get_caller, get_caller_scope, scoped_to_caller
 from tocsin.api.auth.route_requirements import requires
 from tocsin.api.context import ApiContext
@@ -34,6 +33,7 @@ from tocsin.api.http.responses import items_json, json_response
 from tocsin.api.http.warnings import ignore_fields, warn
 from tocsin.api.monitors.examples import MONITOR, MONITOR_PATCH, PAUSE, REPORT
 from tocsin.api.monitors.render import (
+    condition_json,
     health_json,
     ignored_fields_json,
     monitor_json,
@@ -52,7 +52,6 @@ from tocsin.api.monitors.schemas import (
 from tocsin.api.resources.documents import DryRunQuery
 from tocsin.domain.access.permissions import Action
 from tocsin.domain.attention.items import as_named
-from tocsin.domain.attention.reasons import explain_monitor
 from tocsin.domain.monitors.model import Health
 from tocsin.services.common.pauses import read_pause_end, warn_of_lost_end
 from tocsin.services.common.validation import validate_input
@@ -123,9 +122,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
             named = [as_named(record.monitor) for record in records]
             warnings = await attention.list_warnings(named)
             for item, record in zip(rendered, records, strict=True):
-                own = warnings.get(item["id"], ())
-                reason = explain_monitor(record.monitor.spec, record.state, own, now)
-                item["condition"] = reason_json(reason)
+                item["condition"] = condition_json(record, warnings.get(item["id"], ()), now)
         return rendered
 
     @app.post(

@@ -5,8 +5,8 @@ from typing import Annotated, Any, Literal, NotRequired, TypeAlias
 from pydantic import Field
 from typing_extensions import TypedDict
 
-from tocsin.api.attention.health_reasons import HealthReasonOut
-from tocsin.api.http.schemas import Instant, LinkOut, page_schema
+from tocsin.api.attention.health_reasons import HealthWordsOut
+from tocsin.api.http.schemas import Instant, LinkOut, PhraseOut, page_schema
 from tocsin.api.jobs.schemas import ScheduleOut
 from tocsin.domain.alerts.incident import AlertType
 from tocsin.domain.monitors.model import Health
@@ -36,6 +36,13 @@ class SourceEntryOut(TypedDict):
     max_duration: NotRequired[
         Annotated[str, Field(description="Lengthens the default time limit.")]
     ]
+
+
+class HealthReasonOut(HealthWordsOut):
+    """What people see of a monitor's health."""
+
+    phrase: PhraseOut
+    no_result_detail: Annotated[str | None, Field(description="The cause within `no_result`.")]
 
 
 class MonitorOut(TypedDict):
@@ -98,6 +105,9 @@ class MonitorOut(TypedDict):
     failures_in_a_row: int
     due_at: Annotated[Instant | None, Field(description="When the next report is due.")]
     deadline_at: Annotated[Instant | None, Field(description="The deadline for that report.")]
+    missed_since: Annotated[
+        Instant | None, Field(description="The first run that was missed after the last failure.")
+    ]
     paused_until: Instant | None
     last_report_at: Instant | None
     last_duration_ms: int | None
@@ -153,6 +163,7 @@ class TransitionOut(TypedDict):
     before: Health
     health: Health
     reason: AlertType | None
+    summary: Annotated[str, Field(description="The reason in a few words; it may be empty.")]
     detail: str | None
 
 

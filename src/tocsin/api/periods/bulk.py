@@ -14,9 +14,10 @@ from tocsin.api.http.body import read_json
 from tocsin.api.http.openapi import request_docs, response_docs
 from tocsin.api.http.paging import id_cursor, read_id_cursor
 from tocsin.api.http.parameters import CursorText
-from tocsin.api.http.schemas import Instant
+from tocsin.api.http.schemas import Instant, NamesParents
 from tocsin.api.jobs.hidden_parents import concealed_response
 from tocsin.domain.access.permissions import Action
+from tocsin.domain.alerts.incident import awaited_json
 from tocsin.domain.instant import SECOND, format_instant
 from tocsin.domain.periods.state import Status
 from tocsin.services.periods.bulk import Batch
@@ -42,7 +43,7 @@ class SettledJobOut(TypedDict):
     check: Annotated[int, Field(description="How many of them had the status `check`.")]
 
 
-class LeftOutJobOut(TypedDict):
+class LeftOutJobOut(NamesParents):
     """Periods of a job that stay as they are."""
 
     job_name: str
@@ -78,7 +79,12 @@ def _batch_json(batch: Batch) -> WorkBatchOut:
             for job, periods in batch.taken
         ],
         "left_out": [
-            {"job_name": name, "periods": count, "advice": reason}
+            {
+                "job_name": name,
+                "periods": count,
+                "advice": reason,
+                **awaited_json(batch.awaited.get(reason, ())),
+            }
             for (name, reason), count in batch.left_out.items()
             if count
         ],

@@ -6,7 +6,7 @@ from fastapi import FastAPI, Request, Response
 from pydantic import Field
 from typing_extensions import TypedDict
 
-from tocsin.api.attention.health_reasons import HealthReasonOut, reason_json
+from tocsin.api.attention.health_reasons import HealthWordsOut, reason_json
 from tocsin.api.auth.authenticator import scoped_to_caller
 from tocsin.api.auth.route_requirements import requires
 from tocsin.api.context import ApiContext
@@ -15,6 +15,7 @@ from tocsin.api.http.parameters import JobRef, MonitorRef
 from tocsin.api.jobs.hidden_parents import concealed_response
 from tocsin.api.periods.schemas import JobPeriodOut, period_json
 from tocsin.domain.access.permissions import Action
+from tocsin.domain.alerts.incident import awaited_json
 from tocsin.domain.jobs.health import JobHealth
 from tocsin.domain.jobs.model import Job, JobStatus
 from tocsin.domain.monitors.model import Health, Monitor
@@ -22,10 +23,11 @@ from tocsin.domain.periods.chain_graph import MAX_COUNTED, MAX_SHOWN, Member
 from tocsin.services.periods.chains import Chain
 
 
-class MemberConditionOut(HealthReasonOut):
+class MemberConditionOut(HealthWordsOut):
     """The reason for the health of a member of a chain."""
 
     waits_for_parent: Annotated[bool, Field(description="Whether the texts may name a parent.")]
+    counts_undone: Annotated[bool, Field(description="Whether `label` counts undone runs.")]
 
 
 class ChainMemberOut(TypedDict):
@@ -89,7 +91,11 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
 def _member_json(member: Member, chain: Chain) -> ChainMemberOut:
     subject, condition = member.subject, None
     if found := chain.health.get(subject.id):
-        condition = reason_json(found.reason) | {"waits_for_parent": found.waits_for_parent}
+        condition = reason_json(found.reason) | {
+            "waits_for_parent": found.waits_for_parent,
+            "counts_undone": found.reason.counts_undone,
+        }
+        condition |= awaited_json(found.awaited)
     return {
         "kind": "job" if isinstance(subject, Job) else "monitor",
         "id": subject.id,

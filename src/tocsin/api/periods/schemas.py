@@ -6,7 +6,9 @@ from pydantic import BaseModel, Field
 from typing_extensions import TypedDict
 
 from tocsin.api.http.parameters import CursorText, Limit
-from tocsin.api.http.schemas import Instant
+from tocsin.api.http.schemas import Instant, NamesParents
+from tocsin.domain.alerts.incident import awaited_json
+from tocsin.domain.dependencies.model import as_awaited
 from tocsin.domain.executions.model import Reason, State, TriggerKind
 from tocsin.domain.executions.run_context import NO_CONTEXT
 from tocsin.domain.instant import format_instant, format_optional
@@ -17,6 +19,7 @@ from tocsin.domain.periods.grid import Cell, Grid, Row
 from tocsin.domain.periods.state import Cause, Period, PeriodState, Status
 from tocsin.domain.periods.tracking import Entry, find_recorded_extra
 from tocsin.domain.schedule.nominal_times import nominal_time
+from tocsin.domain.wording.runs import RUN_WORDS
 from tocsin.services.common.local_times import FORMS
 from tocsin.services.periods.service import WorkSummary
 
@@ -60,6 +63,7 @@ class PeriodRunOut(TypedDict):
     repair: Annotated[bool, Field(description="Whether it is a backfill run of a repair.")]
     state: State
     reason: Reason | None
+    reason_label: Annotated[str | None, Field(description="`reason` in words.")]
     finished_at: Instant | None
 
 
@@ -71,7 +75,7 @@ class PeriodMarkOut(TypedDict):
     note: str | None
 
 
-class JobPeriodOut(TypedDict):
+class JobPeriodOut(NamesParents):
     """One piece of a job's work, and whether it has been done."""
 
     id: Annotated[str, Field(description="Names the period in a mark or a repair of its job.")]
@@ -216,11 +220,14 @@ def period_json(subject: Job | Monitor, period: Period) -> JobPeriodOut:
                 "repair": run.is_repair,
                 "state": run.state,
                 "reason": run.reason,
+                "reason_label": RUN_WORDS[run.reason].label if run.reason else None,
                 "finished_at": format_optional(run.finished_at),
             }
             for run in runs[:MAX_RUNS]
         ],
     }
+    if unmet := period.unmet:
+        rendered["awaited"] = awaited_json(as_awaited(unmet))["awaited"]
     if period.owed_since is not None and not period.may_be_done:
         rendered["owed"] = True
     if period.former_timezone:

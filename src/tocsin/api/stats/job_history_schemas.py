@@ -13,6 +13,7 @@ from tocsin.api.system.schemas import PercentilesOut, SuccessRatio
 from tocsin.domain.executions.model import ErrorKind, Execution, Reason, State
 from tocsin.domain.instant import Millis, format_instant, format_optional
 from tocsin.domain.stats.counters import lateness
+from tocsin.domain.wording.runs import RUN_WORDS
 from tocsin.services.stats.job_history import CalendarDay, RecentExecutions
 
 
@@ -24,6 +25,7 @@ class GlanceOut(TypedDict):
     state: State
     waiting: NotRequired[Annotated[bool, Field(description="Whether it waits for a runner.")]]
     reason: Reason | None
+    reason_text: NotRequired[Annotated[str, Field(description="`reason` in words, if it is set.")]]
     skipped_count: int | None
     attempt_count: int
     duration_ms: float | None
@@ -112,6 +114,8 @@ def _execution_summary(execution: Execution, *, waiting: bool) -> GlanceOut:
         "http_status": None if last is None else last.http_status,
         "error_kind": None if last is None else last.error_kind,
     }
+    if execution.reason is not None:
+        summary["reason_text"] = RUN_WORDS[execution.reason].text
     if waiting:
         summary["waiting"] = True
     return summary

@@ -18,6 +18,7 @@ from tocsin.cli.common.parameters import (
     note_body,
 )
 from tocsin.cli.common.times import now_ms
+from tocsin.cli.display.health import label_problem
 from tocsin.cli.display.output import (
     ListTable,
     format_age,
@@ -31,8 +32,7 @@ from tocsin.cli.remote.api import call_api, connect, resource_path
 from tocsin.cli.remote.completion import complete_open_incidents
 from tocsin.cli.remote.errors import errors_with_option_names
 from tocsin.cli.remote.repeats import send_after_asking
-from tocsin.domain.alerts.incident import PAUSED_BY_RULE
-from tocsin.domain.alerts.wording import label_alert_type
+from tocsin.domain.old_text import is_about_pause
 
 app = create_command_group("Inspect, acknowledge, silence, retry and close incidents.")
 
@@ -74,7 +74,7 @@ def list_incidents(
             else ""
         )
         first = incident["subjects"][0] if incident["subjects"] else {}
-        reason = first.get("error") or label_alert_type(first.get("trouble", ""))
+        reason = first.get("error") or label_problem(first, "trouble")
         if first.get("missed_since"):
             reason = f"missed; before that: {reason}"
         table.add(
@@ -119,9 +119,8 @@ def close(ref: IncidentRef, note: Note = None, server: Server = DEFAULT_SERVER) 
     incident = _post_action(server, ref, "close", note_body(note))
     print_line(f"closed incident {incident['number']}: {incident_title(incident)}")
     for subject in incident.get("subjects", ()):
-        if not subject.get("recovered_at") and (subject.get("changed") or "").startswith(
-            PAUSED_BY_RULE
-        ):
+        was_paused = not subject.get("recovered_at") and is_about_pause(subject.get("changed"))
+        if subject.get("paused_by_rule", was_paused):  # Older servers only say it in words.
             print_line(f"{subject['name']} stays paused until you resume it")
 
 

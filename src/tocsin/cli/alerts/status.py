@@ -7,6 +7,7 @@ from typing import Any
 from rich.text import Text
 
 from tocsin.cli.common.times import format_relative_time, now_ms
+from tocsin.cli.display.health import label_problem
 from tocsin.cli.display.output import (
     DetailView,
     ListTable,
@@ -16,9 +17,9 @@ from tocsin.cli.display.output import (
     single_line,
     terminal_word,
 )
-from tocsin.domain.alerts.wording import label_alert_type
-from tocsin.domain.attention.headline import count_noun, describe_waiting
 from tocsin.domain.components.problem import owner_of_component
+from tocsin.domain.wording.phrases import count_noun
+from tocsin.domain.wording.subjects import describe_waiting
 
 LISTED_PER_KIND = 3
 LISTED_ITEMS = 20
@@ -87,7 +88,7 @@ def print_attention(attention: Mapping[str, Any]) -> None:
     for item in filter(lambda item: item["kind"] != "paused", items):
         others = len(item["names"]) + item["more"] - 1
         name = "channel " * (item["kind"] == "channel") + "".join(item["names"][:1])
-        problem = label_alert_type(item["problem"])
+        problem = label_problem(item, "problem")
         if item["kind"] == "undone":
             problem += f" ({item.get('undone') or item['count']:,})"
         elif item["count"] > 1 and not others:

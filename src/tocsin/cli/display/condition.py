@@ -6,7 +6,7 @@ from typing import NamedTuple
 from rich.text import Text
 
 from tocsin.cli.common.times import format_relative_time
-from tocsin.cli.display.health import HEALTH_STYLES, find_missed_since
+from tocsin.cli.display.health import HEALTH_STYLES
 from tocsin.cli.display.output import DetailView, Item, format_timestamp, single_line
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.health import UNHEALTHY
@@ -45,7 +45,7 @@ class Condition(NamedTuple):
 def read_condition(subject: Item) -> Condition | None:
     """Return the condition of a job or monitor; ``None`` if it was not requested, or not sent."""
     if reason := subject.get("condition"):
-        health, since, missed = subject["health"], subject["since"], find_missed_since(subject)
+        health, since, missed = subject["health"], subject["since"], subject.get("missed_since")
     elif isinstance(reason := subject.get("health"), dict) and "label" in reason:
         health, since, missed = reason["state"], reason["since"], reason["missed_since"]
     else:

@@ -2,9 +2,8 @@
 
 from rich.text import Text
 
-from tocsin.cli.common.times import now_ms
 from tocsin.cli.display.output import Item
-from tocsin.domain.instant import parse_instant
+from tocsin.domain.wording.alert_types import get_alert_words
 
 HEALTH_STYLES = {
     "new": "cyan",
@@ -16,18 +15,15 @@ HEALTH_STYLES = {
 }
 
 
-def find_missed_since(monitor: Item) -> str | None:
-    """Return when the first run was due that a monitor has missed after its last failure."""
-    deadline = monitor.get("deadline_at")
-    has_failed = monitor.get("reason") == "failed" and not monitor.get("runs")
-    is_overdue = has_failed and deadline and parse_instant(deadline) < now_ms()
-    return monitor.get("due_at") if is_overdue else None
+def label_problem(item: Item, field: str) -> str:
+    """Return the server's label for the alert type in ``field``. Up to 0.7.0, it sent none."""
+    return str(item.get("label") or get_alert_words(item.get(field, "")).label)
 
 
 def format_health(subject: Item) -> Text:
     """Format a health followed by the reason for it, such as ``down missed``."""
     name = str(subject.get("health"))
     reason = str(subject.get("reason") or "").replace("_", " ")
-    if subject.get("missed_since") or find_missed_since(subject):
+    if subject.get("missed_since"):
         reason = f"missed, before that {reason}"
     return Text(f"{name} {reason}".rstrip(), style=HEALTH_STYLES.get(name, ""))

@@ -37,6 +37,7 @@ READ_ONLY_FIELDS = {
         "error",
         "failures_in_a_row",
         "no_result",
+        "missed_since",
         "advice",
         "due_at",
         "deadline_at",

@@ -7,7 +7,7 @@ from rich.text import Text
 from tocsin.cli.common.number_options import add_number_rows
 from tocsin.cli.common.times import format_elapsed, format_relative_time, now_ms
 from tocsin.cli.display.condition import add_condition_rows, format_heading, read_condition
-from tocsin.cli.display.health import find_missed_since, format_health
+from tocsin.cli.display.health import format_health
 from tocsin.cli.display.output import (
     DetailView,
     Item,
@@ -121,7 +121,7 @@ def _add_failure_rows(table: DetailView, monitor: Item, now: int) -> None:
         table.add("No result", Text(str(reason), style="yellow"))
     if advice := monitor.get("advice"):
         table.add("Advice", Text(str(advice), style="yellow"))
-    if missed := find_missed_since(monitor):
+    if missed := monitor.get("missed_since"):
         table.add("Missed", Text(f"every run since {format_timestamp(missed, now)}", style="red"))
     if error := monitor.get("error"):
         table.add("Error", Text(str(error), style="red"))

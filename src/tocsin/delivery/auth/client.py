@@ -119,6 +119,7 @@ class AuthenticatedClient:
         status = 401 if means_expired_keys(outcome.aws_error) else outcome.status
         if status in REJECTION_PAUSE:
             tokens.report_rejection(token, status)
+            outcome.token_rejected = True
             outcome.hint = f"sent the credential {name}{audience and f' for audience {audience}'}"
         return outcome, token.mask
 

@@ -110,3 +110,4 @@ class HttpOutcome(Struct, gc=False):
     """All requests in order, if a redirect was followed."""
     hint: str | None = None
     """Added to the error message if the status counts as a failure."""
+    token_rejected: bool = False

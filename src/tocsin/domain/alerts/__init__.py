@@ -37,6 +37,7 @@ The main modules are:
 - ``job_signals``, ``monitor_signals``: build signals
 - ``job_deadlines``, ``overdue_jobs``: by when a job must succeed, and what is overdue
 - ``safety_net``, ``unproven_jobs``: warnings about what has raised no alert, but has no proof
+- ``kinds``: how each type of alert joins an incident, closes and is summarized
 - ``grouping``: opens, extends and closes incidents in response to signals
 - ``subject_order``: which subject gives an incident its title
 - ``rules_and_silences``: rules, silences and routing

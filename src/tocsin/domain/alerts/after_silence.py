@@ -8,16 +8,15 @@ that silences which follow one another cannot hide a program that has stopped.
 
 from dataclasses import replace
 
-from tocsin.domain.alerts.incident import AlertType, Subject
+from tocsin.domain.alerts.incident import Subject
 from tocsin.domain.alerts.incident_state import IncidentState
+from tocsin.domain.alerts.kinds import kind_of
 from tocsin.domain.alerts.rules_and_silences import Alert, AlertPolicy
 from tocsin.domain.instant import Millis
 from tocsin.domain.monitors.deadlines import NEXT_RUN_WAIT
 from tocsin.domain.monitors.due_times import next_due_time, report_deadline, run_deadline
 from tocsin.domain.monitors.model import MonitorSpec
 from tocsin.domain.monitors.state import MonitorState
-
-_MISSES = frozenset({AlertType.MISSED, AlertType.NEVER_REPORTED})
 
 
 def extend_silence(
@@ -33,7 +32,7 @@ def extend_silence(
     entry there, if it has one.
     """
     subject = alert.subject
-    if spec is None or subject.trouble not in _MISSES:
+    if spec is None or not kind_of(subject).is_miss:
         return alert
     if current is None:
         # The run was due in a silence, and its deadline or its source's return came after that.
@@ -43,7 +42,7 @@ def extend_silence(
         incident, stored = current
         until = stored.quiet_until
         is_unannounced = incident.silenced and incident.notified_at is None
-        if not is_unannounced or stored.trouble not in _MISSES:
+        if not is_unannounced or not kind_of(stored).is_miss:
             return alert
         if until is None and not alert.silenced:
             # The silence is over before its time if somebody has deleted or edited it.

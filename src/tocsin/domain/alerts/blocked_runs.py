@@ -8,7 +8,7 @@ from dataclasses import replace
 
 from tocsin.domain.alerts.incident import AlertType, SubjectKind
 from tocsin.domain.alerts.signal import Signal, SignalKind
-from tocsin.domain.dependencies.model import ParentWait
+from tocsin.domain.dependencies.model import Need, ParentWait, as_awaited
 from tocsin.domain.dependencies.waits import describe_unmet, name_parents
 from tocsin.domain.executions.model import Execution
 from tocsin.domain.instant import Millis
@@ -31,13 +31,16 @@ def given_up_signal(run: Execution, at: Millis) -> Signal:
     causes = (wait.causes or [need.id for need in wait.unmet]) if wait else ()
     names = describe_unmet(wait)[:MAX_NAMES]
     error = f"still waiting for {names}" if run.live else f"skipped after waiting for {names}"
-    return _signal(run, AlertType.MISSED, at, error, causes)
+    return _signal(run, AlertType.MISSED, at, error, causes, named=wait.unmet if wait else ())
 
 
 def held_up_signal(run: Execution, parent_id: str, at: Millis) -> Signal:
     """Build the signal that adds a waiting run's job to its parent's incident, but opens none."""
     error = f"waiting for {describe_unmet(run.parent_wait)[:MAX_NAMES]}"
-    return replace(_signal(run, AlertType.LATE, at, error, [parent_id]), joins_only=True)
+    unmet = run.parent_wait.unmet if run.parent_wait else ()
+    return replace(
+        _signal(run, AlertType.LATE, at, error, [parent_id], named=unmet), joins_only=True
+    )
 
 
 def blocked_signal(run: Execution) -> Signal:
@@ -48,11 +51,19 @@ def blocked_signal(run: Execution) -> Signal:
     wait = run.parent_wait or ParentWait(since=run.due)
     error = f"waiting for {name_parents(wait.blockers)[:MAX_NAMES]}"
     causes = [need.id for need in wait.blockers]
-    return _signal(run, AlertType.LATE, wait.blocked_at or wait.since, error, causes)
+    return _signal(
+        run, AlertType.LATE, wait.blocked_at or wait.since, error, causes, named=wait.blockers
+    )
 
 
 def _signal(
-    run: Execution, trouble: AlertType, at: Millis, error: str, causes: Sequence[str]
+    run: Execution,
+    trouble: AlertType,
+    at: Millis,
+    error: str,
+    causes: Sequence[str],
+    *,
+    named: Sequence[Need],
 ) -> Signal:
     return Signal(
         kind=SubjectKind.JOB,
@@ -65,4 +76,5 @@ def _signal(
         execution_id=run.id,
         cause=upstream_key(causes[-1]) if causes else trouble.value,
         blocked_by=tuple(causes),
+        awaited=as_awaited(named),
     )

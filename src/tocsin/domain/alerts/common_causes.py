@@ -5,27 +5,20 @@ little, because unrelated programs exit with 1 too. It is one cause only within 
 full disk, or for the same line on several hosts, as after a bad deployment.
 """
 
-import re
 from hashlib import blake2b
 
+from tocsin.domain.old_text import split_status
 from tocsin.domain.targets.description import STATUS_CAUSE, program_failure_key
 
 MAX_ORIGINS = 64
 """How many hosts and lines an incident remembers. It forgets those that it saw longest ago."""
 
-_STATUS = re.compile(
-    r"(exit status -?\d+|killed by (?:signal )?\w+|the service failed with the result [\w-]+)"
-    r"(?: \(\w+\))?(?:: |$)"
-)
-"""How ``tocsin exec``, the watchers and the ping URLs begin the error of a failed program."""
-
 
 def reported_failure_key(error: str | None, output: str | None) -> str | None:
     """Return the grouping key of a monitor's failure; ``None`` if its report says nothing."""
     error, last_line = error or "", (output or "").rstrip().rpartition("\n")[2]
-    if status := _STATUS.match(error):
-        return program_failure_key(status[1], error[status.end() :] or last_line)
-    return program_failure_key("", f"{error} {last_line}")
+    status, rest = split_status(error)
+    return program_failure_key(status, (rest or last_line) if status else f"{error} {last_line}")
 
 
 def list_origins(cause: str | None, host: str | None, line: str | None) -> tuple[str, ...]:

@@ -10,20 +10,17 @@ from typing import Any, assert_never
 
 from tocsin.domain.alerts.incident import AlertType
 from tocsin.domain.alerts.notification import ReportSummary
-from tocsin.domain.alerts.wording import add_missed_runs, label_alert_type, localize_times
 from tocsin.domain.attention.codec import item_json
-from tocsin.domain.attention.headline import (
-    count_noun,
-    describe_waiting,
-    format_item_title,
-    join_names,
-)
+from tocsin.domain.attention.headline import format_item_title
 from tocsin.domain.attention.items import AttentionItem, AttentionKind
 from tocsin.domain.attention.merging import merge_items
 from tocsin.domain.components.problem import WORK_DROPPED
 from tocsin.domain.instant import DAY, SECOND, Millis
 from tocsin.domain.reliability.period import Day
 from tocsin.domain.schedule.zones import to_local_datetime
+from tocsin.domain.wording.alert_types import add_missed_runs, get_alert_words
+from tocsin.domain.wording.phrases import count_noun, format_phrase, join_names, localize_times
+from tocsin.domain.wording.subjects import describe_waiting
 
 SETTING = "daily_summary"
 """The name of the channel setting that turns the summary on or off."""
@@ -43,7 +40,6 @@ MAX_ITEMS = 100
 
 _MAX_ERROR = 200
 _EPOCH = date(1970, 1, 1)
-_IN_A_ROW = frozenset({AlertType.FAILED, AlertType.MISSED})
 _ADVICE = {
     AttentionKind.UNDONE: "`tocsin undone` lists the undone work, and how to rerun or dismiss it.",
     AttentionKind.PAUSED: "`tocsin paused` lists the pauses, and how to mark them as intended.",
@@ -102,8 +98,7 @@ def select_items(
     def is_known(item: AttentionItem) -> bool:
         if item.kind is AttentionKind.CHANNEL:
             return False
-        # A report that was lost in an outage of Tocsin is settled by the next run, if that is near.
-        known_for = STALE_AFTER if item.problem == AlertType.SILENT else DAY
+        known_for = STALE_AFTER if item.alert_kind.is_doubtful else DAY
         # A job's first entry of undone work came with an alert, or a rule tolerates it.
         return item.acknowledged or now - (alerted.get(item.id) or item.since) < known_for
 
@@ -164,8 +159,8 @@ def _format_title(item: AttentionItem) -> str:
     name = "".join(item.names[:1])
     match item.kind:
         case AttentionKind.INCIDENT | AttentionKind.DOWN:
-            problem = AlertType.MISSED if item.missed_since else item.problem
-            return item.titles[0] if item.titles else f"{name} ({label_alert_type(problem)})"
+            words = get_alert_words(AlertType.MISSED) if item.missed_since else item.words
+            return item.titles[0] if item.titles else f"{name} ({words.label})"
         case AttentionKind.UNDONE:
             return WORK_DROPPED.title.format(name)
         case AttentionKind.CHANNEL | AttentionKind.PAUSED:
@@ -192,11 +187,11 @@ def _describe_state(item: AttentionItem, format_time: Callable[[Millis], str]) -
     names, since = join_names(item.titles or item.names, item.more), format_time(item.since)
     match item.kind:
         case AttentionKind.INCIDENT | AttentionKind.DOWN:
-            state = label_alert_type(item.problem)
-            if item.count > 1 and item.problem in _IN_A_ROW and len(item.names) == 1:
+            state = item.words.label
+            if item.count > 1 and item.alert_kind.counts_runs and len(item.names) == 1:
                 state += f" {item.count:,} runs in a row"
             if item.missed_since:
-                state = add_missed_runs(state, format_time(item.missed_since))
+                state = format_phrase(add_missed_runs((state,), item.missed_since), format_time)
             what = f"{names}," if item.titles else f"{names}: {state}"
             left = f"; {_count_undone(item.undone)}" if item.undone else ""
             incident = f" (incident {item.incident})" if item.incident else ""

@@ -12,8 +12,6 @@ from tocsin.domain.alerts.after_silence import extend_silence
 from tocsin.domain.alerts.blocked_runs import upstream_key
 from tocsin.domain.alerts.common_causes import add_origins, is_bare_status
 from tocsin.domain.alerts.incident import (
-    PAUSED_BY_RULE,
-    AlertType,
     Closing,
     Severity,
     Subject,
@@ -33,6 +31,7 @@ from tocsin.domain.alerts.incident_merging import (
 )
 from tocsin.domain.alerts.incident_state import IncidentMembership, IncidentState
 from tocsin.domain.alerts.job_signals import check_run_limits
+from tocsin.domain.alerts.kinds import kind_of
 from tocsin.domain.alerts.rules_and_silences import (
     Alert,
     AlertPolicy,
@@ -41,15 +40,13 @@ from tocsin.domain.alerts.rules_and_silences import (
 )
 from tocsin.domain.alerts.safety_net import (
     find_share_limit,
-    is_guard_cause,
     is_net_cause,
-    is_net_warning,
+    is_same_class,
     is_share_too_high,
 )
 from tocsin.domain.alerts.signal import Signal, SignalKind
 from tocsin.domain.alerts.subject_order import track_worst
 from tocsin.domain.alerts.subjects import SubjectInfo, refresh_entry
-from tocsin.domain.components.problem import TWIN_HOSTS
 from tocsin.domain.instant import MINUTE, Millis
 
 JOIN_WINDOW: Millis = 5 * MINUTE
@@ -145,11 +142,6 @@ def _add_note(notes: str | None, note: str | None) -> str | None:
     return notes if f" {note}" in f" {notes}" else f"{notes} {note}"
 
 
-def _is_about_two_hosts(state: IncidentState) -> bool:
-    """Whether an incident warns that the same two hosts report to each of its monitors."""
-    return (state.cause or "").startswith(f"{SubjectKind.COMPONENT}:{TWIN_HOSTS.name}@")
-
-
 class _IncidentGrouper:
     """Applies health changes of jobs and monitors to an in-memory copy of the incidents."""
 
@@ -184,15 +176,17 @@ class _IncidentGrouper:
         current = self._find_open_incident(signal.id)
         if current is None and not info.is_expected(signal):
             return
-        if is_net_warning(signal):
+        if kind_of(subject).is_net_warning:
             self._warn(signal, info, policy.evaluate(subject, info.channels, self._now))
             return
-        self._request_pause(signal, info, rule)
+        self._request_pause(signal, info, subject, rule)
         if signal.paused_by is not None:
             subject = subject if current is None else self._memberships[info.id][current.id]
             failures = f"{subject.count} failure{'s in a row' if subject.count > 1 else ''}"
             subject = replace(
-                subject, changed=f"{PAUSED_BY_RULE} {signal.paused_by}, after {failures}"
+                subject,
+                changed=f"paused by the rule {signal.paused_by}, after {failures}",
+                is_paused=True,
             )
         alert = policy.evaluate(subject, info.channels, self._now)
         entry = None
@@ -243,8 +237,7 @@ class _IncidentGrouper:
                     self.result.last_open[state.id] = self.result.incidents[state.id]
                 state = close_incident(state, closing, self._now, by=by, note=note)
                 state = replace(state, dismissal=signal.dismissal)
-                # A later run says nothing about the report that may have been lost in an outage.
-                if subject.trouble is AlertType.SILENT and state.severity is not Severity.CRITICAL:
+                if kind_of(subject).is_doubtful and state.severity is not Severity.CRITICAL:
                     state = replace(state, notify_recovery=False)
             elif set_aside:
                 state = replace(state, last_join_down=state.last_join_down or state.joined)
@@ -292,8 +285,10 @@ class _IncidentGrouper:
         fits = state.namespace == info.namespace and state.closing in {None, Closing.RECOVERED}
         return state if recent and fits else None
 
-    def _request_pause(self, signal: Signal, info: SubjectInfo, rule: Rule) -> None:
-        failed_job = info.kind is SubjectKind.JOB and signal.trouble is AlertType.FAILED
+    def _request_pause(
+        self, signal: Signal, info: SubjectInfo, subject: Subject, rule: Rule
+    ) -> None:
+        failed_job = info.kind is SubjectKind.JOB and kind_of(subject).is_failure
         if not failed_job or info.stopped_at is not None or rule.pause_after is None:
             return
         if signal.count - signal.unfinished >= rule.pause_after:
@@ -319,8 +314,8 @@ class _IncidentGrouper:
         stored = self._memberships[info.id][state.id]
         before, subject = info.refresh_subject(stored), replace(alert.subject, joined=stored.joined)
         if before.paused_by_rule:
-            subject, succeeded = replace(subject, changed=before.changed), False
-        if subject.trouble is before.trouble or subject.trouble is AlertType.FAILED:
+            subject, succeeded = replace(subject, changed=before.changed, is_paused=True), False
+        if subject.trouble is before.trouble or kind_of(subject).is_failure:
             subject = replace(subject, since=min(before.since, subject.since))
         elif not succeeded and outranks(before, subject):
             subject = note_missed_run(before, subject)
@@ -357,11 +352,11 @@ class _IncidentGrouper:
 
     def _assign_to_incident(self, info: SubjectInfo, alert: Alert, cause: str | None) -> None:
         """Add a newly failing job or monitor to a matching incident, or open a new incident."""
-        previous, is_warning = self._find_recent_incident(info), is_net_warning(alert.subject)
-        if previous is not None and (
-            is_net_cause(previous.cause) is not is_warning
-            or is_guard_cause(previous.cause) is not is_guard_cause(cause)
-        ):
+        previous, is_warning = (
+            self._find_recent_incident(info),
+            kind_of(alert.subject).is_net_warning,
+        )
+        if previous is not None and not is_same_class(previous.cause, cause):
             previous = None
         if previous is not None and not previous.open:
             before = self._memberships[info.id][previous.id]
@@ -409,19 +404,14 @@ class _IncidentGrouper:
 
     def _can_share_incident(self, state: IncidentState, info: SubjectInfo, alert: Alert) -> bool:
         """Whether an incident is recent and already has the alert's channels and rule settings."""
-        # Subjects that are silent after an outage of Tocsin, or that lack proof for one reason,
-        # share an incident whenever they are due.
-        at_any_time = alert.subject.trouble in {AlertType.SILENT, AlertType.UNPROVEN}
-        if _is_about_two_hosts(state):
-            # Each monitor needs three of its own scheduled times, so they join days apart.
-            at_any_time = True
-            if (alert.severity, set(alert.channels)) != (state.severity, set(state.route or ())):
-                return False
+        kind, routing = kind_of(alert.subject), (state.severity, set(state.route or ()))
+        if kind.joins_quietly and (alert.severity, set(alert.channels)) != routing:
+            return False
         origins = info.origins(state.cause, alert.subject)
         if is_bare_status(state.cause) and set(origins).isdisjoint(state.origins):
             return False
         return (
-            (at_any_time or self._now - state.joined_at <= JOIN_WINDOW)
+            (kind.joins_at_any_time or self._now - state.joined_at <= JOIN_WINDOW)
             and (state.expires_at is not None) is info.one_off
             and set(alert.channels) <= set(state.route or ())
             and apply_rules(state, [alert.rule]) == state
@@ -454,8 +444,8 @@ class _IncidentGrouper:
 
     def _join_incident(self, state: IncidentState, info: SubjectInfo, alert: Alert) -> None:
         expires = info.one_off and state.expires_at is not None
-        # That the same two hosts share a further monitor is no news, so it only edits messages.
-        is_news, last_news = not _is_about_two_hosts(state), state.last_join_down or state.joined
+        is_news = not kind_of(alert.subject).joins_quietly
+        last_news = state.last_join_down or state.joined
         state = replace(
             merge_alert(state, alert),
             origins=add_origins(state.origins, info.origins(state.cause, alert.subject)),

@@ -3,14 +3,9 @@
 from collections.abc import Sequence
 from dataclasses import dataclass
 from enum import StrEnum
+from typing import Any, NamedTuple, TypedDict
 
 from tocsin.domain.instant import Millis
-
-PAUSED_BY_RULE = "paused by the rule"
-"""How ``Subject.changed`` begins while an alert rule has paused the job."""
-
-LONGER_THAN_USUAL = "The run is taking longer than usual"
-"""How ``Subject.error`` begins if the exceeded time limit was only learned from earlier runs."""
 
 
 class SubjectKind(StrEnum):
@@ -91,6 +86,23 @@ class Link:
     url: str
 
 
+class Awaited(NamedTuple):
+    """A parent that a sentence names, with the name that it had then."""
+
+    kind: SubjectKind
+    id: str
+    name: str
+
+
+class _AwaitedField(TypedDict, total=False):
+    awaited: Any
+
+
+def awaited_json(awaited: Sequence[Awaited]) -> _AwaitedField:
+    """Render the field with the parents that a record's texts name, which hides them from keys."""
+    return {"awaited": [parent._asdict() for parent in awaited]} if awaited else {}
+
+
 @dataclass(frozen=True, kw_only=True, slots=True)
 class Subject:
     """A job, a monitor or a problem of a component within an incident."""
@@ -154,6 +166,12 @@ class Subject:
     """The monitor's first deadline after the silence in which it missed runs."""
     severity: Severity | None = None
     """The severity that its rule gave its last alert; ``None`` for the default of ``trouble``."""
+    awaited: tuple[Awaited, ...] = ()
+    """The parents that ``error`` names."""
+    is_paused: bool = False
+    """Whether an alert rule has paused the job, as ``changed`` then says."""
+    is_estimate: bool = False
+    """Whether the time limit of an overrun was only learned from earlier runs."""
 
     @property
     def is_down(self) -> bool:
@@ -163,13 +181,12 @@ class Subject:
     @property
     def paused_by_rule(self) -> bool:
         """Whether an alert rule has paused the job, which keeps it down until it is resumed."""
-        return self.recovered_at is None and (self.changed or "").startswith(PAUSED_BY_RULE)
+        return self.recovered_at is None and self.is_paused
 
     @property
     def is_longer_than_usual(self) -> bool:
         """Whether a monitor's run is past a time limit that is only Tocsin's estimate."""
-        is_overrun = self.trouble is AlertType.OVERRUN
-        return is_overrun and (self.error or "").startswith(LONGER_THAN_USUAL)
+        return self.trouble is AlertType.OVERRUN and self.is_estimate
 
     @property
     def display_name(self) -> str:

@@ -7,27 +7,22 @@ from tocsin.domain.alerts.incident_lifecycle import (
     raise_severity,
 )
 from tocsin.domain.alerts.incident_state import IncidentState
+from tocsin.domain.alerts.kinds import kind_of
 from tocsin.domain.alerts.rules_and_silences import (
-    DEFAULT_SEVERITY,
     SEVERITY_RANK,
     Alert,
 )
 from tocsin.domain.alerts.safety_net import (
     is_net_cause,
-    is_net_warning,
 )
 
 
 def outranks(before: Subject, new: Subject) -> bool:
     """Whether an incident keeps showing a subject's problem ``before`` instead of ``new``."""
-    old_rank, new_rank = (
-        SEVERITY_RANK[DEFAULT_SEVERITY[version.trouble]] for version in (before, new)
-    )
+    old_rank, new_rank = (SEVERITY_RANK[kind_of(version).severity] for version in (before, new))
     # Keep showing a failure and its error, which say more than a later problem such as a missed
     # run. For a job, also keep any problem that is more severe than the new problem.
-    return before.trouble is AlertType.FAILED or (
-        new.kind is SubjectKind.JOB and old_rank > new_rank
-    )
+    return kind_of(before).is_failure or (new.kind is SubjectKind.JOB and old_rank > new_rank)
 
 
 def note_missed_run(before: Subject, new: Subject) -> Subject:
@@ -35,7 +30,7 @@ def note_missed_run(before: Subject, new: Subject) -> Subject:
 
     Otherwise somebody who has fixed the error would wait for a run that does not come.
     """
-    if before.trouble is not AlertType.FAILED or new.trouble is not AlertType.MISSED:
+    if not kind_of(before).is_failure or new.trouble is not AlertType.MISSED:
         return before
     if before.missed_since is None and new.since <= before.last_at:
         return before
@@ -48,7 +43,7 @@ def can_join_incident(state: IncidentState, alert: Alert) -> bool:
     escalation = state.escalate_after, state.escalate_to
     return (
         state.open
-        and is_net_cause(state.cause) is is_net_warning(alert.subject)
+        and is_net_cause(state.cause) is kind_of(alert.subject).is_net_warning
         and state.acknowledged_at is None
         and state.silenced is alert.silenced
         and state.muted is alert.muted

@@ -1,30 +1,16 @@
 """Rules, silences, and the routing of alerts to channels."""
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field, replace
 from functools import cached_property
 
 from tocsin.domain.alerts.board import DailyWindow
 from tocsin.domain.alerts.incident import AlertType, Severity, Subject, SubjectKind
+from tocsin.domain.alerts.kinds import ALERT_KINDS
 from tocsin.domain.alerts.selectors import SelectorIndex, SubjectSelector
 from tocsin.domain.alerts.signal import Signal
 from tocsin.domain.instant import Millis
 from tocsin.domain.schedule import Schedule
-
-DEFAULT_SEVERITY: Mapping[AlertType, Severity] = {
-    AlertType.FAILED: Severity.CRITICAL,
-    AlertType.MISSED: Severity.CRITICAL,
-    AlertType.STALE: Severity.CRITICAL,
-    AlertType.OVERRUN: Severity.WARNING,
-    AlertType.LATE: Severity.WARNING,
-    AlertType.NEVER_REPORTED: Severity.WARNING,
-    AlertType.SILENT: Severity.WARNING,
-    AlertType.UNPROVEN: Severity.WARNING,
-    AlertType.UNAVAILABLE: Severity.CRITICAL,
-    AlertType.DEGRADED: Severity.WARNING,
-}
-"""The default severity of each alert type."""
-
 
 SEVERITY_RANK = {severity: weight for weight, severity in enumerate(Severity)}
 
@@ -273,7 +259,7 @@ class AlertPolicy:
         ``overrides`` are the channels set on the monitor itself, which override the rule's.
         """
         rule, silences = self._find_matching(subject)
-        severity = rule.severity or DEFAULT_SEVERITY[subject.trouble]
+        severity = rule.severity or ALERT_KINDS[subject.trouble].severity
         if subject.severity is not rule.severity:
             subject = replace(subject, severity=rule.severity)
         named = rule.channels if overrides is None else overrides

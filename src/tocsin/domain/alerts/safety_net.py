@@ -10,7 +10,7 @@ from dataclasses import replace
 from enum import StrEnum
 from hashlib import blake2b
 
-from tocsin.domain.alerts.incident import AlertType, Closing, Subject, SubjectKind
+from tocsin.domain.alerts.incident import AlertType, Closing, SubjectKind
 from tocsin.domain.alerts.signal import Signal, SignalKind
 from tocsin.domain.instant import DAY, Millis
 
@@ -158,12 +158,6 @@ def is_share_too_high(failed_runs: int, limit: int | None, *, has_warned: bool) 
     return limit is not None and 100 * failed_runs * (1 + has_warned) > limit * SHARE_WINDOW
 
 
-def is_net_warning(problem: Subject | Signal) -> bool:
-    """Whether a problem is one that the safety net has found."""
-    is_of_runs = problem.kind is not SubjectKind.COMPONENT
-    return is_of_runs and problem.trouble in {AlertType.UNPROVEN, AlertType.DEGRADED}
-
-
 def is_net_cause(cause: str | None) -> bool:
     """Whether an incident with this grouping key holds warnings of the safety net."""
     return (cause or "").startswith((AlertType.UNPROVEN, _SHARE))
@@ -172,3 +166,8 @@ def is_net_cause(cause: str | None) -> bool:
 def is_guard_cause(cause: str | None) -> bool:
     """Whether an incident with this grouping key warns of a guarded line's exit status 1."""
     return (cause or "").startswith(f"{AlertType.UNPROVEN}:{SubjectKind.MONITOR}:{Outcome.GUARDED}")
+
+
+def is_same_class(cause: str | None, other: str | None) -> bool:
+    """Whether two grouping keys are both of alerts, or of warnings that are accepted alike."""
+    return all(test(cause) is test(other) for test in (is_net_cause, is_guard_cause))

@@ -3,7 +3,8 @@
 from dataclasses import dataclass
 from enum import StrEnum
 
-from tocsin.domain.alerts.incident import AlertType, Closing, Subject, SubjectKind
+from tocsin.domain.alerts.incident import AlertType, Awaited, Closing, Subject, SubjectKind
+from tocsin.domain.alerts.kinds import kind_of
 from tocsin.domain.instant import Millis
 
 
@@ -62,6 +63,9 @@ class Signal:
 
     The run's job joins the incident of one of them if it can.
     """
+    awaited: tuple[Awaited, ...] = ()
+    is_estimate: bool = False
+    """See ``Subject``."""
     joins_only: bool = False
     """Whether the signal may only join an incident, not open one: the parents may yet succeed."""
     ends: tuple[AlertType, ...] = ()
@@ -84,9 +88,7 @@ class Signal:
 
     def applies_to(self, subject: Subject) -> bool:
         """Whether a recovery concerns the problem with which its job or monitor is down."""
-        is_share = subject.trouble is AlertType.DEGRADED and self.kind is not SubjectKind.COMPONENT
-        if is_share and self.sign in {SignalKind.UP, SignalKind.DOWN}:
-            # One success says nothing about the share of failures.
+        if kind_of(subject).ends_by_share and self.sign in {SignalKind.UP, SignalKind.DOWN}:
             return self.failed_runs is not None
         is_same_run = self.execution_id in {None, subject.execution_id}
         return not self.ends or (subject.trouble in self.ends and is_same_run)

@@ -2,8 +2,9 @@
 
 from collections.abc import Iterable
 
-from tocsin.domain.alerts.incident import AlertType, Subject
-from tocsin.domain.alerts.rules_and_silences import DEFAULT_SEVERITY, SEVERITY_RANK
+from tocsin.domain.alerts.incident import Subject
+from tocsin.domain.alerts.kinds import kind_of
+from tocsin.domain.alerts.rules_and_silences import SEVERITY_RANK
 
 MAX_WORST = 10
 
@@ -13,12 +14,12 @@ Rank = tuple[int, ...]
 
 def rank_subject(subject: Subject) -> Rank:
     """Rank a subject by the severity of its alert, and among equals by what has happened."""
-    default = DEFAULT_SEVERITY[subject.trouble]
+    kind = kind_of(subject)
     return (
-        -SEVERITY_RANK[subject.severity or default],
+        -SEVERITY_RANK[subject.severity or kind.severity],
         -subject.paused_by_rule,
-        -SEVERITY_RANK[default],
-        int(subject.trouble is AlertType.SILENT),  # Its report may only have been lost.
+        -SEVERITY_RANK[kind.severity],
+        int(kind.is_doubtful),
     )
 
 

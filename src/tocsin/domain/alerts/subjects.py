@@ -5,6 +5,7 @@ from dataclasses import dataclass, replace
 from tocsin.domain.alerts.common_causes import list_origins
 from tocsin.domain.alerts.incident import AlertType, Link, Subject, SubjectKind
 from tocsin.domain.alerts.incident_state import REOPEN_QUIET, REOPEN_WITHIN
+from tocsin.domain.alerts.kinds import find_kind
 from tocsin.domain.alerts.signal import Signal
 from tocsin.domain.executions.model import fire_time_from_id
 from tocsin.domain.instant import Millis
@@ -74,7 +75,7 @@ class SubjectInfo:
 
     def grouping_key(self, signal: Signal) -> str | None:
         """Return the key that groups jobs or monitors that fail for the same reason."""
-        any_host = signal.trouble in {AlertType.MISSED, AlertType.LATE, AlertType.UNPROVEN}
+        any_host = find_kind(self.kind, signal.trouble).joins_any_host
         host = (signal.host or self.host) if self.kind is SubjectKind.JOB else None
         cause = signal.cause
         if not (cause and host) or any_host or cause.startswith((OUTPUT_CAUSE, STATUS_CAUSE)):
@@ -109,6 +110,8 @@ class SubjectInfo:
             hint=self._build_hint(signal, trouble),
             execution_id=signal.execution_id,
             changed=self.changed,
+            awaited=signal.awaited,
+            is_estimate=signal.is_estimate,
             caused_by=signal.blocked_by if self.parent is None else (self.parent,),
         )
         return self.refresh_subject(subject)
@@ -116,7 +119,7 @@ class SubjectInfo:
     def _build_hint(self, signal: Signal, trouble: AlertType) -> str | None:
         """Add how to recover a one-off job, because no later run makes up for it."""
         has_ended = signal.execution_id is not None and not signal.unfinished
-        is_lost = has_ended and trouble in {AlertType.FAILED, AlertType.MISSED}
+        is_lost = has_ended and find_kind(self.kind, trouble).counts_runs
         if not (self.one_off and self.kind is SubjectKind.JOB and is_lost):
             return signal.hint
         advice = f"To run this one-off job again: `tocsin runs retry {signal.execution_id}`"
@@ -130,6 +133,7 @@ class SubjectInfo:
         return replace(
             subject,
             changed=self.changed if resumed else subject.changed,
+            is_paused=subject.is_paused and not resumed,
             name=self.name,
             title=self.title,
             description=self.description,

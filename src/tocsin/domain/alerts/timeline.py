@@ -17,6 +17,8 @@ from tocsin.domain.executions.model import fire_time_from_id
 from tocsin.domain.instant import MINUTE, SECOND, Millis, parse_instant
 from tocsin.domain.jobs.model import Json
 from tocsin.domain.schedule.open_days import OpenDays
+from tocsin.domain.wording.alert_types import CLOSING_WORDS
+from tocsin.domain.wording.subjects import get_subject_words
 
 MERGE_WITHIN: Millis = MINUTE
 """Consecutive events that differ only in their subject are one event if they are this close."""
@@ -99,6 +101,8 @@ class IncidentEvent:
     by: str | None = None
     note: str | None = None
     detail: str | None = None
+    label: str | None = None
+    """The words for a ``detail`` that is an alert type or a ``Closing``."""
     until: Millis | None = None
     """The end of a silence or a job's pause."""
 
@@ -160,9 +164,11 @@ def build_timeline(
     closing = state.closing_reason
     if closing is not None and not any(action.kind is _Kind.CLOSED for action in actions):
         detail = None if closing is Closing.BY_HAND else closing.replace("_", " ")
+        label = detail and CLOSING_WORDS[closing].label.removeprefix("closed ")
         if state.host_stopped:
-            detail = state.closed_note
-        events += [IncidentEvent(at=closed_at, kind=_Kind.CLOSED, template="Closed", detail=detail)]
+            detail, label = state.closed_note, None
+        closed = IncidentEvent(at=closed_at, kind=_Kind.CLOSED, template="Closed")
+        events.append(replace(closed, detail=detail, label=label))
     return list(_merge(sorted([*events, *deliveries], key=lambda event: event.at)))
 
 
@@ -174,6 +180,7 @@ def _down_events(subjects: Sequence[Subject]) -> Iterator[IncidentEvent]:
             template="{names} went down",
             names=(subject.name,),
             detail=subject.trouble.replace("_", " "),
+            label=get_subject_words(subject).label,
         )
 
 

@@ -2,9 +2,12 @@
 
 from typing import Any
 
+from tocsin.domain.alerts.incident import awaited_json
 from tocsin.domain.attention.headline import format_item_title
-from tocsin.domain.attention.items import MAX_NAMES, AttentionItem
+from tocsin.domain.attention.items import MAX_NAMES, AttentionItem, AttentionKind
 from tocsin.domain.instant import format_instant, format_optional
+from tocsin.domain.wording.alert_types import describe_problem
+from tocsin.domain.wording.phrases import phrase_json
 
 
 def item_json(item: AttentionItem) -> dict[str, Any]:
@@ -21,6 +24,7 @@ def item_json(item: AttentionItem) -> dict[str, Any]:
         "count": item.count,
         "error": item.error,
         "waits_for_parent": item.waits_for_parent,
+        **awaited_json(item.awaited),
         "since": format_instant(item.since),
         "missed_since": format_optional(item.missed_since),
         "acknowledged": item.acknowledged,
@@ -31,9 +35,12 @@ def item_json(item: AttentionItem) -> dict[str, Any]:
 
 def trouble_json(item: AttentionItem) -> dict[str, Any]:
     """Render an item of the merged list."""
+    phrase = describe_problem(item.words, item.since, item.count, item.missed_since)
     return item_json(item) | {
         "id": item.id,
         "title": format_item_title(item),
+        "label": item.words.label,
+        "phrase": phrase_json(phrase) if item.kind is AttentionKind.DOWN else [],
         "names": list(item.names),
         "more": item.more,
         "subjects": [

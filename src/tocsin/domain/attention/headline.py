@@ -5,28 +5,11 @@ from dataclasses import dataclass
 from enum import StrEnum
 from typing import NamedTuple, assert_never
 
-from tocsin.domain.alerts.incident import AlertType, Severity, SubjectKind
-from tocsin.domain.attention.items import MAX_NAMES, AttentionItem, AttentionKind
+from tocsin.domain.alerts.incident import Severity, SubjectKind
+from tocsin.domain.attention.items import AttentionItem, AttentionKind
 from tocsin.domain.attention.pauses import SILENCE
-
-_PREDICATES: Mapping[str, str] = {
-    AlertType.FAILED: "{be} failing",
-    AlertType.MISSED: "missed a run",
-    AlertType.LATE: "{be} late",
-    AlertType.OVERRUN: "{be} running too long",
-    AlertType.STALE: "stopped sending heartbeats",
-    AlertType.NEVER_REPORTED: "never reported",
-    AlertType.SILENT: "{have} not reported since an outage",
-    AlertType.UNPROVEN: "{have} no proven success",
-    AlertType.DEGRADED: "{be} failing too often",
-}
-
-_UNLISTED = {
-    "down": ("{be} down", "Its incident was closed, or a rule tolerates the failure."),
-    "unknown": ("{have} an unknown result", "The next run will show whether it works."),
-    "late": ("{be} late", "A run is overdue."),
-}
-"""By health: what the headline says about what is not on the list, and why it is not."""
+from tocsin.domain.wording.phrases import count_noun, join_names
+from tocsin.domain.wording.reasons import UNLISTED_WORDS
 
 
 class Level(StrEnum):
@@ -67,23 +50,6 @@ class Overview:
         return [item for item in self.items if item.kind is not AttentionKind.PAUSED]
 
 
-def count_noun(count: int, noun: str) -> str:
-    """Return a number with its noun, such as ``2 runs``."""
-    return f"{count:,} {noun}" if count == 1 else f"{count:,} {noun}s"
-
-
-def join_names(names: Sequence[str], more: int) -> str:
-    """List names, and say how many are left out."""
-    return f"{', '.join(names)} and {more:,} more" if more else ", ".join(names)
-
-
-def describe_waiting(names: Sequence[str], more: int = 0) -> str:
-    """Say which jobs wait for a trouble; empty if none does."""
-    verb = "wait" if more or len(names) > 1 else "waits"
-    shown = join_names(names[:MAX_NAMES], more + len(names[MAX_NAMES:]))
-    return f"{shown} {verb} for it" if names else ""
-
-
 def format_item_title(item: AttentionItem) -> str:
     """Say what an item is about, without times."""
     name = "".join(named.title or named.name for named in item.subjects[:1])
@@ -96,8 +62,8 @@ def format_item_title(item: AttentionItem) -> str:
                 return f"Incident {item.incident}"
             if item.subjects[0].kind == SubjectKind.COMPONENT:
                 return f"{name}, and {others:,} more" if others else name
-            predicate = _PREDICATES.get(item.problem, "{be} down")
-            return _say(name, others, "{have} stopped running" if item.missed_since else predicate)
+            predicate = "{have} stopped running" if item.missed_since else item.words.predicate
+            return _say(name, others, predicate)
         case AttentionKind.UNDONE:
             return f"{name} has {count_noun(item.count, 'run')} undone"
         case AttentionKind.PAUSED:
@@ -113,7 +79,7 @@ def build_headline(overview: Overview) -> Headline:
     """Sum up a namespace. It is green only if nothing is listed, down, unknown or overdue."""
     troubles = overview.troubles
     unlisted = [
-        (health, names) for health in _UNLISTED if (names := overview.unlisted.get(health, ()))
+        (health, names) for health in UNLISTED_WORDS if (names := overview.unlisted.get(health, ()))
     ]
     if troubles:
         is_critical = any(
@@ -126,7 +92,7 @@ def build_headline(overview: Overview) -> Headline:
         detail = _describe_acknowledgements(troubles)
     elif unlisted:
         health, names = unlisted.pop(0)
-        predicate, detail = _UNLISTED[health]
+        predicate, detail = UNLISTED_WORDS[health]
         level, title = Level.WARNING, _say(names[0], len(names) - 1, predicate)
     else:
         return _describe_healthy(overview)

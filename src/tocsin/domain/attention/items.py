@@ -6,13 +6,14 @@ from typing import NamedTuple
 
 from msgspec.structs import replace
 
-from tocsin.domain.alerts.incident import AlertType, Severity, Subject, SubjectKind
+from tocsin.domain.alerts.incident import AlertType, Awaited, Severity, Subject, SubjectKind
 from tocsin.domain.alerts.incident_lifecycle import ACKNOWLEDGED_FOR
 from tocsin.domain.alerts.incident_state import IncidentState
+from tocsin.domain.alerts.kinds import ALERT_KINDS, AlertKind, kind_of
 from tocsin.domain.alerts.rules_and_silences import SEVERITY_RANK, Alert, AlertPolicy
 from tocsin.domain.alerts.subjects import as_subject, own_timezone
-from tocsin.domain.alerts.wording import choose_timezone
 from tocsin.domain.components.problem import format_title
+from tocsin.domain.dependencies.model import as_awaited
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.model import Job
 from tocsin.domain.monitors.model import Monitor
@@ -21,6 +22,8 @@ from tocsin.domain.periods.state import Period
 from tocsin.domain.periods.tracking import OwedRange
 from tocsin.domain.targets.description import one_line_cause
 from tocsin.domain.value import Value
+from tocsin.domain.wording.alert_types import AlertWords, get_alert_words
+from tocsin.domain.wording.phrases import choose_timezone
 
 MAX_NAMES = 3
 
@@ -73,12 +76,16 @@ class AttentionItem(Value, frozen=True, kw_only=True):
     """The undone runs that it stands for."""
     problem: str = ""
     """An ``AlertType``, or else ``undone``, ``paused`` or, for a channel, ``failing``."""
+    is_longer_than_usual: bool = False
+    """Whether the problem is an overrun of a limit that is only Tocsin's estimate."""
     count: int = 1
     """The first subject's failures in a row, or the job's entries on the list of undone work."""
     error: str | None = None
     """The latest error, on one line and with credentials masked."""
     waits_for_parent: bool = False
     """Whether ``error`` is about a wait for parents, which a limited key may not see."""
+    awaited: tuple[Awaited, ...] = ()
+    """The parents that ``error`` may name."""
     since: Millis
     """When it began; for a channel, when its last message failed."""
     missed_since: Millis | None = None
@@ -101,6 +108,18 @@ class AttentionItem(Value, frozen=True, kw_only=True):
     """If it is only about jobs that wait, the ids of their parents."""
     unreached: tuple[str, ...] = ()
     """The failing channels that its alerts mention."""
+
+    @property
+    def alert_kind(self) -> AlertKind:
+        """The behaviour of its problem, which is the default if that is no type of alert."""
+        return next(
+            (kind for name, kind in ALERT_KINDS.items() if name == self.problem), AlertKind()
+        )
+
+    @property
+    def words(self) -> AlertWords:
+        """The words for its problem."""
+        return get_alert_words(self.problem, is_longer_than_usual=self.is_longer_than_usual)
 
     @property
     def names(self) -> tuple[str, ...]:
@@ -197,7 +216,7 @@ def add_subjects(
     changes = (
         subject.missed_at or subject.last_at
         for subject in subjects
-        if subject.trouble is not AlertType.UNPROVEN
+        if not kind_of(subject).is_static
     )
     return replace(
         item,
@@ -205,9 +224,11 @@ def add_subjects(
         more=max(0, down - (len(listed) - len(subjects)) - len(named) - len(waiting)),
         waiting=(*item.waiting, *map(_name, waiting)),
         problem=first.trouble.value,
+        is_longer_than_usual=first.is_longer_than_usual,
         count=first.count,
         error=one_line_cause(first.error),
         waits_for_parent=bool(awaited[0]),
+        awaited=first.awaited,
         since=min(subject.since for subject in subjects),
         missed_since=first.missed_since,
         timezone=choose_timezone(subject.timezone for subject in listed),
@@ -261,6 +282,7 @@ def add_latest_period(
         item,
         error=one_line_cause(describe_period(period)),
         waits_for_parent=bool(period.needs),
+        awaited=as_awaited(period.unmet),
         causes=find_awaited_parents(period),
     )
 

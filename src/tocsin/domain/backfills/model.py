@@ -5,6 +5,7 @@ from enum import StrEnum
 
 from msgspec.structs import replace
 
+from tocsin.domain.alerts.incident import Awaited
 from tocsin.domain.executions.model import ErrorKind, Execution, Reason, State
 from tocsin.domain.instant import Millis
 from tocsin.domain.periods.identity import PeriodKey
@@ -63,6 +64,8 @@ class Failure(Value, frozen=True, kw_only=True, omit_defaults=True):
     variant: str = ""
     reported: bool = False
     """Whether it counts as a failure of the job, whose incident then reports it."""
+    awaited: tuple[Awaited, ...] = ()
+    """The parents that ``error`` names."""
 
     @property
     def key(self) -> PeriodKey:
@@ -220,7 +223,12 @@ def apply_result(backfill: Backfill, run: Execution) -> Backfill:
 
 
 def add_failure(
-    backfill: Backfill, execution_id: str, error: str, *, reported: bool = False
+    backfill: Backfill,
+    execution_id: str,
+    error: str,
+    *,
+    reported: bool = False,
+    awaited: tuple[Awaited, ...] = (),
 ) -> Backfill:
     """Report the next period as failed, until it has been done."""
     if (key := backfill.next_key) is None or len(backfill.failures) >= MAX_FAILURES:
@@ -232,6 +240,7 @@ def add_failure(
         execution_id=execution_id,
         error=error[:200],
         reported=reported,
+        awaited=awaited,
     )
     return replace(backfill, failures=(*backfill.failures, failure))
 

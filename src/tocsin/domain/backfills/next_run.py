@@ -7,7 +7,7 @@ from typing import NamedTuple
 from msgspec.structs import replace
 
 from tocsin.domain.backfills.model import Backfill, Wait, add_failure, block_next, leave_out_next
-from tocsin.domain.dependencies.model import ParentWait
+from tocsin.domain.dependencies.model import ParentWait, as_awaited
 from tocsin.domain.dependencies.waits import name_parents
 from tocsin.domain.executions.model import (
     Execution,
@@ -140,8 +140,9 @@ def _give_up(
     now: Millis,
 ) -> Turn:
     if not any(parent.failed or parent.blocked for parent in parents):  # Nobody else reports it.
-        names = name_parents([check.need for check in stuck])
-        backfill = add_failure(backfill, run.id, f"it needs {names} to do that period first")
+        needs = [check.need for check in stuck]
+        error = f"it needs {name_parents(needs)} to do that period first"
+        backfill = add_failure(backfill, run.id, error, awaited=as_awaited(needs))
     return Turn(
         block_next(backfill, now), close_execution(run, State.SKIPPED, Reason.UPSTREAM, now)
     )

@@ -6,10 +6,11 @@ from dataclasses import dataclass, field
 from graphlib import TopologicalSorter
 from typing import NamedTuple, TypeAlias
 
+from tocsin.domain.alerts.incident import Awaited
 from tocsin.domain.backfills.choices import Choice, list_choices
 from tocsin.domain.backfills.model import MAX_PERIODS
 from tocsin.domain.backfills.selection import MAX_DOWNSTREAM, Selection
-from tocsin.domain.dependencies.model import Need
+from tocsin.domain.dependencies.model import Need, as_awaited
 from tocsin.domain.dependencies.pairing import find_standby_time
 from tocsin.domain.dependencies.waits import name_parents
 from tocsin.domain.errors import InvalidInput
@@ -48,6 +49,8 @@ class Leftover(NamedTuple):
     job: Job
     period: Period
     advice: str
+    awaited: tuple[Awaited, ...] = ()
+    """The parents that ``advice`` may name."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -65,7 +68,7 @@ class RepairPlan:
     def other_entries(self) -> list[Entry]:
         """The chain's entries on the list of undone work that it neither runs nor leaves over."""
         known = {(step.job.id, period.key) for step in self.steps for period in step.wanted}
-        known |= {(job.id, period.key) for job, period, _ in self.leftovers}
+        known |= {(job.id, period.key) for job, period, *_ in self.leftovers}
         listed = (choice.entry for choice in self.choices if choice.is_listed)
         return [entry for entry in listed if (entry.job.id, entry.period.key) not in known]
 
@@ -79,6 +82,7 @@ class _Node:
     origin: str | None
     advice: str | None = None
     """Why it is left to a user."""
+    blocked_by: tuple[Need, ...] = ()
     waits: bool = False
     """Whether it cannot run yet, although nothing is wrong."""
     parents: list[tuple[Need, _NodeId]] = field(default_factory=list)
@@ -188,7 +192,9 @@ class _Planner:
             wanted = [node.period for node in nodes if not (node.advice or node.waits)]
             self._release_covered(nodes, wanted)
             leftovers += [
-                Leftover(node.job, node.period, node.advice) for node in nodes if node.advice
+                Leftover(node.job, node.period, node.advice, as_awaited(node.blocked_by))
+                for node in nodes
+                if node.advice
             ]
             if wanted:
                 steps[job_id] = Selection(
@@ -280,7 +286,7 @@ class _Planner:
             if check.status is not NeedStatus.BLOCKED and period.state is not PeriodState.OPEN:
                 node.waits = True  # A repair that awaited it would keep others from starting.
             elif check.status is not NeedStatus.PENDING:
-                node.advice = node.advice or _describe_block(node, check.need)
+                _block(node, check.need)
 
     def _find_needed(self, check: CheckedNeed) -> Iterator[tuple[Job, Period]]:
         """Yield the periods whose success would meet a need."""
@@ -317,7 +323,7 @@ class _Planner:
         for need, parent_id in node.parents:
             parent = self._nodes[parent_id]
             if parent.advice or (parent.waits and node.period.state is PeriodState.OPEN):
-                node.advice = node.advice or _describe_block(node, need)
+                _block(node, need)
             node.waits |= parent.waits
 
     def _release_covered(self, nodes: Sequence[_Node], wanted: Sequence[Period]) -> None:
@@ -342,11 +348,12 @@ class _Planner:
         return self._reader.load_periods(job, [key])[key]
 
 
-def _describe_block(node: _Node, need: Need) -> str:
-    advice = f"It needs {name_parents([need])} first."
-    if node.period.reason is Cause.NOT_STARTED:
-        return advice
-    return f"{advice} To do without, {_how_to_run(node.job, node.period)}."
+def _block(node: _Node, need: Need) -> None:
+    """Leave a period to a user because of a parent, unless it has another reason already."""
+    if not node.advice:
+        node.advice, node.blocked_by = f"It needs {name_parents([need])} first.", (need,)
+        if node.period.reason is not Cause.NOT_STARTED:
+            node.advice += f" To do without, {_how_to_run(node.job, node.period)}."
 
 
 def _how_to_run(job: Job, period: Period) -> str:

@@ -45,7 +45,10 @@ def check_backfill(backfill: Backfill, job: Job, now: Millis) -> Problem | None:
     problem = BACKFILL_FAILING.problem(
         job.name, namespace=job.namespace, cause=". ".join(causes), remedy=remedy
     )
-    return replace(problem, tags=job.spec.tags, timezone=own_timezone(job.spec.schedule))
+    awaited = failures[0].awaited if failures else ()
+    return replace(
+        problem, awaited=awaited, tags=job.spec.tags, timezone=own_timezone(job.spec.schedule)
+    )
 
 
 def _describe_wait(backfill: Backfill) -> str:

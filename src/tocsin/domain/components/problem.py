@@ -4,7 +4,7 @@ from collections import defaultdict
 from collections.abc import Iterable
 from uuid import UUID, uuid5
 
-from tocsin.domain.alerts.incident import Subject, SubjectKind
+from tocsin.domain.alerts.incident import Awaited, Subject, SubjectKind
 from tocsin.domain.instant import MINUTE, SECOND, Millis
 from tocsin.domain.value import Value
 
@@ -42,6 +42,8 @@ class Problem(Value, frozen=True, kw_only=True, omit_defaults=True):
     """The time zone of the job or monitor that it concerns, in which its messages give times."""
     since: Millis | None = None
     """When the problem began, if that was before a check first saw it."""
+    awaited: tuple[Awaited, ...] = ()
+    """The parents of a job that ``cause`` names."""
     dismissed: bool = False
     """Set by a check to end an open problem without a recovery, as for a removed component."""
     closing_note: str | None = None
@@ -81,6 +83,10 @@ class ProblemKind(Value, frozen=True, kw_only=True):
     """Whether its problems share an incident only if they have the same host."""
     alone: bool = False
     """Whether each problem has its own incident, because closing that accepts the problem."""
+    gathers: bool = False
+    """Whether further problems join its incident at any time, and only edit its messages."""
+    owner: SubjectKind | None = None
+    """The kind of subject after which its components are named, if they belong to one."""
 
     def problem(
         self,
@@ -129,19 +135,8 @@ def format_title(subject: Subject) -> str:
 def owner_of_component(name: str) -> tuple[SubjectKind, str] | None:
     """Return the job or monitor that a component such as ``backfill/load`` belongs to, if any."""
     component, _, owner = name.partition("/")
-    if component == TWIN_HOSTS.component:
-        return SubjectKind.MONITOR, owner
-    of_jobs = (
-        BACKFILL_FAILING,
-        JOB_RETIRED,
-        DELIVERY_REFUSED,
-        PARENT_INCOMPLETE,
-        RUNS_DROPPED,
-        WORK_DROPPED,
-    )
-    return (
-        (SubjectKind.JOB, owner) if any(kind.component == component for kind in of_jobs) else None
-    )
+    kinds = (kind for kind in PROBLEM_KINDS.values() if kind.component == component)
+    return next(((kind.owner, owner) for kind in kinds if kind.owner), None)
 
 
 def group_by_namespace(
@@ -164,6 +159,8 @@ def _register(
     after: Millis = 0,
     by_host: bool = False,
     alone: bool = False,
+    gathers: bool = False,
+    owner: SubjectKind | None = None,
 ) -> ProblemKind:
     kind = ProblemKind(
         name=name,
@@ -173,6 +170,8 @@ def _register(
         after=after,
         by_host=by_host,
         alone=alone,
+        gathers=gathers,
+        owner=owner,
     )
     PROBLEM_KINDS[name] = kind
     return kind
@@ -198,6 +197,7 @@ JOB_RETIRED = _register(
     "Job {} removed from its runner's files",
     critical=False,
     after=MINUTE,
+    owner=SubjectKind.JOB,
 )
 SOURCE_OFFLINE = _register(
     "source_offline", "source", "No contact with scheduler {}", critical=True, after=MINUTE
@@ -248,10 +248,18 @@ RECORDER_STUCK = _register(
 )
 NODE_SATURATED = _register("node_saturated", "node", "Node {} overloaded", critical=True)
 DELIVERY_REFUSED = _register(
-    "delivery_refused", "hook", "Call to the trigger URL of {} refused", critical=True
+    "delivery_refused",
+    "hook",
+    "Call to the trigger URL of {} refused",
+    critical=True,
+    owner=SubjectKind.JOB,
 )
 DELIVERY_INVALID = _register(
-    "delivery_invalid", "hook", "Invalid call to the trigger URL of {}", critical=False
+    "delivery_invalid",
+    "hook",
+    "Invalid call to the trigger URL of {}",
+    critical=False,
+    owner=SubjectKind.JOB,
 )
 DELIVERIES_UNATTRIBUTED = _register(
     "deliveries_unattributed", "node", "Calls to trigger URLs refused by node {}", critical=True
@@ -269,28 +277,61 @@ BATCH_UNFINISHED = _register(
     "batch_unfinished", "batch", "Jobs of a batch not added", critical=True, after=MINUTE
 )
 BACKFILL_FAILING = _register(
-    "backfill_failing", "backfill", "Backfill of {} failed or stalled", critical=True, after=MINUTE
+    "backfill_failing",
+    "backfill",
+    "Backfill of {} failed or stalled",
+    critical=True,
+    after=MINUTE,
+    owner=SubjectKind.JOB,
 )
 WORK_DROPPED = _register(
-    "work_dropped", "undone", "Work of {} may not be done", critical=False, after=MINUTE
+    "work_dropped",
+    "undone",
+    "Work of {} may not be done",
+    critical=False,
+    after=MINUTE,
+    owner=SubjectKind.JOB,
 )
 PARENT_INCOMPLETE = _register(
     "parent_incomplete",
     "dependency",
     "Job {} started without all the work it depends on",
     critical=False,
+    owner=SubjectKind.JOB,
 )
 RUNS_DROPPED = _register(
-    "runs_dropped", "job", "Job {} keeps skipping runs", critical=False, by_host=True
+    "runs_dropped",
+    "job",
+    "Job {} keeps skipping runs",
+    critical=False,
+    by_host=True,
+    owner=SubjectKind.JOB,
 )
+# Each monitor needs three of its own scheduled times, so they join days apart.
 TWIN_HOSTS = _register(
-    "twin_hosts", "monitor", "Two hosts report to {}", critical=False, by_host=True
+    "twin_hosts",
+    "monitor",
+    "Two hosts report to {}",
+    critical=False,
+    by_host=True,
+    owner=SubjectKind.MONITOR,
+    gathers=True,
 )
 JOB_UNUSUAL = _register(
-    "job_unusual", "job", "Unusual result of job {}", critical=False, alone=True
+    "job_unusual",
+    "job",
+    "Unusual result of job {}",
+    critical=False,
+    alone=True,
+    owner=SubjectKind.JOB,
 )
 MONITOR_UNUSUAL = _register(
-    "monitor_unusual", "monitor", "Unusual result of {}", critical=False, alone=True
+    "monitor_unusual",
+    "monitor",
+    "Unusual result of {}",
+    critical=False,
+    alone=True,
+    owner=SubjectKind.MONITOR,
 )
 DISK_LOW = _register("disk_low", "disk", "Tocsin low on disk space", critical=False)
 OPEN_FILES_LOW = _register(

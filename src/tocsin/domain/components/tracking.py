@@ -90,6 +90,7 @@ class OpenProblem(Value, frozen=True, kw_only=True, omit_defaults=True):
             since=self.since,
             error=problem.cause,
             hint=problem.remedy,
+            awaited=problem.awaited,
             host=shown.host,
             cause=problem.grouping_key,
         )

@@ -23,9 +23,6 @@ CredentialType: TypeAlias = Literal[
 CAPABILITY = "credential"
 """The node capability for credentials, so that older nodes never call the URL without one."""
 
-TOKEN_REJECTED = "sent the credential"  # noqa: S105
-"""Part of the error of an attempt whose token was rejected."""
-
 SECRET_FIELDS = (
     "client_secret",
     "service_account_key",

@@ -1,9 +1,9 @@
 """The parents that a job names, and what one of its runs waits for."""
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from typing import Any
 
-from tocsin.domain.alerts.incident import SubjectKind
+from tocsin.domain.alerts.incident import Awaited, SubjectKind
 from tocsin.domain.instant import DAY, Millis
 from tocsin.domain.value import Json, Value
 
@@ -66,6 +66,11 @@ class Need(Value, frozen=True, kw_only=True, omit_defaults=True):
     def accepts(self, period: Millis) -> bool:
         """Whether the parent's result for a period counts."""
         return period == self.period or (self.since is not None and period >= self.since)
+
+
+def as_awaited(needs: Iterable[Need]) -> tuple[Awaited, ...]:
+    """Return the parents that a sentence about some needs names."""
+    return tuple(Awaited(need.kind, need.id, need.name) for need in needs)
 
 
 class ParentWait(Value, frozen=True, kw_only=True, omit_defaults=True):

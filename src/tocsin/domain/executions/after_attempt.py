@@ -3,7 +3,6 @@
 from msgspec.structs import replace
 
 from tocsin.domain.calls.aws import means_expired_keys
-from tocsin.domain.credentials.model import TOKEN_REJECTED
 from tocsin.domain.executions.model import (
     MAX_LOST_IN_A_ROW,
     Attempt,
@@ -185,9 +184,11 @@ def _is_closed_day(schedule: Schedule, instant: Millis) -> bool:
 
 def _is_first_token_rejection(attempts: tuple[Attempt, ...]) -> bool:
     """Whether the last attempt is the first whose access token was rejected as invalid."""
-    *earlier, last = (
-        (attempt.http_status == 401 and TOKEN_REJECTED in (attempt.error or ""))
-        or means_expired_keys((attempt.details or {}).get("error_code"))
-        for attempt in attempts
-    )
-    return last and not any(earlier)
+
+    def has_expired_keys(attempt: Attempt) -> bool:
+        return means_expired_keys((attempt.details or {}).get("error_code"))
+
+    *earlier, last = attempts
+    is_first = not any(before.http_status == 401 or has_expired_keys(before) for before in earlier)
+    is_invalid = last.token_rejected and last.http_status == 401
+    return is_first and (is_invalid or has_expired_keys(last))

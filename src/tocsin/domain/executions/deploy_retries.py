@@ -60,5 +60,5 @@ def _may_be_deploy(spec: JobSpec, attempt: Attempt) -> bool:
         may_repeat = spec.delivery is not DeliveryMode.AT_MOST_ONCE
         fits = may_repeat and attempt.http_status in _DEPLOY_STATUSES
     else:
-        fits = attempt.error_kind is ErrorKind.CONNECTION and "refused" in (attempt.error or "")
+        fits = attempt.error_kind is ErrorKind.CONNECTION and not attempt.sent
     return fits and spec.target.is_retryable(attempt, spec.retry)

@@ -162,6 +162,8 @@ class Attempt(Value, frozen=True, kw_only=True, gc=False):
     """False if no runner started the command; ``started_at`` is then when the wait began."""
     sent: bool = True
     """False if no byte was sent. Before 0.6.0, only timeouts and ``at_most_once`` recorded that."""
+    token_rejected: bool = False
+    """Whether the target refused a credential's token. It decides the retry, and is not stored."""
 
     @property
     def shares(self) -> Mapping[str, Mapping[str, Any]]:

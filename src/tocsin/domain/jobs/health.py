@@ -3,6 +3,7 @@
 from dataclasses import dataclass
 from enum import StrEnum
 
+from tocsin.domain.alerts.incident import Awaited
 from tocsin.domain.instant import Millis
 
 
@@ -42,6 +43,7 @@ class JobCondition:
     missed_since: Millis | None = None
     """The first run that was missed after the last failure."""
     execution_id: str | None = None
+    awaited: tuple[Awaited, ...] = ()
     waits_for_parent: bool = False
     """Whether ``error`` names the parents that hold the job up."""
     undone: int = 0

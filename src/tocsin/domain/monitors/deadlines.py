@@ -246,8 +246,16 @@ def _expire_run(
     after = replace(after, failed_at=max(run.started_at, state.failed_at or 0))
     after = count_unproven_run(monitor.spec, after, run.last_start, Outcome.UNFINISHED, None)
     failed = replace(after, error=error, output=None, failures=max(1, state.failures))
+    failed = replace(failed, is_estimate=_is_estimate(monitor.spec, state, run))
     update = mark_down(monitor, state, failed, trouble, at=deadline, since=since, detail=error)
     return update_state_only(monitor, state, after, *update.signals) if was_down else update
+
+
+def _is_estimate(spec: MonitorSpec, state: MonitorState, run: Run) -> bool:
+    """Whether only a limit that was learned from earlier runs speaks against a run."""
+    if spec.longest_run is not None or run.usual_limit is None or state.obstacle:
+        return False
+    return run_time_limit(spec, run) == max(run.started_at, run.resumes_at) + run.usual_limit
 
 
 def _describe_overrun(
@@ -262,9 +270,8 @@ def _describe_overrun(
     alive = bool(run.awaits_retry or run.parts) or is_alive(spec, run, deadline)
     # Plain pings show no sign of life either, so only a later start suggests that the run has died.
     is_lost = not alive and (state.began_at or 0) > run.started_at
-    learned = run.usual_limit if spec.longest_run is None else None
-    if learned is not None and limit == max(run.started_at, run.resumes_at) + learned:
-        usual = usual_duration_of(learned)
+    if run.usual_limit is not None and _is_estimate(spec, state, run):
+        usual = usual_duration_of(run.usual_limit)
         return describe_unusual_run(usual, is_alive=alive, is_lost=is_lost), run.started_at
     if is_lost:
         return f"{error}; another run has started, so it counts as lost", run.started_at

@@ -1,6 +1,5 @@
 """The error line, output excerpt and hint shown in a monitor's alert."""
 
-from tocsin.domain.alerts.incident import LONGER_THAN_USUAL
 from tocsin.domain.duration import format_duration
 from tocsin.domain.executions.terminal_output import plain_text
 from tocsin.domain.instant import HOUR, MINUTE, SECOND, Millis
@@ -70,7 +69,8 @@ def describe_unusual_run(usual: Millis, *, is_alive: bool, is_lost: bool) -> str
     else:
         status = "It may still be running, and counts as lost only once another run has started"
     return (
-        f"{LONGER_THAN_USUAL}, which is up to {format_duration(max(SECOND, round(usual, -3)))}. "
+        "The run is taking longer than usual, which is up to "
+        f"{format_duration(max(SECOND, round(usual, -3)))}. "
         f"{status}. If it may take this long, set the monitor's longest_run"
     )
 

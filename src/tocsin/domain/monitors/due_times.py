@@ -2,6 +2,7 @@
 
 from msgspec.structs import replace
 
+from tocsin.domain.alerts.incident import AlertType
 from tocsin.domain.instant import HOUR, MINUTE, SECOND, Millis
 from tocsin.domain.monitors.model import (
     LONGEST_RUN,
@@ -160,6 +161,14 @@ def report_deadline(spec: MonitorSpec, due: Millis) -> Millis:
     if _is_near_clock_change(schedule, due):
         grace += HOUR if spec.clock_change_grace is None else spec.clock_change_grace
     return due + grace + schedule.jitter
+
+
+def find_missed_since(spec: MonitorSpec, state: MonitorState, now: Millis) -> Millis | None:
+    """If a monitor has failed and then stopped running, return the first missed due time."""
+    due = state.due_at
+    if state.trouble is not AlertType.FAILED or state.runs or due is None:
+        return None
+    return due if report_deadline(spec, due) < now else None
 
 
 def run_time_limit(spec: MonitorSpec, run: Run) -> Millis:

@@ -27,9 +27,6 @@ from tocsin.domain.monitors.transitions import (
     update_state_only,
 )
 
-PAUSED_BY = "paused by "
-"""The prefix of the history text that names who paused a monitor."""
-
 
 def initial_state(spec: MonitorSpec, now: Millis) -> MonitorState:
     """Return the initial state of a new monitor."""
@@ -47,8 +44,10 @@ def pause(
     after = replace(after, unresolved=_find_unresolved(state))
     set_aside = (build_signal(monitor, SignalKind.SET_ASIDE, now),)
     signals = set_aside if state.alerting else ()
-    detail = PAUSED_BY + by if by else None
-    update = set_health(monitor, state, after, Health.PAUSED, now, detail=detail, signals=signals)
+    detail = f"paused by {by}" if by else None
+    update = set_health(
+        monitor, state, after, Health.PAUSED, now, detail=detail, by=by or None, signals=signals
+    )
     return replace(update, warnings=set_aside) if state.has_warned or state.failed_runs else update
 
 

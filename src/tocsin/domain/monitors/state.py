@@ -13,6 +13,7 @@ from tocsin.domain.instant import Millis
 from tocsin.domain.monitors.model import OUTAGE_AFTER, Health, MonitorSpec
 from tocsin.domain.monitors.twin_hosts import ReportingHosts
 from tocsin.domain.numbers.history import Measurement
+from tocsin.domain.old_text import is_about_estimate
 from tocsin.domain.value import Value
 
 _STORED_KEYS = {
@@ -333,6 +334,16 @@ class MonitorState(Value, frozen=True, kw_only=True, omit_defaults=True, rename=
     unresolved: Unresolved | None = None
     advice: str | None = None
     """The hint of the last start: how the command hides failures, and the cure."""
+    is_estimate: bool | None = None
+    """Whether the limit of the last overrun was only learned; ``None`` before 0.8.0."""
+
+    @property
+    def is_longer_than_usual(self) -> bool:
+        """Whether a run is past a time limit that is only Tocsin's estimate."""
+        is_estimate = (
+            is_about_estimate(self.error) if self.is_estimate is None else self.is_estimate
+        )
+        return self.trouble is AlertType.OVERRUN and is_estimate
 
     @property
     def has_warned(self) -> bool:
@@ -360,6 +371,8 @@ class Transition:
     trouble: AlertType | None = None
     detail: str | None = None
     """An explanation that is shown in the monitor's history."""
+    by: str | None = None
+    """Who paused the monitor."""
 
 
 class MonitorUpdate(Value, frozen=True, kw_only=True):

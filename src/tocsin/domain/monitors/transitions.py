@@ -46,6 +46,7 @@ def set_health(
     *,
     trouble: AlertType | None = None,
     detail: str | None = None,
+    by: str | None = None,
     signals: tuple[Signal, ...] = (),
 ) -> MonitorUpdate:
     """Set a monitor's health, and add an entry to its health history if the health changed."""
@@ -64,7 +65,7 @@ def set_health(
         was = Health.LATE
     if was is not health:
         transitions.append(
-            Transition(at=at, before=was, health=health, trouble=trouble, detail=detail)
+            Transition(at=at, before=was, health=health, trouble=trouble, detail=detail, by=by)
         )
     since = at if transitions else before.since
     after = replace(after, health=health, since=since, trouble=trouble)
@@ -125,6 +126,7 @@ def build_signal(
         output=None if missed else state.output,
         hint=(find_zone_hint(monitor) or timezone_hint(monitor.spec, state)) if missed else None,
         cause=_find_cause(state),
+        is_estimate=state.is_longer_than_usual,
     )
     if state.trouble is AlertType.SILENT and (outage := state.outage) is not None:
         return dataclasses.replace(

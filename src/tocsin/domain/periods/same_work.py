@@ -9,7 +9,7 @@ from contextlib import suppress
 from itertools import takewhile
 
 from tocsin.domain.executions.after_attempt import cancellation_reason
-from tocsin.domain.executions.model import Execution, State, TriggerKind
+from tocsin.domain.executions.model import State, TriggerKind
 from tocsin.domain.instant import DAY, MAX_INSTANT, Millis
 from tocsin.domain.jobs.model import DeliveryMode, Job, JobStatus, Track
 from tocsin.domain.periods.doubts import can_have_worked
@@ -267,12 +267,6 @@ def _find_waiting(reader: PeriodReader, job: Job) -> Period | None:
     keys, _ = reader.find_keys(job, 0, reader.now, limit=_RUNS_READ, unsettled=True)
     for period in _load_own_work(reader, job, sorted(keys)):
         run = period.decided_by if period.reason is Cause.RUNNING else None
-        if run and (run.attempts or waits_for_pool(run)):
+        if run and (run.attempts or run.waits_for_pool):
             return period
     return None
-
-
-def waits_for_pool(run: Execution) -> bool:
-    """Whether only its pool keeps a run from starting."""
-    is_free = run.state is State.PENDING and not (run.queued or run.awaits_parents)
-    return is_free and run.available_at is None

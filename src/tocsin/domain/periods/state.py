@@ -253,6 +253,12 @@ class Period(Value, frozen=True, kw_only=True):
         return next((wait.needs for wait in waits if wait and wait.needs), ())
 
     @property
+    def unmet(self) -> tuple[Need, ...]:
+        """What the run that gives it its state lacks from parents."""
+        wait = self.decided_by.parent_wait if self.decided_by else None
+        return tuple(wait.unmet) if wait else ()
+
+    @property
     def origin(self) -> str | None:
         """The id of the unscheduled ancestor whose success began this period, if one did."""
         contexts = (run.context for run in self.runs)

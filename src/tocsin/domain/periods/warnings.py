@@ -14,7 +14,7 @@ from tocsin.domain.periods.descriptions import format_period
 from tocsin.domain.periods.effects import Effect, overtakes_schedule
 from tocsin.domain.periods.identity import PeriodKey, period_key
 from tocsin.domain.periods.reader import PeriodReader
-from tocsin.domain.periods.same_work import ENDED, find_pending_time, find_repeated, waits_for_pool
+from tocsin.domain.periods.same_work import ENDED, find_pending_time, find_repeated
 from tocsin.domain.periods.state import Cause, Period, PeriodState
 from tocsin.domain.periods.tracking import Entry, find_latest_period, find_track
 from tocsin.domain.schedule.zones import format_local_time
@@ -68,7 +68,7 @@ def _describe_risk(job: Job, period: Period, started: PeriodKey | None = None) -
         return "is done" if period.state is PeriodState.DONE else "may be done"
     if (run := period.decided_by) is None or period.reason is Cause.EXPECTED:
         return "is still to run"
-    if period.key != started and waits_for_pool(run):
+    if period.key != started and run.waits_for_pool:
         return f"has a run that will call when the pool {job.spec.pool} has room"
     if period.key != started and run.attempts and run.available_at and not run.deferred:
         return f"has a run that will call again at {_format(job, run.available_at)}"

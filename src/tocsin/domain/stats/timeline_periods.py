@@ -10,8 +10,8 @@ from tocsin.domain.alerts.selectors import SubjectSelector
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.model import Job
 from tocsin.domain.monitors.model import Health
-from tocsin.domain.monitors.pauses_and_edits import PAUSED_BY
 from tocsin.domain.monitors.state import Transition
+from tocsin.domain.old_text import read_pauser
 
 MAX_RECURRENCES = 100
 """The maximum number of recurrences of one silence that a timeline shows."""
@@ -73,7 +73,7 @@ def monitor_pause_periods(transitions: Sequence[Transition]) -> Iterator[Timelin
     until = None
     for transition in transitions:
         if transition.health is Health.PAUSED:
-            by = (transition.detail or "").removeprefix(PAUSED_BY) or None
+            by = transition.by or read_pauser(transition.detail)
             yield TimelinePeriod(kind=BandKind.PAUSE, since=transition.at, until=until, by=by)
         until = transition.at
 

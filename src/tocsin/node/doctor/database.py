@@ -5,9 +5,8 @@ from dataclasses import replace
 from pathlib import Path
 
 from tocsin.domain.doctor_findings import CheckResult, Finding
-from tocsin.domain.errors import SchemaMismatch, StoreError, StoreLocked
+from tocsin.domain.errors import NoTables, SchemaMismatch, StoreError, StoreLocked
 from tocsin.node import databases
-from tocsin.store.migrations import NO_TABLES
 from tocsin.store.sqlite import find_damage
 
 NOT_CREATED = "not created yet; the first start does that"
@@ -32,7 +31,7 @@ def check_database(database: str) -> CheckResult:
         databases.check_schema(database)
         result = _check_file(database, path) if path else CheckResult(detail="PostgreSQL")
     except SchemaMismatch as error:
-        if NO_TABLES in str(error):
+        if isinstance(error, NoTables):
             return CheckResult(findings=findings, skipped=True, detail=f"tables are {NOT_CREATED}")
         problem, _, remedy = str(error).partition("; ")
         findings.append(Finding(code="schema", problem=problem, remedy=remedy))

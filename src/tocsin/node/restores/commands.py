@@ -7,7 +7,7 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 
 from tocsin.domain.access.permissions import ALL_NAMESPACES
-from tocsin.domain.errors import Conflict, NotFound, SchemaMismatch
+from tocsin.domain.errors import Conflict, NoTables, NotFound, SchemaMismatch
 from tocsin.domain.instant import DAY, SECOND, Millis, format_instant
 from tocsin.domain.restores.model import Restore, RestoreKind
 from tocsin.node import databases
@@ -19,7 +19,7 @@ from tocsin.services.access.keys import KeyService
 from tocsin.services.common.ids import Uuid7
 from tocsin.services.common.store_metadata import CLUSTER_ID
 from tocsin.services.restores.service import RestoreService
-from tocsin.store import migrations, sqlite
+from tocsin.store import sqlite
 from tocsin.store.port import NodeReader, Store  # noqa: TID251
 from tocsin.store.sqlite import restoring
 from tocsin.store.sqlite.backup_and_compaction import Progress, draft_of
@@ -77,7 +77,7 @@ def hold_database(settings: Settings, kind: RestoreKind | None) -> Restored:
     try:
         databases.check_schema(settings.database)
     except SchemaMismatch as error:
-        if migrations.NO_TABLES in str(error):
+        if isinstance(error, NoTables):
             raise NotFound("the database has no tables of Tocsin; restore it first") from None
     databases.migrate(settings.database, back_up=False)
     return asyncio.run(_hold(settings, kind, key_settings=settings))

@@ -11,8 +11,8 @@ from tocsin.domain.access.audit import AuditSubject
 from tocsin.domain.attention.headline import Overview
 from tocsin.domain.attention.items import AttentionList, Named
 from tocsin.domain.attention.pauses import SILENCE, Pause
-from tocsin.domain.attention.reasons import OpenWarning
 from tocsin.domain.errors import InvalidInput
+from tocsin.domain.wording.reasons import OpenWarning
 from tocsin.services.common.scope import AuditedService
 from tocsin.services.common.validation import STRICT, validate_input
 from tocsin.store.port import AttentionStore, AuditStore

@@ -1,15 +1,18 @@
 """Removes the names of parents that a key with tags cannot see from what it reads.
 
-Fields get the parent's id instead, which a definition may send back to keep that parent.
+Fields get the parent's id instead, which a definition may send back to keep that parent. A record
+whose texts name parents lists those in ``awaited``.
 """
 
 import re
-from collections.abc import Collection, Mapping
+from collections.abc import Collection, Iterable, Mapping
 from typing import Any, Protocol, TypeVar, cast
 
+from tocsin.domain.alerts.incident import Awaited
 from tocsin.domain.jobs.codec import INHERITED_SCHEDULE
 from tocsin.domain.jobs.model import Job
 from tocsin.domain.monitors.model import Monitor
+from tocsin.domain.old_text import read_parents
 from tocsin.domain.resources.kinds import JOB, MONITOR
 from tocsin.services.common.scope import ScopedService
 from tocsin.store.port import JobStore, MonitorDefinitionStore
@@ -22,16 +25,10 @@ FORMER = "a parent"
 """Replaces a stored name that nothing has now. It may have been that of a hidden parent."""
 
 _USER_DATA = frozenset({"metadata", "params", "target", "attempts"})
-_TEXTS = frozenset({"advice", "cause", "error"})
-
-# The sentences that use ``name_parents``. Alerts, backfills and waiting runs store former names.
-_PARENT = r"(the monitor )?([a-z0-9][a-z0-9._-]{0,100})"
-_PARENTS = rf"(?!its (?:parents|turn)\b){_PARENT}(?:(?:, | and ){_PARENT})*"
-_NAMED_PARENT = re.compile(rf"(?:^|(?<=, )|(?<= and )){_PARENT}")
-_NEEDED = re.compile(rf"(?<=[Ii]t needs ){_PARENTS}(?= first\.| to do that period first|$)")
-_AWAITED = re.compile(rf"(?:(?<=[Ww]aiting for )|(?<=waits for )){_PARENTS}")
-"""Only in texts about a wait for parents: other errors wait for a pool, a worker or a reply."""
-_FIRST_PARENT = re.compile(r"\A(After|Standby for) [^:]+")
+_TEXTS = ("advice", "cause", "error")
+_WORD = re.compile(r"(the monitor )?([a-z0-9][a-z0-9._-]*)(…?\Z)?", re.IGNORECASE)
+_LONG = 100
+"""A text of this length may have been cut, even in the middle of a name."""
 
 
 class _Store(JobStore, MonitorDefinitionStore, Protocol): ...
@@ -55,6 +52,14 @@ class _Parents:
         if hidden_id := self.find_hidden_id(kind, name):
             return hidden_id
         return name if self._is_planned or self.is_visible(kind, name) else FORMER
+
+    def find_stand_ins(self, awaited: Iterable[Awaited]) -> dict[str, str]:
+        """Keep only the names that the caller can see today, so that no former one gets through."""
+        stand_ins = {}
+        for kind, parent_id, name in awaited:
+            if not all([self.is_visible(kind, name), self.is_visible(kind, parent_id or name)]):
+                stand_ins[name] = HIDDEN if self.find_hidden_id(kind, name) else FORMER
+        return stand_ins
 
     def is_visible(self, kind: str, ref: str) -> bool:
         self.asked[kind].add(ref)
@@ -100,26 +105,28 @@ def _conceal(value: Any, parents: _Parents) -> Any:
     if not isinstance(value, dict):
         return value
     record = {name: _conceal_field(name, field, parents) for name, field in value.items()}
-    if "nominal_time" in record:  # A period. Other descriptions are the user's own.
-        text = _conceal_text(value["description"], _NEEDED, parents)
-        record["description"] = _conceal_text(text, _AWAITED, parents)
-    elif record.get("caused_by") and record["kind"] == JOB and record["error"]:  # In an incident.
-        record["error"] = _conceal_text(value["error"], _AWAITED, parents)
-    elif record.get("waits_for_parent") and record["error"]:  # In an item, or a job's health.
-        for name in filter(record.get, ("error", "label", "summary")):
-            record[name] = _conceal_text(record[name], _AWAITED, parents)
-    elif INHERITED_SCHEDULE in record and record["after"][0] != value["after"][0]:
-        schedule = record["schedule"]
+    is_period = "nominal_time" in record  # Other descriptions are the user's own.
+    is_blocked = record.get("waits_for_parent") or (
+        record.get("caused_by") and record["kind"] == JOB
+    )
+    texts = (*_TEXTS, *["description"] * is_period, *["label", "summary"] * bool(is_blocked))
+    for name in texts:
+        if isinstance(text := record.get(name), str):
+            awaited = [Awaited(**parent) for parent in value.get("awaited", ())]
+            awaited = awaited or read_parents(text, is_wait=bool(is_period or is_blocked))
+            record[name] = _replace_names(text, parents.find_stand_ins(awaited))
+    if INHERITED_SCHEDULE in record and record["after"][0] != (first := value["after"][0]):
+        schedule, name = record["schedule"], first if isinstance(first, str) else first[MONITOR]
         if "description" in schedule:
-            schedule["description"] = _FIRST_PARENT.sub(rf"\1 {HIDDEN}", schedule["description"])
+            schedule["description"] = _replace_names(schedule["description"], {name: HIDDEN})
     return record
 
 
 def _conceal_field(name: str, value: Any, parents: _Parents) -> Any:
     if name in _USER_DATA:
         return value
-    if name in _TEXTS and isinstance(value, str):
-        return _conceal_text(value, _NEEDED, parents)
+    if name == "awaited":
+        return [parent for parent in value if not parents.find_stand_ins([Awaited(**parent)])]
     if name in {"after", "parents"} and isinstance(value, list | tuple):
         return [_conceal_parent(parent, parents) for parent in value]
     return _conceal(value, parents)
@@ -139,15 +146,15 @@ def _conceal_parent(parent: str | Mapping[str, Any], parents: _Parents) -> objec
     return {**parent, "name": parent_id or parents.find_hidden_id(kind, name) or FORMER}
 
 
-def _conceal_text(text: str, sentence: re.Pattern[str], parents: _Parents) -> str:
-    """Keep only the names that the caller can see today, so that no former name gets through."""
+def _replace_names(text: str, stand_ins: Mapping[str, str]) -> str:
+    """Replace names wherever they stand in a text, so that its wording does not matter."""
 
-    def conceal(match: re.Match[str]) -> str:
-        kind, name = MONITOR if match[1] else JOB, match[2]
-        names = name, name.removesuffix(".")  # It may end the sentence.
-        if any(parents.is_visible(kind, ref) for ref in names):
-            return match[0]
-        is_hidden = any(parents.find_hidden_id(kind, ref) for ref in names)
-        return (HIDDEN if is_hidden else FORMER) + "." * name.endswith(".")
+    def replace(word: re.Match[str]) -> str:
+        name = word[2].rstrip(".")  # It may end the sentence.
+        is_cut = word[3] is not None and len(text) >= _LONG
+        for hidden, stand_in in stand_ins.items():
+            if hidden.rstrip(".") == name or (is_cut and hidden.startswith(name)):
+                return stand_in + word[2][len(name) :] + (word[3] or "")
+        return word[0]
 
-    return sentence.sub(lambda names: _NAMED_PARENT.sub(conceal, names[0]), text)
+    return _WORD.sub(replace, text) if stand_ins else text

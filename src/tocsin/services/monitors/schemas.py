@@ -369,6 +369,7 @@ READ_ONLY: Final = frozenset(
         "error",
         "failures_in_a_row",
         "no_result",
+        "missed_since",
         "advice",
         "paused_until",
         "ignored_fields",

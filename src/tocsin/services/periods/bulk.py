@@ -10,6 +10,7 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from typing import Any, NamedTuple, Protocol
 
+from tocsin.domain.alerts.incident import Awaited
 from tocsin.domain.backfills.bulk import IN_PROGRESS, find_objection, list_linked_jobs
 from tocsin.domain.backfills.repair import RepairPlan, plan_repair
 from tocsin.domain.errors import Conflict, Forbidden, InvalidInput, NotFound
@@ -61,6 +62,8 @@ class Batch:
     """The job after which the next batch begins; ``None`` if this one is the last."""
     taken: list[tuple[Job, Sequence[Period]]] = field(default_factory=list)
     left_out: Counter[tuple[str, str]] = field(default_factory=Counter)
+    awaited: dict[str, tuple[Awaited, ...]] = field(default_factory=dict)
+    """The parents that each of the reasons in ``left_out`` names."""
     """The number of periods, by the name of their job and the reason."""
     starts: list[str] = field(default_factory=list)
     """The names of the jobs that may start because periods are marked as done."""
@@ -183,6 +186,7 @@ class BulkWorkService(ScopedService):
         for job, found in await self._store.read_periods(plan, now=now):
             taken = [(step.job, step.wanted) for step in found.steps]
             left = [(item.job, item.advice) for item in found.leftovers]
+            batch.awaited |= {item.advice: item.awaited for item in found.leftovers}
             try:
                 if preview:
                     await backfills.review_repair(job, found)

@@ -3,13 +3,14 @@
 from collections.abc import Callable, Mapping
 from typing import NamedTuple, Protocol
 
+from tocsin.domain.alerts.incident import Awaited
 from tocsin.domain.attention.items import as_named
-from tocsin.domain.attention.reasons import HealthReason, explain_job, explain_monitor
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.health import JobHealth
 from tocsin.domain.jobs.model import Job
 from tocsin.domain.monitors.model import Health, Monitor
 from tocsin.domain.periods.chain_graph import ChainGraph, build_chain_graph
+from tocsin.domain.wording.reasons import HealthReason, explain_job, explain_monitor
 from tocsin.services.common.scope import ScopedService
 from tocsin.store.port import JobStore, MonitorDefinitionStore, PeriodStore
 from tocsin.store.port.attention import AttentionStore
@@ -24,6 +25,7 @@ class MemberHealth(NamedTuple):
     health: JobHealth | Health
     reason: HealthReason
     waits_for_parent: bool = False
+    awaited: tuple[Awaited, ...] = ()
 
 
 class Chain(NamedTuple):
@@ -58,6 +60,7 @@ class ChainService(ScopedService):
                 condition.health,
                 explain_job(condition, 0, warnings.get(job_id, ())),
                 condition.waits_for_parent,
+                condition.awaited,
             )
             for job_id, condition in conditions.items()
         }

@@ -7,9 +7,9 @@ from tocsin.domain.access.audit import AuditEntry
 from tocsin.domain.alerts.notification import ReportSummary
 from tocsin.domain.attention.items import AttentionItem, AttentionList, Named
 from tocsin.domain.attention.pauses import Pause
-from tocsin.domain.attention.reasons import OpenWarning
 from tocsin.domain.instant import Millis
 from tocsin.domain.reliability.period import Day
+from tocsin.domain.wording.reasons import OpenWarning
 from tocsin.store.port.documents import Document
 
 

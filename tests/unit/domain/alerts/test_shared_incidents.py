@@ -174,18 +174,18 @@ def test_an_incident_is_silenced_only_while_all_its_subjects_are(other):
 
 
 @pytest.mark.parametrize(
-    ("fields", "changed", "is_open"),
+    ("fields", "is_paused", "is_open"),
     [
-        ({}, None, False),
-        ({}, "paused by the rule strict", True),
-        ({"undeliverable": True, "channels": ("ops",)}, None, True),
-        ({"undeliverable": True}, None, False),
+        ({}, False, False),
+        ({}, True, True),
+        ({"undeliverable": True, "channels": ("ops",)}, False, True),
+        ({"undeliverable": True}, False, False),
     ],
 )
 def test_a_paused_job_or_a_failing_channel_keeps_an_incident_from_expiring(
-    fields, changed, is_open
+    fields, is_paused, is_open
 ):
-    alerts = [alert(), alert(subject=subject(changed=changed))]
+    alerts = [alert(), alert(subject=subject(is_paused=is_paused))]
     assert review_incident(replace(INCIDENT, expires_at=NOW, **fields), alerts, NOW).open is is_open
 
 

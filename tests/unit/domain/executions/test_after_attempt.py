@@ -6,7 +6,6 @@ from typing import Any
 import pytest
 
 from tests.support.build import NOW, attempt, execution, failed_attempt, job, triggered
-from tocsin.domain.credentials.model import TOKEN_REJECTED
 from tocsin.domain.executions.after_attempt import (
     cancellation_reason,
     mark_pending,
@@ -259,7 +258,7 @@ def test_mark_pending_clears_the_owner_and_keeps_other_fields() -> None:
     assert after == replace(before, state=State.PENDING, owner=None, available_at=LATER)
 
 
-REJECTED_TOKEN = failed_attempt(http_status=401, error=f"401 after Tocsin {TOKEN_REJECTED} crm")
+REJECTED_TOKEN = failed_attempt(http_status=401, token_rejected=True)
 
 
 @pytest.mark.parametrize(

@@ -73,6 +73,7 @@ def _describe_alert(state: JobHealth, subject: Subject) -> JobCondition:
         missed_since=subject.missed_since,
         execution_id=subject.execution_id,
         waits_for_parent=bool(subject.caused_by),
+        awaited=subject.awaited,
     )
 
 

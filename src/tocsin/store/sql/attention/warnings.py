@@ -6,8 +6,8 @@ from collections.abc import Mapping, Sequence
 from sqlalchemy import Connection, select, text
 
 from tocsin.domain.attention.items import Named
-from tocsin.domain.attention.reasons import OpenWarning, as_warning
 from tocsin.domain.components.problem import owner_of_component
+from tocsin.domain.wording.reasons import OpenWarning, as_warning
 from tocsin.store.sql.alerts.rows import PROBLEM, SUBJECT
 from tocsin.store.sql.alerts.tables import STILL_DOWN, incident_subjects, incidents
 from tocsin.store.sql.common.ids import sorted_chunks

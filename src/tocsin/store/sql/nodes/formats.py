@@ -59,5 +59,6 @@ def raise_format(conn: Connection, now: Millis) -> bool:
     if stored >= FORMAT or list_nodes_before(conn, FORMAT):
         return False
     store_format(conn, FORMAT)
-    swap_metadata(conn, _UPGRADE_TIME.format(FORMAT), str(now))
+    for number in range(stored + 1, FORMAT + 1):
+        swap_metadata(conn, _UPGRADE_TIME.format(number), str(now))
     return True

@@ -1,18 +1,20 @@
 """The words that accompany the health of one job or monitor."""
 
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
-from tocsin.domain.alerts.incident import AlertType, Subject, SubjectKind
-from tocsin.domain.alerts.wording import label_alert_type
-from tocsin.domain.attention.headline import count_noun
+from tocsin.domain.alerts.incident import AlertType, Awaited, Subject, SubjectKind
+from tocsin.domain.alerts.kinds import kind_of
 from tocsin.domain.components import problem
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.health import UNDONE, JobCondition, JobHealth
-from tocsin.domain.monitors.due_times import report_deadline
+from tocsin.domain.monitors.due_times import find_missed_since
 from tocsin.domain.monitors.model import Health, MonitorSpec
 from tocsin.domain.monitors.state import MonitorState
+from tocsin.domain.old_text import is_about_estimate, split_no_result
 from tocsin.domain.sentences import capitalize
+from tocsin.domain.wording.alert_types import AlertWords, get_alert_words
+from tocsin.domain.wording.phrases import count_noun
 
 WARNING_LABELS: Mapping[str, str] = {
     problem.BACKFILL_FAILING.name: "Backfill failed or stalled",
@@ -28,9 +30,14 @@ WARNING_LABELS: Mapping[str, str] = {
 }
 """The short name of each kind of problem that belongs to a job or monitor."""
 
-_OWN_WARNINGS = frozenset(
-    {AlertType.DEGRADED, AlertType.UNPROVEN, AlertType.NEVER_REPORTED, AlertType.SILENT}
-)
+NO_REPORT_YET = "waiting for the next report"
+
+UNLISTED_WORDS = {
+    "down": ("{be} down", "Its incident was closed, or a rule tolerates the failure."),
+    "unknown": ("{have} an unknown result", "The next run will show whether it works."),
+    "late": ("{be} late", "A run is overdue."),
+}
+"""By health: what the headline says about what is not on the list, and why it is not."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -44,6 +51,7 @@ class OpenWarning:
     remedy: str | None
     since: Millis
     incident: int
+    awaited: tuple[Awaited, ...] = ()
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -56,6 +64,8 @@ class HealthReason:
     """A short reason without times."""
     error: str | None
     warnings: Sequence[OpenWarning]
+    counts_undone: bool = False
+    """Whether ``label`` is the number of undone runs."""
 
 
 def as_warning(subject: Subject, incident: int) -> OpenWarning | None:
@@ -64,8 +74,8 @@ def as_warning(subject: Subject, incident: int) -> OpenWarning | None:
     if subject.kind is SubjectKind.COMPONENT:
         kind = subject.tags[0]
         title = WARNING_LABELS.get(kind) or problem.format_title(subject)
-    elif kind in _OWN_WARNINGS:
-        title = capitalize(label_alert_type(kind))
+    elif kind_of(subject).leaves_health:
+        title = capitalize(get_alert_words(kind).label)
     else:
         return None
     return OpenWarning(
@@ -75,6 +85,7 @@ def as_warning(subject: Subject, incident: int) -> OpenWarning | None:
         remedy=subject.hint,
         since=subject.since,
         incident=incident,
+        awaited=subject.awaited,
     )
 
 
@@ -83,20 +94,21 @@ def explain_job(
 ) -> HealthReason:
     """Explain the health of a job, whose last ``failures`` runs have failed."""
     summary = None
-    if condition.undone and condition.reason in {UNDONE, None}:
+    only_undone = condition.undone > 0 and condition.reason in {UNDONE, None}
+    if only_undone:
         summary = f"{count_noun(condition.undone, 'run')} undone"
     elif condition.reason == AlertType.LATE:
         is_waiting = condition.waits_for_parent and condition.error
         summary = capitalize(condition.error or "") if is_waiting else "Run overdue"
     elif condition.reason is not None:
-        summary = _describe_alert(
-            condition.reason, failures, has_stopped=bool(condition.missed_since)
-        )
+        words = get_alert_words(condition.reason)
+        summary = _describe_alert(words, failures, condition.missed_since)
     elif failures:
         summary = "The last run failed"
     has_work_left = condition.health is JobHealth.ENDED and condition.undone > 0
     is_label = has_work_left or condition.health is JobHealth.LATE
-    return _explain(condition.health, summary, condition.error, warnings, is_label=is_label)
+    reason = _explain(condition.health, summary, condition.error, warnings, is_label=is_label)
+    return replace(reason, counts_undone=is_label and only_undone)
 
 
 def explain_monitor(
@@ -105,26 +117,34 @@ def explain_monitor(
     """Explain the health of a monitor."""
     health, summary, error = state.health_at(now), None, None
     if (earlier := state.unresolved) is not None:
-        summary, error = _describe_alert(earlier.trouble, earlier.count), earlier.error
+        words = get_past_words(earlier.trouble, earlier.error)
+        summary, error = _describe_alert(words, earlier.count), earlier.error
         if health is Health.PAUSED and earlier.trouble is AlertType.FAILED:
             summary = "Reported a failure"
     elif state.trouble is not None:
-        has_stopped = (
-            state.trouble is AlertType.FAILED
-            and not state.runs
-            and state.due_at is not None
-            and report_deadline(spec, state.due_at) < now
-        )
-        summary = _describe_alert(state.trouble, state.failures, has_stopped=has_stopped)
+        words = get_monitor_words(state)
+        summary = _describe_alert(words, state.failures, find_missed_since(spec, state, now))
         error = state.obstacle if state.trouble is AlertType.MISSED else state.error
     elif health is Health.LATE:
         summary = "Running" if state.runs else "Report due"
     elif health is Health.UNKNOWN and not warnings:
-        reason, _, error = (state.no_result or "waiting for the next report").partition(": ")
+        reason, error = split_no_result(state.no_result or NO_REPORT_YET)
         summary = capitalize(reason)
     elif state.failures and health is not Health.PAUSED:
         summary, error = "The last run failed", state.error
     return _explain(health, summary, error, warnings, is_label=health is Health.LATE)
+
+
+def get_monitor_words(state: MonitorState) -> AlertWords:
+    """Return the words for a monitor's problem."""
+    trouble = state.trouble or Health.DOWN
+    return get_alert_words(trouble, is_longer_than_usual=state.is_longer_than_usual)
+
+
+def get_past_words(trouble: str, error: str | None) -> AlertWords:
+    """Return the words for a problem of which only the type and the error were kept."""
+    is_estimate = trouble == AlertType.OVERRUN and is_about_estimate(error)
+    return get_alert_words(trouble, is_longer_than_usual=is_estimate)
 
 
 def _explain(
@@ -143,9 +163,9 @@ def _explain(
     return HealthReason(label=label, summary=summary, error=error or None, warnings=warnings)
 
 
-def _describe_alert(trouble: str, failures: int, *, has_stopped: bool = False) -> str:
-    if has_stopped:
+def _describe_alert(words: AlertWords, failures: int, missed_since: Millis | None = None) -> str:
+    if missed_since is not None:
         return "Failed, then stopped running"
-    if trouble == AlertType.FAILED:
-        return f"Failed {failures:,} runs in a row" if failures > 1 else "The last run failed"
-    return "Missed a run" if trouble == AlertType.MISSED else capitalize(label_alert_type(trouble))
+    if failures > 1 and words is get_alert_words(AlertType.FAILED):
+        return f"Failed {failures:,} runs in a row"
+    return capitalize(words.reason or words.label)

@@ -1,0 +1,72 @@
+"""The only place that reads Tocsin's own sentences.
+
+Rows from before 0.8.0 have a sentence where newer ones also have a typed value, and so do the
+reports of released runners, watchers and ``tocsin exec``. These patterns describe what was written
+then. They must not change with today's wording.
+"""
+
+import re
+from dataclasses import replace
+
+from tocsin.domain.alerts.incident import AlertType, Awaited, Subject, SubjectKind
+
+_PARENT = r"(the monitor )?([a-z0-9][a-z0-9._-]{0,100})"
+_PARENTS = rf"(?!its (?:parents|turn)\b){_PARENT}(?:(?:, | and ){_PARENT})*"
+_NAMED_PARENT = re.compile(rf"(?:^|(?<=, )|(?<= and )){_PARENT}")
+_NEEDED = re.compile(rf"(?<=[Ii]t needs ){_PARENTS}(?= first\.| to do that period first|$)")
+_AWAITED = re.compile(rf"(?:(?<=[Ww]aiting for )|(?<=waits for )){_PARENTS}")
+
+_STATUS = re.compile(
+    r"(exit status -?\d+|killed by (?:signal )?\w+|the service failed with the result [\w-]+)"
+    r"(?: \(\w+\))?(?:: |$)"
+)
+
+
+def complete_subject(subject: Subject) -> Subject:
+    """Give a stored subject the values that only its sentences hold."""
+    if not subject.is_paused and is_about_pause(subject.changed):
+        subject = replace(subject, is_paused=True)
+    if subject.trouble is AlertType.OVERRUN and is_about_estimate(subject.error):
+        subject = replace(subject, is_estimate=True)
+    return subject
+
+
+def is_about_pause(changed: str | None) -> bool:
+    """Whether a subject's last change is that an alert rule has paused its job."""
+    return (changed or "").startswith("paused by the rule")
+
+
+def is_about_estimate(error: str | None) -> bool:
+    """Whether the error of an overrun says that its time limit was learned from earlier runs."""
+    return (error or "").startswith("The run is taking longer than usual")
+
+
+def read_parents(text: str, *, is_wait: bool) -> list[Awaited]:
+    """Return the parents that a text names, without their ids.
+
+    ``is_wait`` says that the text is about a wait for parents, and not for a pool or a worker.
+    """
+    lists = [*_NEEDED.finditer(text), *(_AWAITED.finditer(text) if is_wait else ())]
+    return [
+        Awaited(SubjectKind.MONITOR if named[1] else SubjectKind.JOB, "", name)
+        for names in lists
+        for named in _NAMED_PARENT.finditer(names[0])
+        if (name := named[2].rstrip("."))
+    ]
+
+
+def read_pauser(detail: str | None) -> str | None:
+    """Return who has paused a monitor, from the detail of that change of its health."""
+    return (detail or "").removeprefix("paused by ") or None
+
+
+def split_status(error: str) -> tuple[str, str]:
+    """Split a reported error into how its program ended, if it begins with that, and the rest."""
+    status = _STATUS.match(error)
+    return (status[1], error[status.end() :]) if status else ("", error)
+
+
+def split_no_result(text: str) -> tuple[str, str]:
+    """Split a monitor's ``no_result`` into how its run ended, and what the report said of that."""
+    outcome, _, detail = text.partition(": ")
+    return outcome, detail

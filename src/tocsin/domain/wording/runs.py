@@ -1,0 +1,37 @@
+"""The words for why a run did not take place, or ended without a result."""
+
+from collections.abc import Mapping
+from typing import Final, NamedTuple
+
+from tocsin.domain.executions.model import Reason
+
+
+class RunWords(NamedTuple):
+    """A reason, as a label for lists and as a clause that follows "Skipped: "."""
+
+    label: str
+    text: str
+
+
+RUN_WORDS: Final[Mapping[str, RunWords]] = {
+    Reason.MISFIRE: RunWords("too late", "the scheduled time was noticed too late"),
+    Reason.OVERLAP: RunWords("still running", "the previous run was still in progress"),
+    Reason.QUEUE_FULL: RunWords("queue full", "the queue was full"),
+    Reason.PAUSED: RunWords("job paused", "the job was paused"),
+    Reason.DELETED: RunWords("job deleted", "the job was deleted"),
+    Reason.RETIRED: RunWords("job retired", "the job was missing from its runner's file"),
+    Reason.CHANGED: RunWords("job changed", "the job was changed"),
+    Reason.REPLACED: RunWords("replaced", "a newer run replaced it"),
+    Reason.REQUESTED: RunWords("by user", "requested by a user"),
+    Reason.PURGED: RunWords("purged", "a user purged the backlog of its pool"),
+    Reason.EXPIRED: RunWords("expired", "it waited too long for its pool"),
+    Reason.LOST: RunWords("node lost", "the node was lost during the call"),
+    Reason.UPSTREAM: RunWords("no result from parents", "its parents did not succeed in time"),
+    Reason.NOT_NEEDED: RunWords("not needed", "the monitor did not miss this run"),
+    Reason.SUPERSEDED: RunWords(
+        "superseded", "a user marked its work, or started another run for it"
+    ),
+    Reason.RESTORED: RunWords(
+        "lost in a restore", "Tocsin was restored from a backup, after which this may have run"
+    ),
+}
