@@ -172,6 +172,16 @@ class Subject:
     """Whether an alert rule has paused the job, as ``changed`` then says."""
     is_estimate: bool = False
     """Whether the time limit of an overrun was only learned from earlier runs."""
+    needs_check: bool = False
+    """Whether a call of a job that is tracked, or must never repeat one, may have worked."""
+    is_frequent: bool = False
+    """Whether it is a monitor that runs at least hourly."""
+    waits_until: Millis | None = None
+    """When people hear of it, if it has a second chance until then. See ``second_chance``."""
+
+    def waits_at(self, now: Millis) -> bool:
+        """Whether its second chance still keeps it from being announced."""
+        return self.waits_until is not None and now < self.waits_until
 
     @property
     def is_down(self) -> bool:
