@@ -318,3 +318,11 @@ async def test_the_thread_names_who_recovered_although_the_order_changes(
         "✅ a: recovered Thu 01:40 (UTC), after 10 min",
         "🔴 c: failed Thu 01:30 (UTC)",
     ]
+
+
+async def test_subjects_that_fail_alike_at_different_times_share_one_line(
+    slack: FakeSlack, outbox: Outbox
+) -> None:
+    await outbox.notify(NotificationType.OPENED, incident(subject("a"), subject("b", since=NOW)))
+    [post] = slack.ops.posts
+    assert "a, b: failed Thu 01:30 (UTC) (first of 2; last Thu 01:40 (UTC)). exit" in post.seen

@@ -2,18 +2,13 @@
 
 from collections.abc import Sequence
 from html import escape
-from typing import Final
 
 from tocsin.channels import alert_body, texts
+from tocsin.channels.email_outline import MAX_ERROR, MAX_OUTPUT, outline_email
 from tocsin.channels.links import collect_links
 from tocsin.channels.style import COLOURS, choose_style
-from tocsin.domain.alerts.incident import Subject
+from tocsin.channels.subject_groups import SubjectGroup
 from tocsin.domain.alerts.notification import Notification
-
-MAX_SUBJECTS: Final = 50
-MAX_ERROR: Final = 500
-MAX_OUTPUT: Final = 2_000
-MAX_LISTED_ERROR: Final = 200
 
 # Styles are inline because some clients ignore style sheets. The sheet adds the dark theme.
 _FONT = "font-family:-apple-system,'Segoe UI',Roboto,Helvetica,Arial,sans-serif"
@@ -42,9 +37,7 @@ def render_html(notice: Notification) -> str:
     title = escape(texts.format_headline(notice))
     rows = "\n".join(
         [
-            *_render_body(notice),
-            *_render_output(notice),
-            *_render_links(notice),
+            *(_render_outline(notice) if notice.incident.subjects[1:] else _render_body(notice)),
             f'<p class="small" style="margin:20px 0 0;font-size:13px;color:#57606a">'
             f"{escape(texts.format_footer(notice))}</p>",
         ]
@@ -73,52 +66,40 @@ font-size:18px;line-height:1.4;font-weight:600;overflow-wrap:anywhere">{title}</
 
 
 def _render_body(notice: Notification) -> Sequence[str]:
-    incident = notice.incident
-    if notice.is_test_or_report:
-        return [
-            _render_paragraph(line) for line in alert_body.body_text(notice, excerpt=0).splitlines()
-        ]
-    if len(incident.subjects) == 1:
-        (subject,) = incident.subjects
-        # The error and the output get their own blocks.
-        lines = alert_body.body_text(notice, error=0, excerpt=0).splitlines()
-        return [
-            *map(_render_paragraph, lines[:1]),
-            *_render_error(subject, notice, MAX_ERROR),
-            *map(_render_paragraph, lines[1:]),
-        ]
-    subjects, omitted = texts.subjects_to_list(notice, MAX_SUBJECTS)
-    rows = [_render_incident_subject(subject, notice) for subject in subjects]
-    if omitted:
-        rows.append(_render_paragraph(f"and {omitted:,} more"))
-    rows += map(_render_paragraph, alert_body.format_user_action(notice))
-    notes = [*alert_body.format_context(notice), *alert_body.format_channel_errors(notice)]
-    return [*rows, *map(_render_paragraph, notes)]
+    # The error and the output get their own blocks.
+    lines = alert_body.body_text(notice, error=0, excerpt=0).splitlines()
+    rows = [*map(_render_paragraph, lines)]
+    for subject in notice.incident.down:
+        if error := texts.truncate(texts.error_text(subject, notice), MAX_ERROR):
+            rows.insert(1, _render_preformatted(error))
+    if notice.output is not None:
+        rows.append(_render_preformatted(texts.clean_lines(notice.output.text)))
+    elif excerpt := alert_body.get_output_excerpt(notice, MAX_OUTPUT):
+        rows.append(_render_labelled(*excerpt))
+    return [*rows, *_render_links(notice)]
 
 
-def _render_incident_subject(subject: Subject, notice: Notification) -> str:
-    name = escape(texts.format_subject_name(subject))
-    description = escape(texts.describe_subject_status(subject, notice))
+def _render_outline(notice: Notification) -> Sequence[str]:
+    outline = outline_email(notice)
+    return [
+        *(_render_labelled(label, text) for label, text in outline.causes),
+        *_render_links(notice),
+        *map(_render_paragraph, outline.actions),
+        *map(_render_group, outline.groups),
+        *map(_render_paragraph, outline.notes),
+    ]
+
+
+def _render_group(group: SubjectGroup) -> str:
     return (
         '<div class="line" style="padding:8px 0;border-bottom:1px solid #d8dee4;'
-        f'overflow-wrap:anywhere"><b><bdi>{name}</bdi></b> {description}'
-        f"{''.join(_render_error(subject, notice, MAX_LISTED_ERROR))}</div>"
+        f'overflow-wrap:anywhere"><b><bdi>{escape(group.names)}</bdi></b> {escape(group.status)}'
+        f"{_render_preformatted(group.error) if group.error else ''}</div>"
     )
 
 
-def _render_error(subject: Subject, notice: Notification, max_length: int) -> Sequence[str]:
-    error = texts.truncate(texts.error_text(subject, notice), max_length)
-    if not error or subject.recovered_at is not None:
-        return []
-    return [_render_preformatted(error)]
-
-
-def _render_output(notice: Notification) -> Sequence[str]:
-    if notice.output is not None:
-        return [_render_preformatted(texts.clean_lines(notice.output.text))]
-    if labelled := alert_body.get_output_excerpt(notice, MAX_OUTPUT):
-        return [_render_paragraph(f"{labelled[0]}:"), _render_preformatted(labelled[1])]
-    return []
+def _render_labelled(label: str, text: str) -> str:
+    return _render_paragraph(f"{label}:") + _render_preformatted(text)
 
 
 def _render_preformatted(text: str) -> str:

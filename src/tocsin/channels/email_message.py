@@ -12,7 +12,8 @@ from email.utils import format_datetime
 import idna
 
 from tocsin.channels import alert_body, texts
-from tocsin.channels.email_html import MAX_OUTPUT, render_html
+from tocsin.channels.email_html import render_html
+from tocsin.channels.email_outline import MAX_ERROR, MAX_OUTPUT, outline_email
 from tocsin.channels.links import format_links
 from tocsin.domain.alerts.notification import Notification
 from tocsin.domain.schedule.zones import to_local_datetime
@@ -95,12 +96,17 @@ def _escape_encoded_words(text: str) -> str:
 
 
 def _render_plain_text(notice: Notification) -> str:
-    run = notice.output
-    parts = [
-        texts.format_headline(notice),
-        alert_body.body_text(notice, limit=50, error=500, excerpt=0 if run else MAX_OUTPUT),
-        "" if run is None else texts.clean_lines(run.text),
-        "\n".join(format_links(notice)),
-        texts.format_footer(notice),
-    ]
+    run, links = notice.output, "\n".join(format_links(notice))
+    if notice.incident.subjects[1:]:
+        outline = outline_email(notice)
+        lines = [
+            f"{group.names}: {group.status}" + (f". {group.error}" if group.error else "")
+            for group in outline.groups
+        ]
+        causes = map(":\n".join, outline.causes)
+        body = [*causes, links, "\n".join(outline.actions), "\n".join([*lines, *outline.notes])]
+    else:
+        text = alert_body.body_text(notice, error=MAX_ERROR, excerpt=0 if run else MAX_OUTPUT)
+        body = [text, "" if run is None else texts.clean_lines(run.text), links]
+    parts = [texts.format_headline(notice), *body, texts.format_footer(notice)]
     return "\n\n".join(part for part in parts if part) + "\n"

@@ -22,6 +22,7 @@ from tocsin.channels.slack_text import (
     render_mrkdwn,
 )
 from tocsin.channels.style import EMOJI, MessageStyle, get_status_emoji
+from tocsin.channels.subject_groups import SubjectGroup, group_subjects
 from tocsin.domain.alerts.incident import Severity, Subject
 from tocsin.domain.alerts.notification import Notification, NotificationType
 from tocsin.domain.instant import Millis
@@ -72,7 +73,7 @@ def _render_acknowledgement(notice: Notification) -> list[Line]:
     if (at := notice.incident.acknowledged_at) is None:
         return []
     who = alert_body.format_user_action(notice)[0]
-    return [[Text("👀 "), *_localize_time(who, at, notice)], *_render_note(notice)]
+    return [[Text("👀 "), *_localize_times(who, [at], notice)], *_render_note(notice)]
 
 
 def follow_up_message(notice: Notification, default_mention: Mention | None) -> Message:
@@ -99,10 +100,8 @@ def _render_open_incident(
         parts.append(Quote(_error_preview(texts.error_text(down[0], notice))))
     else:
         subjects, omitted = texts.subjects_to_list(notice, MAX_SUBJECTS)
-        listed = [
-            _render_status_line(similar, notice, _MAX_LISTED_ERROR)
-            for similar in _group_subjects(subjects, notice, _MAX_LISTED_ERROR)
-        ]
+        groups = group_subjects(subjects, notice, error=_MAX_LISTED_ERROR, size=MAX_SUBJECTS)
+        listed = [_render_status_line(group, notice) for group in groups]
         parts.append(BulletList([*listed, [Text(f"and {omitted:,} more")]] if omitted else listed))
     if labelled := alert_body.get_output_excerpt(notice, _MAX_OUTPUT):
         label, output = labelled
@@ -133,30 +132,16 @@ def error_details_reply(notice: Notification) -> Message | None:
         return None
     lines: list[Line] = []
     budget, covered = _MAX_DETAILS, 0
-    for similar in _group_subjects(subjects, notice, MAX_ERROR):
-        line = _render_status_line(similar, notice, MAX_ERROR)
+    for group in group_subjects(subjects, notice, error=MAX_ERROR, size=MAX_SUBJECTS):
+        line = _render_status_line(group, notice)
         budget -= len(render_mrkdwn([Paragraph([line])]))
         if budget < 0:
             break
         lines.append(line)
-        covered += len(similar)
+        covered += len(group.subjects)
     if omitted := notice.incident.subject_count - covered:
         lines.append([Text(f"and {omitted:,} more")])
     return build_message([Paragraph([[Text("Full list:")]]), BulletList(lines)])
-
-
-def _group_subjects(
-    subjects: Iterable[Subject], notice: Notification, error: int
-) -> Sequence[Sequence[Subject]]:
-    """Group jobs and monitors with the same status and error, up to ``MAX_SUBJECTS`` per group."""
-    found: dict[tuple[str, str], list[list[Subject]]] = {}
-    for subject in subjects:
-        same = texts.describe_subject_status(subject, notice), _short_error(subject, notice, error)
-        groups = found.setdefault(same, [[]])
-        if len(groups[-1]) == MAX_SUBJECTS:
-            groups.append([])
-        groups[-1].append(subject)
-    return [group for groups in found.values() for group in groups]
 
 
 def thread_update_reply(
@@ -180,17 +165,13 @@ def thread_update_reply(
     lines = _render_acknowledgement(notice) if acknowledged else []
     covered = _collect_mentions([subject for subject in incident.subjects if subject not in joined])
     error = MAX_ERROR if len(joined) + len(changed) < 4 else _MAX_LISTED_ERROR
-    for similar in _group_subjects((*joined, *changed)[:MAX_SUBJECTS], notice, error):
-        mark = (
-            get_status_emoji(notice)
-            if similar[0].recovered_at is None
-            else EMOJI[MessageStyle.RECOVERED]
-        )
-        mentioned = _collect_mentions([subject for subject in similar if subject in joined])
+    listed = (*joined, *changed)[:MAX_SUBJECTS]
+    for group in group_subjects(listed, notice, error=error, size=MAX_SUBJECTS):
+        is_down = group.subjects[0].is_down
+        mark = get_status_emoji(notice) if is_down else EMOJI[MessageStyle.RECOVERED]
+        mentioned = _collect_mentions([subject for subject in group.subjects if subject in joined])
         mention_line = _mention_line([mention for mention in mentioned if mention not in covered])
-        lines.append(
-            [Text(f"{mark} "), *_render_status_line(similar, notice, error), *mention_line]
-        )
+        lines.append([Text(f"{mark} "), *_render_status_line(group, notice), *mention_line])
     if (omitted := len(joined) + len(changed) - MAX_SUBJECTS) > 0:
         lines.append([Text(f"and {omitted:,} more")])
     return build_message([Paragraph(lines)]) if lines else None
@@ -208,7 +189,7 @@ def _mention_line(mentions: Sequence[Mention]) -> Line:
 
 
 def _render_headline(notice: Notification) -> Line:
-    note = _localize_time(texts.format_headline(notice), notice.incident.opened_at, notice)
+    note = _localize_times(texts.format_headline(notice), [notice.incident.opened_at], notice)
     return [
         Text(f"{get_status_emoji(notice)} "),
         *(replace(element, bold=True) for element in note),
@@ -222,19 +203,11 @@ def _render_failing_since(subject: Subject, notice: Notification) -> Line:
     return line
 
 
-def _render_status_line(similar: Sequence[Subject], notice: Notification, error: int) -> Line:
+def _render_status_line(group: SubjectGroup, notice: Notification) -> Line:
     """Render one line with the names, shared status and error of a group of jobs or monitors."""
-    first = similar[0]
-    at = first.since if first.recovered_at is None else first.recovered_at
-    names = Text(", ".join(map(texts.format_subject_name, similar)), bold=True)
-    reason = _short_error(first, notice, error)
-    end = [Text(f". {reason}")] if reason else []
-    return [
-        names,
-        Text(": "),
-        *_localize_time(texts.describe_subject_status(first, notice), at, notice),
-        *end,
-    ]
+    status = _localize_times(group.status, group.times, notice)
+    end = [Text(f". {group.error}")] if group.error else []
+    return [Text(group.names, bold=True), Text(": "), *status, *end]
 
 
 def _error_preview(error: str) -> str:
@@ -242,12 +215,6 @@ def _error_preview(error: str) -> str:
     if len(lines) > _ERROR_LINES:
         error = "\n".join([*lines[:_ERROR_LINES], "…"])
     return texts.truncate(error, MAX_ERROR)
-
-
-def _short_error(subject: Subject, notice: Notification, error: int) -> str:
-    if subject.recovered_at is not None:
-        return ""
-    return texts.truncate(texts.one_line(texts.error_text(subject, notice)), error)
 
 
 def _describe_common_job_edit(notice: Notification) -> str:
@@ -268,11 +235,14 @@ def _build_timestamp(at: Millis, notice: Notification) -> Timestamp:
     return Timestamp(at, f"{texts.format_time(at, notice)} ({texts.get_timezone(notice)})")
 
 
-def _localize_time(
-    text: str, at: Millis | None, notice: Notification
+def _localize_times(
+    text: str, times: Sequence[Millis], notice: Notification
 ) -> Sequence[Text | Timestamp]:
-    """Replace the time ``at`` in a text with a Slack timestamp shown in the reader's time zone."""
-    if at is None:
+    """Replace these times in a text, in order, with Slack timestamps in the reader's time zone."""
+    if not times:
         return [Text(text)]
+    at, *later = times
     before, found, after = text.partition(texts.format_time(at, notice))
-    return [Text(before), _build_timestamp(at, notice), Text(after)] if found else [Text(text)]
+    if not found:
+        return [Text(text)]
+    return [Text(before), _build_timestamp(at, notice), *_localize_times(after, later, notice)]
