@@ -1,5 +1,6 @@
 """What alerts say, whatever the channel."""
 
+import re
 from dataclasses import replace
 
 import pytest
@@ -7,6 +8,7 @@ import pytest
 from tests.support.alerts import HOSTILE, NOW, notice, subject
 from tocsin.channels import alert_body, texts
 from tocsin.channels.links import collect_links
+from tocsin.channels.slack_message import brief_message, thread_update_reply
 from tocsin.channels.webhook import build_payload
 from tocsin.domain.alerts.incident import AlertType, Closing, Link, SubjectKind
 from tocsin.domain.alerts.notification import NotificationType
@@ -251,3 +253,28 @@ def test_times_are_localized_in_a_problem_but_not_in_a_quoted_error() -> None:
     own, quoted = shown.split(": ")
     assert ("2026-" in own, quoted) == (False, "no rows after 2026-12-03T00:00:00Z")
     assert texts.error_text(subject(error=error), notice()) == error
+
+
+@pytest.mark.parametrize(
+    ("changes", "closing", "option"),
+    [
+        ({}, Closing.RECOVERED, "--failures 2"),
+        ({"trouble": AlertType.MISSED}, Closing.RECOVERED, "--misses 2"),
+        ({"is_frequent": False}, Closing.RECOVERED, None),
+        ({"count": 2}, Closing.RECOVERED, None),
+        ({"missed_since": NOW - MINUTE}, Closing.RECOVERED, None),
+        ({"trouble": AlertType.OVERRUN}, Closing.RECOVERED, None),
+        ({"kind": SubjectKind.JOB}, Closing.RECOVERED, None),
+        ({}, Closing.BY_HAND, None),
+        ({"recovered_at": None}, None, None),
+    ],
+)
+def test_the_recovery_from_one_bad_run_of_a_frequent_monitor_names_the_tolerance(
+    changes, closing, option
+) -> None:
+    monitor = subject("sync", **{"is_frequent": True, "recovered_at": NOW, **changes})
+    closed = notice(NotificationType.CLOSED, monitor, closed_at=closing and NOW, closing=closing)
+    in_slack = thread_update_reply(closed, [], [], acknowledged=False), brief_message(closed)
+    for text in (alert_body.body_text(closed), *map(str, in_slack)):
+        commands = set(re.findall("`tocsin monitors update sync (.*?)`", text))
+        assert commands == ({option} if option else set())

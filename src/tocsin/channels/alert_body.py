@@ -23,7 +23,7 @@ from tocsin.channels.texts import (
     truncate,
     truncate_start,
 )
-from tocsin.domain.alerts.incident import AlertType, Subject, SubjectKind
+from tocsin.domain.alerts.incident import AlertType, Closing, Subject, SubjectKind
 from tocsin.domain.alerts.notification import Notification, NotificationType, RunOutput
 from tocsin.domain.instant import parse_instant
 from tocsin.domain.sentences import capitalize
@@ -39,6 +39,11 @@ _UNDONE_HINT = (
     "Hint: `tocsin undone` lists that work, and says whether it may have been done. Check that "
     "before you run it again with `tocsin jobs repair`."
 )
+
+_TOLERANCES = {
+    AlertType.FAILED: ("failed", "--failures 2"),
+    AlertType.MISSED: ("missed", "--misses 2"),
+}
 
 _RUN_ENDS = {"succeeded": "succeeded", "failed": "failed", "cancelled": "was cancelled"}
 
@@ -111,6 +116,24 @@ def format_context(notice: Notification) -> list[str]:
     if not down and any(subject.open_periods for subject in notice.incident.subjects):
         lines.append(_UNDONE_HINT)
     return lines
+
+
+def format_tolerance_hint(notice: Notification) -> list[str]:
+    """Return a line on the option that would have spared a recovered monitor its alert.
+
+    Only a frequent monitor gets it, because nobody should tolerate the loss of a nightly backup.
+    """
+    incident = notice.incident
+    if incident.closing is not Closing.RECOVERED or incident.subject_count != 1:
+        return []
+    for subject in incident.subjects:
+        is_frequent = subject.kind is SubjectKind.MONITOR and subject.is_frequent
+        is_single = subject.count == 1 and subject.missed_since is None
+        if is_frequent and is_single and subject.trouble in _TOLERANCES:
+            what, option = _TOLERANCES[subject.trouble]
+            command = f"tocsin monitors update {one_line(subject.name)} {option}"
+            return [f"Hint: To tolerate a single {what} run, use `{command}`."]
+    return []
 
 
 def _find_hint(subject: Subject) -> str | None:
@@ -193,7 +216,7 @@ def _single_subject_lines(subject: Subject, notice: Notification, error: int) ->
         lines.append("This is a reminder of the same failure. No later run has had a result.")
     if changed := describe_last_edit(subject, notice):
         lines.append(f"Changed last: {changed}")
-    return lines
+    return [*lines, *format_tolerance_hint(notice)]
 
 
 def _append_error(description: str, subject: Subject, notice: Notification, error: int) -> str:

@@ -66,7 +66,8 @@ def brief_message(notice: Notification) -> Message:
 
 
 def _render_note(notice: Notification) -> list[Line]:
-    return [[Text(f"Note: {note}")]] if (note := alert_body.format_note(notice)) else []
+    lines = [f"Note: {note}"] if (note := alert_body.format_note(notice)) else []
+    return [[Text(line)] for line in (*lines, *alert_body.format_tolerance_hint(notice))]
 
 
 def _render_acknowledgement(notice: Notification) -> list[Line]:
