@@ -25,7 +25,7 @@ def test_a_node_moves_to_the_replica_and_reports_what_it_refused(tmp_path, pool_
         if pool_mode:
             pooler = stack.enter_context(PgBouncer(primary.port, pool_mode))
             url = primary.url(port=pooler.port)
-        env = {"TOCSIN_DATABASE_PREPARE": str(pool_mode != "transaction")}
+        env = {"TOCSIN_DATABASE_PREPARE": "true"} if pool_mode == "session" else {}
         node = stack.enter_context(single_node(tmp_path, env, url))
         node.post("/jobs", {"name": "tick", "schedule": {"every": "1s"}, "target": {"log": "x"}})
         hook = node.post("/jobs/tick/hook")["url"]

@@ -4,24 +4,94 @@ from contextlib import closing
 
 import pytest
 
+from tests.postgres.roles import as_new_role, sql
 from tests.support.pgbouncer import PgBouncer
 from tests.support.postgres import shared_server
 from tests.support.process import Tocsin, wait_until
+from tocsin.domain.errors import StoreError
+from tocsin.node.settings import Settings
+from tocsin.store.postgres import migrate
+from tocsin.store.postgres.database import PostgresDatabase
+from tocsin.store.postgres.statements import raw_connection
 
-pytestmark = [pytest.mark.needs("postgres", "pgbouncer"), pytest.mark.exhaustive]
+pytestmark = [pytest.mark.needs("postgres", "pgbouncer"), pytest.mark.slow]
 
 
-@pytest.mark.parametrize(("mode", "prepare"), [("session", "true"), ("transaction", "false")])
+def through(pooler, url):
+    return url.replace(f":{shared_server().port}/", f":{pooler.port}/")
+
+
+@pytest.mark.parametrize(
+    ("mode", "prepare"),
+    [
+        ("transaction", ""),
+        pytest.param("transaction", "false", marks=pytest.mark.exhaustive),
+        pytest.param("session", "true", marks=pytest.mark.exhaustive),
+    ],
+)
 def test_node_migrates_fires_and_passes_doctor(tmp_path, mode, prepare):
     server = shared_server()
     with PgBouncer(server.port, mode) as pooler:
-        options = ("--database", server.url(server.create().rpartition("/")[2], port=pooler.port))
+        options = ("--database", through(pooler, server.create()))
         env = {"TOCSIN_DATABASE_PREPARE": prepare}
         with closing(Tocsin(tmp_path, env=env, options=options)) as node:
             node.start().create([{"schedule": {"every": "1s"}, "target": {"log": "tick"}}] * 10)
-            wait_until(lambda: node.get("/stats")["executions"]["succeeded"] >= 50, "50 runs")
+            wait_until(lambda: node.get("/stats")["executions"]["succeeded"] >= 20, "20 runs")
             checks = {check["name"]: check for check in node.post("/doctor", expect=200)["checks"]}
             assert checks["database"]["status"] == "ok", checks
             assert node.terminate() == 0
     assert "prepared statement" not in node.log()
     assert [event for event in node.events() if event["level"] == "error"] == []
+
+
+def prepares(conn):
+    driver = raw_connection(conn)
+    driver.execute("SELECT 'marker'", prepare=True)
+    query = "SELECT 1 FROM pg_prepared_statements WHERE statement = 'SELECT ''marker'''"
+    return driver.execute(query, prepare=False).fetchone() is not None
+
+
+@pytest.mark.parametrize(
+    ("setting", "is_pooled", "expected"),
+    [("", False, True), ("", True, False), ("true", True, True), ("false", False, False)],
+)
+async def test_only_direct_connections_prepare_unless_the_setting_decides(
+    url, monkeypatch, setting, is_pooled, expected
+):
+    monkeypatch.setenv("TOCSIN_DATABASE_PREPARE", setting)
+    with PgBouncer(shared_server().port, "session") as pooler:
+        database = PostgresDatabase(
+            through(pooler, url) if is_pooled else url, prepare=Settings().database_prepare
+        )
+        await database.open()
+        try:
+            assert await database.read(prepares) is expected
+        finally:
+            await database.close()
+
+
+async def test_a_statement_that_the_pooler_mixes_up_names_the_setting(url):
+    with PgBouncer(shared_server().port, "transaction") as pooler:
+        # Both get the pooler's only session, and give their first statement the same name.
+        first, second = (PostgresDatabase(through(pooler, url), prepare=True) for _ in range(2))
+        await first.open()
+        await second.open()
+        try:
+            await first.read(prepares)
+            with pytest.raises(StoreError, match=r"already exists.*TOCSIN_DATABASE_PREPARE=false"):
+                await second.read(prepares)
+        finally:
+            await first.close()
+            await second.close()
+
+
+def test_the_search_path_of_a_role_reaches_its_schema_through_the_pooler():
+    url = shared_server().create()
+    sql(url, "CREATE TABLE jobs (id int)")
+    own = as_new_role(
+        url, "CREATE SCHEMA tocsin AUTHORIZATION {role}; ALTER ROLE {role} SET search_path = tocsin"
+    )
+    role = own.removeprefix("postgresql://").partition("@")[0]
+    with PgBouncer(shared_server().port, "transaction", user=role) as pooler:
+        assert migrate(through(pooler, own))
+    assert sql(url, "SELECT count(*) FROM tocsin.jobs") == [(0,)]

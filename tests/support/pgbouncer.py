@@ -6,9 +6,10 @@ from tests.support.daemon import Daemon
 
 
 class PgBouncer(Daemon):
-    def __init__(self, server_port: int, mode: str) -> None:
+    def __init__(self, server_port: int, mode: str, *, user: str = "postgres") -> None:
         super().__init__()
         self._mode = mode
+        self._user = user
         self.command = ["pgbouncer", self._configure(server_port)]
 
     def switch_to(self, server_port: int) -> None:
@@ -19,7 +20,7 @@ class PgBouncer(Daemon):
             conn.execute("RELOAD")
 
     def _configure(self, server_port: int) -> str:
-        users = self.write("users", '"postgres" ""\n')
+        users = self.write("users", f'"{self._user}" ""\n')
         config = f"""
             [databases]
             * = host=127.0.0.1 port={server_port}

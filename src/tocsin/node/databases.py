@@ -72,7 +72,7 @@ def _non_replica_path(database: str) -> str:
     return file
 
 
-def make_store(database: str, *, prepare: bool, lease_ttl: Millis) -> Store:
+def make_store(database: str, *, prepare: bool | None, lease_ttl: Millis) -> Store:
     """Create an unopened store; run ``migrate`` before opening it."""
     if database_kind(database) == "sqlite":
         return sqlite.SqliteStore(_non_replica_path(database))

@@ -1,7 +1,8 @@
 """Reads settings from ``TOCSIN_NAME``, and secret ones also from the file ``TOCSIN_NAME_FILE``."""
 
 import os
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -9,10 +10,19 @@ from pydantic.fields import FieldInfo
 from pydantic_settings import EnvSettingsSource
 
 from tocsin.domain.errors import InvalidInput
+from tocsin.store.database_url import UrlFromFile
 
 MAY_BE_EMPTY = frozenset({"no_proxy"})
 """Settings for which an empty variable differs from an unset one."""
 
+PARENT_DATABASE_FILE = "_TOCSIN_DATABASE_FILE"
+"""Tells a child process the file from which its parent read the database URL.
+
+The child takes only new passwords from it. If it took the URL, a child that is restarted could use
+another database than its siblings.
+"""
+
+_DATABASE_FILE = "TOCSIN_DATABASE_FILE"
 _URLS_WITH_SECRETS = frozenset({"database", "redis", "watchdog_url"})
 _MAX_FILE_BYTES = 65_536
 
@@ -49,7 +59,22 @@ class EnvironmentSource(EnvSettingsSource):
             is_option = name in self.current_state
             if not is_option and (path := environment.get(variable)):
                 values[name] = _read_value(variable, path)
+        path = environment.get(_DATABASE_FILE) or environment.get(PARENT_DATABASE_FILE)
+        if path and "database" in values:
+            path = str(Path(path).absolute())
+            values["database"] = UrlFromFile.of(values["database"], path, partial(_reread, path))
         return values
+
+
+def keep_file_of_url(url: object, validate: Callable[[object], str]) -> str:
+    """Validate a URL, but spare one from a file, which pydantic would turn into a plain ``str``."""
+    return url if isinstance(url, UrlFromFile) else validate(url)
+
+
+def _reread(path: str) -> str:
+    if not os.path.isfile(path):  # noqa: PTH113  # `Path.is_file` may raise, and a pipe would block
+        raise InvalidInput.of(_DATABASE_FILE, f"{path} is missing, or is not a regular file")
+    return _read_value(_DATABASE_FILE, path)
 
 
 def _read_value(variable: str, path: str) -> str:

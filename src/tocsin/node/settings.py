@@ -14,6 +14,7 @@ from pydantic import (
     BeforeValidator,
     Field,
     ValidationInfo,
+    WrapValidator,
     field_validator,
     model_validator,
 )
@@ -34,7 +35,7 @@ from tocsin.node.external_secret_settings import ExternalSecretSettings
 from tocsin.node.memory import percent_of_memory
 from tocsin.node.runner_settings import RunnerSettings
 from tocsin.node.setting_checks import parsed_by
-from tocsin.node.setting_sources import EnvironmentSource
+from tocsin.node.setting_sources import EnvironmentSource, keep_file_of_url
 from tocsin.node.setting_types import COMMAS, Bytes, Duration
 from tocsin.node.sqs_settings import check_inputs
 from tocsin.node.sso_settings import SsoSettings
@@ -81,7 +82,7 @@ class Settings(BaseSettings, SsoSettings, ExternalSecretSettings, RunnerSettings
         "HTTPS. The node reloads the file when it changes.",
     )
     tls_key: str | None = Field(None, description="A PEM file with the certificate's private key.")
-    database: str = Field(
+    database: Annotated[str, WrapValidator(keep_file_of_url)] = Field(
         "sqlite:///tocsin.db",
         description="Database URL: `sqlite:///FILE` (four slashes for an absolute path), or "
         "`postgresql://USER:PASSWORD@HOST:5432/NAME` with any libpq parameter.",
@@ -112,10 +113,10 @@ class Settings(BaseSettings, SsoSettings, ExternalSecretSettings, RunnerSettings
         "off, they find the change when they next poll the database, so a triggered run can start "
         "up to `poll_interval` late.",
     )
-    database_prepare: bool = Field(
-        True,
-        description="Whether to use prepared statements on PostgreSQL. Turn this off behind a "
-        "PgBouncer older than 1.22.",
+    database_prepare: bool | None = Field(
+        None,
+        description="Whether to use prepared statements on PostgreSQL, which are faster. If it is "
+        "unset, a node uses them unless it finds a pooler such as PgBouncer in between.",
     )
     node_name: str = Field(
         default_factory=lambda: platform.node() or "node",

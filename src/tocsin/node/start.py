@@ -228,6 +228,7 @@ def _child_settings(settings: Settings, number: int) -> dict[str, Any]:
     Two processes that rotate one file would lose lines.
     """
     values = settings.model_dump(mode="json", include=settings.model_fields_set)
+    values["database"] = settings.database  # The dump has lost the file that it came from.
     values["node_name"] = f"{settings.node_name[:97]}-{number}"
     if settings.log_file is not None:
         path = Path(settings.log_file)

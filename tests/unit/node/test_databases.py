@@ -5,7 +5,7 @@ import pytest
 from tocsin.cli.host.catalogue import hide_password
 from tocsin.domain.errors import InvalidInput
 from tocsin.node import databases
-from tocsin.store.postgres.database import redact_dsn
+from tocsin.store.postgres.connector import redact_dsn
 
 
 @pytest.mark.parametrize(

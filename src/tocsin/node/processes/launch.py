@@ -10,6 +10,9 @@ import sys
 from collections.abc import Mapping
 from typing import Any
 
+from tocsin.node.setting_sources import PARENT_DATABASE_FILE
+from tocsin.store.database_url import UrlFromFile
+
 _PREFIX = "TOCSIN_"
 
 
@@ -25,5 +28,7 @@ def child_command(settings: Mapping[str, Any]) -> tuple[list[str], dict[str, str
         if value is not None:
             text = value if isinstance(value, str) else json.dumps(value)
             environment[_PREFIX + name.upper()] = text
+    if isinstance(url := settings.get("database"), UrlFromFile):
+        environment[PARENT_DATABASE_FILE] = url.path
     command = [sys.executable, "-m", "tocsin", "serve", "--node-name", str(settings["node_name"])]
     return command, environment

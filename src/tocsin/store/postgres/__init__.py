@@ -3,7 +3,8 @@
 - ``store``: the ``Store`` implementation
 - ``statements``, ``queries``: per-fire and bulk statements, and their SQL
 - ``arrays``, ``copy_format``: batch encoding
-- ``database``: connections, threads and transactions
+- ``connector``: URLs, new connections and rotated passwords
+- ``database``: open connections, threads and transactions
 - ``partitions``: merging of the daily partitions of older releases
 - ``schema``: migration and schema checks
 - ``checks``, ``blockers``: whether a database is suitable, and who holds locks in it

@@ -38,7 +38,8 @@ _TAKEN = """
 
 _OWN_SCHEMA = (
     "give Tocsin a database of its own, or a schema: run CREATE SCHEMA tocsin AUTHORIZATION {user} "
-    "and add ?options=-csearch_path%3Dtocsin to the URL"
+    "and add ?options=-csearch_path%3Dtocsin to the URL, or behind PgBouncer, with a role that "
+    "only Tocsin uses, run ALTER ROLE {user} SET search_path = tocsin"
 )
 
 

@@ -5,9 +5,8 @@ docs/internals/design.md). All settings are transaction-local, to support transa
 """
 
 import asyncio
-import re
 import select
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager, suppress
 from functools import partial
@@ -16,18 +15,18 @@ from typing import Any, TypeVar
 
 import psycopg
 import structlog
-from psycopg.conninfo import conninfo_to_dict, make_conninfo
 from psycopg.pq import TransactionStatus
 from psycopg.types.string import TextLoader
 from sqlalchemy import Connection, Engine, create_engine
 from sqlalchemy.pool import NullPool
 
-from tocsin.domain.errors import InvalidInput, StoreError, StoreUnavailable
+from tocsin.domain.errors import StoreError, StoreUnavailable
 from tocsin.domain.instant import Millis
 from tocsin.store import migrations
+from tocsin.store.postgres.connector import Connector, redact_dsn
 from tocsin.store.postgres.encoding import escape_missing_characters
 from tocsin.store.postgres.errors import is_conflict, is_read_only, translate_error
-from tocsin.store.postgres.failover import RESPONSE_TIMEOUT, Watchdog, prefer_host, shut_down_socket
+from tocsin.store.postgres.failover import RESPONSE_TIMEOUT, Watchdog, shut_down_socket
 from tocsin.store.postgres.queries import HAS_LZ4
 from tocsin.store.postgres.statements import database_time, raw_connection
 from tocsin.store.sql.common.base import WriteKind
@@ -45,16 +44,8 @@ CLOSE_TIMEOUT = 5.0
 MAX_TRANSACTION_ATTEMPTS = 5
 """Maximum attempts of a transaction that is aborted by a conflict."""
 
-CONNECTION_DEFAULTS: dict[str, Any] = {
-    "connect_timeout": 5,
-    # Detect a dead server within about five seconds, which is no longer than a lease.
-    "keepalives_idle": 2,
-    "keepalives_interval": 1,
-    "keepalives_count": 3,
-    "tcp_user_timeout": 5_000,
-    "application_name": "tocsin",
-}
-"""Connection defaults, which the URL can override."""
+PREPARE_THRESHOLD = 1
+"""How often a connection runs a statement before it prepares it."""
 
 _COMMON_SETTINGS = """
     SET LOCAL statement_timeout = {timeout};
@@ -85,61 +76,13 @@ BEGIN_READ = f"""BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY;
 """The lock precedes the snapshot, which would else miss rows that a merge of partitions moves."""
 
 
-def redact_dsn(url: str) -> str:
-    """Return the URL without credentials, for messages."""
-    parts = parse_dsn(url)
-    host = parts.get("host") or parts.get("hostaddr") or "localhost"
-    port = parts.get("port") or "5432"
-    return f"postgresql://{host}:{port}/{parts.get('dbname') or ''}"
-
-
-def parse_dsn(url: str) -> dict[str, Any]:
-    """Parse a connection URL; raises ``InvalidInput`` (field ``database``) if it is malformed."""
-    try:
-        parts = conninfo_to_dict(url)
-    except psycopg.ProgrammingError as error:
-        # The quoted part may contain the password.
-        problem = str(error).partition('"')[0].strip(" :")
-        raise InvalidInput.of(
-            "database",
-            f"is not a PostgreSQL URL ({problem}); write postgresql://USER:PASSWORD@HOST:5432/NAME",
-            "unknown_database",
-        ) from None
-    if _has_unescaped_password(url, parts):
-        raise InvalidInput.of(
-            "database",
-            "has an @ or a / in its user or password; write them as %40 and %2F",
-            "unknown_database",
-        )
-    return parts
-
-
-def _has_unescaped_password(url: str, parts: Mapping[str, Any]) -> bool:
-    """Whether libpq takes a part of the password for the host, port or name, which errors show."""
-    authority, _, path = url.partition("://")[2].partition("/")
-    if "@" in authority.partition("@")[2].partition("?")[0][1:]:  # A socket's name can begin so.
-        return True
-    _, at, host = path.partition("?")[0].partition("@")
-    has_bad_port = not re.fullmatch(r"[\d,]*", parts.get("port") or "")
-    return bool(at) and (has_bad_port or "/" in host or ":" in host)
-
-
-def build_conninfo(url: str) -> str:
-    """Build a connection string from the URL and ``CONNECTION_DEFAULTS``."""
-    # The default is the database's encoding; with SQL_ASCII the driver would return bytes.
-    return make_conninfo("", **(CONNECTION_DEFAULTS | parse_dsn(url) | {"client_encoding": "UTF8"}))
-
-
 def make_engine(url: str, *, prepare: bool = True) -> Engine:
     """Create an autocommit engine; callers begin transactions explicitly."""
-    parameters = build_conninfo(url)
+    connector = Connector(url)
 
     def connect() -> psycopg.Connection[Any]:
-        nonlocal parameters
-        driver = psycopg.connect(
-            parameters, autocommit=True, prepare_threshold=1 if prepare else None
-        )
-        parameters = prefer_host(parameters, driver.info)
+        driver = connector.connect()
+        driver.prepare_threshold = PREPARE_THRESHOLD if prepare else None
         # Ids are text in this program.
         driver.adapters.register_loader("uuid", TextLoader)
         escape_missing_characters(driver)
@@ -180,10 +123,11 @@ class PostgresDatabase:
     """
 
     def __init__(
-        self, url: str, *, prepare: bool = True, stall: Millis = IDLE_TRANSACTION_TIMEOUT
+        self, url: str, *, prepare: bool | None = None, stall: Millis = IDLE_TRANSACTION_TIMEOUT
     ) -> None:
         self._begin_write = begin_write_sql(stall)
-        self._engine = make_engine(url, prepare=prepare)
+        self._prepare = prepare
+        self._engine = make_engine(url, prepare=bool(prepare))
         self.name = redact_dsn(url)
         self._idle: list[Connection] = []
         self._busy: set[Connection] = set()
@@ -302,6 +246,9 @@ class PostgresDatabase:
         conn: Connection | None = None
         try:
             conn = self._acquire_connection(urgent)
+            # Not while connecting: only now can the watchdog end a query that hangs in a pooler.
+            if self._prepare is None:
+                _prepare_if_direct(conn)
             result = work(conn)
         except BaseException as error:
             translated = translate_error(error, self.name) if isinstance(error, Exception) else None
@@ -385,6 +332,22 @@ class PostgresDatabase:
             return
         with self._lock:
             self._idle.append(conn)
+
+
+def _prepare_if_direct(conn: Connection) -> None:
+    """Turn on prepared statements for a connection, unless it leads through a pooler.
+
+    A pooler may run each transaction in another session, where a statement's name is unknown or
+    means another statement. No test shows reliably whether it does, because an idle pooler hands
+    out the same session every time. But any pooler that shares sessions must invent the process id
+    that it announces at login, so that id differs from the session's.
+    """
+    if "is_direct" not in conn.info:
+        driver = raw_connection(conn)
+        session = driver.execute("SELECT pg_backend_pid()").fetchone()
+        conn.info["is_direct"] = session == (driver.info.backend_pid,)
+        if conn.info["is_direct"]:
+            driver.prepare_threshold = PREPARE_THRESHOLD
 
 
 def _compression(conn: Connection) -> str:

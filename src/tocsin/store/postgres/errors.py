@@ -22,6 +22,8 @@ _SESSION_TIMEOUTS = ("25P03", "25P04")
 _CORRUPT = ("XX001", "XX002")
 _NO_TABLE = ("42P01", "42703", "3F000")
 _NAME_TAKEN = "42P07"
+_PREPARED_ELSEWHERE = ("42P05", "26000")
+"""A prepared statement already exists, or does not exist."""
 _ACCESS_DENIED = ("28", "42501", "3D000")
 _CONFLICTS = (pg.DeadlockDetected, pg.SerializationFailure, pg.UniqueViolation)
 
@@ -82,6 +84,11 @@ def _error_for_sqlstate(state: str, message: str, name: str, error: psycopg.Erro
         return SchemaMismatch(
             f"another application in the database {name} uses a name that Tocsin needs "
             f"({message}); rename that table or index, then run: tocsin migrate"
+        )
+    if state in _PREPARED_ELSEWHERE:
+        return StoreError(
+            f"a pooler in front of the database {name} does not keep prepared statements "
+            f"({message}); set TOCSIN_DATABASE_PREPARE=false"
         )
     if state == _READ_ONLY:
         return StoreUnavailable(

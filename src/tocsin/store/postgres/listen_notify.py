@@ -13,9 +13,9 @@ import psycopg
 import structlog
 
 from tocsin.domain.errors import StoreUnavailable
-from tocsin.store.postgres.database import build_conninfo, redact_dsn
+from tocsin.store.postgres.connector import Connector, redact_dsn
 from tocsin.store.postgres.errors import translate_error
-from tocsin.store.postgres.failover import RESPONSE_TIMEOUT, prefer_host, shut_down_socket
+from tocsin.store.postgres.failover import RESPONSE_TIMEOUT, shut_down_socket
 from tocsin.store.sql.common.errors import translated_errors
 
 log = structlog.stdlib.get_logger("tocsin.store")
@@ -45,7 +45,7 @@ class PostgresNotifications:
     """
 
     def __init__(self, url: str) -> None:
-        self._conninfo = build_conninfo(url)
+        self._connector = Connector(url)
         self._name = redact_dsn(url)
         self._channel = ""
         self._sending: psycopg.AsyncConnection[Any] | None = None
@@ -90,11 +90,8 @@ class PostgresNotifications:
                 await sending.close()
 
     async def _connect(self) -> psycopg.AsyncConnection[Any]:
-        conn = await psycopg.AsyncConnection.connect(
-            self._conninfo, autocommit=True, prepare_threshold=None
-        )
+        conn = await self._connector.connect_async()
         try:
-            self._conninfo = prefer_host(self._conninfo, conn.info)
             ((self._channel,),) = await (await _execute(conn, _CHANNEL)).fetchall()
         except BaseException:
             await conn.close()

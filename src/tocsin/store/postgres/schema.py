@@ -15,7 +15,8 @@ from tocsin.store.postgres.autovacuum import suspend_autovacuum
 from tocsin.store.postgres.blockers import find_blockers, find_lock_holders
 from tocsin.store.postgres.checks import list_tables, run_checks
 from tocsin.store.postgres.concurrent_indexes import build_next_index
-from tocsin.store.postgres.database import begin_write_sql, make_engine, redact_dsn, transaction
+from tocsin.store.postgres.connector import redact_dsn
+from tocsin.store.postgres.database import begin_write_sql, make_engine, transaction
 from tocsin.store.postgres.errors import translate_error, unwrap_driver_error
 from tocsin.store.postgres.snapshots import check_oldest_snapshot
 from tocsin.store.postgres.statements import raw_connection

@@ -13,7 +13,7 @@ from tocsin.store.sql.store import SqlStore
 class PostgresStore(SqlStore):
     """A ``Store`` on a PostgreSQL database; call ``migrate(url)`` first.
 
-    ``prepare=False`` disables prepared statements, which some connection poolers do not support.
+    ``prepare`` turns prepared statements on or off; with ``None``, they are off behind a pooler.
     The server ends sessions that idle in a transaction for ``stall`` milliseconds.
     """
 
@@ -21,7 +21,7 @@ class PostgresStore(SqlStore):
         self,
         url: str,
         *,
-        prepare: bool = True,
+        prepare: bool | None = None,
         stall: Millis = IDLE_TRANSACTION_TIMEOUT,
         statements: PostgresStatements | None = None,
     ) -> None:

@@ -13,7 +13,7 @@ from tocsin.domain.doctor_findings import Finding
 from tocsin.domain.errors import Conflict, NotFound
 from tocsin.domain.instant import Millis
 from tocsin.store.postgres import checks as postgres_checks
-from tocsin.store.postgres import database, partitions
+from tocsin.store.postgres import connector, database, partitions
 from tocsin.store.postgres import errors as postgres_errors
 from tocsin.store.postgres import statements as postgres
 from tocsin.store.postgres.queries import ADVISORY_LOCK
@@ -98,7 +98,7 @@ class PostgresEndpoint:
     """A PostgreSQL database as the source or target of a database copy."""
 
     def __init__(self, url: str) -> None:
-        self.name = database.redact_dsn(url)
+        self.name = connector.redact_dsn(url)
         self._engine = database.make_engine(url, prepare=False)
 
     @contextmanager
