@@ -6,6 +6,7 @@ then. They must not change with today's wording.
 """
 
 import re
+from collections.abc import Callable
 from dataclasses import replace
 
 from tocsin.domain.alerts.incident import AlertType, Awaited, Subject, SubjectKind
@@ -53,6 +54,13 @@ def read_parents(text: str, *, is_wait: bool) -> list[Awaited]:
         for named in _NAMED_PARENT.finditer(names[0])
         if (name := named[2].rstrip("."))
     ]
+
+
+def replace_in_lists(text: str, replace_names: Callable[[str], str]) -> str:
+    """Change only the lists of parents in a text, and not an ordinary word that equals a name."""
+    for lists in (_NEEDED, _AWAITED):
+        text = lists.sub(lambda names: replace_names(names[0]), text)
+    return text
 
 
 def read_pauser(detail: str | None) -> str | None:

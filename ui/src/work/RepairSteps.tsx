@@ -52,10 +52,8 @@ export function RepairSteps({ repair, selected }: { repair: RepairOut; selected:
 }
 
 /** The server's advice, with a control of this dialog in place of its shell command. */
-function adviceOf({ advice, period }: Obstacle): string {
-  const how =
-    period.status === "check" && !advice.includes("To do") ? "select it above" : "choose Run";
-  return advice.replace(/run `[^`]*`/, how);
+function adviceOf({ advice, command, selectable }: Obstacle): string {
+  return command ? advice.replace(command, selectable ? "select it above" : "choose Run") : advice;
 }
 
 /** The selected or needed periods that a repair cannot run, by job and reason. */
@@ -108,7 +106,7 @@ function ObstacleGroup({ group }: { group: [Obstacle, ...Obstacle[]] }) {
             periods={[monitor.fire_time]}
           />
         )}
-        {advice.includes("choose Run") && (
+        {first.command && !first.selectable && (
           <WorkButton
             action="run"
             job={jobOf(first)}

@@ -131,6 +131,10 @@ class RemainingPeriodOut(PeriodOfJobOut, NamesParents):
     """A period that a repair leaves to a user's decision."""
 
     advice: str
+    command: Annotated[
+        str | None, Field(description="The part of `advice` that runs the period anyway.")
+    ]
+    selectable: Annotated[bool, Field(description="Whether selecting it does the same.")]
 
 
 class RepairChoiceOut(PeriodOfJobOut):
@@ -189,7 +193,13 @@ def repair_json(repair: RequestedRepair) -> RepairOut:
         "steps": steps,
         "remaining_total": len(plan.leftovers),
         "remaining": [
-            {**entry_json(Entry(job, period)), "advice": advice, **awaited_json(awaited)}
+            {
+                **entry_json(Entry(job, period)),
+                "advice": advice.text,
+                "command": advice.command,
+                "selectable": advice.is_choice,
+                **awaited_json(awaited),
+            }
             for job, period, advice, awaited in plan.leftovers[:MAX_REMAINING]
         ],
         "other_entries_total": len(others := plan.other_entries),

@@ -3,7 +3,8 @@
 from collections import Counter
 from typing import NamedTuple
 
-from tocsin.domain.alerts.incident import AlertType
+from tocsin.domain.alerts.incident import SubjectKind
+from tocsin.domain.alerts.kinds import find_kind
 from tocsin.domain.instant import Millis
 from tocsin.domain.monitors.model import Health, MonitorSpec
 from tocsin.domain.monitors.state import MonitorState
@@ -37,8 +38,9 @@ def publish_health(spec: MonitorSpec, state: MonitorState, now: Millis) -> Publi
         return PublicHealth(Health.DOWN if health is Health.NEW else health, Health.DOWN)
     if health is Health.UNKNOWN and _is_accepted(spec, state, now):
         return PublicHealth(health, Health.UP)
-    has_failed = health is Health.PAUSED and earlier and earlier.trouble is AlertType.FAILED
-    return PublicHealth.of(health)._replace(has_failed=bool(has_failed))
+    trouble = earlier.trouble if health is Health.PAUSED and earlier else None
+    has_failed = find_kind(SubjectKind.MONITOR, trouble).is_failure
+    return PublicHealth.of(health)._replace(has_failed=has_failed)
 
 
 def _is_accepted(spec: MonitorSpec, state: MonitorState, now: Millis) -> bool:

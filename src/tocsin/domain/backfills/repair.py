@@ -43,12 +43,22 @@ AcceptsInput: TypeAlias = Callable[[Job, Execution], bool]
 _NodeId: TypeAlias = tuple[str, PeriodKey]
 
 
+class Advice(NamedTuple):
+    """Why a period is left to a user."""
+
+    text: str
+    command: str | None = None
+    """The command in ``text`` that runs the period anyway."""
+    is_choice: bool = False
+    """Whether selecting the period for the repair does that too."""
+
+
 class Leftover(NamedTuple):
     """A period that a repair leaves to a user's decision."""
 
     job: Job
     period: Period
-    advice: str
+    advice: Advice
     awaited: tuple[Awaited, ...] = ()
     """The parents that ``advice`` may name."""
 
@@ -80,8 +90,7 @@ class _Node:
     job: Job
     period: Period
     origin: str | None
-    advice: str | None = None
-    """Why it is left to a user."""
+    advice: Advice | None = None
     blocked_by: tuple[Need, ...] = ()
     waits: bool = False
     """Whether it cannot run yet, although nothing is wrong."""
@@ -219,53 +228,59 @@ class _Planner:
             if not (own := self._load(child, key)).runs and own.reason is Cause.NOT_STARTED:
                 self.add(child, own, node.origin or job.id)
 
-    def _find_doubt(self, job: Job, period: Period) -> str | None:
+    def _find_doubt(self, job: Job, period: Period) -> Advice | None:
         """Return why a period runs only if a person asks for it."""
-        chosen, how = (job.id, period.key) in self._selected, _how_to_run(job, period)
+        chosen, repeat = (job.id, period.key) in self._selected, None
         consent = Consent(MAX_INSTANT, uncertain=chosen, unknown=chosen, in_doubt=chosen)
         exclusion = find_exclusion_reason(period, consent)
         if period.doubt and period.doubt.kind is DoubtKind.COUNTERPART and not chosen:
             # A mark as done would start the children, which the other period starts too.
-            return (
+            text = (
                 f"Check whether the run for {period.doubt.counterpart} does this work. "
-                f"If so, mark this period as skipped, also for the jobs after it. If not, {how}."
+                "If so, mark this period as skipped, also for the jobs after it. If not,"
             )
-        if period.is_undone and not chosen and find_repeated(self._reader, job, period):
-            how = self._how_to_repeat(job, period)
-            return f"Check whether the target did this work. If so, mark it as done. If not, {how}."
-        if exclusion is ExclusionReason.UNKNOWN:
-            return f"Tocsin cannot tell whether this was done. If not, {how}."
-        if period.status is Status.CHECK and not chosen:
-            return f"Check whether this work is still needed. If not, mark it. If so, {how}."
-        if exclusion is ExclusionReason.SETTLED or (period.was_never_due and not chosen):
-            return f"A child needs this period. To do it after all, {how}."
-        return None
+        elif period.is_undone and not chosen and find_repeated(self._reader, job, period):
+            text = "Check whether the target did this work. If so, mark it as done. If not,"
+            repeat = self._find_covering_call(job, period)
+        elif exclusion is ExclusionReason.UNKNOWN:
+            text = "Tocsin cannot tell whether this was done. If not,"
+        elif period.status is Status.CHECK and not chosen:
+            text = "Check whether this work is still needed. If not, mark it. If so,"
+        elif exclusion is ExclusionReason.SETTLED or (period.was_never_due and not chosen):
+            text = "A child needs this period. To do it after all,"
+        else:
+            return None
+        return _advise_run(text, job, period, repeat)._replace(
+            is_choice=period.status is Status.CHECK
+        )
 
-    def _find_obstacle(self, job: Job, period: Period) -> str | None:
+    def _find_obstacle(self, job: Job, period: Period) -> Advice | None:
         if job.status is JobStatus.PAUSED:
-            return "Resume the job, and repair again."
+            return Advice("Resume the job, and repair again.")
         if job.status not in {JobStatus.ACTIVE, JobStatus.COMPLETED}:
-            return f"The job is {job.status.value} and no longer runs."
+            return Advice(f"The job is {job.status.value} and no longer runs.")
         schedule = job.spec.schedule
         if schedule.is_once and period.key.is_regular and not schedule.fires_at(period.key.time):
-            return f"The job's only run has moved. For this time too, {_how_to_run(job, period)}."
+            return _advise_run("The job's only run has moved. For this time too,", job, period)
         if period.reason is Cause.NOT_STARTED and not job.spec.after:
-            return "The job never ran for this period."
+            return Advice("The job never ran for this period.")
         if (
             not period.key.is_regular
             and period.runs
             and not self._accepts_input(job, period.runs[0])
         ):
-            return "The job no longer accepts the parameters of this run. Trigger it with others."
+            return Advice(
+                "The job no longer accepts the parameters of this run. Trigger it with others."
+            )
         return None
 
-    def _how_to_repeat(self, job: Job, period: Period) -> str:
+    def _find_covering_call(self, job: Job, period: Period) -> str | None:
         """Prefer a retry of an uncertain period's call, which does the other periods in it too."""
         if (call := period.uncertain_call) and find_window(call):
             own = self._load(job, self._reader.find_periods_of(job, [call])[call.id])
             if own.uncertain_call and own.uncertain_call.id == call.id:
-                return f"run `tocsin runs retry {call.id}`"
-        return _how_to_run(job, period)
+                return call.id
+        return None
 
     def _add_parents(self, node: _Node) -> None:
         job, period = node.job, node.period
@@ -273,7 +288,7 @@ class _Planner:
         if any(check.status is NeedStatus.NOT_NEEDED for check in checked):
             return
         if period.reason is Cause.NOT_STARTED and checked[0].status is NeedStatus.MET:
-            node.advice = node.advice or (
+            node.advice = node.advice or Advice(
                 "The job was not started for this period, and Tocsin cannot start it now."
             )
         for check in checked:
@@ -351,16 +366,18 @@ class _Planner:
 def _block(node: _Node, need: Need) -> None:
     """Leave a period to a user because of a parent, unless it has another reason already."""
     if not node.advice:
-        node.advice, node.blocked_by = f"It needs {name_parents([need])} first.", (need,)
+        node.advice, node.blocked_by = Advice(f"It needs {name_parents([need])} first."), (need,)
         if node.period.reason is not Cause.NOT_STARTED:
-            node.advice += f" To do without, {_how_to_run(node.job, node.period)}."
+            node.advice = _advise_run(f"{node.advice.text} To do without,", node.job, node.period)
 
 
-def _how_to_run(job: Job, period: Period) -> str:
-    if period.key.is_regular or not period.runs:
-        return f"run `tocsin jobs trigger {job.name} --for {format_period(job, period)}`"
-    run = period.runs[0]
-    return f"{'cancel its run, and ' * run.live}run `tocsin runs retry {run.id}`"
+def _advise_run(start: str, job: Job, period: Period, retry: str | None = None) -> Advice:
+    """End a sentence with the command that runs a period, or that retries the given run."""
+    if retry is None and not period.key.is_regular and period.runs:
+        start, retry = start + " cancel its run, and" * period.runs[0].live, period.runs[0].id
+    trigger = f"jobs trigger {job.name} --for {format_period(job, period)}"
+    command = f"run `tocsin {f'runs retry {retry}' if retry else trigger}`"
+    return Advice(f"{start} {command}.", command)
 
 
 def _too_many_jobs_error(job: Job, cause: str) -> InvalidInput:

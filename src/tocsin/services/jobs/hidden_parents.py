@@ -12,7 +12,7 @@ from tocsin.domain.alerts.incident import Awaited
 from tocsin.domain.jobs.codec import INHERITED_SCHEDULE
 from tocsin.domain.jobs.model import Job
 from tocsin.domain.monitors.model import Monitor
-from tocsin.domain.old_text import read_parents
+from tocsin.domain.old_text import read_parents, replace_in_lists
 from tocsin.domain.resources.kinds import JOB, MONITOR
 from tocsin.services.common.scope import ScopedService
 from tocsin.store.port import JobStore, MonitorDefinitionStore
@@ -147,8 +147,17 @@ def _conceal_parent(parent: str | Mapping[str, Any], parents: _Parents) -> objec
 
 
 def _replace_names(text: str, stand_ins: Mapping[str, str]) -> str:
-    """Replace names wherever they stand in a text, so that its wording does not matter."""
+    """Replace names in a text's lists of parents. One that no list has is replaced everywhere.
 
+    So a change of wording can spoil a sentence, but cannot show a name.
+    """
+    listed = {parent.name for parent in read_parents(text, is_wait=True)}
+    others = {name: word for name, word in stand_ins.items() if name.rstrip(".") not in listed}
+    text = _replace_words(text, others)
+    return replace_in_lists(text, lambda names: _replace_words(names, stand_ins))
+
+
+def _replace_words(text: str, stand_ins: Mapping[str, str]) -> str:
     def replace(word: re.Match[str]) -> str:
         name = word[2].rstrip(".")  # It may end the sentence.
         is_cut = word[3] is not None and len(text) >= _LONG

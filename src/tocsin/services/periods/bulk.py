@@ -185,8 +185,8 @@ class BulkWorkService(ScopedService):
         backfills, start = self._backfills.with_scope(self._scope), now
         for job, found in await self._store.read_periods(plan, now=now):
             taken = [(step.job, step.wanted) for step in found.steps]
-            left = [(item.job, item.advice) for item in found.leftovers]
-            batch.awaited |= {item.advice: item.awaited for item in found.leftovers}
+            left = [(item.job, item.advice.text) for item in found.leftovers]
+            batch.awaited |= {item.advice.text: item.awaited for item in found.leftovers}
             try:
                 if preview:
                     await backfills.review_repair(job, found)

@@ -83,7 +83,7 @@ async def test_a_repair_takes_a_selected_period(store, fields, selected):
 async def test_a_repair_says_why_it_leaves_a_period(store, fields, selected, advice):
     plan = await repair(store, [job(**fields)], selected)
     assert not plan.steps
-    assert advice in plan.leftovers[0].advice
+    assert advice in plan.leftovers[0].advice.text
 
 
 @pytest.mark.parametrize(

@@ -85,6 +85,12 @@ async def test_a_text_names_only_visible_parents(conceal, field):
     assert shown == {field: "It needs open, a hidden parent and a parent first."}
 
 
+async def test_a_word_that_equals_the_name_of_a_hidden_parent_is_kept(conceal):
+    advice = "It needs {} first. To do without, run `tocsin jobs trigger secret`."
+    shown = await conceal({"advice": advice.format("the monitor secret")})
+    assert shown == {"advice": advice.format("a parent")}
+
+
 async def test_a_parent_is_recognized_at_the_end_of_a_sentence(conceal):
     period = {"nominal_time": None, "description": "It waits for open. It waits for secret."}
     assert (await conceal(period))[
