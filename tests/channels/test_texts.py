@@ -260,7 +260,7 @@ def test_times_are_localized_in_a_problem_but_not_in_a_quoted_error() -> None:
     [
         ({}, Closing.RECOVERED, "--failures 2"),
         ({"trouble": AlertType.MISSED}, Closing.RECOVERED, "--misses 2"),
-        ({"is_frequent": False}, Closing.RECOVERED, None),
+        ({"is_tolerable": False}, Closing.RECOVERED, None),
         ({"count": 2}, Closing.RECOVERED, None),
         ({"missed_since": NOW - MINUTE}, Closing.RECOVERED, None),
         ({"trouble": AlertType.OVERRUN}, Closing.RECOVERED, None),
@@ -272,7 +272,7 @@ def test_times_are_localized_in_a_problem_but_not_in_a_quoted_error() -> None:
 def test_the_recovery_from_one_bad_run_of_a_frequent_monitor_names_the_tolerance(
     changes, closing, option
 ) -> None:
-    monitor = subject("sync", **{"is_frequent": True, "recovered_at": NOW, **changes})
+    monitor = subject("sync", **{"is_tolerable": True, "recovered_at": NOW, **changes})
     closed = notice(NotificationType.CLOSED, monitor, closed_at=closing and NOW, closing=closing)
     in_slack = thread_update_reply(closed, [], [], acknowledged=False), brief_message(closed)
     for text in (alert_body.body_text(closed), *map(str, in_slack)):

@@ -127,9 +127,9 @@ def format_tolerance_hint(notice: Notification) -> list[str]:
     if incident.closing is not Closing.RECOVERED or incident.subject_count != 1:
         return []
     for subject in incident.subjects:
-        is_frequent = subject.kind is SubjectKind.MONITOR and subject.is_frequent
+        is_tolerable = subject.kind is SubjectKind.MONITOR and subject.is_tolerable
         is_single = subject.count == 1 and subject.missed_since is None
-        if is_frequent and is_single and subject.trouble in _TOLERANCES:
+        if is_tolerable and is_single and subject.trouble in _TOLERANCES:
             what, option = _TOLERANCES[subject.trouble]
             command = f"tocsin monitors update {one_line(subject.name)} {option}"
             return [f"Hint: To tolerate a single {what} run, use `{command}`."]

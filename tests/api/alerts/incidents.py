@@ -3,7 +3,7 @@
 from typing import Any
 
 from tests.api.harness import Api
-from tests.support.build import MINUTE
+from tests.support.build import HOUR
 
 
 async def fail(api: Api, name: str, **fields: Any) -> dict[str, Any]:
@@ -12,5 +12,5 @@ async def fail(api: Api, name: str, **fields: Any) -> dict[str, Any]:
     await api.ask("POST", f"/api/v1/jobs/{name}/trigger", status=202)
     await api.run(ok=False)
     # Long enough for the next one not to join.
-    api.clock.now += 30 * MINUTE
+    api.clock.now += 7 * HOUR
     return job

@@ -173,14 +173,15 @@ class Oracle:
 
     def _check_alert(self, kind, about, rule, *, shown, after=0):
         subject, channel = about
-        self._require(kind, about, shown, after + NOTIFY + self._excess(subject.namespace))
+        longest = after + DETECT + channel.join_time + self._excess(subject.namespace)
+        self._require(kind, about, shown, longest)
         if self._awaits_timer(subject, rule):
             return
         self._change_delay(about, after)
         within = after
         if not shown:
             within += self._at_once(subject.namespace, channel)
-            within += JOIN * bool(channel.open_incidents)
+            within += channel.join_time * bool(channel.open_incidents)
         self._require("not at once", about, shown, within)
 
     def _change_delay(self, about, delay):

@@ -1,6 +1,7 @@
 """The services behind channels, and what a person who reads them believes."""
 
 import asyncio
+from collections import Counter
 from dataclasses import dataclass, field
 from math import inf
 
@@ -60,6 +61,8 @@ class Receiver:
         self.bodies = []
         self.incidents = {}
         """The last message about each incident."""
+        self.alerts = Counter()
+        """For people, how many messages each incident has sent."""
 
     def __repr__(self):
         return self.host.partition(".")[0]
@@ -81,6 +84,12 @@ class Receiver:
     def open_incidents(self):
         """A pager's keys begin with the id of the incident."""
         return {key[:36] for key, one in self.incidents.items() if one.is_open}
+
+    @property
+    def join_time(self):
+        """How long a subject that joins an incident may wait. For people, the gaps grow."""
+        sent = max((self.alerts[key] for key in self.open_incidents), default=1)
+        return min(60 * 4 ** max(0, sent - 1), 7_200)
 
     def alerting(self):
         """The names that are down and unacknowledged, and how many more are only counted."""
@@ -137,6 +146,7 @@ class PagerDuty(Receiver):
             message.names_known = not message.down.isdisjoint(self.alerting()[0])
             message.acknowledged = key in self.incidents and self.incidents[key].acknowledged
             self.incidents[key] = message
+            self.alerts[key[:36]] += 1
         elif key in self.incidents:
             self.incidents[key].acknowledged = True
         return [message]

@@ -161,7 +161,7 @@ class Monitor(Subject):
         """By run."""
         self._running_since = inf
         self.dead_run_limit = inf
-        """The limit of a single run that died. Earlier successes of other runs do not lift it."""
+        """The limit of a single run that died. A later success lifts only a default limit."""
         self._quiet_until, self._has_waited = -inf, False
 
     def is_quiet(self, rule, is_silenced):
@@ -212,7 +212,10 @@ class Monitor(Subject):
     def succeeded(self, started):
         limit, self._succeeded_at = self.dead_run_limit, now()
         super().succeeded(started)
-        if now() < limit - 5:
+        has_own_limit = "longest_run" in self.definition or (
+            "stale_after" in self.definition and self.definition["stale_after"] < self.longest_run
+        )
+        if has_own_limit and now() < limit - 5:
             self.dead_run_limit = limit
 
     def failed(self, started):

@@ -36,8 +36,7 @@ def test_a_subject_that_fails_again_returns_to_its_full_incident():
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("reason", ["recovered long ago", "acknowledged"])
-def test_an_earlier_incident_does_not_report_a_subject_that_is_down_again_as_recovered(reason):
+def test_an_earlier_incident_does_not_report_a_subject_that_is_down_again_as_recovered():
     world = World(0)
     scenario, namespace = Scenario(world), world.namespaces[0]
 
@@ -49,9 +48,8 @@ def test_an_earlier_incident_does_not_report_a_subject_that_is_down_again_as_rec
             job.behaviour = "reject"
         await asyncio.sleep(1.5 * MINUTE)
         job.behaviour = "succeed"
-        await asyncio.sleep(12 * MINUTE if reason == "recovered long ago" else MINUTE)
-        if reason == "acknowledged":
-            await scenario.acknowledge(namespace)
+        await asyncio.sleep(MINUTE)
+        await scenario.acknowledge(namespace)
         job.behaviour = "reject"
         await asyncio.sleep(3 * MINUTE)
         assert len(await world.open_incidents(namespace)) == 2

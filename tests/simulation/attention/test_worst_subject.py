@@ -50,6 +50,7 @@ def test_the_title_changes_only_when_a_worse_subject_joins(store, crowd):
         await join_crowd(crowd)
         assert await get_leaders(site) == {"payments"}
         assert "Failed: payments and" in site.alerts()[-1]
+        await site.go(0, 3)
         await site.mornings(2)
         assert "Daily summary: payments (failed)" in site.summaries()[2]
 

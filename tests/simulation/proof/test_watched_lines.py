@@ -60,6 +60,7 @@ def test_status_1_warns_once_and_counts_as_skipped_after_it_is_accepted(store):
 def test_a_line_whose_guard_is_often_false_warns_once_a_day():
     async def story(site):
         await site.add_monitor("import", HOURLY, misses=100)
+        await site.api("PUT", "/rules/any-share", {"failed_percent": 100})
         for _ in range(3):
             await report_hourly(site, ["import"], ["ended"], **STATUS_1)
             assert await site.health("import") == "unknown"

@@ -39,6 +39,7 @@ The main modules are:
 - ``safety_net``, ``unproven_jobs``: warnings about what has raised no alert, but has no proof
 - ``kinds``: how each type of alert joins an incident, closes and is summarized
 - ``grouping``: opens, extends and closes incidents in response to signals
+- ``second_chance``: which subjects wait before people are notified
 - ``subject_order``: which subject gives an incident its title
 - ``rules_and_silences``: rules, silences and routing
 - ``incident_lifecycle``: reminders, escalation, acknowledgement and expiry

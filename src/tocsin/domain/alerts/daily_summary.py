@@ -8,17 +8,17 @@ from collections.abc import Callable, Mapping, Sequence
 from datetime import date, datetime, time, timedelta
 from typing import Any, assert_never
 
-from tocsin.domain.alerts.incident import AlertType
 from tocsin.domain.alerts.notification import ReportSummary
 from tocsin.domain.attention.codec import item_json
 from tocsin.domain.attention.headline import format_item_title
 from tocsin.domain.attention.items import AttentionItem, AttentionKind
 from tocsin.domain.attention.merging import merge_items
 from tocsin.domain.components.problem import WORK_DROPPED
-from tocsin.domain.instant import DAY, SECOND, Millis
+from tocsin.domain.instant import DAY, MINUTE, SECOND, Millis
 from tocsin.domain.reliability.period import Day
 from tocsin.domain.schedule.zones import to_local_datetime
-from tocsin.domain.wording.alert_types import add_missed_runs, get_alert_words
+from tocsin.domain.value import Value
+from tocsin.domain.wording.alert_types import STOPPED_WORDS, add_missed_runs
 from tocsin.domain.wording.phrases import count_noun, format_phrase, join_names, localize_times
 from tocsin.domain.wording.subjects import describe_waiting
 
@@ -37,6 +37,9 @@ STALE_AFTER: Millis = 7 * DAY
 MAX_LINES = 10
 MAX_ITEMS = 100
 """How many items the text of a summary lists, and how many its JSON for webhooks."""
+
+_AFTER_SILENCE: Millis = 2 * MINUTE
+"""Time for the alerts that the end of a silence sends, which the summary then leaves out."""
 
 _MAX_ERROR = 200
 _EPOCH = date(1970, 1, 1)
@@ -84,10 +87,12 @@ def select_items(
     now: Millis,
     *,
     weekly: bool,
+    is_delayed: bool = False,
 ) -> list[AttentionItem]:
     """Return the items to repeat to a channel today.
 
-    ``alerted`` gives, by incident id, when the channel last got an alert or a reminder.
+    ``alerted`` gives, by incident id, when the channel last got an alert or a reminder. The items
+    that a recurring silence covers are included, for ``delay_quiet_items``.
     """
     own = [
         item
@@ -99,8 +104,10 @@ def select_items(
         if item.kind is AttentionKind.CHANNEL:
             return False
         known_for = STALE_AFTER if item.alert_kind.is_doubtful else DAY
-        # A job's first entry of undone work came with an alert, or a rule tolerates it.
-        return item.acknowledged or now - (alerted.get(item.id) or item.since) < known_for
+        # A job's first entry of undone work came with an alert, or a rule tolerates it. In a
+        # silence, it came with none.
+        told_at = alerted.get(item.id) or (0 if is_delayed else item.since)
+        return item.acknowledged or now - told_at < known_for
 
     # An alert or an acknowledgement also stands for the undone work of the incident's jobs, and
     # for the failing channels that the alert has named.
@@ -110,12 +117,29 @@ def select_items(
     return [
         item
         for item in own
-        if not (item.silenced or item.muted or item.id in known)
+        if (item.quiet_until or not (item.silenced or item.is_excused or item.id in known))
+        and not item.muted
         and (weekly or now - item.changed_at < STALE_AFTER)
     ]
 
 
-def build_daily_summary(items: Sequence[AttentionItem], timezone: str) -> ReportSummary:
+class KeptOut(Value, frozen=True):
+    """The items that recurring silences have kept out of a day's summary, and when they follow."""
+
+    at: Millis
+    ids: frozenset[str]
+
+
+def delay_quiet_items(items: Sequence[AttentionItem], now: Millis) -> KeptOut | None:
+    """Plan the one further summary of a day: after the last of its silences that end within it."""
+    ends = {item.id: item.quiet_until for item in items if item.quiet_until}
+    near = [end for end in ends.values() if end < now + DAY]
+    return KeptOut(max(near) + _AFTER_SILENCE, frozenset(ends)) if near else None
+
+
+def build_daily_summary(
+    items: Sequence[AttentionItem], timezone: str, lost_calls: int = 0
+) -> ReportSummary:
     """Build the message for a channel's items, which are in order and not empty."""
     troubles = merge_items(items)
     zones = {_choose_zone(item, timezone) for item in troubles[:MAX_LINES]}
@@ -128,6 +152,9 @@ def build_daily_summary(items: Sequence[AttentionItem], timezone: str) -> Report
     lines = [f"• {_describe(item, timezone, common)}" for item in shown]
     if len(troubles) > MAX_LINES:
         lines.append(f"and {len(troubles) - MAX_LINES:,} more")
+    if lost_calls:
+        calls = count_noun(lost_calls, "untracked one-off call")
+        lines.append(f"In the last week, {calls} failed, too rarely for an alert.")
     lines += [advice for kind, advice in _ADVICE.items() if kind in kinds]
     title = f"Daily summary: {_format_title(troubles[0])}"
     if others := sum(map(_count_subjects, troubles)) - 1:
@@ -159,7 +186,7 @@ def _format_title(item: AttentionItem) -> str:
     name = "".join(item.names[:1])
     match item.kind:
         case AttentionKind.INCIDENT | AttentionKind.DOWN:
-            words = get_alert_words(AlertType.MISSED) if item.missed_since else item.words
+            words = STOPPED_WORDS if item.missed_since else item.words
             return item.titles[0] if item.titles else f"{name} ({words.label})"
         case AttentionKind.UNDONE:
             return WORK_DROPPED.title.format(name)

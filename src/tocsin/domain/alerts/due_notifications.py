@@ -19,11 +19,14 @@ from tocsin.domain.alerts.incident_lifecycle import (
 from tocsin.domain.alerts.incident_state import IncidentState
 from tocsin.domain.alerts.notification import NotificationType
 from tocsin.domain.alerts.rules_and_silences import SEVERITY_RANK, AlertPolicy
-from tocsin.domain.instant import DAY, MINUTE, SECOND, Millis
+from tocsin.domain.instant import DAY, HOUR, MINUTE, SECOND, Millis
 from tocsin.domain.value import Value
 
 GROUP_INTERVAL: Millis = MINUTE
 """The minimum time between follow-up messages about an incident that grows or changes."""
+
+MAX_GROWTH_GAP: Millis = 2 * HOUR
+"""For people, each gap between alerts about new subjects is four times the last, up to this."""
 
 FALLBACK_AFTER: Millis = 2 * MINUTE
 """A failing channel counts as unreachable once a message is this overdue."""
@@ -92,6 +95,8 @@ class OutboxEntry(Value, frozen=True, kw_only=True, omit_defaults=True):
     updated_at: Millis = 0
     reopened_at: Millis = 0
     """When the last alert, update and "down again" message were delivered."""
+    growths: int = 0
+    """How many alerts about new subjects the channel has had since the incident opened."""
 
     pending: NotificationType | None = None
     priority: MessagePriority | None = None
@@ -158,7 +163,7 @@ def reconcile_outbox(
         time
         for entry in after
         if entry.pending is NotificationType.CHANGED
-        and (time := _next_alert_for_new_subjects(state, entry, now)) is not None
+        and (time := _next_alert_for_new_subjects(state, entry, policy, now)) is not None
     ]
     return state, after, min([next_review_time(state, policy, now), *checks])
 
@@ -281,6 +286,7 @@ def confirm_delivery(entry: OutboxEntry, receipt: NotifiedState, now: Millis) ->
         if notification_type in {NotificationType.CHANGED, NotificationType.GREW}
         else entry.updated_at,
         reopened_at=now if notification_type is NotificationType.REOPENED else entry.reopened_at,
+        growths=receipt.open * (entry.growths + (notification_type is NotificationType.GREW)),
     )
 
 
@@ -295,6 +301,9 @@ def _message_for_open_incident(
     if entry.channel not in state.channels:
         return None
     received = entry.received
+    is_held = state.is_held and entry.channel not in policy.programs
+    if is_held and not (entry.unconfirmed or (received and received.open)):
+        return None
     if not state.silenced and (alert := _urgent_message(state, entry, policy)) is not None:
         return alert, now
     if received is None or not received.open:
@@ -303,7 +312,7 @@ def _message_for_open_incident(
     if state.acknowledged_at not in {None, received.acknowledged_at}:
         candidates.append((NotificationType.ACKNOWLEDGED, now))
     if not state.silenced:
-        if (time := _next_alert_for_new_subjects(state, entry, now)) is not None:
+        if (time := _next_alert_for_new_subjects(state, entry, policy, now)) is not None:
             candidates.append((NotificationType.GREW, time))
         if entry.unconfirmed is not None:
             candidates.append((NotificationType.CHANGED, now))
@@ -389,17 +398,23 @@ def _message_priority(
 
 
 def _next_alert_for_new_subjects(
-    state: IncidentState, entry: OutboxEntry, now: Millis
+    state: IncidentState, entry: OutboxEntry, policy: AlertPolicy, now: Millis
 ) -> Millis | None:
     """Return when to tell a channel that more jobs or monitors joined the incident, if any did."""
-    received = entry.received
-    grew = received is not None and state.subjects > 1 and state.has_grown(received.joined)
-    return _earliest_send_time(entry.alerted_at, now) if grew else None
+    received, gap = entry.received, GROUP_INTERVAL
+    if received is None or state.subjects <= 1 or not state.has_grown(received.joined):
+        return None
+    if entry.channel not in policy.programs:
+        if state.last_loud_join is not None and state.last_loud_join <= received.joined:
+            return None
+        if state.urgent_join <= received.joined:
+            gap = min(gap * 4 ** min(entry.growths, 4), MAX_GROWTH_GAP)
+    return _earliest_send_time(entry.alerted_at, now, gap)
 
 
-def _earliest_send_time(last: Millis, now: Millis) -> Millis:
+def _earliest_send_time(last: Millis, now: Millis, gap: Millis = GROUP_INTERVAL) -> Millis:
     clock_set_back = last > now + GROUP_INTERVAL
-    return now if clock_set_back else max(now, last + GROUP_INTERVAL)
+    return now if clock_set_back else max(now, last + gap)
 
 
 def _delivery_deadline(entry: OutboxEntry) -> Millis | None:

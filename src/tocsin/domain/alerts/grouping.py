@@ -44,6 +44,7 @@ from tocsin.domain.alerts.safety_net import (
     is_same_class,
     is_share_too_high,
 )
+from tocsin.domain.alerts.second_chance import find_wait, note_wait
 from tocsin.domain.alerts.signal import Signal, SignalKind
 from tocsin.domain.alerts.subject_order import track_worst
 from tocsin.domain.alerts.subjects import SubjectInfo, refresh_entry
@@ -188,19 +189,20 @@ class _IncidentGrouper:
                 changed=f"paused by the rule {signal.paused_by}, after {failures}",
                 is_paused=True,
             )
-        alert = policy.evaluate(subject, info.channels, self._now)
         entry = None
         if current is not None and not is_net_cause(current.cause):
             entry = current, self._memberships[info.id][current.id]
+        waits_until = find_wait(signal, info, subject, rule, entry[1] if entry else None)
+        subject = replace(subject, waits_until=waits_until)
+        alert = policy.evaluate(subject, info.channels, self._now)
         alert = extend_silence(alert, info.monitor_spec, policy, entry, self._now)
         if info.one_off:
             alert = replace(alert, rule=rule.for_one_off())
         if current is not None and is_net_cause(current.cause):
             # In a shared or acknowledged warning, a real failure would only be an edit.
-            if signal.joins_only or not alert.meets_rule:
+            if signal.joins_only or not alert.meets_rule or subject.waits_at(self._now):
                 return
-            leaving = replace(signal, sign=SignalKind.SET_ASIDE, dismissal=Closing.SUPERSEDED)
-            self.mark_resolved(leaving)
+            self._supersede(signal)
             current = None
         if current is None:
             if (
@@ -228,6 +230,8 @@ class _IncidentGrouper:
             by, note = (None, None) if set_aside else (signal.marked_by, signal.note)
             at = min(signal.at, self._now)
             subject = replace(subject, recovered_at=at, set_aside=set_aside, marked_by=by)
+            if info is not None and info.could_tolerate(subject, at):
+                subject = replace(subject, is_tolerable=True)
             state = replace(state, down=state.down - 1)
             if set_aside and signal.kind is SubjectKind.COMPONENT:
                 note = _add_note(state.closed_note, signal.note)
@@ -244,15 +248,23 @@ class _IncidentGrouper:
                 self.result.reviews.add(state.id)
             self._save_incident(state, subject)
 
+    def _supersede(self, signal: Signal) -> None:
+        """Take a subject out of its incident, because it gets another."""
+        leaving = replace(signal, sign=SignalKind.SET_ASIDE, dismissal=Closing.SUPERSEDED)
+        self.mark_resolved(replace(leaving, failed_runs=None))
+
     def _warn(self, signal: Signal, info: SubjectInfo, alert: Alert) -> None:
-        """Open or update a warning of the safety net, unless the subject has another incident."""
-        if (current := self._find_open_incident(info.id)) is not None:
-            if self._memberships[info.id][current.id].trouble is signal.trouble:
+        """Open or update a warning of the safety net, unless another alert has been announced."""
+        current = self._find_open_incident(info.id)
+        entry = current and self._memberships[info.id][current.id]
+        if current and entry and not entry.waits_at(self._now):
+            if entry.trouble is signal.trouble:
                 self._record_repeat_failure(current, info, alert, succeeded=False)
         elif alert.meets_rule and (
             signal.failed_runs is None
             or self._fails_too_often(signal, info, alert.subject, has_warned=False)
         ):
+            self._supersede(signal)
             self._assign_to_incident(info, alert, info.grouping_key(signal))
 
     def _fails_too_often(
@@ -261,7 +273,10 @@ class _IncidentGrouper:
         if signal.failed_runs is None:
             return False
         rule = self._stored.policies.get(info.namespace, AlertPolicy()).rule_for(subject)
-        limit = find_share_limit(rule.failed_percent, max(rule.failures, info.failures))
+        # A monitor does not remember that it has forgiven a run, but its warning shows that.
+        has_forgiven = signal.is_forgiven or (has_warned and info.monitor_spec is not None)
+        is_tolerant = rule.failures > 1 or info.tolerates_runs or has_forgiven
+        limit = find_share_limit(rule.failed_percent, is_tolerant=is_tolerant)
         return is_share_too_high(signal.failed_runs, limit, has_warned=has_warned)
 
     def _find_open_incident(self, subject_id: str) -> IncidentState | None:
@@ -305,7 +320,7 @@ class _IncidentGrouper:
                 reminded_at=self._now,
                 newest=(*state.newest, alert.subject.id)[-MAX_NEWEST:],
             )
-        self._save_incident(state, alert.subject)
+        self._save_incident(note_wait(state, alert.subject, self._now), alert.subject)
 
     def _record_repeat_failure(
         self, state: IncidentState, info: SubjectInfo, alert: Alert, *, succeeded: bool
@@ -318,10 +333,12 @@ class _IncidentGrouper:
         if subject.trouble is before.trouble or kind_of(subject).is_failure:
             subject = replace(subject, since=min(before.since, subject.since))
         elif not succeeded and outranks(before, subject):
-            subject = note_missed_run(before, subject)
+            subject = replace(note_missed_run(before, subject), waits_until=subject.waits_until)
         after = state
         if alert.meets_rule and (state.silenced or not alert.silenced):
             after = merge_alert(state, alert)
+        if stored.waits_until is not None and subject.waits_until is None:
+            after = note_wait(after, subject, self._now)
         # The periodic sweep raises the same signal for as long as a job is overdue, so save only a
         # real change.
         if (after, subject) != (state, stored):
@@ -346,7 +363,10 @@ class _IncidentGrouper:
             is_known = state in of_parents and set(alert.channels).issubset(state.route or ())
             offered = replace(state, acknowledged_at=None) if is_known else state
             if state.subjects < MAX_SUBJECTS and can_join_incident(offered, alert):
-                self._join_incident(state, info, alert)
+                # The parent's alert stands for the runs that wait for it, until one is missed.
+                is_told = state in of_parents and not kind_of(alert.subject).is_miss
+                is_quiet = is_told and (signal.joins_only or not state.is_held)
+                self._join_incident(state, info, alert, is_quiet=is_quiet)
                 return True
         return False
 
@@ -410,8 +430,10 @@ class _IncidentGrouper:
         origins = info.origins(state.cause, alert.subject)
         if is_bare_status(state.cause) and set(origins).isdisjoint(state.origins):
             return False
+        has_host = alert.subject.kind is SubjectKind.JOB and alert.subject.host is not None
+        window = max(JOIN_WINDOW, kind.joins_host_for * has_host)
         return (
-            (kind.joins_at_any_time or self._now - state.joined_at <= JOIN_WINDOW)
+            (kind.joins_at_any_time or self._now - state.joined_at <= window)
             and (state.expires_at is not None) is info.one_off
             and set(alert.channels) <= set(state.route or ())
             and apply_rules(state, [alert.rule]) == state
@@ -430,6 +452,9 @@ class _IncidentGrouper:
             down=1,
             joined_at=self._now,
             last_join_down=None,
+            last_loud_join=None,
+            is_held=True,
+            release_at=None,
             route=alert.channels,
             muted=alert.muted,
             silenced_until=alert.silenced_until,
@@ -440,9 +465,11 @@ class _IncidentGrouper:
             escalated_at=None,
             expires_at=self._now + ONE_OFF_EXPIRY if info.one_off else None,
         )
-        self._save_incident(state, alert.subject)
+        self._save_incident(note_wait(state, alert.subject, self._now), alert.subject)
 
-    def _join_incident(self, state: IncidentState, info: SubjectInfo, alert: Alert) -> None:
+    def _join_incident(
+        self, state: IncidentState, info: SubjectInfo, alert: Alert, *, is_quiet: bool = False
+    ) -> None:
         expires = info.one_off and state.expires_at is not None
         is_news = not kind_of(alert.subject).joins_quietly
         last_news = state.last_join_down or state.joined
@@ -455,7 +482,12 @@ class _IncidentGrouper:
             joined_at=max(self._now, state.joined_at),
             expires_at=self._now + ONE_OFF_EXPIRY if expires else None,
             last_join_down=None if is_news else last_news,
+            last_loud_join=state.last_loud_join or state.joined,
         )
+        if not is_quiet or alert.subject.waits_at(self._now):
+            state = note_wait(state, alert.subject, self._now)
+        if info.never_repeats:
+            state = replace(state, urgent_join=state.joined)
         subject = replace(alert.subject, joined=state.joined) if is_news else alert.subject
         self._save_incident(state, subject)
 

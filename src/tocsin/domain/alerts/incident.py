@@ -174,8 +174,8 @@ class Subject:
     """Whether the time limit of an overrun was only learned from earlier runs."""
     needs_check: bool = False
     """Whether a call of a job that is tracked, or must never repeat one, may have worked."""
-    is_frequent: bool = False
-    """Whether it is a monitor that runs at least hourly."""
+    is_tolerable: bool = False
+    """Whether it is a monitor that runs at least hourly, and has recovered with its next run."""
     waits_until: Millis | None = None
     """When people hear of it, if it has a second chance until then. See ``second_chance``."""
 

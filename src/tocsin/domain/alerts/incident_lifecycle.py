@@ -7,6 +7,7 @@ from msgspec.structs import replace
 from tocsin.domain.alerts.incident import Closing, Severity, Subject
 from tocsin.domain.alerts.incident_state import IncidentState
 from tocsin.domain.alerts.rules_and_silences import SEVERITY_RANK, Alert, AlertPolicy, Rule
+from tocsin.domain.alerts.second_chance import end_waits
 from tocsin.domain.instant import DAY, HOUR, Millis
 
 ACKNOWLEDGED_FOR: Millis = DAY
@@ -109,6 +110,7 @@ def review_incident(state: IncidentState, alerts: Sequence[Alert], now: Millis) 
         state = _upgrade_legacy_state(state)
     if alerts:
         state = _update_from_alerts(state, alerts, now)
+    state = end_waits(state, [alert.subject for alert in alerts], now)
     if state.silenced:
         return state
     if state.expires_at is not None and state.expires_at <= now:
@@ -163,7 +165,7 @@ def next_review_time(state: IncidentState, policy: AlertPolicy, now: Millis) -> 
     """Return when an open incident must next be checked for reminders, escalation or expiry."""
     if state.route is None:
         return now
-    times = [now + REVIEW_INTERVAL, policy.next_silence_change(now)]
+    times = [now + REVIEW_INTERVAL, policy.next_silence_change(now), state.release_at]
     if not state.silenced:
         times += [state.expires_at, state.escalate_at, _remind_at(state)]
     elif (state.silenced_until or 0) > now:

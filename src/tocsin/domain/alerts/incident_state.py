@@ -65,6 +65,14 @@ class IncidentState(Value, frozen=True, kw_only=True, omit_defaults=True):
 
     Set only if channels must not be alerted that a subject joined, as after it was paused.
     """
+    last_loud_join: tuple[Millis, int] | None = None
+    """The ``joined`` value before the subjects that are no news to people, if those joined last."""
+    urgent_join: tuple[Millis, int] = (0, 0)
+    """The ``joined`` value of the last job that must never repeat a call."""
+    is_held: bool = False
+    """Whether all of its subjects have waited so far, so that people have not been notified."""
+    release_at: Millis | None = None
+    """When the next wait of a subject ends."""
 
     route: tuple[str, ...] | None = None
     """The channels configured for its jobs and monitors; ``None`` if written by version 0.1."""
@@ -124,6 +132,12 @@ class IncidentState(Value, frozen=True, kw_only=True, omit_defaults=True):
         ``since`` is the earlier value of ``joined`` to compare with.
         """
         return self.joined != since if self.last_join_down is None else self.last_join_down > since
+
+    @property
+    def hides_lost_calls(self) -> bool:
+        """Whether it is only about one-off calls that are not to be announced."""
+        was_one_off = self.expires_at is not None or self.closing is Closing.EXPIRED
+        return self.is_held and was_one_off
 
     @property
     def silenced(self) -> bool:

@@ -22,6 +22,8 @@ from tocsin.domain.targets.description import AttemptDescription, one_line_cause
 
 MAX_ERROR = 500
 
+MISSES = frozenset({Reason.MISFIRE, Reason.EXPIRED, Reason.UPSTREAM})
+
 EXPLANATIONS: Mapping[Reason | None, str] = {
     Reason.REPLACED: "replaced by the next run before it succeeded",
     Reason.OVERLAP: "skipped because the previous run had not finished",
@@ -215,7 +217,7 @@ def is_miss(execution: Execution) -> bool:
     # a refused trigger, so only that is a miss.
     if execution.reason is Reason.QUEUE_FULL:
         return execution.trigger is TriggerKind.MANUAL
-    return execution.reason in {Reason.MISFIRE, Reason.EXPIRED, Reason.UPSTREAM}
+    return execution.reason in MISSES
 
 
 def _describe_delay(delay: Millis) -> str:

@@ -8,6 +8,7 @@ from collections.abc import Mapping
 
 from tocsin.domain.alerts.incident import AlertType, Severity, Subject, SubjectKind
 from tocsin.domain.components.problem import PROBLEM_KINDS
+from tocsin.domain.instant import HOUR, Millis
 from tocsin.domain.value import Value
 
 
@@ -26,6 +27,8 @@ class AlertKind(Value, frozen=True, kw_only=True):
     """Whether it comes from the safety net, so that it yields to any other alert of its subject."""
     joins_any_host: bool = False
     """Whether jobs share its incident although they call different hosts."""
+    joins_host_for: Millis = 0
+    """For how long after an incident's last new subject a job with the same host still joins it."""
     joins_at_any_time: bool = False
     """Whether it joins an incident of any age."""
     joins_quietly: bool = False
@@ -34,6 +37,10 @@ class AlertKind(Value, frozen=True, kw_only=True):
     """Whether a run has failed. That outlasts later problems, and may make a rule pause the job."""
     is_miss: bool = False
     """Whether a run did not start, which a silence may excuse until the monitor's next run."""
+
+    # Announcing
+    may_wait: bool = False
+    """Whether it waits for the next run of a job that has a ``second_chance``."""
 
     # Closing
     ends_by_share: bool = False
@@ -55,11 +62,21 @@ class AlertKind(Value, frozen=True, kw_only=True):
 
 
 ALERT_KINDS: Mapping[AlertType, AlertKind] = {
-    AlertType.FAILED: AlertKind(severity=Severity.CRITICAL, is_failure=True, counts_runs=True),
-    AlertType.MISSED: AlertKind(
-        severity=Severity.CRITICAL, joins_any_host=True, is_miss=True, counts_runs=True
+    AlertType.FAILED: AlertKind(
+        severity=Severity.CRITICAL,
+        joins_host_for=6 * HOUR,
+        is_failure=True,
+        may_wait=True,
+        counts_runs=True,
     ),
-    AlertType.STALE: AlertKind(severity=Severity.CRITICAL),
+    AlertType.MISSED: AlertKind(
+        severity=Severity.CRITICAL,
+        joins_any_host=True,
+        is_miss=True,
+        may_wait=True,
+        counts_runs=True,
+    ),
+    AlertType.STALE: AlertKind(severity=Severity.CRITICAL, may_wait=True),
     AlertType.OVERRUN: AlertKind(),
     AlertType.LATE: AlertKind(joins_any_host=True),
     AlertType.NEVER_REPORTED: AlertKind(is_miss=True, leaves_health=True),

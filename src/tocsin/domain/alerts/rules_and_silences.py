@@ -173,6 +173,8 @@ class RoutableChannel:
     name: str
     default: bool = False
     enabled: bool = True
+    is_program: bool = False
+    """Whether it is a webhook, which gets each message as early as it can."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -234,6 +236,11 @@ class AlertPolicy:
     def may_ignore_failures(self) -> bool:
         """Whether any rule lets a failed run go without an incident."""
         return any(rule.may_ignore_failures for rule in self.rules)
+
+    @cached_property
+    def programs(self) -> frozenset[str]:
+        """The names of the channels that programs read."""
+        return frozenset(channel.name for channel in self.channels if channel.is_program)
 
     def rule_for(self, subject: Subject) -> Rule:
         """Return the first rule that matches a job or monitor, or the default rule."""
@@ -316,6 +323,11 @@ class AlertPolicy:
             channel.name
             for channel in [channel for channel in usable if channel.default] or usable[:1]
         )
+
+    def list_quiet_ends(self, now: Millis) -> set[Millis]:
+        """Return when the recurring silences end that are in force."""
+        ends = zip(self.silences, self._silence_times(now).ends, strict=True)
+        return {end for silence, end in ends if end is not None and silence.recurring is not None}
 
     def next_silence_change(self, now: Millis) -> Millis | None:
         """Return when a silence next starts or ends."""

@@ -24,7 +24,7 @@ SHARE_WINDOW = 20
 """The share of failures is taken from this many results."""
 
 DEFAULT_FAILED_PERCENT = 40
-"""The limit for that share if a threshold keeps single failures from alerting."""
+"""The limit for that share if single bad runs go unannounced."""
 
 MAX_HINT = 300
 """The length of a cure that a report gives."""
@@ -132,7 +132,10 @@ def share_signal(result: Signal, failed_runs: int) -> Signal:
     """
     if result.sign is not SignalKind.DOWN:
         return replace(result, ends=(AlertType.DEGRADED,), failed_runs=failed_runs)
-    share = f"{failed_runs} of the last {SHARE_WINDOW} runs failed"
+    what = (
+        "failed" if result.trouble in {AlertType.FAILED, None} else "failed, or were lost or missed"
+    )
+    share = f"{failed_runs} of the last {SHARE_WINDOW} runs {what}"
     return replace(
         result,
         trouble=AlertType.DEGRADED,
@@ -146,10 +149,10 @@ def share_signal(result: Signal, failed_runs: int) -> Signal:
     )
 
 
-def find_share_limit(failed_percent: int | None, failures: int) -> int | None:
+def find_share_limit(failed_percent: int | None, *, is_tolerant: bool) -> int | None:
     """Return the percentage of failed runs above which to warn, or ``None`` to never warn."""
     if failed_percent is None:
-        return DEFAULT_FAILED_PERCENT if failures > 1 else None
+        return DEFAULT_FAILED_PERCENT if is_tolerant else None
     return failed_percent if failed_percent < 100 else None
 
 

@@ -49,6 +49,10 @@ class Signal:
     """The number of the execution's failed attempt, whose description the store adds."""
     may_have_worked: bool = False
     """Whether a call of that execution may have done its work."""
+    waits_until: Millis | None = None
+    """When a component's problem is announced, if not at once."""
+    is_forgiven: bool = False
+    """Whether the share of failures includes a monitor's lost run that raised no alert."""
     late: Millis | None = None
     lasted: Millis | None = None
     """The start delay and duration of a successful run, to compare with its alert rule's limits."""

@@ -8,8 +8,9 @@ from tocsin.domain.alerts.incident_state import REOPEN_QUIET, REOPEN_WITHIN
 from tocsin.domain.alerts.kinds import find_kind
 from tocsin.domain.alerts.signal import Signal
 from tocsin.domain.executions.model import fire_time_from_id
-from tocsin.domain.instant import Millis
-from tocsin.domain.jobs.model import Job, JobStatus
+from tocsin.domain.instant import HOUR, Millis
+from tocsin.domain.jobs.model import DeliveryMode, Job, JobSpec, JobStatus
+from tocsin.domain.monitors.check_ins import takes_check_ins
 from tocsin.domain.monitors.model import Monitor, MonitorSpec
 from tocsin.domain.schedule import Schedule
 from tocsin.domain.secrets.credential_patterns import mask_credentials
@@ -45,8 +46,16 @@ class SubjectInfo:
     description: str = ""
     timezone: str | None = None
     one_off: bool = False
-    is_tracked_once: bool = False
+    job_spec: JobSpec | None = None
+    has_succeeded: bool = False
+    """For a job with a next chance: whether one of its recent runs has succeeded."""
+    is_tracked: bool = False
+    """Set only for a job whose call may have worked."""
+    recent_calls: tuple[bool, ...] | None = None
+    """For an untracked one-off job: whether the last such calls to its host have succeeded."""
     monitor_spec: MonitorSpec | None = None
+    takes_check_ins: bool = False
+    """Whether an application sets the monitor's settings, which an edit would end."""
     failures: int = 1
     """A monitor's own threshold of consecutive failures."""
     reopen_within: Millis = REOPEN_WITHIN
@@ -57,6 +66,24 @@ class SubjectInfo:
     """A description of the last edit, for notifications."""
     stopped_at: Millis | None = None
     """When a job was paused or cancelled."""
+
+    @property
+    def never_repeats(self) -> bool:
+        """Whether it is a job that must never repeat a call."""
+        return self.job_spec is not None and self.job_spec.delivery is DeliveryMode.AT_MOST_ONCE
+
+    @property
+    def tolerates_runs(self) -> bool:
+        """Whether its own definition lets a single bad run go unannounced."""
+        has_misses = self.monitor_spec is not None and self.monitor_spec.misses > 1
+        has_next_chance = self.job_spec is not None and self.job_spec.has_next_chance
+        return self.failures > 1 or has_misses or has_next_chance
+
+    def could_tolerate(self, subject: Subject, recovered_at: Millis) -> bool:
+        """Whether it is a frequent monitor whose very next run has ended its problem."""
+        schedule = None if self.monitor_spec is None else self.monitor_spec.schedule
+        gap = None if schedule is None or self.takes_check_ins else schedule.shortest_gap()
+        return gap is not None and gap <= HOUR and recovered_at < subject.since + 2 * gap
 
     def is_expected(self, signal: Signal) -> bool:
         """Whether a problem may alert. For a paused or cancelled job, only later runs may.
@@ -111,6 +138,7 @@ class SubjectInfo:
             execution_id=signal.execution_id,
             changed=self.changed,
             awaited=signal.awaited,
+            needs_check=signal.may_have_worked and (self.never_repeats or self.is_tracked),
             is_estimate=signal.is_estimate,
             caused_by=signal.blocked_by if self.parent is None else (self.parent,),
         )
@@ -123,7 +151,7 @@ class SubjectInfo:
         if not (self.one_off and self.kind is SubjectKind.JOB and is_lost):
             return signal.hint
         advice = f"To run this one-off job again: `tocsin runs retry {signal.execution_id}`"
-        if signal.may_have_worked and self.is_tracked_once:
+        if signal.may_have_worked and self.job_spec and self.job_spec.is_tracked_once:
             advice = "Check whether the work is done before you decide about it in `tocsin undone`."
         return f"{signal.hint} {advice}" if signal.hint else advice
 
@@ -165,7 +193,7 @@ def job_info(job: Job) -> SubjectInfo | None:
         target=mask_credentials(spec.target.label)[:MAX_DETAIL] or None,
         timezone=own_timezone(spec.schedule),
         one_off=spec.schedule.is_once,
-        is_tracked_once=spec.is_tracked_once,
+        job_spec=spec,
         edited_at=job.updated_at if job.updated_at > job.created_at else None,
         stopped_at=(job.paused_at or job.updated_at) if stopped else None,
     )
@@ -190,6 +218,7 @@ def monitor_info(monitor: Monitor, parent: str | None) -> SubjectInfo:
         channels=spec.channels,
         parent=parent,
         monitor_spec=spec,
+        takes_check_ins=takes_check_ins(monitor),
         failures=spec.failures,
         reopen_within=REOPEN_WITHIN if spec.reopen_within is None else spec.reopen_within,
         reopen_quiet=REOPEN_QUIET if spec.reopen_quiet is None else spec.reopen_quiet,

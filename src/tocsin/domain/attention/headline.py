@@ -46,8 +46,12 @@ class Overview:
 
     @property
     def troubles(self) -> list[AttentionItem]:
-        """The items, without the quiet one about pauses."""
-        return [item for item in self.items if item.kind is not AttentionKind.PAUSED]
+        """The items, without the excused ones and the quiet one about pauses."""
+        return [
+            item
+            for item in self.items
+            if item.kind is not AttentionKind.PAUSED and not item.is_excused
+        ]
 
 
 def format_item_title(item: AttentionItem) -> str:
@@ -134,6 +138,8 @@ def _describe_healthy(overview: Overview) -> Headline:
     sentences = [f"{' and '.join(active)}."] if active else []
     if paused:
         sentences.append(f"{' and '.join(paused)} paused.")
+    if silenced := sum(item.is_excused and item.silenced for item in overview.items):
+        sentences.append(f"{count_noun(silenced, 'problem')} silenced.")
     if overview.is_limited:
         sentences.append("This key sees only jobs and monitors with its tags.")
     detail = " ".join(sentences)

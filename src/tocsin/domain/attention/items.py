@@ -12,7 +12,7 @@ from tocsin.domain.alerts.incident_state import IncidentState
 from tocsin.domain.alerts.kinds import ALERT_KINDS, AlertKind, kind_of
 from tocsin.domain.alerts.rules_and_silences import SEVERITY_RANK, Alert, AlertPolicy
 from tocsin.domain.alerts.subjects import as_subject, own_timezone
-from tocsin.domain.components.problem import format_title
+from tocsin.domain.components.problem import PROBLEM_KINDS, format_title
 from tocsin.domain.dependencies.model import as_awaited
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.model import Job
@@ -20,6 +20,7 @@ from tocsin.domain.monitors.model import Monitor
 from tocsin.domain.periods.descriptions import describe_period, describe_range
 from tocsin.domain.periods.state import Period
 from tocsin.domain.periods.tracking import OwedRange
+from tocsin.domain.sources.names import source_of
 from tocsin.domain.targets.description import one_line_cause
 from tocsin.domain.value import Value
 from tocsin.domain.wording.alert_types import AlertWords, get_alert_words
@@ -98,7 +99,11 @@ class AttentionItem(Value, frozen=True, kw_only=True):
     """The incident's number."""
     acknowledged: bool = False
     """Whether somebody has acknowledged it within the last 24 hours."""
-    silenced: bool = False
+    silenced_until: Millis | None = None
+    quiet_until: Millis | None = None
+    """The same, if the silence is a recurring one."""
+    is_excused: bool = False
+    """Whether it leaves the headline green: an unannounced lost call, or a source at rest."""
     muted: bool = False
     channels: tuple[str, ...] = ()
     """The channels to which it is routed; empty for a failing channel."""
@@ -132,9 +137,14 @@ class AttentionItem(Value, frozen=True, kw_only=True):
         return tuple(named.title for named in self.subjects if named.kind == SubjectKind.COMPONENT)
 
     @property
+    def silenced(self) -> bool:
+        """Whether a silence keeps it from notifying."""
+        return self.silenced_until is not None
+
+    @property
     def is_handled(self) -> bool:
         """Whether somebody has acknowledged, silenced or muted it."""
-        return self.acknowledged or self.silenced or self.muted
+        return self.acknowledged or self.silenced or self.muted or self.is_excused
 
     @property
     def urgency(self) -> tuple[bool, bool, int, int, int, str]:
@@ -171,7 +181,8 @@ def incident_item(state: IncidentState, covers: Iterable[str], now: Millis) -> A
         since=state.opened_at,
         incident=state.number,
         acknowledged=acknowledged_at is not None and now - acknowledged_at < ACKNOWLEDGED_FOR,
-        silenced=state.silenced,
+        silenced_until=state.silenced_until,
+        is_excused=state.hides_lost_calls,
         muted=state.muted,
         channels=state.channels,
         covers=frozenset(covers),
@@ -189,7 +200,7 @@ def down_item(alert: Alert, edited_at: Millis | None) -> AttentionItem:
         id=alert.subject.id,
         severity=alert.severity,
         since=alert.subject.since,
-        silenced=alert.silenced,
+        silenced_until=alert.silenced_until,
         muted=alert.muted,
         channels=alert.channels,
         covers=frozenset({alert.subject.id}),
@@ -237,6 +248,29 @@ def add_subjects(
     )
 
 
+def find_resting_sources(subjects: Iterable[Subject]) -> set[str]:
+    """Return the names of the offline sources among subjects that a recurring silence covers."""
+    return {subject.name.partition("/")[2] for subject in subjects if _may_rest(subject)}
+
+
+def is_at_rest(subjects: Iterable[Subject], sources: Container[str]) -> bool:
+    """Whether subjects are only offline sources, and missed runs of the monitors of ``sources``."""
+    return all(
+        _may_rest(subject)
+        or (
+            subject.kind is SubjectKind.MONITOR
+            and kind_of(subject).is_miss
+            and source_of(subject.name) in sources
+        )
+        for subject in subjects
+    )
+
+
+def _may_rest(subject: Subject) -> bool:
+    kind = PROBLEM_KINDS.get(subject.tags[0]) if subject.tags else None
+    return subject.kind is SubjectKind.COMPONENT and kind is not None and kind.may_rest
+
+
 def _find_awaited(subject: Subject) -> set[str]:
     return set(subject.caused_by) if subject.kind is SubjectKind.JOB else set()
 
@@ -265,7 +299,7 @@ def undone_item(
         since=listed[0],
         timezone=own_timezone(job.spec.schedule),
         changed_at=listed[1],
-        silenced=alert.silenced,
+        silenced_until=alert.silenced_until,
         muted=alert.muted,
         channels=alert.channels,
     )

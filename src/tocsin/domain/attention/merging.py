@@ -78,6 +78,7 @@ def _fold(host: AttentionItem, guests: Sequence[AttentionItem]) -> AttentionItem
         severity=max((part.severity for part in parts), key=SEVERITY_RANK.__getitem__),
         undone=sum(part.undone for part in parts),
         waiting=tuple(waiting.values()),
+        is_excused=all(part.is_excused for part in parts),
         incident=first.incident,
         acknowledged=first.acknowledged,
     )

@@ -44,6 +44,8 @@ class Problem(Value, frozen=True, kw_only=True, omit_defaults=True):
     """When the problem began, if that was before a check first saw it."""
     awaited: tuple[Awaited, ...] = ()
     """The parents of a job that ``cause`` names."""
+    is_awaited: bool = False
+    """Whether work waits for the component, which ends the ``wait`` of its kind."""
     dismissed: bool = False
     """Set by a check to end an open problem without a recovery, as for a removed component."""
     closing_note: str | None = None
@@ -79,6 +81,10 @@ class ProblemKind(Value, frozen=True, kw_only=True):
     critical: bool = False
     after: Millis = 0
     """For how long a running node must see the problem before it opens."""
+    wait: Millis = 0
+    """For how long after it began people get no message about it, unless work waits for it."""
+    may_rest: bool = False
+    """Whether a recurring silence excuses it, and the runs that its monitors miss."""
     by_host: bool = False
     """Whether its problems share an incident only if they have the same host."""
     alone: bool = False
@@ -157,6 +163,8 @@ def _register(
     *,
     critical: bool,
     after: Millis = 0,
+    wait: Millis = 0,
+    may_rest: bool = False,
     by_host: bool = False,
     alone: bool = False,
     gathers: bool = False,
@@ -168,6 +176,8 @@ def _register(
         title=title,
         critical=critical,
         after=after,
+        wait=wait,
+        may_rest=may_rest,
         by_host=by_host,
         alone=alone,
         gathers=gathers,
@@ -179,7 +189,7 @@ def _register(
 
 # The delay lets runners reconnect after an outage of Tocsin itself.
 RUNNER_OFFLINE = _register(
-    "runner_offline", "runner", "Runner {} offline", critical=True, after=MINUTE
+    "runner_offline", "runner", "Runner {} offline", critical=True, after=MINUTE, wait=15 * MINUTE
 )
 RUNNER_FILE_REJECTED = _register(
     "runner_file_rejected", "runner", "Configuration of runner {} rejected", critical=True
@@ -200,7 +210,12 @@ JOB_RETIRED = _register(
     owner=SubjectKind.JOB,
 )
 SOURCE_OFFLINE = _register(
-    "source_offline", "source", "No contact with scheduler {}", critical=True, after=MINUTE
+    "source_offline",
+    "source",
+    "No contact with scheduler {}",
+    critical=True,
+    after=MINUTE,
+    may_rest=True,
 )
 SOURCE_PROBLEM = _register(
     "source_problem", "source", "Scheduler {} not fully monitored", critical=False, after=MINUTE

@@ -80,6 +80,7 @@ class OpenProblem(Value, frozen=True, kw_only=True, omit_defaults=True):
         """Return the signal that opens or updates the incident, which one kind shares."""
         shown = self.for_its_namespace()
         problem = shown.problem
+        kind = PROBLEM_KINDS.get(problem.kind)
         return Signal(
             kind=SubjectKind.COMPONENT,
             id=self.problem.id,
@@ -91,6 +92,9 @@ class OpenProblem(Value, frozen=True, kw_only=True, omit_defaults=True):
             error=problem.cause,
             hint=problem.remedy,
             awaited=problem.awaited,
+            waits_until=self.since + kind.wait
+            if kind and kind.wait and not problem.is_awaited
+            else None,
             host=shown.host,
             cause=problem.grouping_key,
         )

@@ -120,6 +120,11 @@ class JobSpec(Value, frozen=True, kw_only=True, gc=False):
     """When a retired job left that file."""
 
     @property
+    def has_next_chance(self) -> bool:
+        """Whether its owner has said that the next scheduled run makes up for a lost one."""
+        return self.track is Track.LATEST and self.schedule.shortest_gap() is not None
+
+    @property
     def is_tracked_once(self) -> bool:
         """Whether the job runs once, and is tracked or must never repeat a call."""
         is_strict = self.track is Track.EVERY or self.delivery is DeliveryMode.AT_MOST_ONCE

@@ -275,6 +275,11 @@ def _apply_success(
         offsets=detect_timezone_offsets(spec, state, began) if off_schedule else (),
         unproven=None,
     )
+    if after.runs:
+        later = (
+            replace(run, is_overtaken=True) if run.last_start < began else run for run in after.runs
+        )
+        after = replace(after, runs=tuple(later))
     if state.alerting:
         overdue = after.due_at is not None and report_deadline(spec, after.due_at) < report.at
         if overdue or began < (state.failed_at or 0) or is_hanging(spec, after, at):

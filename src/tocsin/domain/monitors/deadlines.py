@@ -1,11 +1,12 @@
 """Mark a monitor down when its deadline has passed."""
 
+import dataclasses
 from collections.abc import Collection, Sequence
 
 from msgspec.structs import replace
 
 from tocsin.domain.alerts.incident import AlertType
-from tocsin.domain.alerts.safety_net import Outcome
+from tocsin.domain.alerts.safety_net import SHARE_WINDOW, Outcome, share_signal
 from tocsin.domain.alerts.signal import SignalKind
 from tocsin.domain.duration import format_duration
 from tocsin.domain.instant import HOUR, MINUTE, Millis
@@ -165,7 +166,7 @@ def _record_miss(
     after = replace(state, misses=state.misses + 1, overdue=find_overdue(spec, state, now))
     after = count_unproven_times(spec, after, due, Outcome.MISSED)
     if after.misses < spec.misses and following is not None:
-        return update_state_only(monitor, state, replace(after, due_at=following))
+        return _tolerate(monitor, state, replace(after, due_at=following), AlertType.MISSED, now)
     after, detail = replace(after, missed_at=due), "no report arrived within the grace period"
     return mark_down(monitor, state, after, AlertType.MISSED, at=deadline, since=due, detail=detail)
 
@@ -222,15 +223,15 @@ def _expire_run(
     was_down, since = state.health is Health.DOWN, deadline
     if outage := _find_outage(outages, run.seen_at, deadline):
         return _handle_run_in_outage(monitor, after, run, outage, now)
+    if _is_forgiven(monitor.spec, run, deadline):
+        return _tolerate(monitor, state, after, AlertType.OVERRUN, now)
     if counts_lost_run_as_miss(monitor) and not state.alerting:
-        if (state.succeeded_at or 0) > run.started_at:
-            return update_state_only(monitor, state, after)
         after = replace(after, misses=state.misses + 1)
         if after.misses < monitor.spec.misses:
             after = count_unproven_run(
                 monitor.spec, after, run.last_start, Outcome.UNFINISHED, None
             )
-            return update_state_only(monitor, state, after)
+            return _tolerate(monitor, state, after, AlertType.OVERRUN, now)
     if deadline == restart_deadline(monitor.spec, run):
         trouble, error = AlertType.FAILED, run.obstacle
     elif deadline < limit:
@@ -249,6 +250,25 @@ def _expire_run(
     failed = replace(failed, is_estimate=_is_estimate(monitor.spec, state, run))
     update = mark_down(monitor, state, failed, trouble, at=deadline, since=since, detail=error)
     return update_state_only(monitor, state, after, *update.signals) if was_down else update
+
+
+def _is_forgiven(spec: MonitorSpec, run: Run, deadline: Millis) -> bool:
+    """Whether a run is merely lost, and one that started later has succeeded."""
+    is_stale = deadline < run_time_limit(spec, run)
+    has_own_limit = spec.longest_run or spec.max_duration or (is_stale and spec.stale_after)
+    shows_life = run.awaits_retry or run.parts or run.blocked_at or is_alive(spec, run, deadline)
+    return run.is_overtaken and not (has_own_limit or shows_life)
+
+
+def _tolerate(
+    monitor: Monitor, state: MonitorState, after: MonitorState, trouble: AlertType, now: Millis
+) -> MonitorUpdate:
+    """Count a lost or missed run that raises no alert towards the share of failures."""
+    after = replace(after, failed_runs=(state.failed_runs << 1 | 1) & ((1 << SHARE_WINDOW) - 1))
+    signal = build_signal(monitor, SignalKind.DOWN, now)
+    signal = dataclasses.replace(signal, trouble=trouble, host=state.host, is_forgiven=True)
+    share = share_signal(signal, after.failed_runs.bit_count())
+    return replace(update_state_only(monitor, state, after), warnings=(share,))
 
 
 def _is_estimate(spec: MonitorSpec, state: MonitorState, run: Run) -> bool:

@@ -29,7 +29,8 @@ def record_naming(state: MonitorState, report: Report) -> MonitorState:
     """Record that the process of a log report's run is alive."""
     if not report.run or (run := find_run(state, report.run)) is None:
         return state
-    return replace_run(state, run, replace(run, named_at=max(run.named_at, report.happened_at)))
+    named_at = max(run.named_at, report.happened_at)
+    return replace_run(state, run, replace(run, named_at=named_at, is_overtaken=False))
 
 
 def record_obstacle(state: MonitorState, report: Report) -> MonitorState:

@@ -149,6 +149,8 @@ class Run(Value, frozen=True, kw_only=True, omit_defaults=True, rename=_STORED_K
     """When a log report last named the run, which shows that its process is alive."""
     usual_limit: Millis | None = None
     """How long the run may take, judging by the monitor's earlier successes."""
+    is_overtaken: bool = False
+    """Whether a run that started later has succeeded since this one's last log."""
 
     @property
     def last_start(self) -> Millis:

@@ -122,6 +122,9 @@ CLOSING_WORDS: Final[Mapping[Closing, ClosingWords]] = {
     ),
 }
 
+STOPPED_WORDS = ALERT_WORDS[AlertType.MISSED]
+"""The words for a subject that has failed, and has missed every run since."""
+
 NO_LONGER_CHECKED = ClosingWords("Closed, no longer checked", "no longer checked")
 """Replaces the words of ``Closing.PAUSED`` for a component, which nobody can pause."""
 

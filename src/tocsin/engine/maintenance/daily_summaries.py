@@ -8,6 +8,7 @@ import structlog
 
 from tocsin.domain.alerts.daily_summary import (
     build_daily_summary,
+    delay_quiet_items,
     gets_daily_summary,
     is_summarized,
     local_day_of,
@@ -31,7 +32,24 @@ class SummaryStore(AttentionStore, DocumentStore, Protocol):
 
 
 async def queue_daily_summaries(store: SummaryStore, timezone: str, now: Millis) -> Millis:
-    """Queue today's summaries if they are due, and return when to call again.
+    """Queue the summaries that are due, and return when to call again."""
+    times = [await _queue_todays(store, timezone, now)]
+    for (namespace, name), kept in (await store.list_kept_out()).items():
+        if kept.at > now:
+            times.append(kept.at)
+        elif channel := await store.get_document(namespace, DocumentKind.CHANNEL, name):
+            items = (await store.list_attention(namespace, now=now)).items
+            alerted = await store.list_alert_times(namespace, name)
+            own = select_items(items, name, alerted, now, weekly=True, is_delayed=True)
+            own = [item for item in own if item.id in kept.ids and not item.silenced]
+            summary = build_daily_summary(own, timezone) if own else None
+            day = local_day_of(now, timezone)
+            await store.queue_delayed_summary(channel, summary, day=day, now=now)
+    return min(times)
+
+
+async def _queue_todays(store: SummaryStore, timezone: str, now: Millis) -> Millis:
+    """Queue today's summaries if they are due, and return when the next are.
 
     After an outage, only today's is sent. A channel gets its first on the morning after its
     creation.
@@ -78,8 +96,12 @@ async def _queue_for_namespace(
         weekly = starts_week(day, None if before is None or before.unsent else before.day)
         alerted = await store.list_alert_times(namespace, channel.name) if items else {}
         own = select_items(items, channel.name, alerted, now, weekly=weekly)
+        kept_out, own = delay_quiet_items(own, now), [item for item in own if not item.silenced]
         if weekly and any(item.kind is AttentionKind.PAUSED for item in items):
             pauses = await store.list_long_pauses(namespace, now=now, channel=channel.name)
             own += [paused_item(pauses)] if pauses else []
-        summary = build_daily_summary(own, timezone) if own else None
-        await store.queue_daily_summary(channel, summary, day=day, now=now)
+        lost = (
+            await store.count_lost_calls(namespace, channel.name, now=now) if own and weekly else 0
+        )
+        summary = build_daily_summary(own, timezone, lost) if own else None
+        await store.queue_daily_summary(channel, summary, day=day, now=now, kept_out=kept_out)

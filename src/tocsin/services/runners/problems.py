@@ -5,18 +5,21 @@ from typing import Protocol
 
 from msgspec.structs import replace
 
-from tocsin.domain.components.problem import JOB_RETIRED, Problem
+from tocsin.domain.components.problem import JOB_RETIRED, RUNNER_OFFLINE, Problem
 from tocsin.domain.components.retired_jobs import check_retirement
 from tocsin.domain.components.runners import check_runners
+from tocsin.domain.deferred.attempts import Phase
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.model import JobStatus
-from tocsin.store.port import JobQuery, JobSort, JobStore, RunnerReader
+from tocsin.domain.runners.command_runs import ALL_RUNNERS, awaits_runner, is_eligible
+from tocsin.domain.runners.model import Runner
+from tocsin.store.port import DeferredStore, JobQuery, JobSort, JobStore, RunnerReader
 
 MAX_RETIRED = 500
 """How many of a namespace's retired jobs are examined, newest first."""
 
 
-class _Store(JobStore, RunnerReader, Protocol): ...
+class _Store(DeferredStore, JobStore, RunnerReader, Protocol): ...
 
 
 async def find_runner_problems(
@@ -24,7 +27,7 @@ async def find_runner_problems(
 ) -> list[Problem]:
     """Return the problems of runners, and those of the jobs that have left their files."""
     runners = await store.list_runners(None)
-    found = list(check_runners(runners, known, now))
+    found = await _note_waiting_commands(store, runners, list(check_runners(runners, known, now)))
     reported = [problem for problem in known if problem.kind == JOB_RETIRED.name]
     namespaces = {runner.namespace for runner in runners if runner.allow_schedules}
     namespaces.update(problem.namespace for problem in reported if problem.namespace)
@@ -32,6 +35,21 @@ async def find_runner_problems(
         own = [problem for problem in reported if problem.namespace == namespace]
         found += await _check_retired_jobs(store, namespace, own, now)
     return found
+
+
+async def _note_waiting_commands(
+    store: DeferredStore, runners: Sequence[Runner], problems: Sequence[Problem]
+) -> list[Problem]:
+    """Mark the problems of the offline runners that a command waits for."""
+    offline = {(p.namespace, p.name) for p in problems if p.kind == RUNNER_OFFLINE.name}
+    absent = [runner for runner in runners if (runner.namespace, runner.name) in offline]
+    awaited = set()
+    for namespace in {runner.namespace for runner in absent}:
+        waiting = await store.list_runs(namespace, Phase.WAITING)
+        for run in (*waiting, *await store.list_runs(namespace, Phase.RUNNING, worker=ALL_RUNNERS)):
+            own = (runner for runner in absent if awaits_runner(run) and is_eligible(run, runner))
+            awaited |= {(namespace, runner.name) for runner in own}
+    return [replace(p, is_awaited=(p.namespace, p.name) in awaited) for p in problems]
 
 
 async def _check_retired_jobs(

@@ -4,6 +4,7 @@ from collections.abc import Mapping, Sequence
 from typing import NamedTuple, Protocol
 
 from tocsin.domain.access.audit import AuditEntry
+from tocsin.domain.alerts.daily_summary import KeptOut
 from tocsin.domain.alerts.notification import ReportSummary
 from tocsin.domain.attention.items import AttentionItem, AttentionList, Named
 from tocsin.domain.attention.pauses import Pause
@@ -98,8 +99,25 @@ class AttentionStore(Protocol):
     async def last_summaries(self) -> Mapping[tuple[str, str], LastSummary]:
         """Return the last daily summary of each channel that had one, by namespace and name."""
 
-    async def queue_daily_summary(
+    async def count_lost_calls(self, namespace: str, channel: str, *, now: Millis) -> int:
+        """Count the failed one-off calls of the last week that a channel was not notified of."""
+
+    async def list_kept_out(self) -> Mapping[tuple[str, str], KeptOut]:
+        """Return what recurring silences have kept out of summaries, by namespace and channel."""
+
+    async def queue_delayed_summary(
         self, channel: Document, summary: ReportSummary | None, *, day: Day, now: Millis
+    ) -> None:
+        """Forget what was kept out of a channel's summary. The first call queues ``summary``."""
+
+    async def queue_daily_summary(
+        self,
+        channel: Document,
+        summary: ReportSummary | None,
+        *,
+        day: Day,
+        now: Millis,
+        kept_out: KeptOut | None = None,
     ) -> bool:
         """Queue a channel's summary of a day, or with ``None`` record that it needs none.
 

@@ -15,7 +15,7 @@ from tocsin.domain.executions.model import Reason
 
 COLUMNS = {
     "a": "domain/executions/missed_runs.py _is_user_decision",  # Not a missed run in statistics.
-    "b": "domain/alerts/job_signals.py is_miss",  # Alerts as missed at once.
+    "b": "domain/alerts/job_signals.py MISSES",  # Alerts as missed at once.
     "c": "domain/alerts/job_deadlines.py _EXEMPT",  # The job needs no success by a deadline.
     "d": "domain/alerts/job_deadlines.py _CHOSEN_SKIPS",  # The same, only for a skip.
     "e": "domain/alerts/unproven_jobs.py _CHOSEN",  # The safety net asks for no proof.

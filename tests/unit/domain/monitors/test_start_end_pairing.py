@@ -30,12 +30,11 @@ def test_starts_do_not_postpone_the_deadline_and_one_recovery_is_final(rid, limi
 
 
 @with_and_without_ids
-def test_the_next_success_does_not_hide_a_run_that_died(rid):
+def test_the_next_success_forgives_a_run_that_died_but_counts_it(rid):
     one = Watching(HOURLY).start(NOW, rid.format(1))
     one.start(NOW + HOUR, rid.format(2)).succeed(NOW + HOUR + SECOND, rid.format(2))
-    assert one.look(NOW + 66 * MINUTE).state.trouble is AlertType.OVERRUN
-    one.start(NOW + 2 * HOUR, rid.format(3)).succeed(NOW + 2 * HOUR + SECOND, rid.format(3))
-    assert one.look(NOW + 3 * HOUR).signs == [SignalKind.DOWN, SignalKind.UP]
+    assert one.look(NOW + 66 * MINUTE).health is Health.UP
+    assert (one.signs, one.state.failed_runs.bit_count()) == ([], 1)
 
 
 @with_and_without_ids
@@ -145,9 +144,8 @@ def test_successes_whole_hours_off_schedule_suggest_checking_the_time_zone(offse
 
 
 @pytest.mark.parametrize("rid", ["", "run-{}", "always-the-same"])
-@pytest.mark.parametrize(("longest_run", "limit"), [(None, 66), (210 * MINUTE, 210)])
-def test_one_dead_run_among_successes_alerts_at_its_deadline(rid, longest_run, limit):
-    one = Watching(HOURLY, longest_run=longest_run)
+def test_one_dead_run_among_successes_alerts_at_the_limit_that_the_user_set(rid):
+    one = Watching(HOURLY, longest_run=210 * MINUTE)
     for hour in range(9):
         start = NOW + hour * HOUR
         one.look(start).start(start, rid.format(hour))
@@ -155,7 +153,7 @@ def test_one_dead_run_among_successes_alerts_at_its_deadline(rid, longest_run, l
             end = start + (2 + hour % 3) * MINUTE
             one.look(end).succeed(end, rid.format(hour))
     assert one.signs == [SignalKind.DOWN, SignalKind.UP]
-    assert one.signals[0].at == NOW + 2 * HOUR + limit * MINUTE
+    assert one.signals[0].at == NOW + 2 * HOUR + 210 * MINUTE
 
 
 @pytest.mark.parametrize(

@@ -108,10 +108,13 @@ def _load_policy(conn: Connection, cache: PolicyCache, namespace: str) -> AlertP
         return before.policy
     for kind, name, enabled, data in rows:
         if kind == DocumentKind.CHANNEL:
-            is_default = bool(load_json(data).get("default"))
+            channel = load_json(data)
+            is_default, is_program = bool(channel.get("default")), channel.get("kind") == "webhook"
             parts[kind, name] = (
                 0,
-                RoutableChannel(name=name, default=is_default, enabled=bool(enabled)),
+                RoutableChannel(
+                    name=name, default=is_default, enabled=bool(enabled), is_program=is_program
+                ),
             )
         elif enabled:
             hashed, part = known.get((kind, name), (None, None))

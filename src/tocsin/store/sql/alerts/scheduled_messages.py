@@ -7,7 +7,7 @@ from collections.abc import Mapping
 
 from sqlalchemy import ColumnElement, Connection, bindparam, delete, select, update
 
-from tocsin.domain.alerts.daily_summary import is_summarized
+from tocsin.domain.alerts.daily_summary import KeptOut, is_summarized
 from tocsin.domain.alerts.due_notifications import retry_delay
 from tocsin.domain.alerts.notification import ReportSummary
 from tocsin.domain.instant import Millis
@@ -18,6 +18,8 @@ from tocsin.store.port.outbox import QueuedSummary
 from tocsin.store.sql.alerts.outbox_rows import load_channels, schedule_channel_check
 from tocsin.store.sql.alerts.signals import lock_incidents
 from tocsin.store.sql.common.codecs import StructCodec
+from tocsin.store.sql.common.metadata_keys import delete_metadata, has_prefix, swap_metadata
+from tocsin.store.sql.common.tables import facts
 from tocsin.store.sql.common.transaction import Transaction
 from tocsin.store.sql.common.upsert import upsert_rows
 from tocsin.store.sql.reliability.tables import reliability_digests as digests
@@ -26,6 +28,11 @@ from tocsin.store.sql.resources.lookup import load_documents
 _SUMMARY = StructCodec(ReportSummary)
 _DAILY = "daily:"
 """Precedes a channel's name in the row of its daily summary. No digest has a colon in its name."""
+_DELAYED = "delayed:"
+"""The same for the summary that follows a recurring silence."""
+_KEPT_OUT = "kept_out/"
+"""Precedes a namespace and a channel in the metadata key of what that summary is to have."""
+_KEPT = StructCodec(KeptOut)
 _PENDING = digests.c.due_at.is_not(None)
 _NEXT = (
     select(digests)
@@ -63,9 +70,30 @@ def queue_digest_message(
     return True
 
 
-def daily_summary_name(channel: str) -> str:
-    """Return the name under which a channel's daily summary is queued."""
-    return _DAILY + channel
+def discard_daily_summaries(
+    conn: Connection, namespace: str, channel: str, *, deleted: bool
+) -> None:
+    """Discard a channel's unsent summaries, and their rows after its deletion."""
+    for prefix in (_DAILY, _DELAYED):
+        discard_scheduled_message(conn, namespace, prefix + channel, deleted=deleted)
+    delete_metadata(conn, f"{_KEPT_OUT}{namespace}/{channel}")
+
+
+def load_kept_out(conn: Connection) -> Mapping[tuple[str, str], KeptOut]:
+    """Return what recurring silences have kept out of summaries, by namespace and channel."""
+    rows = conn.execute(select(facts).where(has_prefix(_KEPT_OUT)))
+    keyed = ((key.split("/"), _KEPT.try_load(value)) for key, value in rows)
+    return {(key[1], key[2]): kept for key, kept in keyed if kept}
+
+
+def queue_delayed_summary(
+    tx: Transaction, channel: Document, summary: ReportSummary | None, *, day: Day, now: Millis
+) -> None:
+    """Queue the summary of what was kept out, unless another node has."""
+    lock_incidents(tx.conn)
+    if delete_metadata(tx.conn, f"{_KEPT_OUT}{channel.namespace}/{channel.name}") and summary:
+        row = {"name": _DELAYED + channel.name, "period_end": day}
+        _save_message(tx, channel.namespace, channel.name, row, summary, now=now)
 
 
 def load_last_summaries(conn: Connection) -> Mapping[tuple[str, str], LastSummary]:
@@ -78,15 +106,23 @@ def load_last_summaries(conn: Connection) -> Mapping[tuple[str, str], LastSummar
 
 
 def queue_daily_summary(
-    tx: Transaction, channel: Document, summary: ReportSummary | None, *, day: Day, now: Millis
+    tx: Transaction,
+    channel: Document,
+    summary: ReportSummary | None,
+    *,
+    day: Day,
+    now: Millis,
+    kept_out: KeptOut | None = None,
 ) -> bool:
     """Queue a channel's summary of a day, or record that it has none; see ``AttentionStore``."""
-    conn, namespace, name = tx.conn, channel.namespace, daily_summary_name(channel.name)
+    conn, namespace, name = tx.conn, channel.namespace, _DAILY + channel.name
     lock_incidents(conn)
     last = conn.scalar(select(digests.c.period_end).where(*_key_conditions(namespace, name)))
     current = channel in load_documents(conn, namespace, DocumentKind.CHANNEL)
     if not current or is_summarized(day, last):
         return False
+    if kept_out is not None:
+        swap_metadata(conn, f"{_KEPT_OUT}{namespace}/{channel.name}", _KEPT.dump(kept_out))
     row = {"name": name, "period_end": day}
     _save_message(tx, namespace, channel.name, row, summary, now=now)
     return True

@@ -15,6 +15,7 @@ from tocsin.store.sql.alerts.incidents import request_review, save_incidents, sa
 from tocsin.store.sql.alerts.inputs import load_grouping_input, load_subjects
 from tocsin.store.sql.alerts.job_activity import find_unrecovered
 from tocsin.store.sql.alerts.policies import StoredPolicies
+from tocsin.store.sql.alerts.second_chances import add_histories
 from tocsin.store.sql.alerts.signals import (
     FULL_SWEEP_AT,
     LAST_INCIDENT,
@@ -77,7 +78,9 @@ def process_signals(
             signal for signal in signals if not (signal.unless_overdue and signal.id in overdue)
         ]
         if found := describe_signals(conn, tx.cache, signals):
-            stored = load_grouping_input(conn, found, infos, policies)
+            stored = load_grouping_input(
+                conn, found, add_histories(conn, tx.cache, infos, found), policies
+            )
             result = apply_signals(
                 found, stored, now, ids=_generate_incident_ids(last, now, ids[0])
             )

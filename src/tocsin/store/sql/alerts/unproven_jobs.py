@@ -3,6 +3,7 @@
 from sqlalchemy import Connection, bindparam, func, or_, select, text
 
 from tocsin.domain.alerts.incident import AlertType
+from tocsin.domain.alerts.job_signals import MISSES
 from tocsin.domain.alerts.overdue_jobs import JobActivity
 from tocsin.domain.alerts.safety_net import SHARE_WINDOW
 from tocsin.domain.alerts.signal import Signal
@@ -40,7 +41,11 @@ _RESULTS = (
     .where(
         *_SINCE,
         text(NO_BACKFILL),
-        func.coalesce(_run.state, "").in_([State.SUCCEEDED.value, State.FAILED.value]),
+        or_(
+            func.coalesce(_run.state, "").in_([State.SUCCEEDED.value, State.FAILED.value]),
+            func.coalesce(_run.reason, "").in_(sorted(map(str, MISSES)))
+            & _run.finished_at.is_not(None),
+        ),
     )
     .order_by(_run.id.desc())
     .limit(SHARE_WINDOW)
@@ -76,6 +81,7 @@ def check_for_proof(
 
 
 def count_failed_runs(conn: Connection, job_id: str) -> int:
-    """Count the failures among a job's latest results, as far back as its successes are kept."""
+    """Count a job's latest failed and missed runs, as far back as its successes are kept."""
     first = min_id_at_time(load_successes_since(conn, job_id))
-    return conn.scalars(_RESULTS, {"of": job_id, "first": first}).all().count(State.FAILED.value)
+    states = conn.scalars(_RESULTS, {"of": job_id, "first": first})
+    return sum(state != State.SUCCEEDED.value for state in states)

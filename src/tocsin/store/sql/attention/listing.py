@@ -5,6 +5,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from functools import cached_property, lru_cache
 from typing import Any
 
+from msgspec.structs import replace
 from sqlalchemy import Connection, Select, select, text
 
 from tocsin.domain.alerts.incident import AlertType, Subject, SubjectKind
@@ -18,17 +19,21 @@ from tocsin.domain.attention.items import (
     add_subjects,
     channel_item,
     down_item,
+    find_resting_sources,
     incident_item,
+    is_at_rest,
     sort_by_urgency,
 )
 from tocsin.domain.attention.pauses import Pause, paused_item
 from tocsin.domain.components.problem import WORK_DROPPED
 from tocsin.domain.instant import Millis
+from tocsin.domain.monitors.model import Health
+from tocsin.domain.sources.names import source_of
 from tocsin.domain.value import Value
 from tocsin.store.port.alerts import MAX_LISTED_SUBJECTS
 from tocsin.store.port.periods import UndoneQuery
 from tocsin.store.sql.alerts.incident_list import any_tag_condition, last_deliveries
-from tocsin.store.sql.alerts.incidents import load_incident_views, query_incidents
+from tocsin.store.sql.alerts.incidents import load_incident_views, load_incidents, query_incidents
 from tocsin.store.sql.alerts.inputs import load_subjects
 from tocsin.store.sql.alerts.policies import StoredPolicies
 from tocsin.store.sql.alerts.rows import SUBJECT
@@ -89,6 +94,8 @@ class AttentionReader:
         self._undone = UndoneReader(conn, cache, now)
         self._plain: dict[str, IncidentState] = {}
         """The incidents that were listed without their subject, by id."""
+        self._resting: set[str] = set()
+        """The names of the offline sources that a recurring silence excuses."""
 
     def list_items(self) -> list[AttentionItem]:
         """Return all items in order.
@@ -106,7 +113,26 @@ class AttentionReader:
             *undone,
             *([paused_item(pauses)] if pauses else ()),
         ]
-        return sort_by_urgency(items)
+        return sort_by_urgency(self._apply_quiet_hours(items))
+
+    def _apply_quiet_hours(self, items: list[AttentionItem]) -> list[AttentionItem]:
+        """Mark what a recurring silence covers, and excuse its offline sources and their misses."""
+        if not (ends := self._policy.list_quiet_ends(self._now)):
+            return items
+        quiet = {item.id for item in items if item.incident and item.silenced_until in ends}
+        subjects, _ = self._load_down_subjects(list(load_incidents(self._conn, quiet)))
+        self._resting = {name for part in subjects.values() for name in find_resting_sources(part)}
+        excused = {key for key, part in subjects.items() if is_at_rest(part, self._resting)}
+        return [
+            replace(
+                item,
+                quiet_until=item.silenced_until,
+                is_excused=item.is_excused or item.id in excused,
+            )
+            if item.silenced_until in ends
+            else item
+            for item in items
+        ]
 
     def complete(self, items: Sequence[AttentionItem]) -> list[AttentionItem]:
         """Add what ``list_items`` has left out, because it is slow to read for all items."""
@@ -143,7 +169,12 @@ class AttentionReader:
         """Return, by health, the names of the unhealthy jobs and monitors that no item is about."""
         listed, found = {key for item in items for key in item.covers}, defaultdict(list)
         for subject in self._unhealthy:
-            if subject.id not in listed:
+            is_resting = (
+                subject.health == Health.UNKNOWN
+                and not subject.failure
+                and source_of(subject.name) in self._resting
+            )
+            if subject.id not in listed and not is_resting:
                 found[subject.health].append(subject.name)
         return found
 

@@ -17,6 +17,7 @@ from tocsin.store.sql.access.audit import write_audit
 from tocsin.store.sql.alerts import scheduled_messages
 from tocsin.store.sql.alerts.outbox_rows import load_alert_times
 from tocsin.store.sql.alerts.policies import StoredPolicies
+from tocsin.store.sql.alerts.second_chances import count_lost_calls
 from tocsin.store.sql.alerts.tables import incidents
 from tocsin.store.sql.attention.listing import AttentionReader, select_open_incidents
 from tocsin.store.sql.attention.pauses import save_intended
@@ -38,6 +39,9 @@ class SqlAttention(StoreBase, AttentionStore):
 
     list_warnings = read_method(load_warnings)
     last_summaries = read_method(scheduled_messages.load_last_summaries)
+    list_kept_out = read_method(scheduled_messages.load_kept_out)
+    count_lost_calls = read_method(count_lost_calls)
+    queue_delayed_summary = write_method(scheduled_messages.queue_delayed_summary)
     queue_daily_summary = write_method(scheduled_messages.queue_daily_summary)
 
     @override

@@ -18,7 +18,10 @@ from tocsin.store.sql.access.audit import write_audit
 from tocsin.store.sql.alerts.incidents import request_incident_review
 from tocsin.store.sql.alerts.outbox import delete_channel_state, resend_open_incidents
 from tocsin.store.sql.alerts.outbox_rows import retry_failed_messages
-from tocsin.store.sql.alerts.scheduled_messages import daily_summary_name, discard_scheduled_message
+from tocsin.store.sql.alerts.scheduled_messages import (
+    discard_daily_summaries,
+    discard_scheduled_message,
+)
 from tocsin.store.sql.calendars.stale_copies import (
     require_current_calendars,
 )
@@ -95,8 +98,7 @@ class SqlDocuments(SqlCalendarEdits, DocumentStore):
             if document.kind is DocumentKind.DIGEST:
                 discard_scheduled_message(conn, document.namespace, document.name, deleted=False)
             if is_channel and not (document.enabled and gets_daily_summary(document.data)):
-                name = daily_summary_name(document.name)
-                discard_scheduled_message(conn, document.namespace, name, deleted=False)
+                discard_daily_summaries(conn, document.namespace, document.name, deleted=False)
             if moved:
                 resend_open_incidents(tx, document.namespace, document.name, document.updated_at)
             if is_channel:
@@ -119,7 +121,7 @@ class SqlDocuments(SqlCalendarEdits, DocumentStore):
             request_incident_review(tx, namespace)
             if kind is DocumentKind.CHANNEL:
                 delete_channel_state(conn, namespace, name)
-                discard_scheduled_message(conn, namespace, daily_summary_name(name), deleted=True)
+                discard_daily_summaries(conn, namespace, name, deleted=True)
             if kind is DocumentKind.OWNER:
                 delete_record(conn, namespace, name)
             if kind is DocumentKind.POOL:

@@ -39,7 +39,7 @@ from tocsin.store.sql.jobs.deadlines import add_lost_periods
 from tocsin.store.sql.jobs.streaming import load_jobs
 from tocsin.store.sql.jobs.tables import health
 from tocsin.store.sql.results.safety_net import (
-    find_tolerant_rules,
+    find_tolerant_jobs,
     insert_shares,
     update_safety_net,
 )
@@ -54,7 +54,7 @@ def update_job_health(
     results = omit_custom_successes(tx, ended.results)
     tolerant = {}
     if results and (signals := _record_results(tx, results, lookups, limits, now)):
-        tolerant = find_tolerant_rules(tx, results)
+        tolerant = find_tolerant_jobs(tx, results)
         add_signals(tx, insert_shares(tx, signals, tolerant), now=now)
     # Purging a pool's queue also gives up the fire times that were skipped because the purged runs
     # were still waiting.
@@ -64,12 +64,14 @@ def update_job_health(
         end_alerts_of_waits(tx, ended.waited)
     if ended.lost:
         add_lost_periods(tx.conn, ended.lost)
-        add_signals(tx, [miss_signal(ended.missed[job_id]) for job_id in sorted(ended.missed)])
+        missed = [ended.missed[job_id] for job_id in sorted(ended.missed)]
+        signals = list(map(miss_signal, missed))
+        add_signals(tx, insert_shares(tx, signals, find_tolerant_jobs(tx, missed)))
     if replaced := ended.replaced:
         jobs = load_jobs(tx.conn, tx.cache, replaced)
         uncertain = [key for key in sorted(jobs) if has_unknown_outcome(jobs[key], replaced[key])]
         add_signals(tx, [miss_signal(replaced[job_id]) for job_id in uncertain])
-    update_safety_net(tx, ended, tolerant)
+    update_safety_net(tx, ended, {key for key, rule in tolerant.items() if rule})
 
 
 def _record_results(

@@ -1,13 +1,14 @@
 """What finished runs mean for the safety net. An ordinary success runs no statement here."""
 
 from collections import Counter
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Collection, Sequence
 from dataclasses import replace
 
 from tocsin.domain.alerts.incident import AlertType, Closing, SubjectKind
 from tocsin.domain.alerts.job_deadlines import GRACE
+from tocsin.domain.alerts.kinds import ALERT_KINDS
 from tocsin.domain.alerts.rules_and_silences import Rule
-from tocsin.domain.alerts.safety_net import find_share_limit, proof_signal, share_signal
+from tocsin.domain.alerts.safety_net import proof_signal, share_signal
 from tocsin.domain.alerts.signal import Signal, SignalKind
 from tocsin.domain.alerts.subjects import as_subject
 from tocsin.domain.executions.finished_runs import Outcomes
@@ -19,6 +20,8 @@ from tocsin.store.sql.alerts.unproven_jobs import count_failed_runs
 from tocsin.store.sql.common.transaction import Transaction
 from tocsin.store.sql.jobs.deadlines import request_checks
 from tocsin.store.sql.jobs.streaming import load_jobs
+
+_COUNTED = frozenset(name for name, kind in ALERT_KINDS.items() if kind.counts_runs)
 
 
 def update_safety_net(tx: Transaction, ended: Outcomes, tolerant: Collection[str]) -> None:
@@ -45,42 +48,41 @@ def end_warnings(tx: Transaction, skips: Sequence[Execution]) -> None:
     )
 
 
-def find_tolerant_rules(tx: Transaction, results: Sequence[Execution]) -> dict[str, Rule]:
-    """Return, by job id, the rules under which the failed ones of these may open no incident."""
-    failures = [run for run in results if run.state is State.FAILED]
-    stored = StoredPolicies(tx.conn, tx.cache.policies)
-    policies = {
-        namespace: policy
-        for namespace in {run.namespace for run in failures}
-        if (policy := stored.get(namespace)) and policy.may_ignore_failures
-    }
-    ids = {run.job_id for run in failures if run.namespace in policies}
-    rules = {
-        job.id: policies[job.namespace].rule_for(as_subject(job))
-        for job in load_jobs(tx.conn, tx.cache, ids).values()
-        if job.namespace in policies
-    }
-    return {job_id: rule for job_id, rule in rules.items() if rule.may_ignore_failures}
+def find_tolerant_jobs(tx: Transaction, runs: Sequence[Execution]) -> dict[str, Rule | None]:
+    """Find the jobs whose failed or missed ones of these runs may go unannounced.
+
+    The value is the rule that tolerates them, or ``None`` if only a second chance does.
+    """
+    ids = {run.job_id for run in runs if run.state is not State.SUCCEEDED}
+    policies, found = StoredPolicies(tx.conn, tx.cache.policies), dict[str, Rule | None]()
+    for job in load_jobs(tx.conn, tx.cache, ids).values():
+        policy = policies.get(job.namespace)
+        rule = policy.rule_for(as_subject(job)) if policy and policy.may_ignore_failures else None
+        if rule and rule.may_ignore_failures:
+            found[job.id] = rule
+        elif job.spec.has_next_chance:
+            found[job.id] = None
+    return found
 
 
 def insert_shares(
-    tx: Transaction, signals: Sequence[Signal], rules: Mapping[str, Rule]
+    tx: Transaction, signals: Sequence[Signal], tolerant: Collection[str]
 ) -> list[Signal]:
     """Return the signals of results, together with those of their jobs' shares of failures.
 
     A share directly follows its failure, as if each result had its own transaction. Behind a later
     recovery, it would open a warning about the failures of the incident that has just closed.
     """
-    failures = Counter(signal.id for signal in signals if signal.trouble is AlertType.FAILED)
+    failures = Counter(signal.id for signal in signals if signal.trouble in _COUNTED)
     counts = {
         job_id: count_failed_runs(tx.conn, job_id) - failures[job_id]
-        for job_id, rule in rules.items()
-        if job_id in failures and find_share_limit(rule.failed_percent, rule.failures) is not None
+        for job_id in failures
+        if job_id in tolerant
     }
     found = []
     for signal in signals:
         found.append(signal)
-        if signal.trouble is AlertType.FAILED and signal.id in counts:
+        if signal.trouble in _COUNTED and signal.id in counts:
             counts[signal.id] += 1
             found.append(share_signal(signal, max(1, counts[signal.id])))
     last = {signal.id: signal for signal in signals}

@@ -1,0 +1,83 @@
+"""What its owner can afford to lose is announced only if its next chance fails too.
+
+Its incident opens at once, but people get no message until ``Subject.waits_until``. If it recovers
+first, they get none at all. Webhooks do not wait, because programs read them.
+"""
+
+from collections.abc import Sequence
+
+from msgspec.structs import replace
+
+from tocsin.domain.alerts.incident import Subject
+from tocsin.domain.alerts.incident_state import IncidentState
+from tocsin.domain.alerts.job_deadlines import TimeBudget, next_fire_time
+from tocsin.domain.alerts.kinds import kind_of
+from tocsin.domain.alerts.rules_and_silences import FOREVER, Rule
+from tocsin.domain.alerts.signal import Signal
+from tocsin.domain.alerts.subjects import SubjectInfo
+from tocsin.domain.executions.model import execution_id, fire_time_from_id
+from tocsin.domain.instant import HOUR, MINUTE, Millis
+
+LONGEST_WAIT: Millis = 70 * MINUTE
+
+RECENT_CALLS = 20
+"""How many one-off calls to a host are counted."""
+_MAX_LOST_CALLS = 2
+_MIN_SUCCEEDED_CALLS = 10
+
+
+def find_wait(
+    signal: Signal, info: SubjectInfo, subject: Subject, rule: Rule, earlier: Subject | None
+) -> Millis | None:
+    """Return until when a subject's problem is not announced; ``None`` if it is at once.
+
+    ``earlier`` is the subject's entry if it is already down. A wait never begins again.
+    """
+    kind = kind_of(subject)
+    if info.recent_calls is not None:
+        lost = info.recent_calls.count(False)
+        is_rare = lost <= _MAX_LOST_CALLS and len(info.recent_calls) - lost >= _MIN_SUCCEEDED_CALLS
+        until = FOREVER if kind.is_failure and is_rare and earlier is None else None
+    elif info.has_succeeded and (kind.may_wait or signal.blocked_by) and rule.failures == 1:
+        is_next = earlier is not None and earlier.execution_id != subject.execution_id
+        has_failed_again = kind.is_failure and (subject.count > 1 or is_next)
+        is_final = has_failed_again or subject.is_paused or _is_triggered(subject)
+        until = None if is_final else _find_next_deadline(info, subject.since)
+    else:
+        until = signal.waits_until
+    return earlier.waits_until if earlier and until else until
+
+
+def _is_triggered(subject: Subject) -> bool:
+    run = subject.execution_id
+    return run is not None and run != execution_id(subject.id, fire_time_from_id(run))
+
+
+def _find_next_deadline(info: SubjectInfo, since: Millis) -> Millis | None:
+    """Return by when a job's next run must have succeeded, if that is due within an hour."""
+    spec = info.job_spec
+    following = None if spec is None else next_fire_time(spec.schedule, since)
+    if spec is None or following is None or following > since + HOUR:
+        return None
+    budget = TimeBudget(spec=spec)
+    deadline = following + spec.schedule.jitter + budget.wait + budget.run_time(running=False)
+    return min(deadline, since + LONGEST_WAIT)
+
+
+def note_wait(state: IncidentState, subject: Subject, now: Millis) -> IncidentState:
+    """Return an incident after a subject has begun to wait, or has turned out not to."""
+    if not subject.waits_at(now):
+        return replace(state, is_held=False, last_loud_join=None)
+    times = (time for time in (state.release_at, subject.waits_until) if time and time < FOREVER)
+    return replace(state, release_at=min(times, default=None))
+
+
+def end_waits(state: IncidentState, down: Sequence[Subject], now: Millis) -> IncidentState:
+    """Announce the subjects whose wait has ended, and note when the next one does."""
+    if state.release_at is None or state.release_at > now:
+        return state
+    since, state = state.release_at, replace(state, release_at=None)
+    for subject in down:
+        if subject.waits_until is not None and subject.waits_until >= since:
+            state = note_wait(state, subject, now)
+    return state
