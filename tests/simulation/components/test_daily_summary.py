@@ -225,3 +225,37 @@ def test_a_failure_with_an_incident_adds_no_warning_and_outlasts_it_in_the_summa
         assert "500" in site.summaries()[1]
 
     run(story)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("store", STORES)
+def test_a_chat_that_has_had_no_message_for_sixty_days_gets_an_empty_summary(store):
+    async def story(site):
+        webhook = {"url": "https://hooks.example.com/ops", "daily_summary": True}
+        await site.api("PUT", "/channels/ops", {"kind": "webhook", "settings": webhook})
+        await site.add_chat("off", daily_summary=False)
+        await site.mornings(0, 59, 60, 61, 119, 121, 122)
+        assert list(site.summaries()) == [60, 121]
+        assert (site.summaries("off"), site.messages["ops"]) == ({}, [])
+
+    run(story, store)
+
+
+@pytest.mark.slow
+def test_an_alert_counts_as_proof_and_a_channel_that_refuses_the_summary_is_failing():
+    async def story(site):
+        await site.go(10, 3)
+        await site.fail("backup")
+        await site.api("DELETE", "/monitors/backup")
+        await site.mornings(11, 69)
+        assert site.summaries() == {}
+        site.is_chat_down = True
+        await site.mornings(71, 72)
+        (item,) = (await site.api("GET", "/attention"))["items"]
+        assert (item["kind"], item["names"]) == ("channel", ["chat"])
+        site.is_chat_down = False
+        await site.mornings(73, 74)
+        assert list(site.summaries()) == [73]
+        assert (await site.api("GET", "/attention"))["items"] == []
+
+    run(story)

@@ -97,3 +97,26 @@ def test_a_source_that_is_off_in_its_quiet_hours_leaves_the_headline_green(silen
         assert (await headline())["level"] != "ok"
 
     run(story)
+
+
+@pytest.mark.parametrize(
+    ("silences", "hours"),
+    [
+        ([("0 3 * * *", "7h"), ("0 9 * * *", "3h")], [36, 60, 84]),
+        ([("0 18 * * WED", "36h")], [32, 78]),
+    ],
+    ids=["one follows another", "ends before eight"],
+)
+def test_a_day_has_one_summary_however_the_silences_fall(silences, hours):
+    async def story(site):
+        await site.api("PUT", "/monitors/backup", {})
+        await site.report("backup", "failed")
+        for number, (cron, duration) in enumerate(silences):
+            body = {"recurring": {"cron": cron}, "duration": duration}
+            await site.api("PUT", f"/silences/quiet-{number}", body)
+        for day in range(1, 4):
+            for hour in (6, 8, 10, 12):
+                await site.jump(day * DAY + hour * HOUR, stay=3 * MINUTE)
+        assert [hour for hour, _ in summaries(site)] == hours
+
+    run(story)

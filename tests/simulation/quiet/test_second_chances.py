@@ -318,3 +318,49 @@ def test_a_monitor_alerts_at_once_and_its_recovery_names_the_tolerance(bad, runs
         assert named == [option] * bool(option)
 
     run(story)
+
+
+ESCALATE = {"remind": "20m", "escalate": {"after": "20m", "channels": ["boss"]}}
+
+
+def test_the_team_has_the_whole_time_before_an_escalation():
+    async def story(site):
+        await site.add_inbox("boss")
+        await site.api("PUT", "/rules/page", ESCALATE)
+        await add_poll(site, "*/30 * * * *", 30 * MINUTE)
+        for minutes in (80, 90, 109, 110):
+            assert site.inboxes["boss"] == []
+            await site.jump(minutes * MINUTE, stay=30)
+        assert [len(site.inboxes["boss"]), site.inbox[0][0] // MINUTE] == [1, 90]
+
+    run(story)
+
+
+def test_a_job_that_waits_causes_no_reminder_after_the_announced_one_has_recovered():
+    async def story(site):
+        await site.add_inbox("boss")
+        await site.api("PUT", "/rules/page", ESCALATE)
+        await site.add_job("poll", "0 * * * *", track="latest")
+        await site.add_job("bill", "59 1 * * *")
+        await site.jump(HOUR, stay=30)
+        site.receivers = {"poll": refuse, "bill": refuse}
+        await site.jump(2 * HOUR - MINUTE, stay=2 * MINUTE)
+        site.receivers = {}
+        await site.api("POST", "/jobs/bill/trigger")
+        await sleep(20)
+        for minutes in (20, 40, 60):
+            await site.jump(2 * HOUR + minutes * MINUTE, stay=2 * MINUTE)
+        assert [title.partition(":")[0] for title in site.subjects()] == ["Failed", "Recovered"]
+        assert site.inboxes["boss"] == []
+
+    run(story)
+
+
+def test_a_runner_that_keeps_dropping_out_is_heard_of():
+    async def story(site):
+        runner = await add_runner(site)
+        for runner.on, seconds in [(False, 12 * MINUTE), (True, 70)] * 2:
+            await sleep(seconds)
+        assert "db-1 offline" in site.subjects()[0]
+
+    run(story)

@@ -56,12 +56,18 @@ class ChannelState(Value, frozen=True, kw_only=True, omit_defaults=True):
     """How long the last delivered alert took."""
     error: str | None = None
     """The error of the last attempt."""
+    delivered_at: Millis = 0
     open_combined: tuple[str, ...] = msgspec.field(default=(), name="open_digests")
     """The ids of the combined messages for which a paging service may still have an open alert."""
     unconfirmed_combined: str | None = msgspec.field(default=None, name="unconfirmed_digest")
     """The id of a combined message whose delivery is unconfirmed. The next alerts reuse it."""
     combined_end_at: Millis = msgspec.field(default=0, name="digest_end_at")
     """When to retry closing the alert that a combined message opened at a paging service."""
+
+    @property
+    def worked_at(self) -> Millis:
+        """When the channel last accepted a message. Before 0.8.0, only ``recent`` said that."""
+        return self.recent[-1][0] if self.recent and not self.error else self.delivered_at
 
 
 @dataclass(frozen=True, slots=True)
@@ -125,6 +131,7 @@ def release_channel(
         blocked_until=now + min(retry_after, MAX_RETRY_AFTER) if retry_after else 0,
         recent=(*channel.recent[:-1], (now, channel.recent[-1][1])),
         error=error,
+        delivered_at=channel.delivered_at if error else now,
     )
 
 

@@ -34,6 +34,9 @@ SEND_AT = time(8)
 STALE_AFTER: Millis = 7 * DAY
 """What has not changed for this long is repeated only in the first summary of each week."""
 
+PROVE_AFTER: Millis = 60 * DAY
+"""Microsoft turns off a Teams workflow that has been idle for 90 days."""
+
 MAX_LINES = 10
 MAX_ITEMS = 100
 """How many items the text of a summary lists, and how many its JSON for webhooks."""
@@ -167,6 +170,21 @@ def build_daily_summary(
         event="attention.summary",
         severity=troubles[0].severity,
         timezone=common,
+    )
+
+
+def build_proof(channel: Mapping[str, Any], idle_for: Millis) -> ReportSummary | None:
+    """Build the empty summary with which a long idle channel for people shows that it works."""
+    if idle_for < PROVE_AFTER or channel.get("kind") == "webhook":
+        return None
+    return ReportSummary(
+        title="Daily summary: nothing to report",
+        lines=(
+            f"This channel has had no message for {idle_for // DAY} days, so this one tests it.",
+        ),
+        path="/",
+        data={"total": 0, "items": []},
+        event="attention.summary",
     )
 
 

@@ -44,7 +44,7 @@ from tocsin.domain.alerts.safety_net import (
     is_same_class,
     is_share_too_high,
 )
-from tocsin.domain.alerts.second_chance import find_wait, note_wait
+from tocsin.domain.alerts.second_chance import end_wait, find_wait, note_wait
 from tocsin.domain.alerts.signal import Signal, SignalKind
 from tocsin.domain.alerts.subject_order import track_worst
 from tocsin.domain.alerts.subjects import SubjectInfo, refresh_entry
@@ -338,7 +338,7 @@ class _IncidentGrouper:
         if alert.meets_rule and (state.silenced or not alert.silenced):
             after = merge_alert(state, alert)
         if stored.waits_until is not None and subject.waits_until is None:
-            after = note_wait(after, subject, self._now)
+            after = end_wait(after, subject, self._now)
         # The periodic sweep raises the same signal for as long as a job is overdue, so save only a
         # real change.
         if (after, subject) != (state, stored):
@@ -380,6 +380,11 @@ class _IncidentGrouper:
             previous = None
         if previous is not None and not previous.open:
             before = self._memberships[info.id][previous.id]
+            if info.kind is SubjectKind.COMPONENT and alert.subject.waits_until:
+                # A component that keeps dropping out has one wait, and not one for each time.
+                alert = replace(
+                    alert, subject=replace(alert.subject, waits_until=before.waits_until)
+                )
             self._open_incident(record_relapse(previous, before, alert.subject), info, alert)
             return
         candidates = [] if previous is None else [previous]

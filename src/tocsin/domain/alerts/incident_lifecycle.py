@@ -119,9 +119,14 @@ def review_incident(state: IncidentState, alerts: Sequence[Alert], now: Millis) 
             return close_incident(state, Closing.EXPIRED, now)
         state = replace(state, expires_at=now + ONE_OFF_EXPIRY)
     remind_at, escalate_at = _remind_at(state), _escalate_at(state)
+    # Subjects that wait cause no escalation, and no reminder that people would get.
+    all_wait = bool(alerts) and all(alert.subject.waits_at(now) for alert in alerts)
     if remind_at is not None and remind_at <= now:
-        state = replace(state, reminded_at=now, notified_at=now)
+        reminded_at = state.reminded_at if all_wait and not state.is_held else now
+        state = replace(state, reminded_at=reminded_at, notified_at=now)
     if escalate_at is not None and escalate_at <= now:
+        if all_wait:
+            return replace(state, escalate_from=now)
         state = replace(state, escalated_at=now, notified_at=now)
     return state
 

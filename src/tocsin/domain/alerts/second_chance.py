@@ -67,9 +67,18 @@ def _find_next_deadline(info: SubjectInfo, since: Millis) -> Millis | None:
 def note_wait(state: IncidentState, subject: Subject, now: Millis) -> IncidentState:
     """Return an incident after a subject has begun to wait, or has turned out not to."""
     if not subject.waits_at(now):
-        return replace(state, is_held=False, last_loud_join=None)
+        if state.is_held:  # Reminders and escalation count from the first message to people.
+            state = replace(state, is_held=False, notified_at=None, escalate_from=None)
+        return replace(state, last_loud_join=None)
     times = (time for time in (state.release_at, subject.waits_until) if time and time < FOREVER)
     return replace(state, release_at=min(times, default=None))
+
+
+def end_wait(state: IncidentState, subject: Subject, now: Millis) -> IncidentState:
+    """Announce a subject that has waited. It need not wait for the next message about growth."""
+    return note_wait(
+        replace(state, urgent_join=max(state.urgent_join, subject.joined)), subject, now
+    )
 
 
 def end_waits(state: IncidentState, down: Sequence[Subject], now: Millis) -> IncidentState:
@@ -79,5 +88,5 @@ def end_waits(state: IncidentState, down: Sequence[Subject], now: Millis) -> Inc
     since, state = state.release_at, replace(state, release_at=None)
     for subject in down:
         if subject.waits_until is not None and subject.waits_until >= since:
-            state = note_wait(state, subject, now)
+            state = (note_wait if subject.waits_at(now) else end_wait)(state, subject, now)
     return state

@@ -7,7 +7,9 @@ from typing import Protocol
 import structlog
 
 from tocsin.domain.alerts.daily_summary import (
+    KeptOut,
     build_daily_summary,
+    build_proof,
     delay_quiet_items,
     gets_daily_summary,
     is_summarized,
@@ -38,14 +40,28 @@ async def queue_daily_summaries(store: SummaryStore, timezone: str, now: Millis)
         if kept.at > now:
             times.append(kept.at)
         elif channel := await store.get_document(namespace, DocumentKind.CHANNEL, name):
-            items = (await store.list_attention(namespace, now=now)).items
-            alerted = await store.list_alert_times(namespace, name)
-            own = select_items(items, name, alerted, now, weekly=True, is_delayed=True)
-            own = [item for item in own if item.id in kept.ids and not item.silenced]
-            summary = build_daily_summary(own, timezone) if own else None
-            day = local_day_of(now, timezone)
-            await store.queue_delayed_summary(channel, summary, day=day, now=now)
+            times += filter(None, [await _queue_delayed(store, channel, kept, timezone, now)])
     return min(times)
+
+
+async def _queue_delayed(
+    store: SummaryStore, channel: Document, kept: KeptOut, timezone: str, now: Millis
+) -> Millis | None:
+    """Queue what a silence kept out of a summary; return when to try again if another follows."""
+    items = (await store.list_attention(channel.namespace, now=now)).items
+    alerted = await store.list_alert_times(channel.namespace, channel.name)
+    own = select_items(items, channel.name, alerted, now, weekly=True, is_delayed=True)
+    own = [item for item in own if item.id in kept.ids]
+    if further := delay_quiet_items(own, now):
+        return further.at
+    day, own = local_day_of(now, timezone), [item for item in own if not item.silenced]
+    is_early = bool(own) and now < summary_time(day, timezone)
+    summary = build_daily_summary(own, timezone) if own and not is_early else None
+    await store.queue_delayed_summary(channel, summary, day=day, now=now)
+    if is_early:  # It takes the place of today's.
+        last = await store.last_summaries()
+        await _queue_for_namespace(store, [channel], last, timezone, now, is_delayed=True)
+    return None
 
 
 async def _queue_todays(store: SummaryStore, timezone: str, now: Millis) -> Millis:
@@ -87,6 +103,8 @@ async def _queue_for_namespace(
     last: Mapping[tuple[str, str], LastSummary],
     timezone: str,
     now: Millis,
+    *,
+    is_delayed: bool = False,
 ) -> None:
     namespace, day = channels[0].namespace, local_day_of(now, timezone)
     items = (await store.list_attention(namespace, now=now)).items
@@ -95,7 +113,7 @@ async def _queue_for_namespace(
         # Today's summary replaces an unsent one, which may have been the weekly one.
         weekly = starts_week(day, None if before is None or before.unsent else before.day)
         alerted = await store.list_alert_times(namespace, channel.name) if items else {}
-        own = select_items(items, channel.name, alerted, now, weekly=weekly)
+        own = select_items(items, channel.name, alerted, now, weekly=weekly, is_delayed=is_delayed)
         kept_out, own = delay_quiet_items(own, now), [item for item in own if not item.silenced]
         if weekly and any(item.kind is AttentionKind.PAUSED for item in items):
             pauses = await store.list_long_pauses(namespace, now=now, channel=channel.name)
@@ -103,5 +121,8 @@ async def _queue_for_namespace(
         lost = (
             await store.count_lost_calls(namespace, channel.name, now=now) if own and weekly else 0
         )
-        summary = build_daily_summary(own, timezone, lost) if own else None
+        idle_for = now - max(channel.created_at, before.worked_at) if before else 0
+        summary = (
+            build_daily_summary(own, timezone, lost) if own else build_proof(channel.data, idle_for)
+        )
         await store.queue_daily_summary(channel, summary, day=day, now=now, kept_out=kept_out)

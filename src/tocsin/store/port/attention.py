@@ -19,6 +19,8 @@ class LastSummary(NamedTuple):
 
     day: Day
     unsent: bool
+    worked_at: Millis = 0
+    """When the channel last accepted a message of any kind."""
 
 
 class Troubles(NamedTuple):

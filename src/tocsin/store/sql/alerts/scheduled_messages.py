@@ -7,6 +7,7 @@ from collections.abc import Mapping
 
 from sqlalchemy import ColumnElement, Connection, bindparam, delete, select, update
 
+from tocsin.domain.alerts.channel_rate_limit import ChannelState
 from tocsin.domain.alerts.daily_summary import KeptOut, is_summarized
 from tocsin.domain.alerts.due_notifications import retry_delay
 from tocsin.domain.alerts.notification import ReportSummary
@@ -99,9 +100,13 @@ def queue_delayed_summary(
 def load_last_summaries(conn: Connection) -> Mapping[tuple[str, str], LastSummary]:
     """Return the last daily summary of each channel, by namespace and name."""
     query = select(*digests.c["namespace", "channel", "period_end", "due_at"])
+    rows = conn.execute(query.where(digests.c.name.startswith(_DAILY))).all()
+    states = {name: load_channels(conn, name) for name in {row.namespace for row in rows}}
     return {
-        (row.namespace, row.channel): LastSummary(row.period_end, row.due_at is not None)
-        for row in conn.execute(query.where(digests.c.name.startswith(_DAILY)))
+        (namespace, channel): LastSummary(
+            day, due_at is not None, states[namespace].get(channel, ChannelState()).worked_at
+        )
+        for namespace, channel, day, due_at in rows
     }
 
 
