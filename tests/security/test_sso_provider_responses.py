@@ -1,5 +1,7 @@
 """Sign-ins and cached keys when a provider's responses disagree, fail or change."""
 
+from collections import Counter
+from contextlib import suppress
 from dataclasses import replace
 from types import SimpleNamespace
 from urllib.parse import parse_qsl, urlsplit
@@ -63,9 +65,12 @@ class Provider:
         self.answers.setdefault(
             "/token", Answer(200, {"id_token": self.sign(**{"nonce": nonce} | claims)})
         )
-        token = await self.sso.complete_sign_in(
-            code="c", state=state, verifier=verifier, address=""
-        )
+        try:
+            token = await self.sso.complete_sign_in(
+                code="c", state=state, verifier=verifier, address=""
+            )
+        finally:
+            del self.answers["/token"]
         _, self.session = await self.sso.sessions.authenticate_session(token)
         return Identity.decode(self.session.identity)
 
@@ -227,3 +232,34 @@ async def test_a_browser_is_sent_only_to_a_web_address(provider):
     provider.metadata["authorization_endpoint"] = "ftp://login.test"
     with pytest.raises(ProviderUnavailable, match="no https URL"):
         await provider.sso.begin_sign_in()
+
+
+@pytest.mark.parametrize(
+    ("userinfo", "claims", "is_demoted"),
+    [
+        (Answer(503, {}), {}, False),
+        (Answer(200, {"sub": "kim"}), {"_claim_names": {"groups": "src1"}}, False),
+        (Answer(200, {"sub": "kim"}), {"hasgroups": True, "groups": []}, False),
+        (Answer(200, {"sub": "kim"}), {}, True),
+    ],
+    ids=["userinfo fails", "overage", "overage without a role", "absent"],
+)
+async def test_only_claims_that_are_known_to_be_absent_demote(
+    provider, userinfo, claims, is_demoted
+):
+    async def list_roles():
+        store = provider.sso.sessions.store
+        identities = [Identity.decode(one.identity) for one in await store.list_user_sessions(NOW)]
+        identities += [person.identity for person in await store.list_people()]
+        return Counter(provider.sso.user_from_session(one).roles["shop"] for one in identities)
+
+    provider.answers["/userinfo"] = Answer(200, {"sub": "kim", "groups": "shop", "title": "lead"})
+    await provider.sign_in()
+    provider.answers["/userinfo"] = userinfo
+    with suppress(NoRole):
+        await provider.sign_in(**claims)
+    # The first session and the person's record; the new session has only what it has shown.
+    assert (await list_roles())["admin"] == (0 if is_demoted else 2)
+    provider.answers["/userinfo"] = Answer(200, {"sub": "kim"})
+    await provider.sign_in()
+    assert (await list_roles())["admin"] == 0

@@ -34,7 +34,7 @@ from tocsin.services.demo.service import DemoService
 from tocsin.services.hooks.problems import check_hooks
 from tocsin.services.jobs.misfires import MisfireCheck
 from tocsin.services.jobs.namespace_limits import LimitCache
-from tocsin.services.monitors.twin_hosts import check_twin_hosts
+from tocsin.services.monitors.problems import check_monitor_problems
 from tocsin.services.numbers.problems import check_numbers
 from tocsin.services.periods.problems import check_undone_work
 from tocsin.services.restores.problems import check_restore
@@ -95,7 +95,7 @@ def list_stored_checks(
         partial(check_left_credentials, store),
         partial(_check_batches, store),
         MisfireCheck(store),
-        partial(check_twin_hosts, store),
+        partial(check_monitor_problems, store),
         partial(check_numbers, store),
         partial(check_outages, store, settings.alert_timezone, demo.omit_jobs),
         partial(check_lost_nodes, store, settings.alert_timezone)

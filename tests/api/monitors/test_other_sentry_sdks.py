@@ -5,8 +5,10 @@ The real SDKs for Node.js and Python run in ``tests/manual/test_sentry.py``.
 
 import gzip
 import json
+from datetime import UTC, datetime
 
 import pytest
+from cronsim import CronSim
 
 from tests.api.access.callers import guarded
 from tests.support.build import MINUTE
@@ -127,6 +129,7 @@ async def test_a_run_creates_its_monitor_and_sets_its_health(send, sdk, name, re
         (laravel, crontab("*/5 * * * *"), {"cron": "*/5 * * * *", "timezone": "UTC"}),
         (sidekiq, crontab("0 5 * * * Asia/Tokyo"), {"cron": "0 5 * * *", "timezone": "Asia/Tokyo"}),
         (sidekiq, interval(45, "minute"), {"every": "45m"}),
+        (sidekiq, interval(0, "minute"), {"every": "1m"}),
         (oban, interval(1, "month"), {"every": "31d"}),
     ],
 )
@@ -135,9 +138,50 @@ async def test_each_form_of_a_schedule_is_understood(send, sdk, sent, wanted):
     assert {field: schedule[field] for field in wanted} == wanted
 
 
-async def test_a_run_counts_although_sidekiq_rounds_its_interval_down_to_no_minutes(send):
-    monitor = await send(*sidekiq("error", interval(0, "minute")))
-    assert (monitor["health"], monitor["schedule"]) == ("down", None)
+@pytest.mark.parametrize(
+    ("value", "zone", "cron", "timezone"),
+    [
+        ("0 30 4 * *", "*", "0 30 4 * * *", "UTC"),
+        ("0 0 9 * *", "1-5", "0 0 9 * * 1-5", "UTC"),
+        ("0 0 9 * *", "monday", "0 0 9 * * MON", "UTC"),
+        ("0 30 4 * * *", "Europe/Oslo", "0 30 4 * * *", "Europe/Oslo"),
+        ("0 9 * * mon", None, "0 9 * * mon", "UTC"),
+        ("0 9 * march,april Monday-Friday", None, "0 9 * MAR,APR MON-FRI", "UTC"),
+        ("0 9 last * *", None, "0 9 L * *", "UTC"),
+        ("0 22-4 * * *", None, "0 22-23,0-4 * * *", "UTC"),
+        ("0 9 * * *", "+02:00", "0 9 * * *", "Etc/GMT-2"),
+        ("0 9 * * *", "UTC-05:00", "0 9 * * *", "Etc/GMT+5"),
+        ("0 9 * * * +0530", None, "0 9 * * *", "Asia/Kolkata"),
+    ],
+)
+async def test_the_schedules_of_fugit_are_understood(send, value, zone, cron, timezone):
+    schedule = (await send(*sidekiq("in_progress", crontab(value), zone)))["schedule"]
+    assert (schedule["cron"], schedule["timezone"]) == (cron, timezone)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    "fields",
+    [
+        {"day_of_week": [1, 3, 5]},
+        {"day_of_week": "monday,thursday", "hour": (6, 18)},
+        {"day_of_week": "sat-mon", "hour": "22-2"},
+        {"hour": range(8, 18, 3), "minute": {15, 45}},
+        {"day_of_month": (1,), "month_of_year": "january,july"},
+    ],
+    ids=str,
+)
+async def test_a_monitor_expects_the_times_at_which_celery_runs(send, fields):
+    from celery import Celery, schedules
+    from sentry_sdk.integrations.celery.beat import _get_monitor_config
+
+    theirs = schedules.crontab(**{"minute": 0, "hour": 7, **fields}, app=Celery())
+    config = _get_monitor_config(theirs, theirs.app, "task")
+    monitor = await send(*oban("in_progress", config["schedule"], config["timezone"]))
+    ours = CronSim(monitor["schedule"]["cron"], datetime(2027, 1, 1, tzinfo=UTC))
+    assert (ours.minutes, ours.hours) == (theirs.minute, theirs.hour)
+    assert (ours.days, ours.months) == (theirs.day_of_month, theirs.month_of_year)
+    assert {day % 7 for day in ours.weekdays} == theirs.day_of_week
 
 
 async def test_a_retry_of_oban_ends_the_alert_although_it_has_the_id_of_the_failed_attempt(send):

@@ -121,7 +121,7 @@ export function MonitorProblem({
   );
 }
 
-/** How the command of the last run hides failures, and the cure. */
+/** How the command of the last run hides failures, or why its schedule is refused. */
 export function MonitorAdvice({ monitor: { advice } }: { monitor: MonitorOut }) {
   return advice && <p className="note warn wrap">{capitalize(advice)}.</p>;
 }

@@ -100,7 +100,10 @@ class MonitorOut(TypedDict):
     error: Annotated[str | None, Field(description="Of the last failure.")]
     no_result: Annotated[str | None, Field(description="Why the last run has left it `unknown`.")]
     advice: Annotated[
-        str | None, Field(description="How the last run's command hides failures, and the cure.")
+        str | None,
+        Field(
+            description="How the last run's command hides failures, or why its schedule is refused."
+        ),
     ]
     failures_in_a_row: int
     due_at: Annotated[Instant | None, Field(description="When the next report is due.")]

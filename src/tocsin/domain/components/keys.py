@@ -26,6 +26,7 @@ def check_key(key: ApiKey, now: Millis) -> Problem | None:
         namespace=None if key.grant.all_namespaces else key.grant.namespace,
         cause=f"The API key was used recently, and {'expires' if left > 0 else 'expired'} at "
         f"{format_instant(key.expires_at)}",
-        remedy="Create a new key, give it to the programs that use this one, and then run "
+        remedy="Create a new key with the same name, give it to the programs that use this one, "
+        "and then run "
         f"`tocsin keys revoke {key.id}`. Rotating a key does not extend its lifetime.",
     )

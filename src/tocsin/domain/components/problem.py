@@ -332,6 +332,14 @@ TWIN_HOSTS = _register(
     owner=SubjectKind.MONITOR,
     gathers=True,
 )
+SCHEDULE_REFUSED = _register(
+    "schedule_refused",
+    "task",
+    "A stop of {} would go unnoticed",
+    critical=False,
+    by_host=True,
+    gathers=True,
+)
 JOB_UNUSUAL = _register(
     "job_unusual",
     "job",

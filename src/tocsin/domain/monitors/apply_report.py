@@ -6,7 +6,7 @@ from tocsin.domain.alerts.incident import AlertType
 from tocsin.domain.alerts.safety_net import Outcome, share_signal
 from tocsin.domain.alerts.signal import SignalKind
 from tocsin.domain.instant import MINUTE, Millis
-from tocsin.domain.monitors.check_ins import is_overtaken_start
+from tocsin.domain.monitors.check_ins import is_overtaken_start, takes_check_ins
 from tocsin.domain.monitors.diagnosis import describe_failure, detect_timezone_offsets
 from tocsin.domain.monitors.due_times import (
     is_alive,
@@ -67,6 +67,8 @@ def apply_report(monitor: Monitor, state: MonitorState, report: Report) -> Monit
     """Apply a report to a monitor; return the new state, health changes and alert signals."""
     effective = classify_report(monitor.spec, report)
     update = apply_classified_report(monitor, state, effective)
+    if report.hint is not None and takes_check_ins(monitor):
+        update = replace(update, state=replace(update.state, advice=report.hint or None))
     update = end_warning(monitor, state, update, report.happened_at)
     update = warn_if_alerting(monitor, update, report.at)
     return update if effective is report else replace(update, report=update.report or effective)
@@ -130,7 +132,7 @@ def _apply_start(monitor: Monitor, state: MonitorState, report: Report) -> Monit
     at = report.happened_at
     run = find_continued_run(monitor.spec, state, report)
     if run is None:
-        after = replace(add_run(state, report), advice=report.hint)
+        after = replace(add_run(state, report), advice=report.hint or None)
         return _record_run_start(monitor, state, after, report)
     seen = replace(run, seen_at=report.at, awaits_retry=False, blocked_at=None, obstacle="")
     if run.blocked_at is not None:

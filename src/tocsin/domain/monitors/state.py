@@ -335,7 +335,7 @@ class MonitorState(Value, frozen=True, kw_only=True, omit_defaults=True, rename=
     """When the monitor's source last restarted while the run of an interval was awaited."""
     unresolved: Unresolved | None = None
     advice: str | None = None
-    """The hint of the last start: how the command hides failures, and the cure."""
+    """How the last start's command hides failures, or why a check-in's schedule is refused."""
     is_estimate: bool | None = None
     """Whether the limit of the last overrun was only learned; ``None`` before 0.8.0."""
 

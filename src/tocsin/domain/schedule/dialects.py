@@ -6,6 +6,7 @@ several readings. Quartz and AWS count weekdays from Sunday = 1, all others from
 
 import re
 from collections.abc import Iterator, Mapping
+from contextlib import suppress
 from dataclasses import dataclass, replace
 from datetime import datetime
 from itertools import groupby
@@ -74,6 +75,11 @@ _HASH = re.compile(r"H(?:\((\d{1,2})-(\d{1,2})\))?(?:/(\d{1,2}))?", re.ASCII)
 _RATE = re.compile(r"RATE\(\s*([1-9]\d{0,6})\s+(MINUTE|HOUR|DAY)S?\s*\)", re.ASCII)
 _AT = re.compile(r"AT\(\s*(\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d)\s*\)", re.ASCII)
 _CRON = re.compile(r"CRON\((.*)\)", re.ASCII)
+_PYTHON_RANGE = re.compile(r"RANGE\((\d{1,2}), (\d{1,2})(?:, (\d{1,2}))?\)", re.ASCII)
+_PYTHON_LIST = re.compile(r"[\[({]([^][(){}]*)[])}]")
+_FULL_NAME = re.compile(
+    rf"\b({'|'.join(_DAYS)}|JAN|FEB|MAR|APR|JUN|JUL|AUG|SEP|OCT|NOV|DEC)(?!L\b)[A-Z]{{1,6}}\b"
+)
 
 
 class _DialectMismatch(ValueError):
@@ -95,6 +101,32 @@ def translate_dialects(expression: str, *, timezone: str) -> tuple[CronTranslati
         elif translation.dialect not in same.dialect:
             found[key] = replace(same, dialect=f"{same.dialect} or {translation.dialect}")
     return tuple(found.values())
+
+
+def read_library_cron(expression: str) -> str:
+    """Return the cron expression that Celery or Ruby's fugit means by one of theirs.
+
+    They have lists in brackets, full names, ``last``, and ranges that wrap around. Whatever else
+    is wrong with the expression stays as it is.
+    """
+    text = _PYTHON_RANGE.sub(_format_range, expression.upper())
+    text = _PYTHON_LIST.sub(lambda items: re.sub(r"[\s'\"]", "", items[1]).rstrip(","), text)
+    parts = _FULL_NAME.sub(r"\1", re.sub(r"\bLAST\b", "L", text)).split()
+    try:
+        parse_cron(" ".join(parts))
+    except CronSyntaxError:
+        with suppress(_DialectMismatch):
+            if len(parts) in {5, 6}:
+                layout = _DialectLayout("crontab", "smhDMW"[-len(parts) :], sunday=0)
+                translated = _translate_expression(layout, parts, "UTC")
+                if translated.schedule and not translated.reason:
+                    return translated.schedule.get("cron", expression)
+        return expression
+    return expression if text == expression.upper() == " ".join(parts) else " ".join(parts)
+
+
+def _format_range(match: re.Match[str]) -> str:
+    return f"{match[1]}-{int(match[2]) - 1}" + (f"/{match[3]}" if match[3] else "")
 
 
 def _all_translations(text: str, timezone: str) -> Iterator[CronTranslation]:

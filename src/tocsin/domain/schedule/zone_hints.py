@@ -38,6 +38,14 @@ def check_zone(name: str) -> None:
     )
 
 
+def find_zone(name: str) -> str | None:
+    """Return a zone's name as it is, or a zone that always has an offset such as ``+02:00``."""
+    if name in zone_names():
+        return name
+    offset = _OFFSET.fullmatch(name.lower())
+    return next(iter(_find_fixed_zones(offset)), None) if offset else None
+
+
 def _suggest_zone(name: str) -> str:
     name_lower = name.strip().lower()
     if offset := _OFFSET.fullmatch(name_lower):
@@ -59,26 +67,32 @@ def _zones_for_label(name_lower: str) -> list[str]:
     return sorted(zone for zone in zone_names() if zone.rpartition("/")[2].lower() in cities)[:3]
 
 
+def _read_offset(match: re.Match[str]) -> timedelta:
+    offset = timedelta(hours=int(match[2]), minutes=int(match[3] or 0))
+    return offset if match[1] == "+" else -offset
+
+
+def _find_fixed_zones(match: re.Match[str]) -> list[str]:
+    offset = _read_offset(match)
+    hours, rest = divmod(offset, timedelta(hours=1))
+    if not rest and (fixed := f"Etc/GMT{-hours:+}") in zone_names():
+        return [fixed]
+    zones = _representative_zones().values()
+    return [zone for zone in zones if _seasonal_offsets(zone) == (offset, offset)]
+
+
 def _offset_hint(match: re.Match[str]) -> str:
     """Suggest a zone with a fixed UTC offset."""
-    ahead, hours, minutes = match[1] == "+", int(match[2]), int(match[3] or 0)
-    offset = timedelta(hours=hours, minutes=minutes) * (1 if ahead else -1)
-    if not offset:
+    if not _read_offset(match):
         return ". Write UTC"
-    length = (
-        f"{hours}{f':{minutes:02}' if minutes else ''} h {'ahead of' if ahead else 'behind'} UTC"
+    minutes = f":{match[3]}" if int(match[3] or 0) else ""
+    length = f"{int(match[2])}{minutes} h {'ahead of' if match[1] == '+' else 'behind'} UTC"
+    if not (zones := _find_fixed_zones(match)):
+        return f". No zone is always {length}"
+    is_reversed = zones[0].startswith("Etc/")
+    return (
+        f". Always {length} is {' or '.join(zones[:3])}" + ", whose sign is reversed" * is_reversed
     )
-    fixed = f"Etc/GMT{'-' if ahead else '+'}{hours}"
-    if not minutes and fixed in zone_names():
-        return f". Always {length} is {fixed}, whose sign is reversed"
-    directories = [
-        zone
-        for zone in _representative_zones().values()
-        if _seasonal_offsets(zone) == (offset, offset)
-    ]
-    if directories:
-        return f". Always {length} is {' or '.join(directories[:3])}"
-    return f". No zone is always {length}"
 
 
 def _similar_zones(name_lower: str) -> list[str]:

@@ -108,21 +108,31 @@ class SingleSignOn:
             if not any(rule.matches(claim_sets) for rule in self._rules_for(claims["iss"])):
                 raise
             log.warning("oidc.userinfo_failed", error=str(error))
-        else:
-            if more.get("sub") == claims["sub"]:
-                claim_sets.append(more)
+            return await self.start_session(claim_sets, address, is_partial=True)
+        if more.get("sub") == claims["sub"]:
+            claim_sets.append(more)
         return await self.start_session(claim_sets, address)
 
-    async def start_session(self, claim_sets: Sequence[Claims], address: str) -> str:
-        """Sign in the person whom validated claims describe; return the session's token."""
+    async def start_session(
+        self, claim_sets: Sequence[Claims], address: str, *, is_partial: bool = False
+    ) -> str:
+        """Sign in the person whom validated claims describe; return the session's token.
+
+        Claims that are known to be partial decide the session's roles, but demote nobody.
+        """
         sessions = self.sessions
         directory = Directory(sessions.store, self.user_from_session)
         changes = SsoRoleChanges(directory=directory, now=self.now, new_id=sessions.new_id)
         # Somebody who is refused for having no role left is demoted too.
-        identity = await changes.apply(self._identify(claim_sets))
+        identity = self._identify(claim_sets)
+        is_partial = is_partial or _lacks_groups(claim_sets, self._rules_for(identity.issuer))
+        known = await changes.apply(identity, is_partial=is_partial)
+        identity = msgspec.structs.replace(known, conditions=identity.conditions)
         sessions.forget_sessions()
         user = self._require_role(identity, claim_sets)
-        return await sessions.create_user_session(user, identity, self.session_lifetime, address)
+        return await sessions.create_user_session(
+            user, identity, self.session_lifetime, address, known=known
+        )
 
     async def user_from_jwt(self, token: str) -> User:
         """Validate a bearer JWT, and return the user whom it identifies."""

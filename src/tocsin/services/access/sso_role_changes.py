@@ -18,16 +18,23 @@ _NO_ADMIN = CallerScope(grant=Grant(role=Role.VIEWER))
 class SsoRoleChanges(CredentialReviewService):
     """Treats a sign-in that lowers somebody's roles as a demotion."""
 
-    async def apply(self, identity: Identity) -> Identity:
-        """Apply a sign-in, even one without a role; return the identity with its past roles."""
+    async def apply(self, identity: Identity, *, is_partial: bool = False) -> Identity:
+        """Apply a sign-in, even one without a role; return the identity with its past roles.
+
+        If the provider has left claims out, the person keeps what those had shown before.
+        """
         entries = await self._directory.list(self._now())
         old = next((entry for entry in entries if entry.person.id == person_id(identity)), None)
         past = old.person.identity.having_had(old.roles).past_roles if old else frozenset()
+        if old and is_partial:
+            conditions = identity.conditions | old.person.identity.conditions
+            identity = msgspec.structs.replace(identity, conditions=conditions)
         roles = self._directory.roles_of(identity)
         identity = msgspec.structs.replace(identity, past_roles=past).having_had(roles)
         if old is None:
             return identity
-        if any(is_demotion(self._directory.roles_of(earlier), roles) for earlier in old.identities):
+        earlier = () if is_partial else map(self._directory.roles_of, old.identities)
+        if any(is_demotion(held, roles) for held in earlier):
             await self._demote(old, identity)
         await self.withdraw_warnings(replace(old.person, identity=identity))
         return identity

@@ -6,13 +6,14 @@ from typing import Any, NamedTuple
 
 import structlog
 
+from tocsin.domain.alerts.safety_net import MAX_HINT
 from tocsin.domain.errors import Conflict, Forbidden, InvalidInput, NotFound, RateLimitExceeded
 from tocsin.domain.instant import Millis
 from tocsin.domain.monitors.check_ins import build_task_id
 from tocsin.domain.monitors.diagnosis import MAX_ERROR
 from tocsin.domain.monitors.model import Monitor, MonitorOrigin
 from tocsin.domain.monitors.state import Report, ReportStatus
-from tocsin.services.check_ins.translation import CheckIn, build_definition
+from tocsin.services.check_ins.translation import CheckIn, build_definition, describe_refusal
 from tocsin.services.common.scope import CallerScope
 from tocsin.services.monitors.definitions import find_differing_fields
 from tocsin.services.monitors.json_reports import sanitize_text
@@ -39,6 +40,8 @@ class _Known(NamedTuple):
     """The hash of the settings that this version was compared with."""
     note: str | None
     """Why some of those settings do not apply."""
+    advice: str
+    """Their schedule and why it is refused, if it is."""
 
 
 class CheckInService:
@@ -99,7 +102,7 @@ class CheckInService:
                 or not scope.grant.allows_tags(known.tags)
             ):
                 known = await self._prepare(scope, task, check_in, config)
-            report = self._build_report(check_in, application, known.note, address, source)
+            report = self._build_report(check_in, application, known, address, source)
             stored = await self._ingester.ingest(known.monitor_id, report, scope.namespace)
             if stored is None or stored.monitor.version != known.version:
                 # The monitor was deleted or changed meanwhile, perhaps through another node.
@@ -108,10 +111,10 @@ class CheckInService:
                     await self._ingester.ingest(known.monitor_id, report, scope.namespace)
 
     def _build_report(
-        self, check_in: CheckIn, application: str, note: str | None, address: str, source: str
+        self, check_in: CheckIn, application: str, known: _Known, address: str, source: str
     ) -> Report:
         is_start = check_in.status is ReportStatus.STARTED
-        error = note if is_start else None
+        error = known.note if is_start else None
         if check_in.status is ReportStatus.FAILED:
             error = f"{application} reported an error; the cause is in its own log"
         return Report(
@@ -121,6 +124,7 @@ class CheckInService:
             run=check_in.run,
             duration=None if is_start else check_in.duration,
             error=error,
+            hint=known.advice if check_in.config else None,
             host=address or None,
             source=source,
         )
@@ -150,7 +154,11 @@ class CheckInService:
         if len(self._known) >= MAX_CACHED:
             self._known.clear()
         note = note and sanitize_text(f"ignored a setting: {note}")[:MAX_ERROR]
-        known = _Known(monitor.id, monitor.version, monitor.spec.tags, config, note)
+        advice = describe_refusal(check_in.config or {}, self._now())
+        if monitor.spec.schedule is not None and monitor.origin is MonitorOrigin.PERSON:
+            advice = None
+        advice = sanitize_text(advice or "")[:MAX_HINT]
+        known = _Known(monitor.id, monitor.version, monitor.spec.tags, config, note, advice)
         self._known[task] = known
         return known
 

@@ -1,5 +1,6 @@
 """Reads a check-in. Only its slug and its status must be valid, so that no mistake costs a run."""
 
+import re
 from contextlib import suppress
 from typing import Any
 
@@ -9,11 +10,15 @@ from tocsin.domain.instant import DAY, HOUR, MINUTE, SECOND, Millis
 from tocsin.domain.monitors.check_ins import NAMED_UTC
 from tocsin.domain.monitors.state import ReportStatus
 from tocsin.domain.schedule import parse_schedule
+from tocsin.domain.schedule.dialects import read_library_cron
+from tocsin.domain.schedule.zone_hints import find_zone
 from tocsin.domain.value import Value
 from tocsin.services.monitors.json_reports import sanitize_text
 
 _MAX_TEXT = 200
+_MAX_CRON = 2_000
 _MAX_THRESHOLD = 100
+_WEEKDAYS = re.compile(r"(?i)([*?0-7]|sun|mon|tue|wed|thu|fri|sat)[\w#*,/-]*")
 _PRODUCTION = frozenset({"", "prod", "production"})
 _STATUSES = {
     "in_progress": ReportStatus.STARTED,
@@ -67,8 +72,8 @@ def build_definition(config: dict[str, Any], now: Millis) -> dict[str, Any]:
     """Return the monitor's fields for a check-in's settings."""
     # An SDK does not resend, so even a short restart of Tocsin can lose a check-in.
     definition: dict[str, Any] = {"outage_after": "10s"}
-    if isinstance(sent := config.get("schedule"), dict):
-        definition["schedule"] = _build_schedule(sent, _read_text(config.get("timezone")))
+    if config.get("schedule") is not None:
+        definition["schedule"] = _build_schedule(config)
         with suppress(InvalidInput):  # Saving the monitor finds this too, and says why.
             if (parse_schedule(definition["schedule"], now=now).shortest_gap() or HOUR) < HOUR:
                 definition["misses"] = 2  # A deploy costs a frequent task one run.
@@ -80,17 +85,36 @@ def build_definition(config: dict[str, Any], now: Millis) -> dict[str, Any]:
     return definition
 
 
-def _build_schedule(sent: dict[str, Any], zone: str) -> dict[str, Any]:
+def describe_refusal(config: dict[str, Any], now: Millis) -> str | None:
+    """Quote a check-in's schedule with the reason, if it has one that cannot be read."""
+    if (sent := config.get("schedule")) is None:
+        return None
+    try:
+        parse_schedule(_build_schedule(config), now=now)
+    except InvalidInput as error:
+        parts = [sent.get("value"), sent.get("unit")] if isinstance(sent, dict) else [sent]
+        text = " ".join(str(part) for part in (*parts, config.get("timezone")) if part is not None)
+        return f"the application's schedule `{text[:80]}` is refused: {error}"
+    return None
+
+
+def _build_schedule(config: dict[str, Any]) -> dict[str, Any]:
+    sent = config["schedule"] if isinstance(config["schedule"], dict) else {}
     if sent.get("type") == "interval":
         unit = _UNITS.get(_read_text(sent.get("unit")), 0)
-        return {"every": f"{_read_amount(sent.get('value'), unit) or 0}ms"}
-    value = sent.get("value")
-    fields = value.split() if isinstance(value, str) else []
-    # The schedulers for Sidekiq write the zone after the expression.
-    if len(fields) > 5 and fields[-1][0].isalpha() and ("/" in fields[-1] or fields[-1] == "UTC"):
+        # The SDK for Sidekiq rounds an interval down to whole minutes, even to none.
+        is_short = unit == MINUTE and sent.get("value") == 0
+        return {"every": f"{MINUTE if is_short else _read_amount(sent.get('value'), unit) or 0}ms"}
+    value, zone = sent.get("value"), _read_text(config.get("timezone"))
+    fields = value[:_MAX_CRON].split() if isinstance(value, str) else []
+    # The schedulers for Sidekiq write the zone after the expression, and their SDK takes any sixth
+    # field for a zone.
+    if len(fields) > 5 and find_zone(fields[-1]):
         zone = fields.pop()
-    timezone = NAMED_UTC if zone == "UTC" else zone or "UTC"
-    return {"cron": " ".join(fields), "timezone": timezone}
+    elif len(fields) == 5 and _WEEKDAYS.fullmatch(zone):
+        fields, zone = [*fields, zone], ""
+    timezone = NAMED_UTC if zone == "UTC" else find_zone(zone) or zone or "UTC"
+    return {"cron": read_library_cron(" ".join(fields)), "timezone": timezone}
 
 
 def _read_text(value: object) -> str:

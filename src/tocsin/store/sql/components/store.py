@@ -13,10 +13,10 @@ from tocsin.store.port.components import ComponentStore, MisfireCounts, StoredPr
 from tocsin.store.sql.access.rows import key_from_row
 from tocsin.store.sql.access.tables import api_keys
 from tocsin.store.sql.alerts.misfires import count_misfires, list_drops
+from tocsin.store.sql.alerts.monitor_problems import find_monitors_by_name
 from tocsin.store.sql.alerts.rows import PROBLEM
 from tocsin.store.sql.alerts.signals import add_signals, lock_incidents
 from tocsin.store.sql.alerts.sweep import last_incident_end
-from tocsin.store.sql.alerts.twin_hosts import find_monitors_by_name
 from tocsin.store.sql.common.base import (
     StoreBase,
     engine_transaction,

@@ -25,7 +25,7 @@ from tocsin.store.port.monitors import (
 )
 from tocsin.store.sql.access.audit import write_audit
 from tocsin.store.sql.access.namespace_guard import find_wrong_namespace
-from tocsin.store.sql.alerts.twin_hosts import store_twin_problems
+from tocsin.store.sql.alerts.monitor_problems import store_monitor_problems
 from tocsin.store.sql.calendars.stale_copies import (
     require_current_calendars,
 )
@@ -266,7 +266,7 @@ class SqlMonitors(StoreBase, MonitorStore):
             record_measurements(conn, measurements)
         now = reports[-1][1].at if reports else 0
         record_transitions(tx, steps, now)
-        store_twin_problems(conn, by_id.values(), now)
+        store_monitor_problems(conn, by_id.values(), now)
         return results
 
     @override

@@ -1,9 +1,10 @@
-"""The problems of monitors with twin hosts, which reports store so that no check has to search."""
+"""The problems of monitors, which reports store so that no check has to search."""
 
 from collections.abc import Iterable, Sequence
 
 from sqlalchemy import Connection
 
+from tocsin.domain.components.refused_schedules import find_refused_schedule
 from tocsin.domain.components.tracking import OpenProblem
 from tocsin.domain.components.twin_hosts import find_problem
 from tocsin.domain.errors import StoreCorrupt
@@ -17,10 +18,10 @@ from tocsin.store.sql.monitors.rows import FIND_MONITORS, try_decode_monitor
 from tocsin.store.sql.monitors.tables import monitors
 
 
-def store_twin_problems(
+def store_monitor_problems(
     conn: Connection, reported: Iterable[MonitorWithState | StoreCorrupt], now: Millis
 ) -> None:
-    """Store a problem for each of these monitors whose twins deserve one, unless it exists.
+    """Store the problems of these monitors, unless they exist.
 
     The next round of checks opens the incident, and later rounds decide when the problem ends.
     """
@@ -28,7 +29,11 @@ def store_twin_problems(
         problem
         for current in reported
         if isinstance(current, MonitorWithState)
-        and (problem := find_problem(current.monitor, current.state, now)) is not None
+        for problem in (
+            find_problem(current.monitor, current.state, now),
+            find_refused_schedule(current.monitor, current.state),
+        )
+        if problem is not None and not problem.dismissed
     ]
     if problems:
         tracked = (

@@ -1,0 +1,51 @@
+"""A check-in's schedule that Tocsin cannot read is not taken for no schedule."""
+
+from asyncio import sleep
+
+import pytest
+
+from tests.simulation.components.installation import MINUTE, STORES
+from tests.simulation.proof.site import run
+
+
+async def check_in(site, slug, cron, status="ok"):
+    config = cron and {"schedule": {"type": "crontab", "value": cron}}
+    body = {"status": status, "monitor_config": config}
+    found, _ = await site.deployment.request("POST", f"/api/1/cron/{slug}/key/", body)
+    assert found < 300
+
+
+async def monitor(site, slug):
+    listed = (await site.api("GET", "/monitors"))["items"]
+    return next(one for one in listed if one["name"].endswith(slug))
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("store", STORES)
+@pytest.mark.parametrize("status", ["ok", "in_progress"])
+def test_one_warning_names_the_monitors_without_a_schedule_until_they_have_one(status, store):
+    async def story(site):
+        await check_in(site, "kept", "0 3 * * *")
+        schedules = {"mail": "every day at five", "sync": "61 * * * *", "kept": "x", "plain": None}
+        for slug, cron in schedules.items():
+            await check_in(site, slug, cron, status)
+        await sleep(3 * MINUTE)
+        await check_in(site, "late", "noon", status)
+        await sleep(3 * MINUTE)
+        ((_, subject, text),) = site.inbox
+        assert ("would go unnoticed" in subject, "61 * * * *" in text) == (True, True)
+        (warning,) = await site.open_incidents()
+        named = {one["name"].rpartition("-")[2] for one in warning["subjects"]}
+        assert (warning["severity"], named) == ("warning", {"mail", "sync", "late"})
+        advice = (await monitor(site, "sync"))["advice"]
+        assert ("`61 * * * *`" in advice, "use 0-59" in advice) == (True, True)
+
+        await check_in(site, "sync", "0 4 * * *", status)
+        assert (await monitor(site, "sync"))["advice"] is None
+        mail, late = await monitor(site, "mail"), await monitor(site, "late")
+        await site.api("PATCH", f"/monitors/{mail['name']}", {"schedule": {"cron": "0 5 * * *"}})
+        await site.api("DELETE", f"/monitors/{late['name']}")
+        await sleep(3 * MINUTE)
+        assert await site.open_incidents() == []
+
+    run(story, store)
