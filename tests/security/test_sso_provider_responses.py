@@ -238,11 +238,12 @@ async def test_a_browser_is_sent_only_to_a_web_address(provider):
     ("userinfo", "claims", "is_demoted"),
     [
         (Answer(503, {}), {}, False),
+        (Answer(200, {"error": "try later"}), {}, False),
         (Answer(200, {"sub": "kim"}), {"_claim_names": {"groups": "src1"}}, False),
         (Answer(200, {"sub": "kim"}), {"hasgroups": True, "groups": []}, False),
         (Answer(200, {"sub": "kim"}), {}, True),
     ],
-    ids=["userinfo fails", "overage", "overage without a role", "absent"],
+    ids=["userinfo fails", "no claims", "overage", "overage without a role", "absent"],
 )
 async def test_only_claims_that_are_known_to_be_absent_demote(
     provider, userinfo, claims, is_demoted

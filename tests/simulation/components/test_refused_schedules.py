@@ -49,3 +49,28 @@ def test_one_warning_names_the_monitors_without_a_schedule_until_they_have_one(s
         assert await site.open_incidents() == []
 
     run(story, store)
+
+
+@pytest.mark.slow
+def test_the_warning_stays_if_an_edit_keeps_the_corrected_schedule_from_applying():
+    async def story(site):
+        await check_in(site, "mail", "noon")
+        name = (await monitor(site, "mail"))["name"]
+        await site.api("PATCH", f"/monitors/{name}", {"tags": ["shop"]})
+        await check_in(site, "mail", "0 12 * * *")
+        await sleep(3 * MINUTE)
+        assert len(await site.open_incidents()) == 1
+        assert "does not apply" in (await monitor(site, "mail"))["advice"]
+
+    run(story)
+
+
+@pytest.mark.slow
+def test_a_miss_of_the_earlier_schedule_names_the_refused_one():
+    async def story(site):
+        await check_in(site, "mail", "30 * * * *")
+        await check_in(site, "mail", "noon")
+        await site.jump(40 * MINUTE, stay=MINUTE)
+        assert "`noon` is refused" in site.inbox[0][2]
+
+    run(story)

@@ -37,8 +37,10 @@ def counts_lost_run_as_miss(monitor: Monitor) -> bool:
     return is_tolerant and takes_check_ins(monitor)
 
 
-def find_zone_hint(monitor: Monitor) -> str | None:
-    """Return the advice for a missed run of a task whose time zone is a guess."""
+def find_miss_hint(monitor: Monitor, state: MonitorState) -> str | None:
+    """Return the advice for a missed run of a task whose schedule or time zone may be wrong."""
+    if state.advice and takes_check_ins(monitor):
+        return f"The monitor still has an earlier schedule, because {state.advice}."
     schedule = monitor.spec.schedule
     is_assumed = schedule is not None and schedule.uses_timezone and schedule.timezone == "UTC"
     return _ZONE_HINT if is_assumed and takes_check_ins(monitor) else None

@@ -8,7 +8,7 @@ from tocsin.domain.alerts.common_causes import reported_failure_key
 from tocsin.domain.alerts.incident import AlertType, SubjectKind
 from tocsin.domain.alerts.signal import Signal, SignalKind
 from tocsin.domain.instant import HOUR, MINUTE, Millis
-from tocsin.domain.monitors.check_ins import find_zone_hint
+from tocsin.domain.monitors.check_ins import find_miss_hint
 from tocsin.domain.monitors.diagnosis import (
     OUTAGE_HINT,
     RESTART_HINT,
@@ -124,7 +124,9 @@ def build_signal(
         error=state.obstacle if not_started else state.error,
         host=state.host,
         output=None if missed else state.output,
-        hint=(find_zone_hint(monitor) or timezone_hint(monitor.spec, state)) if missed else None,
+        hint=(find_miss_hint(monitor, state) or timezone_hint(monitor.spec, state))
+        if missed
+        else None,
         cause=_find_cause(state),
         is_estimate=state.is_longer_than_usual,
     )

@@ -110,8 +110,8 @@ class SingleSignOn:
             log.warning("oidc.userinfo_failed", error=str(error))
             return await self.start_session(claim_sets, address, is_partial=True)
         if more.get("sub") == claims["sub"]:
-            claim_sets.append(more)
-        return await self.start_session(claim_sets, address)
+            return await self.start_session([claims, more], address)
+        return await self.start_session(claim_sets, address, is_partial=bool(more))
 
     async def start_session(
         self, claim_sets: Sequence[Claims], address: str, *, is_partial: bool = False

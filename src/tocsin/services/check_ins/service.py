@@ -153,9 +153,11 @@ class CheckInService:
             monitor, note = await self._update(scope, found, definition)
         if len(self._known) >= MAX_CACHED:
             self._known.clear()
-        note = note and sanitize_text(f"ignored a setting: {note}")[:MAX_ERROR]
+        why, note = note, note and sanitize_text(f"ignored a setting: {note}")[:MAX_ERROR]
         advice = describe_refusal(check_in.config or {}, self._now())
-        if monitor.spec.schedule is not None and monitor.origin is MonitorOrigin.PERSON:
+        if monitor.spec.schedule is None and "schedule" in definition and found.state.advice:
+            advice = advice or f"the application's schedule does not apply: {why}"
+        elif monitor.spec.schedule is not None and monitor.origin is MonitorOrigin.PERSON:
             advice = None
         advice = sanitize_text(advice or "")[:MAX_HINT]
         known = _Known(monitor.id, monitor.version, monitor.spec.tags, config, note, advice)

@@ -26,6 +26,7 @@ _STATUSES = {
     "error": ReportStatus.FAILED,
 }
 _UNITS = {
+    "second": SECOND,
     "minute": MINUTE,
     "hour": HOUR,
     "day": DAY,
@@ -99,13 +100,17 @@ def describe_refusal(config: dict[str, Any], now: Millis) -> str | None:
 
 
 def _build_schedule(config: dict[str, Any]) -> dict[str, Any]:
-    sent = config["schedule"] if isinstance(config["schedule"], dict) else {}
+    sent = (
+        config["schedule"]
+        if isinstance(config["schedule"], dict)
+        else {"value": config["schedule"]}
+    )
     if sent.get("type") == "interval":
-        unit = _UNITS.get(_read_text(sent.get("unit")), 0)
+        unit = _UNITS.get(_read_text(sent.get("unit")).lower().removesuffix("s"), 0)
         # The SDK for Sidekiq rounds an interval down to whole minutes, even to none.
         is_short = unit == MINUTE and sent.get("value") == 0
         return {"every": f"{MINUTE if is_short else _read_amount(sent.get('value'), unit) or 0}ms"}
-    value, zone = sent.get("value"), _read_text(config.get("timezone"))
+    value, zone = sent.get("value"), _read_text(config.get("timezone") or sent.get("timezone"))
     fields = value[:_MAX_CRON].split() if isinstance(value, str) else []
     # The schedulers for Sidekiq write the zone after the expression, and their SDK takes any sixth
     # field for a zone.
