@@ -16,7 +16,7 @@ from bench.context import AnyReceiver, Bench
 from bench.jobs import SECRETS
 from bench.nodes import Cluster
 from bench.report import Figure, Figures
-from tocsin.cluster.relay import SUBSCRIPTION_TTL
+from tocsin.cluster.subscribers import SUBSCRIPTION_TTL
 
 STEADY = 500
 """Fires a second while lateness is measured."""

@@ -9,14 +9,15 @@ sequence number, and the items. An item is a list that begins with its kind:
 - ``["due", instant]``: work can be claimed at that time.
 - ``["commands", namespace]``: commands wait for a runner.
 - ``["lost", count]``: the sender dropped ``count`` items because its queue overflowed.
-- ``["want"]``: the sender subscribes to all execution events.
+- ``["want"]``: the sender subscribes to all execution events. ``["rates", {namespace: count}]`` may
+  follow, with the most starts and successes a second that its readers take.
 
 Unknown kinds are ignored, so that nodes of different versions can interoperate.
 """
 
-from collections.abc import Callable, Sequence
-from dataclasses import dataclass
-from itertools import pairwise, repeat
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import dataclass, field
+from itertools import islice, pairwise, repeat
 from operator import attrgetter
 from typing import Any, TypeAlias
 
@@ -39,6 +40,8 @@ MAX_MESSAGE = 7_900
 
 MAX_ERROR = 500
 """Maximum characters of an error in an event."""
+
+_MAX_RATES = 50
 
 
 class JobChangedItem(Struct, frozen=True, array_like=True, tag="job"):
@@ -75,8 +78,11 @@ class DroppedItem(Struct, frozen=True, array_like=True, tag="lost"):
     count: int
 
 
-class SubscribeItem(Struct, frozen=True, array_like=True, tag="want"):
-    """A message item that subscribes the sender to all execution events."""
+@dataclass(frozen=True, slots=True)
+class SubscribeItem:
+    """A message item that subscribes the sender to execution events."""
+
+    rates: Mapping[str, int] = field(default_factory=dict)
 
 
 Item: TypeAlias = (
@@ -103,6 +109,9 @@ def encode_item(item: Item) -> bytes:
     """Encode a message item as JSON of bounded size."""
     if isinstance(item, ExecutionItem):
         return _encode_execution(item.execution, item.started)
+    if isinstance(item, SubscribeItem):
+        rates = dict(islice(item.rates.items(), _MAX_RATES))
+        return b'["want"],%b' % json.encode(["rates", rates]) if rates else b'["want"]'
     return json.encode(item)
 
 
@@ -177,11 +186,19 @@ def _decode_item(raw: Any, following: Any) -> Item | None:
         case ["lost", int(count)]:
             return DroppedItem(count)
         case ["want"]:
-            return SubscribeItem()
+            return SubscribeItem(_decode_rates(following))
         case [str(), *_]:
             return None
         case _:
             raise ValueError("an item without a kind")
+
+
+def _decode_rates(raw: Any) -> dict[str, int]:
+    match raw:
+        case ["rates", dict(rates)] if all(isinstance(rate, int) for rate in rates.values()):
+            return rates
+        case _:
+            return {}
 
 
 def _decode_send_delay(raw: Any) -> int:

@@ -17,7 +17,7 @@ import asyncio
 import time
 import uuid
 from collections import deque
-from collections.abc import Awaitable, Callable, Sequence
+from collections.abc import Awaitable, Callable, Mapping, Sequence
 from contextlib import ExitStack, suppress
 from itertools import groupby
 from typing import Protocol, assert_never
@@ -48,6 +48,7 @@ from tocsin.cluster.messages import (
     encode_message_prefix,
     fits_in_message,
 )
+from tocsin.cluster.subscribers import SUBSCRIPTION_TTL, Subscribers
 from tocsin.domain.executions.model import Execution, State
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.model import Job
@@ -78,9 +79,6 @@ FLUSH_TIMEOUT = 1.0
 SUBSCRIBE_INTERVAL = 1.0
 """Seconds between subscription renewals."""
 
-SUBSCRIPTION_TTL = 3.5
-"""Subscription lifetime in seconds."""
-
 SUBSCRIPTION_GRACE = 60.0
 """Seconds that a node stays subscribed after its last reader leaves."""
 
@@ -109,7 +107,8 @@ class Relay:
     """Exchanges change events with other nodes.
 
     ``own()`` returns this node's id. ``has_readers()`` returns whether clients are reading this
-    node's event stream, and ``claims_alone()`` whether no other node claims executions.
+    node's event stream, ``read_rates()`` how many events of a namespace they take in a second, and
+    ``claims_alone()`` whether no other node claims executions.
     """
 
     def __init__(
@@ -120,6 +119,7 @@ class Relay:
         read_jobs: ReadJobs,
         own: Callable[[], str],
         has_readers: Callable[[], bool] = lambda: False,
+        read_rates: Callable[[], Mapping[str, int]] = dict,
         claims_alone: Callable[[], bool] = lambda: False,
         max_per_second: float = MAX_PER_SECOND,
         monotonic: Callable[[], float] = time.monotonic,
@@ -129,6 +129,7 @@ class Relay:
         self._read_jobs = read_jobs
         self._own = own
         self._has_readers = has_readers
+        self._read_rates = read_rates
         self._claims_alone = claims_alone
         self._monotonic = monotonic
         self._sender = uuid.uuid4().hex[:12]
@@ -146,8 +147,7 @@ class Relay:
         self._burst = max(1.0, max_per_second / 10)
         self._credit = self._burst
         self._credit_at = monotonic()
-        # Assume subscribers until they have had time to subscribe.
-        self._subscribers_until = monotonic() + SUBSCRIPTION_TTL
+        self._subscribers = Subscribers(monotonic)
         self._subscribed_until = float("-inf")
         self._subscribed_at = float("-inf")
         self._numbers: dict[str, int] = {}
@@ -203,16 +203,15 @@ class Relay:
                 if due_at is not None:
                     self._enqueue_work_due(due_at)
                 urgent = change not in {"created", "completed"}
-                if urgent or self._has_subscribers:
+                if urgent or self._subscribers.exist:
                     items = [JobChangedItem(change, job.id, job.version) for job in jobs]
                     self._enqueue(items, urgent=urgent)
             case ExecutionsChanged(executions=executions):
                 self._on_executions(executions)
             case CallsStarted(executions=executions):
-                if self._has_subscribers:
-                    self._enqueue(
-                        [ExecutionItem(execution, started=True) for execution in executions]
-                    )
+                if self._subscribers.exist:
+                    wanted = filter(self._is_wanted, executions)
+                    self._enqueue([ExecutionItem(execution, started=True) for execution in wanted])
             case WorkDue(at=at):
                 self._enqueue_work_due(at)
             case CommandsWaiting(namespace=namespace):
@@ -224,7 +223,7 @@ class Relay:
                 assert_never(event)
 
     def _on_executions(self, executions: Sequence[Execution]) -> None:
-        own, subscribed = self._own(), self._has_subscribers
+        own, subscribed = self._own(), self._subscribers.exist
         urgent: list[Item] = []
         rest: list[Item] = []
         for execution in executions:
@@ -235,7 +234,9 @@ class Relay:
                     continue
             elif execution.state is State.PENDING:
                 self._enqueue_work_due(execution.available_at or execution.due)
-            if subscribed:
+            if subscribed and (
+                execution.state is not State.SUCCEEDED or self._is_wanted(execution)
+            ):
                 rest.append(ExecutionItem(execution, started=False))
         if urgent:
             self._enqueue(urgent, urgent=True)
@@ -246,9 +247,11 @@ class Relay:
     def _is_subscribed(self) -> bool:
         return self._monotonic() < self._subscribed_until
 
-    @property
-    def _has_subscribers(self) -> bool:
-        return self._monotonic() < self._subscribers_until
+    def _is_wanted(self, execution: Execution) -> bool:
+        """Whether to send a start or a success. Readers learn of one that is dropped."""
+        is_wanted = self._subscribers.take(execution.namespace)
+        self._dropped += not is_wanted
+        return is_wanted
 
     def _enqueue_work_due(self, at: Millis) -> None:
         if self._claims_alone():
@@ -287,7 +290,7 @@ class Relay:
     def _next_encoded_item(self) -> bytes | None:
         if self._subscribe_pending:
             self._subscribe_pending, self._subscribed_at = False, self._monotonic()
-            return encode_item(SubscribeItem())
+            return encode_item(SubscribeItem(self._read_rates()))
         if self._due is not None:
             due, self._due = self._due, None
             return encode_item(WorkDueItem(due))
@@ -366,9 +369,9 @@ class Relay:
             self._publish_locally(EventsLost(count=None))
         # Merge consecutive items of one kind into one event.
         for kind, items in groupby(decoded.items, key=_item_group_key):
-            self._handle_items(kind, list(items))
+            self._handle_items(decoded.sender, kind, list(items))
 
-    def _handle_items(self, kind: object, items: list[Item]) -> None:
+    def _handle_items(self, sender: str, kind: object, items: list[Item]) -> None:
         if kind == (ExecutionItem, False):
             executions = [item.execution for item in items if isinstance(item, ExecutionItem)]
             self._publish_locally(ExecutionsChanged(executions=executions))
@@ -385,8 +388,8 @@ class Relay:
                     self._publish_locally(CommandsWaiting(namespace=namespace))
                 case DroppedItem(count):
                     self._publish_locally(EventsLost(count=count))
-                case SubscribeItem():
-                    self._subscribers_until = self._monotonic() + SUBSCRIPTION_TTL
+                case SubscribeItem(rates):
+                    self._subscribers.add(sender, rates)
                 case _:
                     assert_never(item)
 

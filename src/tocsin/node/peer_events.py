@@ -53,6 +53,7 @@ class PeerEvents:
             own=own,
             claims_alone=claims_alone,
             has_readers=lambda: events.reader_count > 0,
+            read_rates=events.find_rates,
         )
         events.reader_starts.add(relay.subscribe)
 

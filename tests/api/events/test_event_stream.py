@@ -229,6 +229,25 @@ class TestLog:
         bus.publish(JobsChanged(change="created", jobs=[JOB]))
         assert [one["event"] for one in await reader.next()] == ["job.created"]
 
+    @pytest.mark.parametrize(
+        ("other", "rate"),
+        [
+            ({"namespace": "shop", "max_rate": 9}, 9),
+            ({"namespace": "blog"}, 3),
+            ({"max_rate": 2}, 3),
+            ({}, None),
+            ({"namespace": "shop", "max_rate": 9, "job": "report"}, None),
+            ({"namespace": "shop", "max_rate": 9, "types": {"execution.succeeded"}}, None),
+        ],
+    )
+    async def test_other_nodes_may_drop_only_what_every_reader_would_skip(
+        self, log: EventLog, other: dict[str, Any], rate: int | None
+    ) -> None:
+        readers = Reader(log, namespace="shop", max_rate=3), Reader(log, **other)
+        for reader in readers:
+            await reader.begin()
+        assert log.find_rates().get("shop") == rate
+
     async def test_long_backlogs_come_in_slices(
         self, bus: Bus, monkeypatch: pytest.MonkeyPatch
     ) -> None:

@@ -76,7 +76,7 @@ items = st.one_of(
     st.builds(ExecutionItem, executions(), st.booleans()),
     st.builds(WorkDueItem, instants),
     st.builds(DroppedItem, st.integers(1, 10**9)),
-    st.just(SubscribeItem()),
+    st.sampled_from([SubscribeItem(), SubscribeItem({"shop": 500})]),
 )
 
 
@@ -222,6 +222,33 @@ async def test_all_events_are_relayed_while_another_node_subscribes() -> None:
     assert isinstance(second, ExecutionItem)
     assert (first.started, second.started) == (True, False)
     assert third == JobChangedItem("created", JOB.id, JOB.version)
+
+
+@pytest.mark.parametrize(
+    ("rates", "successes"),
+    [
+        ([{"default": 3}], 3),
+        ([{"default": 3}, {"default": 5}], 5),
+        ([{"default": 3}, {}], 10),
+        ([{"other": 3}], 10),
+    ],
+)
+@in_virtual_time
+async def test_successes_that_every_reader_would_skip_are_only_counted(rates, successes) -> None:
+    side = Side()
+    side.unwanted()
+    for own in rates:
+        reader = Side(read_rates=own.copy)
+        reader.relay.subscribe()
+        side.relay.receive(reader.relay.next_message())
+    for _ in range(2):
+        runs = [*map(ended, range(10)), ended(10, state=State.FAILED)]
+        side.bus.publish(ExecutionsChanged(executions=runs))
+        told = [item for items in side.told() for item in items]
+        states = [item.execution.state for item in told if isinstance(item, ExecutionItem)]
+        assert states == [*[State.SUCCEEDED] * successes, State.FAILED]
+        assert (DroppedItem(10 - successes) in told) == (successes < 10)
+        side.now += 1
 
 
 @in_virtual_time

@@ -95,6 +95,12 @@ class EventSubscription:
     max_rate: int | None = None
     """The most events to send in a second; ``None`` for no limit."""
 
+    @property
+    def skips_above(self) -> int | None:
+        """Its ``max_rate``, if every start and success in its namespace counts towards that."""
+        has_types = self.types is None or self.types >= {_STARTED, "execution.succeeded"}
+        return self.max_rate if has_types and self.job is None and self.visible is None else None
+
 
 class _Allowance:
     """How many more events a reader may get in the present second."""
@@ -169,7 +175,7 @@ class EventLog:
         self._capacity = capacity
         self._batches: deque[_EventBatch] = deque()
         self._next = 1
-        self._wakers: set[asyncio.Event] = set()
+        self._wakers: dict[asyncio.Event, EventSubscription] = {}
         self._slots = SlotLimiter(total=MAX_READERS, per_key=MAX_READERS_PER_KEY)
         self._closed = False
         self._stop = bus.listen(self._on_change)
@@ -186,6 +192,15 @@ class EventLog:
     def reader_count(self) -> int:
         """The number of active readers."""
         return len(self._wakers)
+
+    def find_rates(self) -> dict[str, int]:
+        """Return, for the namespaces whose readers all skip events, how many they take a second."""
+        readers, found = self._wakers.values(), {}
+        for namespace in {reader.namespace for reader in readers if reader.namespace}:
+            rates = [own.skips_above for own in readers if own.namespace in {namespace, None}]
+            if all(rates):
+                found[namespace] = max(filter(None, rates))
+        return found
 
     def rejection_reason(self, reader: str | None) -> str | None:
         """Return why a new event stream must be refused (too many are open), or ``None``."""
@@ -270,7 +285,7 @@ class EventLog:
         """
         allowance = _Allowance(subscription.max_rate)
         visibility: dict[str, bool] = {}
-        with self._register_reader(subscription.reader) as waker:
+        with self._register_reader(subscription) as waker:
             position = self._position_after(last_event_id)
             yield b"retry: 2000\n\n"
             if position is None:
@@ -307,15 +322,15 @@ class EventLog:
                     await asyncio.sleep(BATCH_DELAY)
 
     @contextmanager
-    def _register_reader(self, reader: str | None) -> Iterator[asyncio.Event]:
+    def _register_reader(self, subscription: EventSubscription) -> Iterator[asyncio.Event]:
         waker = asyncio.Event()
-        with self._slots.reserve(reader):
-            self._wakers.add(waker)
+        with self._slots.reserve(subscription.reader):
+            self._wakers[waker] = subscription
             try:
                 self.reader_starts.notify()
                 yield waker
             finally:
-                self._wakers.discard(waker)
+                del self._wakers[waker]
 
     async def _load_visibility(
         self,
