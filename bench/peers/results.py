@@ -119,6 +119,7 @@ def report(results: Results) -> str:
         ("Every second, a millisecond apart", _LATE_HEADS, _late_row),
         ("Every second, all at the full second", _LATE_HEADS, _together_row),
         ("Creating jobs", _CREATE_HEADS, _create_row),
+        ("Created, and then called", ["", "jobs/s", "ratio", "runs"], _life_row),
         ("Waiting", _IDLE_HEADS, _idle_row),
         *(
             (f"HTTPS, {one.title}", _https_heads(name), partial(_https_row, name))
@@ -227,6 +228,15 @@ def _create_row(peer: PeerResult, all_of_them: Mapping[str, PeerResult]) -> list
         _value(peer, "create_batch"),
         _ratio(peer, "create_batch", all_of_them),
         _runs(peer, "create_single"),
+    ]
+
+
+def _life_row(peer: PeerResult, all_of_them: Mapping[str, PeerResult]) -> list[str]:
+    return [
+        peer.title,
+        _value(peer, "life_per_s"),
+        _ratio(peer, "life_per_s", all_of_them),
+        _runs(peer, "life_per_s"),
     ]
 
 

@@ -61,16 +61,18 @@ def _running(
 
 
 def burst(peer: Peer, bench: Bench, options: Mapping[str, Any]) -> Values:
-    """Jobs that run once, all due at one instant."""
+    """Jobs that run once, all due at one instant. Their whole life also counts their creation."""
     jobs = bench.burst_size
     lead = 4.0 + jobs / peer.creation_rate
     for _ in range(3):
         with _running(peer, bench, options) as (running, receiver):
             instant = now_ms() + round(lead * 1_000)
             how = "batch" if peer.batches else "single"
-            running.create(jobs, at=instant, how=how)
+            created = running.create(jobs, at=instant, how=how)
             if now_ms() < instant - AHEAD * 1_000:
-                return _burst(peer, running, receiver, jobs, instant)
+                found = _burst(peer, running, receiver, jobs, instant)
+                life = created.seconds + jobs / found["fires_per_s"]
+                return found | {"life_per_s": jobs / life}
         bench.say(f"{peer.name}: created too late, again with more time")
         lead *= 2
     raise PeerError(f"{jobs:,} jobs are not created within {lead / 2:.0f} s")
