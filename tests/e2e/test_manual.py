@@ -30,7 +30,7 @@ def test_search_recovers_finds_misspelt_words_and_works_by_keyboard(visit):
     page.unroute("**/search.json")
 
     for query, target in {
-        "backfill": "usage/repair.md#backfill-past-dates",
+        "backfill": "usage/repair-reference.md#backfill-past-dates",
         "how do I replace cron": "commands/replace-cron.md",
         "TOCSIN_MAX_MONITORS": "operations/configuration.md#limits",
         "tocsin_executions_total": "operations/metrics.md#each-node",

@@ -120,8 +120,9 @@ def test_a_minutely_line_runs_once_across_the_move_a_reboot_and_the_undo(
     assert PASSWORD not in server.whole_log()
 
 
-def test_the_readme_moves_the_crontab_of_the_server_s_own_machine(host, network, tmp_path):
-    (block,) = [block for block in blocks((ROOT / "README.md").read_text()) if "adopt" in block[1]]
+def test_the_tutorial_moves_the_crontab_of_the_server_s_own_machine(host, network, tmp_path):
+    tutorial = (ROOT / "docs/tutorial.md").read_text()
+    (block,) = [block for block in blocks(tutorial) if "adopt" in block[1]]
     create_token, *lines = commands(*block)
     assert create_token == f"export TOKEN=$({CREATE_TOKEN})"
     install_crontab(host)

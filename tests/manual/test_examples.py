@@ -59,8 +59,8 @@ def run_block(sandbox, language, text):
         raise Unclassified("no rule runs or exempts this block")
 
 
-# test_readme.py runs the README.
-PAGES = [page for page, text in TEXTS.items() if "```" in text and page != "README.md"]
+RUN_BY_TEST_README = {"README.md", "docs/tutorial.md"}
+PAGES = [page for page, text in TEXTS.items() if "```" in text and page not in RUN_BY_TEST_README]
 
 
 @pytest.mark.needs("curl", "jq", "openssl")

@@ -36,3 +36,8 @@ def test_every_link_has_an_existing_target(page: Path) -> None:
         if not target.exists() or (anchor and anchor not in anchors(target)):
             broken.append(link)
     assert broken == []
+
+
+def test_the_readme_ends_with_the_first_table_of_the_index() -> None:
+    start_here = (ROOT / "docs/README.md").read_text().split("\n## ")[1].partition("\n")[2]
+    assert start_here.replace("](", "](docs/") in (ROOT / "README.md").read_text()

@@ -1,4 +1,4 @@
-"""A new user types the README's commands from top to bottom, on one server with no settings."""
+"""A new user types the commands of the README and the tutorial, on one server with no settings."""
 
 import re
 import shlex
@@ -15,6 +15,7 @@ from tests.support.process import WAIT_TIMEOUT, wait_until
 pytestmark = pytest.mark.needs("linux", "curl")
 
 README = (ROOT / "README.md").read_text()
+TUTORIAL = (ROOT / "docs/tutorial.md").read_text()
 (MAKE_RUN,) = re.findall(r"\t\$\(BIN\)/(tocsin serve .*)", (ROOT / "Makefile").read_text())
 
 EVENTUALLY = {
@@ -22,7 +23,7 @@ EVENTUALLY = {
     "tocsin incidents list": r"broken",
     "tocsin channels history demo": r"(?m)opened +1 *$",
 }
-"""What the README says that a command shows. A reader would repeat it until it does."""
+"""What the two pages say that a command shows. A reader would repeat it until it does."""
 
 
 class Terminals(Sandbox):
@@ -80,10 +81,10 @@ class Terminals(Sandbox):
         return self.http.get(f"/api/v1{path}", headers=headers).raise_for_status().json()
 
 
-def test_the_readme_works_from_top_to_bottom(tmp_path):
+def test_the_readme_and_the_tutorial_work_from_top_to_bottom(tmp_path):
     typed, cleanup = (
         [command for block in blocks(part) for command in commands(*block)]
-        for part in README.split("\n## Clean up\n")
+        for part in (README + TUTORIAL).split("\n## Clean up\n")
     )
     assert EVENTUALLY.keys() <= set(typed)
     with ExitStack() as stack:

@@ -1,6 +1,6 @@
 """Every field of a monitor works in the API, in files, in the CLI, in the client and in the UI.
 
-A failure's message says what is missing. CONTRIBUTING.md has the recipe for a new field.
+A failure's message says what is missing. docs/internals/recipes.md has the steps for a new field.
 """
 
 import json

@@ -6,12 +6,19 @@ from urllib.parse import urldefrag, urljoin
 
 import pytest
 
+from tocsin.api.site.manual.moved_sections import MOVED_SECTIONS
 from tocsin.api.site.manual.routes import _MOVED
 
 UI = Path(__file__).parents[3] / "ui/src"
 START = "http://tocsin.test/manual/"
 RELEASED_ADDRESSES = (UI.parents[1] / "tests/released/manual_addresses.txt").read_text().split()
 """The pages that any release has served, and the sections to which its web UI linked."""
+FOR_CONTRIBUTORS = {
+    f"docs/internals/{name}.md" for name in ("design", "recipes", "releasing", "testing")
+}
+SERVED = {
+    str(page.relative_to(UI.parents[1])) for page in UI.parents[1].glob("docs/**/*.md")
+} - FOR_CONTRIBUTORS
 
 
 def links(html):
@@ -35,10 +42,7 @@ async def test_every_link_leads_to_a_page_and_a_heading(api):
             waiting += [urljoin(url, one) for one in links(pages[url]) if ":" not in one]
             assert not re.search(r'src="\w+:', pages[url]), url
         assert not anchor or f'id="{anchor}"' in pages[url], (url, anchor)
-    manual = {
-        f"{START}{one.relative_to(UI.parents[1])}" for one in UI.parents[1].glob("docs/**/*.md")
-    }
-    assert manual <= pages.keys()
+    assert {START + page for page in SERVED} <= pages.keys()
 
 
 @pytest.mark.parametrize("name", ["pyproject.toml", "docs/%2e%2e/uv.lock", "docs", "%2fetc/passwd"])
@@ -70,10 +74,37 @@ async def test_a_page_opens_with_a_link_to_a_section_that_has_left_it(api, addre
     assert successor in links(page.partition("<h2")[0])
 
 
+async def test_the_anchor_of_a_moved_section_has_a_link_to_its_new_place(api):
+    texts = {}
+
+    async def read(url):
+        if url not in texts:
+            texts[url] = (await api.client.get(url)).raise_for_status().text
+        return texts[url]
+
+    for name, sections in MOVED_SECTIONS.items():
+        page = await read(START + name)
+        for anchor in sections:
+            assert page.count(f'id="{anchor}"') == 1, (name, anchor)
+            (link,) = re.findall(f'<p class="moved" id="{anchor}">.*?href="(.*?)"', page)
+            url, heading = urldefrag(urljoin(START + name, link))
+            successor = await read(url)
+            assert not heading or re.search(rf'<h\d id="{heading}"', successor), link
+
+
+async def test_the_pages_for_contributors_are_neither_served_nor_searched(api):
+    for page in FOR_CONTRIBUTORS:
+        assert (await api.client.get(START + page)).status_code in {307, 404}, page
+    response = await api.client.get(f"{START}docs/internals/design.md", follow_redirects=True)
+    assert response.url == f"{START}docs/README.md#for-contributors"
+    sections = (await api.client.get(f"{START}search.json")).json()
+    searched = {urldefrag(section["url"]).url for section in sections}
+    assert searched == {"README.md", "CHANGELOG.md", *SERVED}
+
+
 async def test_the_sidebar_lists_every_page(api):
     sidebar = (await api.client.get(START)).text.partition("<main>")[0]
-    pages = {path.relative_to(UI.parents[1]) for path in UI.parents[1].glob("docs/**/*.md")}
-    assert [page for page in pages if f'href="./{page}"' not in sidebar] == []
+    assert [page for page in SERVED if f'href="./{page}"' not in sidebar] == []
 
 
 @pytest.mark.parametrize(

@@ -1,6 +1,6 @@
 """A backfill runs each period that needs it once, in order, and costs no scheduled run.
 
-The specification is docs/usage/repair.md and docs/usage/periods.md.
+The specification is docs/usage/repair-reference.md and docs/usage/periods.md.
 """
 
 from itertools import pairwise

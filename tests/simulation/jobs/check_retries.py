@@ -1,6 +1,6 @@
 """A retry runs the period that the user is looking at, once, and a bulk retry accounts for all.
 
-The specification is docs/usage/repair.md.
+The specification is docs/usage/repair-reference.md.
 """
 
 from itertools import combinations

@@ -114,7 +114,7 @@ function weight(section: Section, phrase: string): number {
   const text = `${section.page} ${section.heading} ${section.text}`.toLowerCase();
   const hasPhrase = /[-_. ]/.test(phrase) && text.includes(phrase);
   const phraseWeight = phrase.includes(" ") ? 1.5 : 10;
-  const isAboutUse = !/^(CHANGELOG|docs\/internals\/)/.test(section.url);
+  const isAboutUse = !/^(CHANGELOG|docs\/(README|internals\/))/.test(section.url);
   return (hasPhrase ? phraseWeight : 1) * (isAboutUse ? 1 : 0.5);
 }
 

@@ -5,7 +5,16 @@ from functools import lru_cache
 from html import escape
 from itertools import chain
 
-from tocsin.api.site.manual.pages import INDEX, Link, Page, read_page, table_of_contents
+from tocsin.api.site.manual.moved_sections import MOVED_SECTIONS
+from tocsin.api.site.manual.pages import (
+    ALL_PAGES,
+    INDEX,
+    TUTORIAL,
+    Link,
+    Page,
+    read_page,
+    table_of_contents,
+)
 
 # All links are relative, so they also work below the path of a proxy. On a phone the sidebar is a
 # popover, which needs no script.
@@ -30,7 +39,7 @@ _PAGE = """<!doctype html>
 </nav>
 <main>
 <article id="content">
-{body}</article>
+{moved}{body}</article>
 </main>
 </html>
 """
@@ -41,6 +50,11 @@ _SEARCH = """<form role="search" action="{root}search.json">
  autocapitalize="off" spellcheck="false" aria-keyshortcuts="/">
 <div id="results" hidden><p role="status"></p><ol></ol></div>
 </form>"""
+_FIRST_PAGES = (
+    Link(title="Introduction", target=INDEX),
+    Link(title="Tutorial", target=TUTORIAL),
+    Link(title="All pages", target=ALL_PAGES),
+)
 _CURRENT = 'aria-current="page"'
 
 
@@ -55,8 +69,16 @@ def render_page(name: str, script: str | None) -> str:
         script=_SCRIPT.format(root=root, script=script) if script else "",
         search=_SEARCH.format(root=root) if script else "",
         contents="\n".join(_render_contents(name, page, root)),
+        moved="".join(_render_moved_sections(name, root)),
         body=page.html,
     )
+
+
+def _render_moved_sections(name: str, root: str) -> Iterator[str]:
+    """Yield a notice for each former anchor. The style sheet shows only the one in the address."""
+    for anchor, target in MOVED_SECTIONS.get(name, {}).items():
+        link = f'<a href="{root}{target}">Go to its new place</a>'
+        yield f'<p class="moved" id="{anchor}">This section has moved. {link}.</p>\n'
 
 
 def _render_contents(name: str, page: Page, root: str) -> Iterator[str]:
@@ -73,7 +95,7 @@ def _render_contents(name: str, page: Page, root: str) -> Iterator[str]:
         below = f"<ul>{headings}</ul>" if headings else ""
         return f"{start} {_CURRENT}>{escape(link.title)}</a>{below}</li>"
 
-    yield f"<ul>{entry(Link(title='Introduction', target=INDEX))}</ul>"
+    yield f"<ul>{''.join(map(entry, _FIRST_PAGES))}</ul>"
     (front, tasks), *parts = table_of_contents().items()
     yield _fold(front, f"<ul>{''.join(map(entry, chain(*tasks.values())))}</ul>", is_open=True)
     for part, subjects in parts:

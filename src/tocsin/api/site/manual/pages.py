@@ -15,8 +15,11 @@ if TYPE_CHECKING:
     from markdown_it.token import Token
 
 INDEX = "README.md"
+TUTORIAL = "docs/tutorial.md"
+ALL_PAGES = "docs/README.md"
 
 _PACKAGE = Path(__file__).parents[3]
+_FOR_CONTRIBUTORS = re.compile(r"docs/internals/(?!performance\.md)")
 _LEADING_COMMENT = re.compile(r"\A<!--.*?-->", re.DOTALL)
 _TABLE_ROW = re.compile(r"^\| ([^|]+) \| (.+) \|$", re.MULTILINE)
 _LINK = re.compile(r"\[([^\][]+)\]\(([^()[]+)\)")
@@ -56,24 +59,26 @@ class Section:
 
 @cache
 def manual_files() -> Mapping[str, Path]:
-    """Return the manual's files by their path: those in the wheel, or else in the checkout."""
+    """Return the served files by their path: those in the wheel, or else in the checkout."""
     root = _PACKAGE / "manual" if (_PACKAGE / "manual").is_dir() else _PACKAGE.parents[1]
     found = [root / INDEX, root / "CHANGELOG.md", *sorted(root.glob("docs/**/*"))]
-    return {path.relative_to(root).as_posix(): path for path in found if path.is_file()}
+    files = {path.relative_to(root).as_posix(): path for path in found if path.is_file()}
+    return {name: path for name, path in files.items() if not _FOR_CONTRIBUTORS.match(name)}
 
 
 @cache
 def table_of_contents() -> Mapping[str, Mapping[str, Sequence[Link]]]:
-    """Return the pages by part and subject, as the tables at the end of the README list them."""
-    tables = manual_files()[INDEX].read_text("utf-8").partition("\n## Documentation\n")[2]
+    """Return the pages by part and subject, as the tables of ``ALL_PAGES`` list them."""
+    tables = manual_files()[ALL_PAGES].read_text("utf-8")
     parts: dict[str, dict[str, list[Link]]] = {}
-    for table in tables.split("\n### ")[1:]:
-        subjects = parts.setdefault(table.partition("\n")[0], {})
+    for table in tables.split("\n## ")[1:]:
+        part = table.partition("\n")[0]
         for subject, cell in _TABLE_ROW.findall(table):
-            for title, path in _LINK.findall(cell):
+            for title, relative in _LINK.findall(cell):
+                path = posixpath.normpath(posixpath.join(ALL_PAGES, "..", relative))
                 if path in manual_files():
                     link = Link(title=title.replace("`", ""), target=path)
-                    subjects.setdefault(subject, []).append(link)
+                    parts.setdefault(part, {}).setdefault(subject, []).append(link)
     return parts
 
 

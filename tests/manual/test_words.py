@@ -1,4 +1,4 @@
-"""The first hour needs forty words, and the manual uses none that they have replaced."""
+"""The manual defines each term once, and uses none that has been replaced."""
 
 import re
 
@@ -7,13 +7,17 @@ from tests.manual.pages import ROOT
 ABOUT_THE_API = {"api", "library", "glossary", "concepts", "metrics", "observability"}
 
 
-def test_the_glossary_begins_with_the_forty_words_of_the_concepts():
-    concepts = (ROOT / "docs/concepts.md").read_text().partition("\n## ")[0]
-    cells = re.findall(r"(?m)^\| [^|]+ \| ([a-z, ]+) \|$", concepts)
-    words = ", ".join(cells).split(", ")
-    first_table = (ROOT / "docs/usage/glossary.md").read_text().split("\n## ")[1]
-    assert len(set(words)) == 40
-    assert re.findall(r"\*\*(.+?)\*\*", first_table.lower()) == words
+def test_the_glossary_does_not_repeat_the_concepts():
+    concepts, glossary = (
+        {term.removesuffix("s") for term in re.findall(r"\*\*([\w ]+)\*\*", text.lower())}
+        for text in (
+            (ROOT / "docs/concepts.md").read_text(),
+            (ROOT / "docs/usage/glossary.md").read_text(),
+        )
+    )
+    assert {"job", "run", "monitor", "incident"} <= concepts
+    assert "misfire" in glossary
+    assert concepts & glossary == set()
 
 
 def test_the_guides_say_run_and_silence():
