@@ -174,6 +174,8 @@ class Sandbox:
                 is_yaml = name.endswith("yaml")
                 text = self.last_file if is_yaml else json.dumps(JOB | {"name": "new"})
                 (self.folder / name).write_text(text)
+        if script := re.search(r"--script ([\w-]+\.sh)", command):
+            (self.folder / script[1]).write_text(self.last_file)
         if namespace := re.search(r"--namespace (\S+) export", command):
             node.post(f"/jobs?namespace={namespace[1]}", JOB)
         if "executions show" in command:

@@ -40,6 +40,9 @@ def run_block(sandbox, language, text):
         for command in lines:
             if not exemptions.is_exempt_command(command):
                 sandbox.shell(command)
+    elif language == "bash" and text.startswith("#!"):
+        sandbox.run("/bin/bash", "-nc", text)
+        sandbox.last_file = text
     elif language == "json":
         run_json(sandbox, text)
     elif language == "yaml":
