@@ -27,7 +27,8 @@ class DescribeElsewhere(MetadataHookInterface):  # type: ignore[misc]  # hatchli
     """Gives package indexes a README without paths, which lead nowhere there.
 
     They lead to the version's tag in the repository whose address is in ``TOCSIN_REPOSITORY``.
-    Without that variable, their text stays and pictures go.
+    Without that variable, their text stays and pictures go. Only a release sets it, so with it
+    the page also begins with the command that installs the published package.
     """
 
     def update(self, metadata: dict[str, Any]) -> None:
@@ -51,6 +52,9 @@ class DescribeElsewhere(MetadataHookInterface):  # type: ignore[misc]  # hatchli
             return f"{picture}[{text}]({repository}/{'raw' if picture else 'blob'}/{tag}/{path})"
 
         text = LINK.sub(elsewhere, (ROOT / "README.md").read_text("utf-8"))
+        if repository:
+            install = f"pipx install tocsin=={metadata['version']}\ntocsin serve --demo"
+            text = text.replace("\n\n", f"\n\n```sh\n{install}\n```\n\n", 1)
         metadata["readme"] = {"content-type": "text/markdown", "text": text}
 
 

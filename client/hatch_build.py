@@ -14,9 +14,13 @@ class NameRepository(MetadataHookInterface):
     """Takes the repository's address from ``TOCSIN_REPOSITORY``, as the server's package does."""
 
     def update(self, metadata: dict[str, Any]) -> None:
-        """Set ``urls``."""
+        """Set ``urls``, and ``readme``, which in a release begins with the install command."""
         repository = os.environ.get("TOCSIN_REPOSITORY", "").removesuffix("/")
         metadata["urls"] = {"Repository": repository} if repository else {}
+        text = (HERE / "README.md").read_text("utf-8")
+        if repository:
+            text = text.replace("\n\n", "\n\n```sh\npip install tocsin-client\n```\n\n", 1)
+        metadata["readme"] = {"content-type": "text/markdown", "text": text}
 
 
 class TakeSource(BuildHookInterface):

@@ -26,10 +26,12 @@ def main(arguments: Sequence[str]) -> int:
     version = tomllib.loads((ROOT / "pyproject.toml").read_text("utf-8"))["project"]["version"]
     status = 0
     for name, prefix in COPIES.items():
-        pattern = re.compile(rf"({prefix})\d[\w.]*", re.MULTILINE)
+        pattern = re.compile(rf"({prefix})\d[\w.]*(?:-rc\d+)?", re.MULTILINE)
         wanted, count = pattern.subn(rf"\g<1>{version}", (ROOT / name).read_text("utf-8"))
         if not count:
             sys.exit(f"{name} has no version after {prefix!r}: update tools/sync_version.py")
+        if name.endswith("Chart.yaml"):  # Helm needs 1.0.0-rc1 for Python's 1.0.0rc1.
+            wanted = re.sub(r"(?m)^(version: [\d.]+)rc", r"\1-rc", wanted)
         status |= write_or_check(ROOT / name, wanted, arguments)
     return status
 

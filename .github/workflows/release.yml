@@ -1,5 +1,5 @@
 # Tests and builds a tagged version, and then publishes exactly what was built.
-# CONTRIBUTING.md says what to set up before the first release.
+# docs/internals/releasing.md says what to set up before the first release.
 name: Release
 
 on:

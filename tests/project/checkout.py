@@ -16,7 +16,7 @@ REPOSITORY = "https://git.example.com/Acme/Tocsin"
 IMAGE = "ghcr.io/acme/tocsin"
 
 _SMALL = (
-    *("Dockerfile", "Makefile", "pyproject.toml", "uv.lock", "deploy", "tools"),
+    *("Dockerfile", "Makefile", "compose.yaml", "pyproject.toml", "uv.lock", "deploy", "tools"),
     "docs/usage/install.md",
 )
 

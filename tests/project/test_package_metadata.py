@@ -53,12 +53,22 @@ def test_links_and_pictures_lead_to_the_repository_where_it_has_an_address(proje
     assert metadata["urls"]["Repository"] == at
     assert "Development Status :: 4 - Beta" in metadata["classifiers"]
     links, tag = LINKS.findall(metadata["readme"]["text"]), f"v{metadata['version']}"
-    assert f"{at}/blob/{tag}/docs/operations/configuration.md" in links
+    assert f"{at}/blob/{tag}/docs/usage/install.md" in links
     assert f"{at}/raw/{tag}/docs/images/overview.png" in links
     assert len(links) == len(LINKS.findall((ROOT / "README.md").read_text()))
     for link in links:
         path = re.sub(rf"^{at}/(blob|raw)/{tag}/|#.*", "", link)
         assert (ROOT / path).is_file(), link
+
+
+def test_the_page_of_a_release_begins_with_its_install_command(project: Path) -> None:
+    (project / "README.md").write_text("# Tocsin\n\nA scheduler.\n")
+    metadata = described(project, "https://git.example.com/tocsin")
+    title, install, rest = metadata["readme"]["text"].split("\n\n")
+    assert (title, rest) == ("# Tocsin", "A scheduler.\n")
+    assert install.splitlines()[1] == f"pipx install tocsin=={metadata['version']}"
+    client = described(ROOT / "client", "https://git.example.com/tocsin")["readme"]["text"]
+    assert client.startswith("# tocsin-client\n\n```sh\npip install tocsin-client\n")
 
 
 def test_code_in_the_readme_stays_as_it_is(project: Path) -> None:

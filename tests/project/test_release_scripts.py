@@ -53,7 +53,7 @@ def test_the_notes_have_the_versions_changes_and_the_repositorys_addresses(check
     ("name", "replacement", "message"),
     [
         ("pyproject.toml", "9.9.9", f"The tag is v{VERSION}, but"),
-        ("pyproject.toml", "1.0.0rc1", "needs the form X.Y.Z"),
+        ("pyproject.toml", "1.0.0.dev1", "needs the form X.Y.Z"),
         ("deploy/helm/tocsin/Chart.yaml", "0.0.1", "Chart.yaml is out of date"),
         ("CHANGELOG.md", "Unreleased", f"must begin with a section '## {VERSION}'"),
     ],
@@ -61,6 +61,36 @@ def test_the_notes_have_the_versions_changes_and_the_repositorys_addresses(check
 def test_a_file_with_another_version_stops_the_release(checkout, name, replacement, message):
     checkout.write(name, checkout.read(name).replace(VERSION, replacement))
     assert message in checkout.run("tools/ci/check_tag.sh", succeeds=False)
+
+
+@pytest.mark.slow
+def test_a_release_candidate_is_published_but_not_as_the_latest_version(checkout):
+    for name in ("pyproject.toml", "CHANGELOG.md"):
+        checkout.write(name, checkout.read(name).replace(VERSION, "1.0.0rc1"))
+    for _ in range(2):
+        checkout.run("python3", "tools/sync_version.py")
+    chart = yaml.safe_load(checkout.read("deploy/helm/tocsin/Chart.yaml"))
+    assert (chart["version"], chart["appVersion"]) == ("1.0.0-rc1", "1.0.0rc1")
+    checkout.run("tools/ci/check_tag.sh", GITHUB_REF_NAME="v1.0.0rc1")
+    assert "`--version 1.0.0-rc1`" in checkout.read("dist/notes.md")
+
+    checkout.replace("helm")
+    for name in ("tocsin/a.whl", "tocsin-client/b.whl", "tocsin-1.0.0-rc1.tgz", "tocsin.pyz"):
+        checkout.write(f"dist/{name}")
+    checkout.run("tools/ci/publish_to_registry.sh")
+    checkout.run("tools/ci/publish_release.sh")
+    *_, image, chart, page = checkout.calls
+    assert f"--tag {IMAGE}:1.0.0rc1 {IMAGE}:1.0.0rc1-amd64" in image
+    assert chart.startswith("helm push dist/tocsin-1.0.0-rc1.tgz ")
+    assert " --prerelease " in page
+
+
+def test_the_compose_file_of_a_release_names_its_image(checkout):
+    checkout.run("tools/ci/check_tag.sh")
+    wanted = yaml.safe_load(checkout.read("compose.yaml"))
+    del wanted["services"]["tocsin"]["build"]
+    wanted["services"]["tocsin"]["image"] = f"{IMAGE}:{VERSION}"
+    assert yaml.safe_load(checkout.read("dist/compose.yaml")) == wanted
 
 
 @pytest.mark.needs("helm")
@@ -107,11 +137,13 @@ def test_both_architectures_are_pushed_under_one_tag_and_then_the_chart(checkout
 
 def test_the_release_page_gets_every_file_with_its_checksum(checkout):
     files = ["tocsin/a.whl", "tocsin-client/b.whl", f"tocsin-{VERSION}.tgz", "tocsin.pyz"]
+    files.append("compose.yaml")
     for name in files:
         checkout.run("tools/ci/publish_release.sh", succeeds=False)
         checkout.write(f"dist/{name}", name)
     checkout.run("tools/ci/publish_release.sh")
     [call] = checkout.calls
+    assert "--prerelease" not in call
     assert call.startswith(f"gh release create v{VERSION} --repo {REPOSITORY} ")
     assert re.findall(r"dist/(\S+)", call) == ["notes.md", *files, "SHA256SUMS"]
     assert checkout.read("dist/SHA256SUMS").splitlines() == [

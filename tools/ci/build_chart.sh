@@ -11,5 +11,5 @@ sed "s|^  repository: \"\"$|  repository: $image|" deploy/helm/tocsin/values.yam
 echo "sources: [\"$repository\"]" >>"$chart/Chart.yaml"
 helm package "$chart" --destination dist
 
-helm template tocsin "dist/tocsin-$version.tgz" --set existingSecret=tocsin |
+helm template tocsin "dist/tocsin-$chart_version.tgz" --set existingSecret=tocsin |
   grep --fixed-strings "$image:$version"

@@ -11,3 +11,6 @@ registry=ghcr.io
 # Registries accept only lower case.
 image=$registry/$(echo "$GITHUB_REPOSITORY" | tr '[:upper:]' '[:lower:]')
 charts=oci://${image%/*}/charts
+
+# Python spells a release candidate 1.0.0rc1, and Helm accepts only 1.0.0-rc1.
+chart_version=${version/rc/-rc}

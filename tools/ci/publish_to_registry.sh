@@ -12,6 +12,8 @@ for architecture in amd64 arm64; do
   docker push "$image:$version-$architecture"
   images+=("$image:$version-$architecture")
 done
-docker buildx imagetools create --tag "$image:$version" --tag "$image:latest" "${images[@]}"
+tags=(--tag "$image:$version")
+[[ $version == *rc* ]] || tags+=(--tag "$image:latest")
+docker buildx imagetools create "${tags[@]}" "${images[@]}"
 
-helm push "dist/tocsin-$version.tgz" "$charts"
+helm push "dist/tocsin-$chart_version.tgz" "$charts"
