@@ -73,7 +73,7 @@ async def test_a_storm_is_bounded_names_an_unrelated_alert_and_resolves(desk):
 
 
 @pytest.mark.slow
-async def test_a_growing_incident_sends_one_message_a_minute_with_the_newest_subject(desk):
+async def test_a_growing_incident_alerts_at_growing_gaps_with_the_newest_subject(desk):
     await desk.fail("database")
     for batch in range(14):
         names = [f"child-{batch}-{number}" for number in range(5)]
@@ -83,7 +83,9 @@ async def test_a_growing_incident_sends_one_message_a_minute_with_the_newest_sub
         await desk.wait(9 * SECOND)
     await desk.wait(HOUR)
     sent = [(one.notice.notification_type, (one.at - NOW) // SECOND) for one in desk.channels.news]
-    assert sent == [("opened", 0), ("changed", 1), ("grew", 60), ("grew", 120), ("grew", 180)]
+    alerts = [message for message in sent if message[0] != "changed"]
+    assert alerts == [("opened", 0), ("grew", 60), ("grew", 300)]
+    assert [at for _, at in sent] == [0, 1, 60, 120, 180, 300]
     assert set(names) <= {one.name for one in desk.channels.news[-1].notice.incident.down}
 
 

@@ -214,8 +214,8 @@ async def test_a_cancelled_job_that_is_put_again_says_how_to_bring_it_back(site)
     assert not site.warning
     for path, body in (("/jobs/pay", renewal), ("/jobs:batch", {"jobs": [renewal]})):
         await site.act(path, body, "PUT")
-        assert 'PATCH /api/v1/jobs/pay with {"schedule": {}}' in site.warning
-    await site.edit("pay", schedule={})
+        assert "set its schedule again with `tocsin jobs update pay`" in site.warning
+    await site.edit("pay", schedule=once_at(DUE))
     await site.visit(DUE)
     await site.act("/jobs/pay/cancel")
     await site.act("/jobs/pay", renewal, "PUT")

@@ -180,7 +180,7 @@ def warn_of_staying_cancelled(job: Job, now: Millis) -> list[str]:
         if job.status is JobStatus.CANCELLED and (time := job.spec.schedule.next_after(now)):
             return [
                 f"the job stays cancelled, and will not run at {_format(job, time)}; to bring it "
-                f'back, send PATCH /api/v1/jobs/{job.name} with {{"schedule": {{}}}}'
+                f"back, set its schedule again with `tocsin jobs update {job.name}`"
             ]
     return []
 
