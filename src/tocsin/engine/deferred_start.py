@@ -5,14 +5,19 @@ from collections.abc import Awaitable, Callable, Sequence
 from functools import partial
 from typing import TypeAlias, TypeVar
 
+import structlog
 from msgspec.structs import replace
 
 from tocsin.cluster.bus import Bus, CommandsWaiting, ExecutionsChanged
+from tocsin.domain.access.permissions import DEFAULT_NAMESPACE
 from tocsin.domain.deferred.attempts import DeferredAttempt, new_attempt, update_attempt
 from tocsin.domain.deferred.report_token import ReportToken
 from tocsin.domain.errors import StoreError
 from tocsin.domain.executions.model import Attempt, ErrorKind, Execution
+from tocsin.domain.jobs.model import Job
 from tocsin.domain.runners.command_runs import awaits_runner
+from tocsin.domain.runners.model import SERVER_LABEL
+from tocsin.domain.runners.warnings import wanted_command
 from tocsin.engine.caller_port import Caller, CallResult, NotStarted
 from tocsin.engine.clock import Clock
 from tocsin.engine.lease import Lease
@@ -22,6 +27,8 @@ from tocsin.engine.options import EngineOptions
 from tocsin.group_commit import GroupCommit
 from tocsin.store.port import Claim, DeferredStore
 from tocsin.store.port.deferred import HandOverResult
+
+log = structlog.stdlib.get_logger("tocsin")
 
 T = TypeVar("T")
 
@@ -61,12 +68,15 @@ class DeferredAttemptStarter:
         self._meter = meter
         self._options = options
         self._commit = GroupCommit(self._store_attempts, max_size=MAX_BATCH)
+        self._must_name_option = not options.has_runner
 
     async def run(self, claim: Claim) -> None:
         """Start a claimed execution's deferred attempt; afterwards no node owns the execution."""
         execution = claim.execution
         token = ReportToken.generate(execution.id, len(execution.attempts) + 1)
         stored = await self._retry_store_request(lambda: self._commit.submit((claim, token)))
+        if self._must_name_option and stored is not None and stored.deferred:
+            self._name_missing_option(claim.job)
         if stored is None or not stored.deferred or _waits_for_worker(claim):
             return
         url, save_tokens = token.url(self._options.public_url), partial(self._save_tokens, token)
@@ -82,6 +92,18 @@ class DeferredAttemptStarter:
         )
         if changed:
             self._bus.publish(ExecutionsChanged(executions=changed, deferred=True))
+
+    def _name_missing_option(self, job: Job) -> None:
+        """Log the first command that waits for the runner which this node has not started."""
+        command = wanted_command(job)
+        if command and SERVER_LABEL in command.runner and job.namespace == DEFAULT_NAMESPACE:
+            self._must_name_option = False
+            log.error(
+                "command.no_runner",
+                job=job.name,
+                remedy="start the server with --run-commands, or set TOCSIN_RUN_COMMANDS=true, "
+                "unless another node runs the commands",
+            )
 
     async def _store_attempts(
         self, batch: Sequence[tuple[Claim, ReportToken]]

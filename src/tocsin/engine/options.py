@@ -27,6 +27,8 @@ class EngineOptions:
     success_retention: Millis | None = None
     audit_retention: Millis = 400 * 86_400_000
     monitor_retention: Millis = 30 * 86_400_000
+    has_runner: bool = True
+    """Whether the node starts a runner of its own."""
     public_url: str = ""
     """The web UI's URL; empty if unknown."""
     timezone: str = "UTC"

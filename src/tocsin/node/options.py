@@ -101,6 +101,7 @@ def engine_options(settings: Settings, url: str, version: str) -> EngineOptions:
         success_retention=settings.success_retention,
         audit_retention=settings.audit_retention,
         monitor_retention=settings.monitor_retention,
+        has_runner=settings.has_runner,
         public_url=link_base(settings, url),
         timezone=settings.alert_timezone,
         retention_interval=settings.retention_interval,

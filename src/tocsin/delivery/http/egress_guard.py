@@ -2,9 +2,14 @@
 
 from typing import Protocol
 
+import structlog
+
 from tocsin.domain.calls.egress import EgressRules
 
+log = structlog.stdlib.get_logger("tocsin")
+
 _MAX_CACHED = 65_536
+_MAX_LOGGED = 20
 
 
 class Guard(Protocol):
@@ -31,11 +36,12 @@ class AllowAll:
 
 
 class EgressGuard:
-    """Enforces egress rules and caches the decisions."""
+    """Enforces egress rules, caches the decisions, and logs the first refused destinations."""
 
     def __init__(self, rules: EgressRules) -> None:
         self._rules = rules
         self._cache: dict[tuple[str, int, str], str | None] = {}
+        self._logged: set[tuple[str, int]] = set()
 
     def check(self, host: str, port: int, address: str) -> str | None:
         """Return why a call is blocked, or ``None`` if allowed; invalid addresses are blocked."""
@@ -48,6 +54,10 @@ class EgressGuard:
             rule = self._rules.why_forbidden(host, port, address)
         except ValueError:
             rule = f"{address!r} is not an address"
+        if rule and (host, port) not in self._logged and len(self._logged) < _MAX_LOGGED:
+            # An error, because the alert about the failed call may be refused as well.
+            self._logged.add((host, port))
+            log.error("egress.refused", host=host, port=port, reason=rule)
         if len(self._cache) >= _MAX_CACHED:
             self._cache.clear()
         self._cache[key] = rule
