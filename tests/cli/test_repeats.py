@@ -4,7 +4,9 @@ import json
 
 import pytest
 
+from tests.cli.terminal import run_at_terminal
 from tests.support.process import wait_until
+from tocsin.cli.jobs.policy_words import explain_retries
 
 
 @pytest.mark.slow
@@ -34,6 +36,35 @@ def test_a_new_job_says_whether_its_failures_are_listed(shell):
     chosen = shell.run("jobs", "create", "poll", "--every=1d", url, "--preset=latest")
     assert "failed runs are not listed" in chosen
     assert "--track" not in chosen
+
+
+@pytest.mark.slow
+def test_a_terminal_gets_retries_and_tracking_in_words(shell):
+    url = f"--url=http://127.0.0.1:{shell.port}/"
+    _, shown = run_at_terminal("jobs", "create", "poll", "--every=1d", url, "--preset=latest")
+    assert (
+        "A run gets up to 6 attempts, after a connection error or a temporary HTTP error. "
+        "Only the latest run matters: the next success makes up for a failure."
+    ) in " ".join(shown.split())
+
+
+@pytest.mark.parametrize(
+    ("fields", "words"),
+    [
+        ({"retry": {"max_attempts": 1}}, "A failed run is not retried."),
+        ({"delivery": "at_most_once"}, "A run that may have started its work is never repeated."),
+        ({"retry": {"max_attempts": 2, "on": ["timeout", "409"]}}, "a timeout or HTTP 409."),
+        ({"target": {"command": "x"}}, "A failed command is not retried; see --retry-on exit."),
+        (
+            {"target": {"command": "x"}, "retry": {"max_attempts": 2, "on": ["exit", "dns"]}},
+            "2 attempts, after a failed command or a timeout.",
+        ),
+        ({"overlap": "allow"}, "Runs may overlap."),
+    ],
+)
+def test_the_words_follow_the_retry_policy(fields, words):
+    job = {"target": {"url": "x"}, "retry": {"max_attempts": 3, "on": ["5xx"]}}
+    assert explain_retries(job | fields).endswith(words)
 
 
 @pytest.mark.slow

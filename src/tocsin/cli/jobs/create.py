@@ -33,9 +33,10 @@ from tocsin.cli.common.parameters import (
     WhenClosed,
     complete_choices,
 )
-from tocsin.cli.display.output import Item, print_line, print_note
+from tocsin.cli.display.output import Item, print_line, print_note, terminal_word
 from tocsin.cli.jobs.definition import OPTIONS, build_job_definition
 from tocsin.cli.jobs.details import describe_repeats, print_confirmation
+from tocsin.cli.jobs.policy_words import TRACKING, explain_retries
 from tocsin.cli.jobs.presets import PRESETS, apply_preset, parse_preset
 from tocsin.cli.remote.api import call_api, resource_path
 from tocsin.cli.remote.completion import complete_runner_labels
@@ -402,7 +403,7 @@ def create(
         job = call_api(server, "POST", "/jobs", body=definition, headers=headers)
     print_confirmation("created", job, as_json=as_json)
     if not as_json:
-        print_line(describe_repeats(job))
+        print_line(terminal_word(explain_retries(job), piped=describe_repeats(job)))
         print_line(_describe_tracking(server, job))
         if preset is None and sys.stdout.isatty():
             effect = "sets retries that outlast a deploy" if url else "says which runs matter"
@@ -416,6 +417,8 @@ def _describe_tracking(server: str, job: Item) -> str:
     with suppress(CommandFailed):
         path = resource_path("jobs", job["name"], "periods:summary")
         track = track or call_api(server, "GET", path)["track"]
+    if track in TRACKING and sys.stdout.isatty():
+        return TRACKING[track]
     if track == "every":
         return "undone work: each failed run is listed until it is repaired or marked"
     if track == "latest":

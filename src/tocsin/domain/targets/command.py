@@ -192,10 +192,15 @@ class CommandTarget(Target, frozen=True, kw_only=True):
 
     @classmethod
     @override
+    def retried_conditions(cls, data: Mapping[str, Any], on: Sequence[str]) -> Sequence[str]:
+        causes = ["exit", "timeout"] * ("exit" in on)
+        causes += ["keyword"] * ("keyword" in on)
+        return causes + ["silence"] * (data.get("on_silence") == "retry")
+
+    @classmethod
+    @override
     def describe_retries(cls, data: Mapping[str, Any], conditions: Sequence[str]) -> str:
-        causes = ["exit, timeout"] * ("exit" in conditions)
-        causes += ["keyword"] * ("keyword" in conditions)
-        causes += ["silence"] * (data.get("on_silence") == "retry")
+        causes = cls.retried_conditions(data, conditions)
         return (
             f"on {', '.join(causes)}" if causes else "not if the command fails; see --retry-on exit"
         )
