@@ -67,6 +67,9 @@ def test_the_chain_fails_on_request_alerts_the_first_channel_and_is_repaired(nod
         wait_until(lambda: server.get("/undone")["items"], "the run has failed")
         wait_until(lambda: server.get("/incidents", open="true")["items"], "the incident opens")
         wait_until(receiver.count, "the channel is alerted")
+        cause = server.get(f"/incidents/{incidents(server)[0]['number']}")["subjects"][0]
+        assert cause["output"].startswith("The order database is down")
+        assert not cause["hint"]
         assert [runs(server, job)[0]["state"] for job in CHAIN] == ["failed", "pending", "pending"]
         if successes == 3:
             restart(server, "--demo")

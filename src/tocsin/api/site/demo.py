@@ -4,6 +4,7 @@ import asyncio
 from collections.abc import Mapping
 
 from fastapi import FastAPI, Request, Response
+from fastapi.responses import PlainTextResponse
 
 from tocsin.api.auth.route_requirements import public_route
 from tocsin.api.context import ApiContext
@@ -17,6 +18,7 @@ from tocsin.services.demo.definitions import ECHO
 
 MAX_DELAY = 10 * SECOND
 
+_FAILING_NIGHT = "The order database is down. This is only a demonstration: a repair will succeed."
 _SECRET = frozenset({"authorization", "cookie", "x-api-key"})
 
 
@@ -29,6 +31,8 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         body = await read_bytes(request, context.body_limits.body)
         if delay:
             await asyncio.sleep(delay / 1_000)
+        if _is_failing_night(request.headers, parameters):
+            return PlainTextResponse(_FAILING_NIGHT, 503)
         rendered: EchoOut = {
             "method": request.method,
             "path": request.url.path,
@@ -56,9 +60,12 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         )
 
 
+def _is_failing_night(headers: Mapping[str, str], query: EchoQuery) -> bool:
+    is_due = query.fail_at is not None and query.fail_at == headers.get("tocsin-fire-time")
+    # The key of a period is the id of its first run.
+    return is_due and headers.get("idempotency-key") == headers.get("tocsin-period-key")
+
+
 def _should_fail(headers: Mapping[str, str], query: EchoQuery) -> bool:
-    if query.fail_at is not None and query.fail_at == headers.get("tocsin-fire-time"):
-        # The key of a period is the id of its first run.
-        return headers.get("idempotency-key") == headers.get("tocsin-period-key")
     attempt = headers.get("tocsin-attempt", "1")
     return attempt.isdecimal() and int(attempt[:6]) <= query.fail

@@ -144,7 +144,8 @@ def demo_chain(base_url: str, now: Millis) -> list[dict[str, Any]]:
         "target": {"url": base_url.rstrip("/") + ECHO, "body": {"day": "{{ fire_date }}"}},
         "track": "every",
         "misfire": _CATCH_UP,
-        "retry": {"max_attempts": 2, "initial": "1s"},
+        # If the requested 503 were retried, its incident would advise longer retries.
+        "retry": {"max_attempts": 2, "initial": "1s", "on": ["connection"]},
     }
     jobs: list[dict[str, Any]] = [
         {
