@@ -3,6 +3,8 @@ import { formatMillis } from "../lib/time";
 import { DayChart, type Series } from "./DayChart";
 import { formatRate, METRICS } from "./format";
 
+const FEWEST_DAYS = 7;
+
 const formatCount = (value: number) => value.toLocaleString("en");
 const runs = (day: ReliabilityFigures) => day.succeeded + day.failed + day.skipped;
 
@@ -38,8 +40,11 @@ const DURATION: Series[] = [
 
 /** The charts for which a report has data. Durations only make sense for a single job. */
 export function Charts({ report, oneJob }: { report: ReliabilityOut; oneJob: boolean }) {
-  const { days, current } = report;
-  if (!current) return null;
+  const { current, previous } = report;
+  // A new installation has no days before its first, and one day is no more than the summary.
+  const first = previous ? 0 : report.days.findIndex((day) => day.figures !== null);
+  if (!current || (!previous && first === report.days.length - 1)) return null;
+  const days = report.days.slice(Math.max(0, Math.min(first, report.days.length - FEWEST_DAYS)));
   return (
     <div className="grid reliability-pairs">
       {runs(current) > 0 && <DayChart title="Job rates" days={days} series={JOB_RATES} rates />}

@@ -65,7 +65,10 @@ function Step({ step, backfill }: { step: RepairStepOut; backfill: BackfillOut |
       </div>
       {backfill && <BackfillBar parts={[backfill]} />}
       {leftOut > 0 && (
-        <div className="dim">{count(leftOut, "run")} needed no repair after all.</div>
+        <div className="dim">
+          {count(leftOut, "run started by itself, or was", "runs started by themselves, or were")}{" "}
+          settled meanwhile.
+        </div>
       )}
       {backfill?.waiting_for && <div className="dim wrap">Waiting for {backfill.waiting_for}</div>}
       {backfill?.failures[0] && <div className="tone-bad wrap">{backfill.failures[0].error}</div>}

@@ -60,5 +60,6 @@ describe("the progress of a repair", () => {
 
   it("does not say that a job with a waiting run has nothing to run", () => {
     expect(render(["succeeded"])).toContain("No further run needed");
+    expect(render(["succeeded"])).toContain("1 run started by itself");
   });
 });
