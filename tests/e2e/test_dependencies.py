@@ -21,6 +21,7 @@ def test_from_the_editor_to_a_waiting_run_and_its_release(
     node.create([{"name": "mail", "after": ["report"], "target": target}])
     look = visit()
     page = look.open("/jobs/report/edit")
+    page.locator("summary", has_text="More options").click()
     page.locator("summary", has_text="Dependencies").click()
     parents = page.get_by_label("Also wait for").and_(page.locator("input"))
     for typed, option in (("lo", "load"), ("vend", "monitor:vendor-feed")):

@@ -29,7 +29,11 @@ def node(shared_node: Tocsin) -> Tocsin:
 
 def describe(page: Page, text: str) -> None:
     """Type another description."""
-    page.get_by_label("Description", exact=True).fill(text)
+    description = page.get_by_label("Description", exact=True)
+    description.wait_for(state="attached")
+    if not description.is_visible():
+        page.locator("summary", has_text="More options").click()
+    description.fill(text)
 
 
 @pytest.mark.exhaustive

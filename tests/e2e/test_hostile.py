@@ -130,6 +130,7 @@ def test_a_session_that_ends_while_somebody_types_loses_nothing(
     look = visit(key=key["key"])
     page = look.open("/jobs/new")
     page.get_by_role("textbox", name="Name", exact=True).fill("typed-before")
+    page.locator("summary", has_text="More options").click()
     page.get_by_label("Description").fill("a long text")
     page.get_by_role("button", name="More targets").click()
     page.get_by_text("Log", exact=True).click()

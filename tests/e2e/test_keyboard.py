@@ -142,7 +142,9 @@ def test_from_a_new_job_to_its_repair_by_keys_alone(
     keys.type("1d")
     go(page, page.get_by_role("textbox", name="URL"))
     keys.insert_text(receiver.url("/status?code=500"))
-    go(page, page.locator("summary", has_text="Retries"))
+    go(page, page.locator("summary", has_text="More options"))
+    keys.press("Enter")
+    go(page, page.locator("details details > summary", has_text="Retries"))
     keys.press("Enter")
     go(page, page.get_by_role("textbox", name="Maximum attempts"))
     keys.press("Control+a")
@@ -154,6 +156,7 @@ def test_from_a_new_job_to_its_repair_by_keys_alone(
     for name in ("Run…", "Run now"):
         go(page, page.get_by_role("button", name=name, disabled=False))
         keys.press("Enter")
+    expect(page.locator(".mantine-Modal-overlay")).to_have_count(0)
     last = page.get_by_role("region", name="Recent runs")
     expect(last).to_contain_text("HTTP 500")
     # Past the link to the whole history.

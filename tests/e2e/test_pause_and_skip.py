@@ -86,6 +86,7 @@ def test_the_servers_warnings_about_a_trigger_a_skip_and_an_edit_are_shown(visit
     page.get_by_role("menuitem", name="Skip next run").click()
     expect(warning).to_contain_text("Warning about skip")
     page.get_by_role("link", name="Edit").click()
+    page.locator("summary", has_text="More options").click()
     page.get_by_label("Description").fill("Loads orders")
     page.get_by_role("button", name="Save changes").press("Enter")
     expect(page.get_by_role("link", name="Edit")).to_be_visible()

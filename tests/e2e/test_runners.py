@@ -46,7 +46,7 @@ def test_a_runner_is_added_and_runs_a_command_from_the_editor(visit, node, tmp_p
         page.get_by_role("button", name="Create job").click()
         expect(page).to_have_url(re.compile("/jobs/backup$"))
         page.get_by_role("tab", name="Definition").click()
-        expect(page.get_by_text("failed commands are not retried")).to_be_visible()
+        expect(page.get_by_text("A failed command is not retried")).to_be_visible()
 
         path = f"/executions/{node.post('/jobs/backup/trigger', expect=202)['id']}"
         wait_until(lambda: node.get(path)["finished_at"], "the command ends")

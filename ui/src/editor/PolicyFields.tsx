@@ -39,7 +39,7 @@ export function retrySummary(form: JobForm): string {
   const { retry, target } = form;
   const attempts = retry.max_attempts.trim() || usualRetries(form).max_attempts;
   if (attempts === "1" || retry.on?.length === 0) return "Off";
-  return `Up to ${attempts} attempts${TARGETS[target.kind].retryNote?.(retry.on) ?? ""}`;
+  return TARGETS[target.kind].whyNoRetries?.(retry.on) ?? `Up to ${attempts} attempts`;
 }
 
 const OVERLAP_WORDS: Record<string, string> = {
@@ -92,7 +92,7 @@ export function ImportanceField({
   const help = isOnce ? POLICY_HELP.trackOnce : POLICY_HELP.track;
   const listing = help[(trackOf(form) || implied) as "every"] ?? "";
   const describe = (chosen: Importance) => IMPORTANCE[chosen][isOnce ? "helpOnce" : "help"];
-  const custom = `The settings for retries and concurrency below apply. ${listing}`;
+  const custom = `The settings under “More options” apply. ${listing}`;
   return (
     <NativeSelect
       style={{ gridColumn: "span 12" }}

@@ -46,19 +46,22 @@ export function Advanced({
 }: SectionProps & {
   /** The current settings in a few words, shown while it is collapsed. */
   summary?: string;
-  /** Whether it starts expanded. */
+  /** Expands it, at the start or when this first becomes true. */
   open?: boolean;
   /** Whether to leave the children out while it is collapsed and `open` is false. */
   lazy?: boolean;
 }) {
-  const [initiallyOpen] = useState(open);
+  const [wasOpened, setWasOpened] = useState(open);
+  if (open && !wasOpened) setWasOpened(true);
   const [expanded, setExpanded] = useState(open);
   const updatesCollapsed = useContext(UpdatesCollapsed);
   return (
     <details
       className="advanced"
-      open={initiallyOpen}
+      open={wasOpened}
       onToggle={(event) => setExpanded(event.currentTarget.open)}
+      // The toggle event comes late, and a frozen input would write old values back until then.
+      onFocus={(event) => setExpanded(event.currentTarget.open)}
     >
       <summary>
         {title}

@@ -116,7 +116,8 @@ export function JobDefinition({ job }: { job: Job }) {
             <dd>
               {job.retry.max_attempts === 1
                 ? "1 (no retries)"
-                : `Up to ${job.retry.max_attempts}; initial delay ${job.retry.initial}, backoff factor ${job.retry.factor}, maximum delay ${job.retry.max}${kind.retryNote?.(job.retry.on) ?? ""}`}
+                : (kind.whyNoRetries?.(job.retry.on) ??
+                  `Up to ${job.retry.max_attempts}; initial delay ${job.retry.initial}, backoff factor ${job.retry.factor}, maximum delay ${job.retry.max}`)}
             </dd>
             {!kind.ignoresStatusCodes && (
               <>

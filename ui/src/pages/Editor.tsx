@@ -16,6 +16,7 @@ import { ParentFields } from "../dependencies/ParentFields";
 import { useParentSchedule } from "../dependencies/useParentSchedule";
 import { CurlImport } from "../editor/CurlImport";
 import { defaultJobName } from "../editor/defaultName";
+import { usedOptions } from "../editor/moreOptions";
 import { ParameterFields } from "../editor/ParameterFields";
 import {
   ImportanceField,
@@ -76,6 +77,7 @@ function JobEditor({ editor, title }: { editor: Editor<JobForm, JobOut>; title?:
     onMutate: () => editor.setProblem(null),
     onError: (error) => editor.setProblem({ title: "Could not send the test call", error }),
   });
+  const used = usedOptions(form);
   const declared = useDeclaration(stored);
   if (stored && declared) {
     return (
@@ -154,7 +156,11 @@ function JobEditor({ editor, title }: { editor: Editor<JobForm, JobOut>; title?:
       <Section>
         <ImportanceField form={form} set={set} stored={stored} />
       </Section>
-      <Section>
+      <Advanced
+        title="More options"
+        summary="Tags, retries, parameters"
+        open={Object.values(used).includes(true)}
+      >
         <TagsInput
           label="Tags"
           description="For filters, and to choose who is alerted."
@@ -167,58 +173,76 @@ function JobEditor({ editor, title }: { editor: Editor<JobForm, JobOut>; title?:
           minRows={1}
           {...editor.input("description")}
         />
-      </Section>
-      <Advanced
-        title="Parameters"
-        summary={form.params.map((row) => row.name).join(", ") || "None"}
-        plain
-      >
-        <ParameterFields
-          rows={form.params}
-          onChange={(params) => set({ params })}
-          errors={errors}
-        />
-      </Advanced>
-      {hasOwnSchedule && (
         <Advanced
-          title="Dependencies"
-          summary={form.after.join(", ") || "None"}
-          open={form.after.length > 0}
+          title="Parameters"
+          open={used.params}
+          summary={form.params.map((row) => row.name).join(", ") || "None"}
+          plain
         >
-          <ParentFields editor={editor} />
+          <ParameterFields
+            rows={form.params}
+            onChange={(params) => set({ params })}
+            errors={errors}
+          />
         </Advanced>
-      )}
-      <Advanced title="Retries" summary={retrySummary(form)} plain>
-        <RetryFields form={form} set={set} errors={errors} />
-      </Advanced>
-      <Advanced title="Overlapping and missed runs" summary={policySummary(form)} plain>
-        <PolicyFields form={form} set={set} errors={errors} />
-      </Advanced>
-      <NumberFields kind="jobs" editor={editor} />
-      <Advanced title="Output" summary={form.notify_output.join(", ") || "Not sent"}>
-        <TagsInput
-          label="Send output to"
-          description="These channels get the output of each run that has any, also after a success."
-          data={channels.data?.items.map((channel) => channel.name) ?? []}
-          {...editor.list("notify_output")}
-        />
-      </Advanced>
-      <Advanced title="Retention" summary={describeRetention(form) || "Server default"}>
-        <TextInput
-          label="Keep runs for"
-          description="From 1d to 10 years. Replaces the server's settings."
-          placeholder="Server default"
-          {...editor.input("retention")}
-        />
-        <TextInput
-          label="Keep successes for"
-          description="Retries, backfills and the 50 newest runs stay."
-          placeholder={form.retention || "Server default"}
-          {...editor.input("success_retention")}
-        />
-      </Advanced>
-      <Advanced title="Owner and links" summary={form.owner || "Shown in alerts"}>
-        <ContactFields form={form} set={set} errors={errors} />
+        {hasOwnSchedule && (
+          <Advanced
+            title="Dependencies"
+            summary={form.after.join(", ") || "None"}
+            open={used.parents}
+          >
+            <ParentFields editor={editor} />
+          </Advanced>
+        )}
+        <Advanced title="Retries" summary={retrySummary(form)} open={used.retries} plain>
+          <RetryFields form={form} set={set} errors={errors} />
+        </Advanced>
+        <Advanced
+          title="Overlapping and missed runs"
+          summary={policySummary(form)}
+          open={used.policies}
+          plain
+        >
+          <PolicyFields form={form} set={set} errors={errors} />
+        </Advanced>
+        <NumberFields kind="jobs" editor={editor} />
+        <Advanced
+          title="Output"
+          summary={form.notify_output.join(", ") || "Not sent"}
+          open={used.output}
+        >
+          <TagsInput
+            label="Send output to"
+            description="These channels get the output of each run that has any, also after a success."
+            data={channels.data?.items.map((channel) => channel.name) ?? []}
+            {...editor.list("notify_output")}
+          />
+        </Advanced>
+        <Advanced
+          title="Retention"
+          summary={describeRetention(form) || "Server default"}
+          open={used.retention}
+        >
+          <TextInput
+            label="Keep runs for"
+            description="From 1d to 10 years. Replaces the server's settings."
+            placeholder="Server default"
+            {...editor.input("retention")}
+          />
+          <TextInput
+            label="Keep successes for"
+            description="Retries, backfills and the 50 newest runs stay."
+            placeholder={form.retention || "Server default"}
+            {...editor.input("success_retention")}
+          />
+        </Advanced>
+        <Advanced
+          title="Owner and links"
+          summary={form.owner || "Shown in alerts"}
+          open={used.contact}
+        >
+          <ContactFields form={form} set={set} errors={errors} />
+        </Advanced>
       </Advanced>
     </FormPage>
   );

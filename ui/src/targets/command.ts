@@ -48,7 +48,8 @@ export const command: TargetKind<CommandForm> = {
   label: "Command",
   testCallUnavailable: "To test a command, save the job and run it.",
   ignoresStatusCodes: true,
-  retryNote: (on) => (on?.includes("exit") ? "" : " (failed commands are not retried)"),
+  whyNoRetries: (on) =>
+    on?.includes("exit") || on?.includes("keyword") ? null : "A failed command is not retried",
   summary: (target) =>
     `Runs ${isScript(target) ? "a script" : `the command ${target.command}`} on ${
       target.all_runners ? "every" : "one"

@@ -20,8 +20,8 @@ export interface TargetKind<F> {
   meetsDeploys?: boolean;
   /** Whether the job's success status codes do not apply. */
   ignoresStatusCodes?: boolean;
-  /** A remark to append to the number of attempts, depending on the job's `retry.on`. */
-  retryNote?: (on: readonly string[] | null) => string;
+  /** What to say in place of the number of attempts, if `retry.on` retries no failure of it. */
+  whyNoRetries?: (on: readonly string[] | null) => string | null;
   summary: (target: TargetOut) => string;
   /** Missing fields become empty inputs. `exact` is the same target with lossless numbers. */
   toForm: (target: TargetOut, exact: Definition) => F;
