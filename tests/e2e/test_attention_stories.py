@@ -4,6 +4,7 @@ A story takes two weeks of simulated time, in which no browser can take part. Th
 therefore gets the responses that the simulated server gave at the story's end.
 """
 
+import re
 from concurrent.futures import ThreadPoolExecutor
 from urllib.parse import parse_qs, urlsplit
 
@@ -74,7 +75,8 @@ def test_the_pages_show_what_the_story_expects(visit, name):
     expect(page.locator(f".verdict .mark-{MARKS[expected.level]}")).to_be_visible()
     expect(page.locator(".verdict")).to_contain_text(expected.detail)
     rows = page.get_by_role("list", name="Needs attention").locator(".entry-name")
-    expect(rows).to_have_text(expected.rows)
+    link = re.compile(r"^(Incident \d+|View \w+)$")  # A row does not repeat the headline.
+    expect(rows).to_have_text([link if row == expected.headline else row for row in expected.rows])
 
     for path, (health, label, _) in expected.labels.items():
         collection, subject = path.split("/")

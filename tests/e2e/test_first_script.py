@@ -49,7 +49,7 @@ def test_a_dump_that_fails_in_the_editors_default_script_alerts(visit, start_nod
     page.get_by_role("button", name="Create job").click()
     expect(page.get_by_role("link", name="Skip the test")).to_be_visible()
     node.post("/jobs/ls/trigger", expect=202)
-    wait_until(lambda: node.get("/incidents", job="ls")["items"], "the failure alerts")
+    wait_until(lambda: node.get("/incidents")["items"], "the failure alerts")
     assert node.get("/jobs/ls")["last_execution"]["state"] == "failed"
 
 
@@ -111,4 +111,6 @@ def test_the_demonstration_is_broken_with_a_button_and_recovers_by_repair(visit,
     viewer = visit(at=node, key=node.post("/keys", {"name": "viewer", "role": "viewer"})["key"])
     viewer.open("/")
     viewer.settle()
-    expect(viewer.page.get_by_role("region", name="Demonstration")).to_have_count(0)
+    expect(
+        viewer.page.get_by_role("region", name="Next steps").get_by_text("are examples")
+    ).to_have_count(0)

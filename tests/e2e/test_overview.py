@@ -140,7 +140,7 @@ def test_a_failure_is_one_row_with_its_undone_work_and_the_jobs_that_wait(visit,
     look = visit()
     page = look.open("/")
     row = page.get_by_role("list", name="Needs attention").get_by_role("listitem")
-    expect(row).to_have_text([re.compile("extract is failing.*undone.*Waiting for it: load")])
+    expect(row).to_have_text([re.compile("Incident 1.*undone.*Waiting for it: load")])
     expect(row.get_by_role("button")).to_have_text(["Repair…", "Mark…", "Acknowledge"])
     expect(page.get_by_role("region", name="Undone work")).to_have_count(0)
     assert look.violations() == []
@@ -151,7 +151,7 @@ def test_a_failure_is_one_row_with_its_undone_work_and_the_jobs_that_wait(visit,
     wait_until(lambda: not node.get("/incidents", open=True)["items"], "it closes")
     node.post("/jobs/extract/resume", expect=200)
     down = page.locator("[data-attention=down]")
-    expect(down).to_contain_text(re.compile("extract is failing.*Failed.*HTTP 500"))
+    expect(down).to_contain_text(re.compile("View job.*Failed.*HTTP 500"))
     down.get_by_role("button", name="Mark runs of extract").click()
     submit(page, "Mark 1 run as done")
     expect(down).to_have_count(0)

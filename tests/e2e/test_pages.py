@@ -136,7 +136,7 @@ def test_the_overview_shows_problems_in_both_themes_and_at_any_width(
     page = look.open("/")
     # Far more than a tenth of the runs fail here, and the headline still names the job.
     expect(page.get_by_test_id("verdict")).to_have_text("breaks is failing")
-    expect(page.get_by_role("list", name="Needs attention")).to_contain_text("breaks")
+    expect(page.get_by_role("list", name="Needs attention")).to_contain_text("Incident 1")
     expect(page.get_by_role("region", name="Next runs")).to_contain_text("ticks")
     expect(page.get_by_role("region", name="Health")).to_contain_text("Down 1")
     assert_all_usable(look, ["/"], subtests, "all")

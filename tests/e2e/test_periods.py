@@ -194,9 +194,9 @@ def test_an_incident_leads_with_the_failed_parent_which_needs_a_check_after_an_e
         look = visit()
         page = look.open("/")
         row = page.locator("[data-incident]")
-        expect(row).to_contain_text(re.compile("extract is failing.*HTTP 500.*Waiting for it"))
+        expect(row).to_contain_text(re.compile("Incident 1.*HTTP 500.*Waiting for it"))
         expect(row.get_by_role("button", name="Repair extract")).to_be_enabled()
-        row.get_by_role("link", name="extract is failing").click()
+        row.get_by_role("link", name="Incident 1").click()
         expect(page.locator(".cause").first).to_contain_text("HTTP 500")
         expect(page.get_by_role("button", name="Repair extract")).to_be_enabled()
 

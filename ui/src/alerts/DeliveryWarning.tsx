@@ -6,6 +6,7 @@ import { count } from "../lib/text";
 import { alertingQuery } from "./queries";
 
 const MAX_CHANNELS = 3;
+export const NO_CHANNEL = "Nobody will be notified when something fails.";
 
 /** Warns when alerts cannot be delivered, in the namespace or for one incident. */
 export function DeliveryWarning({ incident }: { incident?: IncidentOut }) {
@@ -32,7 +33,7 @@ export function DeliveryWarning({ incident }: { incident?: IncidentOut }) {
 
 function warningTitle(status: AlertingOut, incident?: IncidentOut): string | null {
   if (incident) return incident.undeliverable ? "This incident has no working channel." : null;
-  if (status.enabled_channels === 0) return "Nobody will be notified when something fails.";
+  if (status.enabled_channels === 0) return NO_CHANNEL;
   if (status.undeliverable_count > 0) {
     return `No working channel for ${count(status.undeliverable_count, "open incident")}.`;
   }

@@ -73,15 +73,18 @@ function IncidentActions({ incident }: { incident: IncidentOut }) {
   return (
     <div className="entry-actions">
       {jobs.length > 0 && (
-        <WorkButton action="repair" jobs={jobs} of={describeSelection(jobs, "job")} />
+        <WorkButton action="repair" jobs={jobs} of={describeSelection(jobs, "job")} primary />
       )}
-      <Acknowledge incident={incident} />
+      <Acknowledge incident={incident} primary={jobs.length === 0} />
     </div>
   );
 }
 
-/** The button that acknowledges an open incident, or who has done so. */
-export function Acknowledge({ incident }: { incident: IncidentOut }) {
+/**
+ * The button that acknowledges an open incident, or who has done so. It is `primary` on every page
+ * only if there is nothing to repair.
+ */
+export function Acknowledge({ incident, primary }: { incident: IncidentOut; primary: boolean }) {
   const { refusal } = useSession();
   const { acknowledge } = useIncident(incident);
   if (incident.acknowledged_at) {
@@ -96,6 +99,7 @@ export function Acknowledge({ incident }: { incident: IncidentOut }) {
       {(disabled) => (
         <Button
           className="acknowledge"
+          variant={primary ? "filled" : "default"}
           disabled={disabled}
           loading={acknowledge.isPending}
           aria-label={`Acknowledge ${incidentTitle(incident)}`}

@@ -30,7 +30,6 @@ import { BASE } from "../lib/base";
 import { ALL_NAMESPACES, type NavItem, navFor } from "../lib/nav";
 import { allZones, setZone, useZone } from "../lib/prefs";
 import { clockTime, LOCAL_ZONE } from "../lib/time";
-import { accountOffer } from "../people/offer";
 import { HeldBanner } from "../restore/HeldBanner";
 import { AccountMenu } from "./AccountMenu";
 import { Logo } from "./Logo";
@@ -42,7 +41,6 @@ import { PageScroll } from "./PageScroll";
 import { useShortcuts } from "./shortcuts";
 import { Tooltips } from "./Tooltips";
 
-const OwnAccount = lazy(() => import("../people/OwnAccount"));
 const PasswordDialog = lazy(() => import("../people/PasswordDialog"));
 const Palette = lazy(() => import("./Palette"));
 const ShortcutHelp = lazy(() => import("./ShortcutHelp"));
@@ -125,9 +123,6 @@ export function Shell() {
             <HeldBanner />
             <MissingNamespace />
             <div className="main-inner">
-              <Suspense fallback={null}>
-                {accountOffer.isOpen(session.keyId) && <OwnAccount />}
-              </Suspense>
               <Suspense fallback={null}>
                 <Outlet />
               </Suspense>

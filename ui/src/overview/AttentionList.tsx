@@ -15,7 +15,13 @@ import { WorkButton } from "../work/WorkButton";
 import { PausedRow } from "./PausedRow";
 
 /** The server's list of what needs attention, in its order. */
-export function AttentionList({ items }: { items: readonly TroubleOut[] }) {
+export function AttentionList({
+  items,
+  headline,
+}: {
+  items: readonly TroubleOut[];
+  headline: string;
+}) {
   if (items.length === 0) return null;
   return (
     <ul className="entries" aria-label="Needs attention">
@@ -23,7 +29,11 @@ export function AttentionList({ items }: { items: readonly TroubleOut[] }) {
         item.kind === "paused" ? (
           <PausedRow key={item.kind} title={item.title} />
         ) : (
-          <TroubleRow key={`${item.kind}/${item.id}`} item={item} />
+          <TroubleRow
+            key={`${item.kind}/${item.id}`}
+            item={item}
+            isHeadline={item.title === headline}
+          />
         ),
       )}
     </ul>
@@ -31,14 +41,15 @@ export function AttentionList({ items }: { items: readonly TroubleOut[] }) {
 }
 
 /** One trouble, with its undone work and the jobs that wait for it. */
-function TroubleRow({ item }: { item: TroubleOut }) {
+function TroubleRow({ item, isHeadline }: { item: TroubleOut; isHeadline: boolean }) {
   const { details: incident } = item;
+  const jobs = jobsLackingRun(item);
   return (
     <li className="entry" data-attention={item.kind} data-incident={incident?.number}>
       <SeverityMark severity={item.severity} />
       <div className="entry-text">
         <Link className="name entry-name" to={pathOf(item)}>
-          {item.title}
+          {isHeadline ? describeLink(item) : item.title}
         </Link>{" "}
         {incident && item.kind === "incident" ? (
           <>
@@ -61,8 +72,8 @@ function TroubleRow({ item }: { item: TroubleOut }) {
         <Consequences item={item} />
       </div>
       <div className="entry-actions">
-        <WorkButtons item={item} />
-        {incident && <Acknowledge incident={incident} />}
+        {jobs.length > 0 && <WorkButtons item={item} jobs={jobs} />}
+        {incident && <Acknowledge incident={incident} primary={jobs.length === 0} />}
       </div>
     </li>
   );
@@ -71,6 +82,11 @@ function TroubleRow({ item }: { item: TroubleOut }) {
 function pathOf({ kind, incident, subjects: [first] }: TroubleOut): string {
   if (kind === "incident") return `/incidents/${incident}`;
   return (first && subjectPath(first)) ?? "/incidents";
+}
+
+/** Where a row's link leads, for the one row whose title is already the page's headline. */
+function describeLink({ kind, incident, subjects: [first] }: TroubleOut): string {
+  return kind === "incident" ? `Incident ${incident}` : `View ${first?.kind ?? "incidents"}`;
 }
 
 /** Since when an item without an incident has been as its title says. */
@@ -110,17 +126,25 @@ function Consequences({ item }: { item: TroubleOut }) {
   );
 }
 
-/** Repair and Mark, for the jobs of an item that lack a run. */
-function WorkButtons({ item }: { item: TroubleOut }) {
+function jobsLackingRun(item: TroubleOut) {
   const failing = item.details ? jobsToRepair(item.details) : [];
   const named = item.subjects.filter(({ kind }) => kind === "job");
   const lacksRun = item.undone > 0 || item.kind === "down";
-  const jobs = failing.length === 0 && lacksRun ? named : failing;
-  if (jobs.length === 0) return null;
+  return failing.length === 0 && lacksRun ? named : failing;
+}
+
+/** Repair and Mark, for the jobs of an item that lack a run. */
+function WorkButtons({
+  item,
+  jobs,
+}: {
+  item: TroubleOut;
+  jobs: ReturnType<typeof jobsLackingRun>;
+}) {
   const names = describeSelection(jobs, "job");
   return (
     <>
-      <WorkButton action="repair" jobs={jobs} of={names} />
+      <WorkButton action="repair" jobs={jobs} of={names} primary />
       {item.undone > 0 && (
         <WorkButton
           action="mark"

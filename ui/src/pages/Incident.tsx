@@ -127,7 +127,7 @@ function IncidentHeader({ incident }: { incident: IncidentOut }) {
           <Guarded reason={reason}>
             {(disabled) => (
               <Button
-                variant={incident.acknowledged_at ? "default" : "filled"}
+                variant={incident.acknowledged_at || jobs.length > 0 ? "default" : "filled"}
                 leftSection={
                   !incident.acknowledged_at && <IconChecks size={15} aria-hidden="true" />
                 }
@@ -141,12 +141,7 @@ function IncidentHeader({ incident }: { incident: IncidentOut }) {
           </Guarded>
         )}
         {open && jobs.length > 0 && (
-          <WorkButton
-            action="repair"
-            jobs={jobs}
-            of={describeSelection(jobs, "job")}
-            primary={Boolean(incident.acknowledged_at)}
-          />
+          <WorkButton action="repair" jobs={jobs} of={describeSelection(jobs, "job")} primary />
         )}
         {open && down.some(({ kind, trouble }) => kind === "monitor" && trouble === "unproven") && (
           <AcceptUnproven

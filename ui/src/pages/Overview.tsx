@@ -10,6 +10,7 @@ import { useTitle } from "../lib/useTitle";
 import { AttentionList } from "../overview/AttentionList";
 import { countAll, Health } from "../overview/Health";
 import { NextRuns } from "../overview/NextRuns";
+import { NextSteps } from "../overview/NextSteps";
 import { OtherNamespaces } from "../overview/OtherNamespaces";
 import { attentionQuery, FIRST_ROWS, undoneTotalsQuery } from "../overview/queries";
 import { ShowMore } from "../overview/ShowMore";
@@ -17,7 +18,6 @@ import { StatusIcon } from "../overview/StatusIcon";
 import { summarizeStatus } from "../overview/statusSummary";
 import { UndoneLink } from "../overview/UndoneLink";
 import { useRestore } from "../restore/useRestore";
-import { Demonstration } from "../start/Demonstration";
 import "../overview/overview.css";
 
 const StartCards = lazy(() => import("../start/StartCards"));
@@ -56,6 +56,7 @@ export default function Overview() {
   const empty = counts && !limited && countAll(counts.job) + countAll(counts.monitor) === 0;
   const counted = summary?.items.reduce((sum, item) => sum + item.undone, 0) ?? 0;
   const listsChannel = summary?.items.some(({ kind }) => kind === "channel");
+  const lacksChannel = alerting.data?.enabled_channels === 0;
 
   return (
     <div className="grid">
@@ -71,20 +72,21 @@ export default function Overview() {
             <div className="dim">{headline.detail || "\u00a0"}</div>
           </div>
         </div>
-        {summary && <AttentionList items={summary.items} />}
+        {summary && <AttentionList items={summary.items} headline={headline.title} />}
         {summary && <ShowMore list={summary} limit={limit} onChange={setLimit} />}
         {undone.data && <UndoneLink list={undone.data} counted={counted} />}
       </section>
       {!headline.isAboutCluster && <ClusterProblems problems={replication?.problems} />}
-      <Demonstration />
       <OtherNamespaces isEmpty={Boolean(empty)} />
-      {empty ? (
+      {empty && (
         <Suspense fallback={null}>
           <StartCards />
         </Suspense>
-      ) : (
+      )}
+      <NextSteps lacksChannel={lacksChannel && !empty} />
+      {!empty && (
         <>
-          {!listsChannel && <DeliveryWarning />}
+          {!(listsChannel || lacksChannel) && <DeliveryWarning />}
           <Health counts={counts} />
           {!(counts && countAll(counts.job) === 0) && (
             <NextRuns fires={stats.data?.next_fires} limited={limited} />

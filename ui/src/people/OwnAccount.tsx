@@ -8,9 +8,9 @@ import { SIGN_IN_PATH } from "../lib/base";
 import { accountOffer } from "./offer";
 
 /** Offers an admin who has signed in with a key an account with the same rights. */
-export default function OwnAccount() {
+export default function OwnAccount({ onDeclined }: { onDeclined: () => void }) {
   const { keyId, allNamespaces, namespace } = useSession();
-  const [step, setStep] = useState<"offer" | "form" | "closed">("offer");
+  const [isAsking, setAsking] = useState(false);
   const [email, setEmail] = useState("");
   const invite = useMutation({
     mutationFn: () =>
@@ -24,23 +24,24 @@ export default function OwnAccount() {
       location.assign(SIGN_IN_PATH + new URL(link).hash);
     },
   });
-  if (step === "closed") return null;
   return (
-    <div className="note" style={{ marginBottom: 14, flexWrap: "wrap", alignItems: "center" }}>
-      <div style={{ flex: "1 1 260px" }}>
+    <li>
+      <div>
         You are signed in with a key. With an account, you need only a password on any device.
       </div>
-      <Button onClick={() => setStep("form")}>Create your account</Button>
+      <Button variant="default" onClick={() => setAsking(true)}>
+        Create your account
+      </Button>
       <Button
         variant="default"
         onClick={() => {
           accountOffer.close(keyId);
-          setStep("closed");
+          onDeclined();
         }}
       >
         No, thanks
       </Button>
-      <Modal opened={step === "form"} onClose={() => setStep("offer")} title="Create your account">
+      <Modal opened={isAsking} onClose={() => setAsking(false)} title="Create your account">
         <form
           onSubmit={(event) => {
             event.preventDefault();
@@ -63,6 +64,6 @@ export default function OwnAccount() {
           </Button>
         </form>
       </Modal>
-    </div>
+    </li>
   );
 }

@@ -1,13 +1,9 @@
-import { Button } from "@mantine/core";
 import { useQuery } from "@tanstack/react-query";
 import { type CSSProperties, Fragment, type ReactNode } from "react";
 import { Link } from "react-router";
-import { incidentTitle } from "../alerts/format";
+import { Acknowledge } from "../alerts/IncidentRow";
 import { incidentDeliveriesQuery, incidentsQuery } from "../alerts/queries";
-import { useIncident } from "../alerts/useIncident";
 import type { IncidentOut, OutputExcerptOut } from "../api/schema";
-import { useSession } from "../api/session";
-import { Guarded } from "../components/Guarded";
 import { ClockTime, RelTime } from "../components/Time";
 import { explainNoNotification, failingDeliveries, firstToEachChannel } from "../incident/notified";
 import type { Tone } from "../lib/labels";
@@ -131,25 +127,5 @@ function Notified({ incident, since }: { incident: IncidentOut; since?: string }
         </span>
       )}
     </div>
-  );
-}
-
-function Acknowledge({ incident, primary }: { incident: IncidentOut; primary: boolean }) {
-  const { refusal } = useSession();
-  const { acknowledge } = useIncident(incident);
-  return (
-    <Guarded reason={refusal("acknowledge")}>
-      {(disabled) => (
-        <Button
-          variant={primary ? "filled" : "default"}
-          disabled={disabled}
-          loading={acknowledge.isPending}
-          aria-label={`Acknowledge ${incidentTitle(incident)}`}
-          onClick={() => acknowledge.mutate()}
-        >
-          Acknowledge
-        </Button>
-      )}
-    </Guarded>
   );
 }
