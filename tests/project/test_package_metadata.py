@@ -61,6 +61,7 @@ def test_links_and_pictures_lead_to_the_repository_where_it_has_an_address(proje
         assert (ROOT / path).is_file(), link
 
 
+@pytest.mark.slow
 def test_the_page_of_a_release_begins_with_its_install_command(project: Path) -> None:
     (project / "README.md").write_text("# Tocsin\n\nA scheduler.\n")
     metadata = described(project, "https://git.example.com/tocsin")

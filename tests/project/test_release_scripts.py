@@ -85,6 +85,7 @@ def test_a_release_candidate_is_published_but_not_as_the_latest_version(checkout
     assert " --prerelease " in page
 
 
+@pytest.mark.slow
 def test_the_compose_file_of_a_release_names_its_image(checkout):
     checkout.run("tools/ci/check_tag.sh")
     wanted = yaml.safe_load(checkout.read("compose.yaml"))
