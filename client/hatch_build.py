@@ -19,7 +19,7 @@ class NameRepository(MetadataHookInterface):
         metadata["urls"] = {"Repository": repository} if repository else {}
         text = (HERE / "README.md").read_text("utf-8")
         if repository:
-            text = text.replace("\n\n", "\n\n```sh\npip install tocsin-client\n```\n\n", 1)
+            text = text.replace("\n\n", f"\n\n```sh\npip install {metadata['name']}\n```\n\n", 1)
         metadata["readme"] = {"content-type": "text/markdown", "text": text}
 
 

@@ -10,7 +10,7 @@ from typing import Any
 
 import pytest
 
-from tests.support.installing import UV
+from tests.support.installing import BY_NAME, UV
 from tests.support.process import INSTALLER_ENVIRONMENT
 
 ROOT = Path(__file__).parents[2]
@@ -70,6 +70,14 @@ def test_the_page_of_a_release_begins_with_its_install_command(project: Path) ->
     assert install.splitlines()[1] == f"pipx install tocsin=={metadata['version']}"
     client = described(ROOT / "client", "https://git.example.com/tocsin")["readme"]["text"]
     assert client.startswith("# tocsin-client\n\n```sh\npip install tocsin-client\n")
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("folder", [".", "client"])
+def test_only_the_page_of_a_release_installs_by_name(folder: str) -> None:
+    assert not BY_NAME.search(described(ROOT / folder)["readme"]["text"])
+    release = described(ROOT / folder, "https://git.example.com/tocsin")
+    assert BY_NAME.search(release["readme"]["text"])
 
 
 def test_code_in_the_readme_stays_as_it_is(project: Path) -> None:

@@ -1,5 +1,6 @@
 """Running installers, with the machine's settings for its package index."""
 
+import re
 import shutil
 import subprocess
 from pathlib import Path
@@ -8,6 +9,18 @@ from tests.suite.needs import TOOLS
 from tests.support.process import INSTALLER_ENVIRONMENT
 
 UV = shutil.which("uv") or str(TOOLS / "bin/uv")
+
+INSTALLER = r"(?:pip3? install|pipx (?:install|run)|uvx|uv tool \w+|(?:uv|poetry|pdm) add|--with)"
+BY_NAME = re.compile(
+    rf"""
+    (?: {INSTALLER.replace(" ", "[ ]")} (?:[ ]+[^\s`#&|;]+)*? [ ]+["']?   # an installer's argument,
+      | (?<![\w/.-]) (?=tocsin(?:[-_]client)?\[)                          # or a name with extras
+    )
+    tocsin(?:[-_]client)?
+    (?! [\w/-] | \.\w | (?:\[[^\]]*\])? [ ]*@[ ]*[\w+]+: )                # but no file, no URL
+    """,
+    re.VERBOSE,
+)
 
 
 def run(*command: str | Path, cwd: Path, env: dict[str, str] = INSTALLER_ENVIRONMENT) -> str:

@@ -1,6 +1,5 @@
 """Install commands never fetch Tocsin by name: it is on no index, so anyone can take the name."""
 
-import re
 import shlex
 import sys
 from importlib.metadata import metadata, requires
@@ -10,6 +9,7 @@ from types import ModuleType
 import pytest
 from packaging.requirements import Requirement
 
+from tests.support.installing import BY_NAME
 from tocsin.domain import extras
 
 ROOT = Path(__file__).parents[3]
@@ -18,17 +18,6 @@ EXTRAS = metadata("tocsin").get_all("Provides-Extra")
 PUBLISHED = (
     *("*.md", "Dockerfile", "Makefile", "client/*", "tools/*", "src/**/*.py"),
     *("docs/**/*.md", "deploy/**/*", "ui/src/**/*", ".github/**/*"),
-)
-INSTALLER = r"(?:pip3? install|pipx (?:install|run)|uvx|uv tool \w+|(?:uv|poetry|pdm) add|--with)"
-BY_NAME = re.compile(
-    rf"""
-    (?: {INSTALLER.replace(" ", "[ ]")} (?:[ ]+[^\s`#&|;]+)*? [ ]+["']?   # an installer's argument,
-      | (?<![\w/.-]) (?=tocsin(?:[-_]client)?\[)                          # or a name with extras
-    )
-    tocsin(?:[-_]client)?
-    (?! [\w/-] | \.\w | (?:\[[^\]]*\])? [ ]*@[ ]*[\w+]+: )                # but no file, no URL
-    """,
-    re.VERBOSE,
 )
 
 
