@@ -40,10 +40,7 @@ _UNDONE_HINT = (
     "before you run it again with `tocsin jobs repair`."
 )
 
-_TOLERANCES = {
-    AlertType.FAILED: ("failed", "--failures 2"),
-    AlertType.MISSED: ("missed", "--misses 2"),
-}
+_TOLERANCES = {AlertType.FAILED: "--failures 2", AlertType.MISSED: "--misses 2"}
 
 _RUN_ENDS = {"succeeded": "succeeded", "failed": "failed", "cancelled": "was cancelled"}
 
@@ -130,7 +127,7 @@ def format_tolerance_hint(notice: Notification) -> list[str]:
         is_tolerable = subject.kind is SubjectKind.MONITOR and subject.is_tolerable
         is_single = subject.count == 1 and subject.missed_since is None
         if is_tolerable and is_single and subject.trouble in _TOLERANCES:
-            what, option = _TOLERANCES[subject.trouble]
+            what, option = get_subject_words(subject).label, _TOLERANCES[subject.trouble]
             command = f"tocsin monitors update {one_line(subject.name)} {option}"
             return [f"Hint: To tolerate a single {what} run, use `{command}`."]
     return []

@@ -16,13 +16,12 @@ class Subscribers:
 
     def __init__(self, monotonic: Callable[[], float]) -> None:
         self._monotonic = monotonic
-        # Assume a subscriber until the others have had time to subscribe.
         self._nodes: dict[str, tuple[float, Mapping[str, int]]] = {}
         self._rates: Mapping[str, int] = {}
         self._second = 0
         self._counts: Counter[str] = Counter()
         self._until = 0.0
-        self.add("", {})
+        self.add("", {})  # Assume a subscriber until the others have had time to subscribe.
 
     def add(self, node: str, rates: Mapping[str, int]) -> None:
         """Renew a subscription. It takes every event of the namespaces that ``rates`` lacks."""

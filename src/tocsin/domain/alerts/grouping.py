@@ -372,10 +372,8 @@ class _IncidentGrouper:
 
     def _assign_to_incident(self, info: SubjectInfo, alert: Alert, cause: str | None) -> None:
         """Add a newly failing job or monitor to a matching incident, or open a new incident."""
-        previous, is_warning = (
-            self._find_recent_incident(info),
-            kind_of(alert.subject).is_net_warning,
-        )
+        previous = self._find_recent_incident(info)
+        is_warning = kind_of(alert.subject).is_net_warning
         if previous is not None and not is_same_class(previous.cause, cause):
             previous = None
         if previous is not None and not previous.open:

@@ -7,7 +7,7 @@ no type. The problems of components declare theirs in ``components/problem.py``.
 from collections.abc import Mapping
 
 from tocsin.domain.alerts.incident import AlertType, Severity, Subject, SubjectKind
-from tocsin.domain.components.problem import PROBLEM_KINDS
+from tocsin.domain.components.problem import find_problem_kind
 from tocsin.domain.instant import HOUR, Millis
 from tocsin.domain.value import Value
 
@@ -61,7 +61,7 @@ class AlertKind(Value, frozen=True, kw_only=True):
     """Whether lists show it as a warning beside the health, which it does not make down."""
 
 
-ALERT_KINDS: Mapping[AlertType, AlertKind] = {
+ALERT_KINDS: Mapping[str, AlertKind] = {
     AlertType.FAILED: AlertKind(
         severity=Severity.CRITICAL,
         joins_host_for=6 * HOUR,
@@ -103,7 +103,6 @@ def find_kind(subject: SubjectKind, trouble: AlertType | None) -> AlertKind:
 def kind_of(subject: Subject) -> AlertKind:
     """Return the behaviour of a subject's alert, with what a component's problem declares."""
     kind = find_kind(subject.kind, subject.trouble)
-    is_component = subject.kind is SubjectKind.COMPONENT and subject.tags
-    if is_component and (problem := PROBLEM_KINDS.get(subject.tags[0])) and problem.gathers:
+    if (problem := find_problem_kind(subject)) and problem.gathers:
         return AlertKind(severity=kind.severity, joins_at_any_time=True, joins_quietly=True)
     return kind

@@ -12,7 +12,7 @@ from tocsin.domain.alerts.incident_state import IncidentState
 from tocsin.domain.alerts.kinds import ALERT_KINDS, AlertKind, kind_of
 from tocsin.domain.alerts.rules_and_silences import SEVERITY_RANK, Alert, AlertPolicy
 from tocsin.domain.alerts.subjects import as_subject, own_timezone
-from tocsin.domain.components.problem import PROBLEM_KINDS, format_title
+from tocsin.domain.components.problem import find_problem_kind, format_title
 from tocsin.domain.dependencies.model import as_awaited
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.model import Job
@@ -117,9 +117,7 @@ class AttentionItem(Value, frozen=True, kw_only=True):
     @property
     def alert_kind(self) -> AlertKind:
         """The behaviour of its problem, which is the default if that is no type of alert."""
-        return next(
-            (kind for name, kind in ALERT_KINDS.items() if name == self.problem), AlertKind()
-        )
+        return ALERT_KINDS.get(self.problem, AlertKind())
 
     @property
     def words(self) -> AlertWords:
@@ -267,8 +265,8 @@ def is_at_rest(subjects: Iterable[Subject], sources: Container[str]) -> bool:
 
 
 def _may_rest(subject: Subject) -> bool:
-    kind = PROBLEM_KINDS.get(subject.tags[0]) if subject.tags else None
-    return subject.kind is SubjectKind.COMPONENT and kind is not None and kind.may_rest
+    kind = find_problem_kind(subject)
+    return kind is not None and kind.may_rest
 
 
 def _find_awaited(subject: Subject) -> set[str]:

@@ -123,6 +123,12 @@ PROBLEM_KINDS: dict[str, ProblemKind] = {}
 """All kinds by name."""
 
 
+def find_problem_kind(subject: Subject) -> ProblemKind | None:
+    """Return the kind of a component's problem, which its first tag names."""
+    is_component = subject.kind is SubjectKind.COMPONENT and subject.tags
+    return PROBLEM_KINDS.get(subject.tags[0]) if is_component else None
+
+
 def format_title(subject: Subject) -> str:
     """Return a subject's title, which for a component also says what is wrong with it.
 
@@ -130,7 +136,7 @@ def format_title(subject: Subject) -> str:
     """
     if subject.kind is not SubjectKind.COMPONENT or not subject.tags:
         return subject.title
-    kind, name = PROBLEM_KINDS.get(subject.tags[0]), subject.name.partition("/")[2]
+    kind, name = find_problem_kind(subject), subject.name.partition("/")[2]
     if name == INSTALLATION:
         return "Problem with the Tocsin installation"
     if kind is None:

@@ -18,6 +18,7 @@ from tocsin.domain.periods.same_work import ENDED, find_pending_time, find_repea
 from tocsin.domain.periods.state import Cause, Period, PeriodState
 from tocsin.domain.periods.tracking import Entry, find_latest_period, find_track
 from tocsin.domain.schedule.zones import format_local_time
+from tocsin.domain.wording.phrases import count_noun
 
 REPEATS_WORK = "repeats_work"
 """The code of the error for a request with ``refuse_repeat`` that may do work twice."""
@@ -53,7 +54,7 @@ def warn_of_repeats(
     warning = f"this run repeats {name}" if is_single else f"this repeats {name} of {job.name}"
     warning += f", which {risk}"
     if more := len(repeats) - 1:
-        warning += f", and {more:,} more such {'period' if more == 1 else 'periods'}"
+        warning += f", and {count_noun(more, 'more such period')}"
     return _warn_or_refuse(warning, refuse=refuse)
 
 
@@ -221,10 +222,8 @@ def warn_of_done(count: int) -> list[str]:
     """Warn that the retry of an incident leaves out work that a later run has done."""
     if not count:
         return []
-    return [
-        f"this leaves out {count:,} {'period' if count == 1 else 'periods'} whose work a later run "
-        "has done; see 'tocsin undone'"
-    ]
+    periods = count_noun(count, "period")
+    return [f"this leaves out {periods} whose work a later run has done; see 'tocsin undone'"]
 
 
 def _warn_of_dropped(job: Job, dropped: Collection[DroppedRun]) -> Iterator[str]:
@@ -259,7 +258,7 @@ def _describe_effect(old: Job, job: Job, effect: Effect) -> Iterator[str]:
             * (not job.spec.target.uses_since)  # Its next window includes that time.
         )
     if count := effect.entries:
-        work = f"{count:,} undone {'period' if count == 1 else 'periods'}"
+        work = count_noun(count, "undone period")
         if job.status is JobStatus.DELETED:
             yield f"this forgets {work}"
         else:

@@ -133,9 +133,10 @@ def get_alert_words(alert_type: str, *, is_longer_than_usual: bool = False) -> A
     """Return the words of an alert type, which may be that of a newer server."""
     if is_longer_than_usual:
         return _LONGER_THAN_USUAL
+    if words := ALERT_WORDS.get(alert_type):
+        return words
     label = alert_type.replace("_", " ")
-    unknown = AlertWords(label=label, predicate="{be} down", since=f"{label} since {{}}")
-    return ALERT_WORDS.get(alert_type, unknown)
+    return AlertWords(label=label, predicate="{be} down", since=f"{label} since {{}}")
 
 
 def describe_problem(

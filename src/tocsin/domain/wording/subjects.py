@@ -3,7 +3,7 @@
 from collections.abc import Callable, Sequence
 
 from tocsin.domain.alerts.incident import AlertType, Subject, SubjectKind
-from tocsin.domain.components.problem import WORK_DROPPED
+from tocsin.domain.components.problem import WORK_DROPPED, find_problem_kind
 from tocsin.domain.wording.alert_types import AlertWords, describe_problem, get_alert_words
 from tocsin.domain.wording.phrases import At, Elapsed, Phrase, join_names
 
@@ -45,7 +45,7 @@ def describe_subject(
 
 def is_undone_work(subject: Subject) -> bool:
     """Whether a subject is the warning about undone work, which ends whether or not it is done."""
-    return subject.kind is SubjectKind.COMPONENT and subject.tags[:1] == (WORK_DROPPED.name,)
+    return find_problem_kind(subject) is WORK_DROPPED
 
 
 def describe_waiting(names: Sequence[str], more: int = 0) -> str:

@@ -62,9 +62,9 @@ class Batch:
     """The job after which the next batch begins; ``None`` if this one is the last."""
     taken: list[tuple[Job, Sequence[Period]]] = field(default_factory=list)
     left_out: Counter[tuple[str, str]] = field(default_factory=Counter)
+    """The number of periods, by the name of their job and the reason."""
     awaited: dict[str, tuple[Awaited, ...]] = field(default_factory=dict)
     """The parents that each of the reasons in ``left_out`` names."""
-    """The number of periods, by the name of their job and the reason."""
     starts: list[str] = field(default_factory=list)
     """The names of the jobs that may start because periods are marked as done."""
     wait: Millis = 0
