@@ -22,7 +22,7 @@ async def list_alerted(site):
     return [subject["name"] for found in await site.incidents() for subject in found["subjects"]]
 
 
-@pytest.mark.slow
+@pytest.mark.slow(except_for=["patch"])
 @pytest.mark.parametrize("way", ["patch", "timezone", "put", "batch", "apply"])
 @story
 async def test_the_second_run_of_the_day_is_listed_and_warns_once(site, way):
@@ -85,7 +85,7 @@ async def test_a_choice_before_the_time_leaves_no_entry_and_no_warning(site, cho
     assert (site.days("bill"), await site.undone(), await list_alerted(site)) == (days, [], [])
 
 
-@pytest.mark.slow(except_for=["500-2"])
+@pytest.mark.slow(except_for=["504-1"])
 @pytest.mark.parametrize(("status", "calls"), [(500, 2), (504, 1)])
 @story
 async def test_the_second_run_starts_only_if_the_first_has_certainly_failed(site, status, calls):

@@ -10,8 +10,6 @@ from tests.simulation.periods.world import STEP, at, rfc3339
 from tests.simulation.restores.stories import NIGHTLY, ON_STORES, ONCE, TRACKED, story
 from tocsin.services.periods import bulk
 
-pytestmark = pytest.mark.slow(except_for=["sqlite"])
-
 
 async def send_batches(site, action, *, batches=100, **body):
     """Follow the cursor as a client does; return the periods taken by job, and those left out."""
@@ -51,6 +49,7 @@ async def fail_nights(site, *days):
     site.received.clear()
 
 
+@pytest.mark.slow(except_for=["sqlite"])
 @pytest.mark.parametrize("store", ON_STORES)
 @story
 async def test_a_repair_takes_checks_only_if_asked_and_starts_one_run_a_second(site, store):
@@ -69,6 +68,7 @@ async def test_a_repair_takes_checks_only_if_asked_and_starts_one_run_a_second(s
     assert site.received[-1].started - began < 20
 
 
+@pytest.mark.slow
 @story
 async def test_an_interrupted_repair_that_is_started_again_pays_nothing_twice(site):
     names = await lose_refunds(site, 24)
@@ -110,6 +110,7 @@ async def test_a_day_that_a_run_by_hand_may_have_billed_is_not_repeated_in_bulk(
     assert (taken, [advice[:11] for _, advice in left_out]) == ({}, ["Another run"])
 
 
+@pytest.mark.slow
 @story
 async def test_the_interval_also_separates_the_runs_of_one_job(site):
     await site.add_job("bill", NIGHTLY, **TRACKED)
@@ -120,6 +121,7 @@ async def test_the_interval_also_separates_the_runs_of_one_job(site):
     assert all(29 < later.started - call.started < 35 for call, later in pairwise(site.received))
 
 
+@pytest.mark.slow
 @story
 async def test_a_chain_is_repaired_once_and_in_order_across_batches(site, monkeypatch):
     monkeypatch.setattr(bulk, "JOBS_PER_BATCH", 1)
@@ -167,6 +169,7 @@ async def test_a_mark_takes_both_states_by_tag_name_and_time(site, store, monkey
     )
 
 
+@pytest.mark.slow
 @story
 async def test_what_fails_after_the_preview_is_not_marked(site):
     await site.add_job("bill", NIGHTLY, **TRACKED)
@@ -178,6 +181,7 @@ async def test_what_fails_after_the_preview_is_not_marked(site):
     assert await site.undone() == [("bill", "01-13", "not_done")]
 
 
+@pytest.mark.slow
 @story
 async def test_a_job_that_is_refused_does_not_keep_the_others_from_being_marked(site):
     await site.add_job("sync", NIGHTLY, query="?since={{ since }}")
@@ -188,6 +192,7 @@ async def test_a_job_that_is_refused_does_not_keep_the_others_from_being_marked(
     assert (taken, name, "cannot have a gap" in advice) == ({"bill": 1}, "sync", True)
 
 
+@pytest.mark.slow
 @story
 async def test_named_jobs_are_repaired_even_if_they_are_not_tracked(site):
     for name in ("poll", "other"):
@@ -198,6 +203,7 @@ async def test_named_jobs_are_repaired_even_if_they_are_not_tracked(site):
     assert (site.called(), site.days("poll")) == (["poll"], [13])
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("status", [500, 504])
 @story
 async def test_a_day_whose_time_was_moved_is_billed_once(site, status):
@@ -212,6 +218,7 @@ async def test_a_day_whose_time_was_moved_is_billed_once(site, status):
     assert site.days("bill") == [12]
 
 
+@pytest.mark.slow
 @story
 async def test_a_restored_refund_whose_repair_timed_out_is_not_repeated(site):
     await lose_refunds(site, 1)
@@ -222,6 +229,7 @@ async def test_a_restored_refund_whose_repair_timed_out_is_not_repeated(site):
     assert site.called() == ["refund-00"]
 
 
+@pytest.mark.slow
 @story
 async def test_a_run_that_was_held_during_a_call_that_then_failed_is_not_run_too(site):
     await site.add_job("bill", NIGHTLY, **ONCE)
@@ -237,6 +245,7 @@ async def test_a_run_that_was_held_during_a_call_that_then_failed_is_not_run_too
     assert site.days("bill") == [12]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("is_expired", [False, True])
 @pytest.mark.parametrize("other_run", ["held", "trigger", "repair"])
 @story
@@ -264,6 +273,7 @@ async def test_a_restore_keeps_out_a_day_that_another_run_may_have_billed(
     assert (taken, site.called(), await site.checks("bill")) == ({}, [], [12])
 
 
+@pytest.mark.slow
 @story
 async def test_a_restore_does_not_make_both_times_of_a_moved_day_run(site):
     await site.add_job("bill", NIGHTLY, **ONCE)
@@ -276,6 +286,7 @@ async def test_a_restore_does_not_make_both_times_of_a_moved_day_run(site):
     assert (site.called(), [advice[:11] for _, advice in left_out]) == ([], ["Another run"])
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("loss", ["timeout", "restore"])
 @pytest.mark.parametrize("recovery", ["trigger", "move"])
 @story
