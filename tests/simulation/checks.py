@@ -67,7 +67,19 @@ def segments(commits: list[Commit], job_id: str) -> list[Segment]:
     for commit in commits:
         if commit.method == "claim":
             if job_id in commit.timers:
-                after = commit.timers[job_id][1]
+                before, after = commit.timers[job_id]
+                if (
+                    job is not None
+                    and before is not None
+                    and first is not None
+                    and before.fire_at < job.created_at <= commit.now
+                    and not job.spec.schedule.is_once
+                    and execution_id(job_id, before.fire_at) not in commit.executions
+                ):
+                    # By this node's clock, the timer is from before the job existed, and a
+                    # recurring job owes nothing for that time.
+                    found.append(Segment(job, first, before.fire_at, None))
+                    first = job.created_at + 1
                 timer = None if after is None else after.fire_at
             continue
         if commit.method == "rewind" and touches(commit, job_id):
