@@ -4,8 +4,9 @@ import shlex
 import subprocess
 import sys
 import time
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from functools import partial
+from itertools import chain
 from pathlib import Path
 
 import orjson
@@ -13,8 +14,9 @@ from tests.support.process import now_ms, wait_until
 
 from bench import burst, create, lateness, pairs, watch
 from bench.context import AnyReceiver, Bench
-from bench.jobs import MIX
+from bench.jobs import MIX, Steady
 from bench.nodes import Cluster, sleep_until
+from bench.peers.own import recurring_jobs
 from bench.report import Figure, Figures
 
 STEADY_JOBS = 500
@@ -62,8 +64,8 @@ def run(bench: Bench, *, postgres: bool = False) -> list[Figure]:
             _pings(pair, paths, 1, concurrency=MONITORS)  # The first ones fill caches.
             add("CPU per ping, one at a time", "µs", _pings(pair, paths, 10, concurrency=1))
             add("CPU per ping, many at once", "µs", _pings(pair, paths, 60, concurrency=MONITORS))
-            for kind in ("at", "cron"):
-                add(f"CPU per {kind} job in batches", "µs", _batches(pair, kind, bench.burst_size))
+            for kind, jobs in _waiting_jobs(5 * bench.burst_size):
+                add(f"CPU per {kind} job in batches", "µs", _batches(pair, jobs))
             time.sleep(3)  # Checkpoints and garbage collection follow the batches.
             add("CPU while those jobs wait", "%", pairs.idle_percent(pair, IDLE_SECONDS))
             for cluster in pair:
@@ -118,9 +120,15 @@ def _pings(
     return [1e6 * one / (rounds * MONITORS) for one in pairs.cpu_during(pair, send)]
 
 
-def _batches(pair: Sequence[Cluster], kind: str, burst_size: int) -> list[float]:
-    jobs = create.definitions(5 * burst_size, kind, kind=kind)
+def _waiting_jobs(count: int) -> Iterator[tuple[str, list[dict[str, object]]]]:
+    """Jobs by their kind of schedule. The last are those of the sustained load."""
+    for kind in ("at", "cron"):
+        yield kind, create.definitions(count, kind, kind=kind)
+    load = Steady(rate=count // 10, start=now_ms() + 400 * 86_400_000, seconds=10)
+    yield "interval", list(chain.from_iterable(recurring_jobs(load, ["http://127.0.0.1:9"])))
 
+
+def _batches(pair: Sequence[Cluster], jobs: Sequence[dict[str, object]]) -> list[float]:
     def send() -> None:
         for start in range(0, len(jobs), create.BATCH):
             body = orjson.dumps({"jobs": jobs[start : start + create.BATCH]})

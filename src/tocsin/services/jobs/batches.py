@@ -23,7 +23,8 @@ from tocsin.domain.jobs import lifecycle
 from tocsin.domain.jobs.codec import spec_to_json
 from tocsin.domain.jobs.lifecycle import AT_GRACE
 from tocsin.domain.jobs.model import JobSpec
-from tocsin.domain.schedule import At, Schedule
+from tocsin.domain.json_text import json_text
+from tocsin.domain.schedule import At, Every, Schedule
 from tocsin.domain.schedule.parsing import parse_schedule_cached
 from tocsin.domain.targets.base import Target, lane_for_key
 from tocsin.domain.targets.http import HttpTarget
@@ -35,7 +36,7 @@ from tocsin.services.jobs.schemas import MAX_DESCRIPTION, TargetIn
 from tocsin.services.jobs.targets.base import Problems, TargetDefaults
 from tocsin.services.jobs.targets.http import check_json_body, url_problems
 from tocsin.services.jobs.targets.http_schema import MAX_BODY, MAX_URL
-from tocsin.services.jobs.targets.registry import check_placeholder_count, read_target
+from tocsin.services.jobs.targets.registry import MAX_PLACEHOLDERS, read_target
 from tocsin.store.port import NewJob
 
 T = TypeVar("T")
@@ -49,6 +50,9 @@ _PLAIN_URL = re.compile(r"(https?://[^/?#{]+/)[!$-z~]*")
 
 _TARGET: Final[TypeAdapter[TargetIn]] = TypeAdapter(TargetIn)
 
+_Template: TypeAlias = tuple[JobSpec, dict[str, Any], bool]
+"""A definition, its JSON, and its ``claim_when_due`` for a target without placeholders."""
+
 _Scheduled: TypeAlias = tuple[Schedule, Mapping[str, Any], Millis]
 """A schedule, its JSON and its first fire time."""
 
@@ -57,7 +61,7 @@ _Scheduled: TypeAlias = tuple[Schedule, Mapping[str, Any], Millis]
 class ValidatedParts:
     """Parts of definitions by their text, which are valid in every namespace and at any time."""
 
-    templates: dict[bytes, tuple[JobSpec, dict[str, Any]]] = field(default_factory=dict)
+    templates: dict[bytes, _Template] = field(default_factory=dict)
     targets: dict[bytes, tuple[Target, dict[str, Any]]] = field(default_factory=dict)
     lanes: dict[str, int] = field(default_factory=dict)
 
@@ -109,16 +113,15 @@ class BulkJobParser:
         ):
             return None
         key = orjson.dumps(data)
-        spec, encoded = self._parts.templates.get(key) or self._add_template(key, data, when)
+        spec, encoded, exact = self._parts.templates.get(key) or self._add_template(key, data, when)
         schedule, schedule_json, fire_at = self._parse_schedule(when, spec.misfire.grace)
         problems: Problems = []
         lane = self._lane_for_url(call["url"])
         target, target_json = self._parse_target(call.copy(), problems)
         metadata = read_metadata(metadata, problems)
-        if problems or (
-            target.may_mention("{{")
-            and (target.may_mention(PARAM) or not check_placeholder_count(target, None, problems))
-        ):
+        text = json_text(call)
+        placeholders = text.count("{{")
+        if problems or placeholders > MAX_PLACEHOLDERS or (placeholders and PARAM in text):
             return None
         spec = replace(
             spec, schedule=schedule, target=target, description=description, metadata=metadata
@@ -128,19 +131,17 @@ class BulkJobParser:
         encoded["description"], encoded["metadata"] = description, metadata
         job_id = self._new_id()
         due_at = schedule.due(fire_at, job_id) if schedule.jitter else fire_at
-        timer = Timer(
-            job_id=job_id, fire_at=fire_at, due_at=due_at, lane=lane, exact=spec.claim_when_due
-        )
+        exact = spec.claim_when_due if placeholders else exact
+        timer = Timer(job_id=job_id, fire_at=fire_at, due_at=due_at, lane=lane, exact=exact)
         return lifecycle.new_job(
             name, spec, encoded, timer, job_id=job_id, namespace=self._namespace, now=self._now
         )
 
-    def _add_template(
-        self, key: bytes, shared: dict[str, Any], schedule: object
-    ) -> tuple[JobSpec, dict[str, Any]]:
+    def _add_template(self, key: bytes, shared: dict[str, Any], schedule: object) -> _Template:
         data = {**shared, "schedule": schedule, "target": {"log": "-"}}
         spec = read_definition(data, defaults=self._defaults, now=self._now).spec
-        return _store_in_cache(self._parts.templates, key, (spec, spec_to_json(spec)))
+        template = spec, spec_to_json(spec), spec.claim_when_due
+        return _store_in_cache(self._parts.templates, key, template)
 
     def _parse_schedule(self, data: dict[str, Any], grace: Millis | None) -> _Scheduled:
         grace = AT_GRACE if grace is None else grace
@@ -148,6 +149,14 @@ class BulkJobParser:
             once = _parse_one_off(at)
             if once[2] >= self._now - grace:
                 return once
+        if type(anchor := data.get("anchor")) is str:
+            # Jobs share an interval, but each counts from a time of its own.
+            shared, encoded, _ = self._parse_schedule(data | {"anchor": None}, grace)
+            if shared.interval is not None:
+                kind = Every(interval=shared.interval, anchor=parse_instant(anchor))
+                schedule = replace(shared, kind=kind)
+                fire_at = lifecycle.first_fire(schedule, grace, now=self._now)
+                return schedule, {**encoded, **kind.to_json()}, fire_at
         key = orjson.dumps((data, grace))
         if found := self._schedules.get(key):
             return found

@@ -46,7 +46,7 @@ from tocsin.store.port.documents import Document, DocumentKind
 EAGER_GUARD_SIZE = 20
 """From this many jobs, reading the format costs less than searching each job for new features."""
 
-BATCH_SLICE = 200
+BATCH_SLICE = 1_000
 """Jobs that are validated together, and share what is read for that."""
 
 
