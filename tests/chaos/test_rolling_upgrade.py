@@ -21,6 +21,7 @@ from tests.released.releases import (
     LATEST,
     read,
     released_code,
+    revision_of,
 )
 from tests.support import scale
 from tests.support.cluster import ClusterNode, ConnectedRows
@@ -314,7 +315,7 @@ def test_postgres(old_code, workload, webhook_url, postgres, tmp_path, request):
         for node in nodes:
             stack.callback(node.close)
             node.start()
-        assert rows.query(REVISION) == [(LATEST,)]
+        assert rows.query(REVISION) == [(revision_of(LATEST),)]
         workload.start(nodes, webhook_url)
         if scale.exhaustive:
             migrate_behind_dump(workload, url, postgres, tmp_path / "migrate.log")
@@ -335,7 +336,7 @@ def test_replicated(old_code, workload, webhook_url, tmp_path, request):
         nodes = request.node.tocsin_nodes = cluster.nodes
         pin_ports(nodes)
         cluster.start()
-        assert nodes[0].rows().query(REVISION) == [(LATEST,)]
+        assert nodes[0].rows().query(REVISION) == [(revision_of(LATEST),)]
         workload.start(nodes, webhook_url)
         roll(workload)
         cluster.wait_healthy()

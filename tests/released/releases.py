@@ -1,9 +1,10 @@
 """The recorded releases.
 
-Each folder is named after the newest migration of a release. It holds a SQLite file and a
-PostgreSQL dump with one resource of every kind, the API responses for them, the OpenAPI document,
-the commands with their options, and the features (see ``features.py``). From format 3 it also
-holds the library's signatures and the runner. Never regenerate them with a later version.
+Each folder is named after the newest migration of a release, with a number if several releases
+share that. It holds a SQLite file and a PostgreSQL dump with one resource of every kind, the API
+responses for them, the OpenAPI document, the commands with their options, and the features (see
+``features.py``). From format 3 it also holds the library's signatures and the runner. Never
+regenerate them with a later version.
 """
 
 import contextlib
@@ -14,7 +15,17 @@ from pathlib import Path
 
 HERE = Path(__file__).parent
 
-FORMATS = {"0005": 1, "0007": 2, "0016": 3, "0030": 4, "0032": 5, "0037": 6, "0042": 7, "0044": 7}
+FORMATS = {
+    "0005": 1,
+    "0007": 2,
+    "0016": 3,
+    "0030": 4,
+    "0032": 5,
+    "0037": 6,
+    "0042": 7,
+    "0044": 7,
+    "0044-2": 7,
+}
 COMMITS = {
     "0005": "c8d41d9",
     "0007": "9aa2209",
@@ -24,6 +35,7 @@ COMMITS = {
     "0037": "de5f6974",
     "0042": "00d001c4",
     "0044": "dffbe98b",
+    "0044-2": "c7518d2a8",
 }
 
 MASTER_KEY = "AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8="
@@ -32,8 +44,12 @@ MASTER_KEY = "AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8="
 LAST_WITH_ALEMBIC_TABLE = "0016"
 """Later releases keep their revision in ``tocsin_version``. Upgrading this one locks tables."""
 
-RELEASES = sorted(path.name for path in HERE.iterdir() if path.name.isdigit())
+RELEASES = sorted(path.name for path in HERE.iterdir() if path.name[0].isdigit())
 LATEST = RELEASES[-1]
+
+
+def revision_of(release):
+    return release.partition("-")[0]
 
 
 def read(release, name):

@@ -9,7 +9,7 @@ import pytest
 
 from tests.postgres.roles import sql
 from tests.released.databases import restored
-from tests.released.releases import FORMATS, LATEST, RELEASES
+from tests.released.releases import FORMATS, LATEST, RELEASES, revision_of
 from tests.support.process import WAIT_TIMEOUT, wait_until
 from tocsin.cli.main import run
 from tocsin.domain.errors import SchemaMismatch, StoreError
@@ -38,10 +38,10 @@ def registration(number):
 
 
 @ON_BOTH
-@pytest.mark.parametrize("release", RELEASES[-2:])
+@pytest.mark.parametrize("release", RELEASES[-3:])
 def test_a_migration_leaves_the_format_to_the_nodes(kind, release, tmp_path):
     url = restored(kind, release, tmp_path)
-    assert (databases.migrate(url), databases.migrate(url)) == (release != HEAD, False)
+    assert (databases.migrate(url), databases.migrate(url)) == (revision_of(release) != HEAD, False)
     stored = execute(url, "SELECT version_num, format FROM tocsin_version")
     assert stored == [(HEAD, FORMATS[release])]
     assert FORMATS[LATEST] == PREVIOUS_FORMAT
