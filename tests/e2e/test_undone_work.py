@@ -311,7 +311,8 @@ def test_the_editor_decides_about_a_repeat_that_would_be_held_back(look, node, d
 def test_the_page_and_the_editor_say_whether_a_one_off_job_is_listed(look, node, define):
     for name, fields, words in (
         ("refund", ONCE, "If its run fails or is missed, it stays under"),
-        ("remind", {}, "you get an alert, but it is not listed"),
+        ("end-trial", {}, "you get an alert, but it is not listed"),
+        ("remind", {"track": "latest"}, "A rare failed call among many that work sends no alert"),
     ):
         node.post("/jobs", define(name, schedule={"at": "2099-01-01T00:00:00Z"}, **fields))
         for path in (f"/jobs/{name}?tab=definition", f"/jobs/{name}/edit"):

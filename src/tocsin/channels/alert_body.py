@@ -40,7 +40,17 @@ _UNDONE_HINT = (
     "before you run it again with `tocsin jobs repair`."
 )
 
-_TOLERANCES = {AlertType.FAILED: "--failures 2", AlertType.MISSED: "--misses 2"}
+_ONE_OFF_HINT = (
+    "Hint: If you can afford to lose such calls, create them with `track: latest`. A rare failure "
+    "among many successes then sends no alert."
+)
+
+_TOLERANCES = {
+    (SubjectKind.JOB, AlertType.FAILED): "--track latest",
+    (SubjectKind.JOB, AlertType.MISSED): "--track latest",
+    (SubjectKind.MONITOR, AlertType.FAILED): "--failures 2",
+    (SubjectKind.MONITOR, AlertType.MISSED): "--misses 2",
+}
 
 _RUN_ENDS = {"succeeded": "succeeded", "failed": "failed", "cancelled": "was cancelled"}
 
@@ -112,25 +122,34 @@ def format_context(notice: Notification) -> list[str]:
         lines.append(f"{label}: {truncate(one_line(_find_hint(hinted) or ''), 400)}")
     if not down and any(subject.open_periods for subject in notice.incident.subjects):
         lines.append(_UNDONE_HINT)
-    return lines
+    return [*lines, *format_tolerance_hint(notice)]
 
 
 def format_tolerance_hint(notice: Notification) -> list[str]:
-    """Return a line on the option that would have spared a recovered monitor its alert.
+    """Return a line on the setting that would have spared the alert about a single bad run.
 
-    Only a frequent monitor gets it, because nobody should tolerate the loss of a nightly backup.
+    Of recurring work, only what is frequent gets it, because nobody should tolerate the loss of a
+    nightly backup.
     """
     incident = notice.incident
-    if incident.closing is not Closing.RECOVERED or incident.subject_count != 1:
+    if incident.more or [subject.is_tolerable for subject in incident.subjects] != [True]:
         return []
-    for subject in incident.subjects:
-        is_tolerable = subject.kind is SubjectKind.MONITOR and subject.is_tolerable
-        is_single = subject.count == 1 and subject.missed_since is None
-        if is_tolerable and is_single and subject.trouble in _TOLERANCES:
-            what, option = get_subject_words(subject).label, _TOLERANCES[subject.trouble]
-            command = f"tocsin monitors update {one_line(subject.name)} {option}"
-            return [f"Hint: To tolerate a single {what} run, use `{command}`."]
-    return []
+    (subject,) = incident.subjects
+    if incident.open:
+        return [_ONE_OFF_HINT]
+    is_single = subject.count == 1 and subject.missed_since is None
+    option = _TOLERANCES.get((subject.kind, subject.trouble))
+    if incident.closing is not Closing.RECOVERED or not is_single or option is None:
+        return []
+    command = f"tocsin {subject.kind}s update {one_line(subject.name)} {option}"
+    what = get_subject_words(subject).label
+    return [f"Hint: To tolerate a single {what} run, use `{command}{format_scope(notice)}`."]
+
+
+def format_scope(notice: Notification) -> str:
+    """Return the option that a command needs to reach the incident's namespace, after a space."""
+    namespace = notice.incident.namespace
+    return "" if namespace == "default" else f" --namespace {namespace}"
 
 
 def _find_hint(subject: Subject) -> str | None:
@@ -213,7 +232,7 @@ def _single_subject_lines(subject: Subject, notice: Notification, error: int) ->
         lines.append("This is a reminder of the same failure. No later run has had a result.")
     if changed := describe_last_edit(subject, notice):
         lines.append(f"Changed last: {changed}")
-    return [*lines, *format_tolerance_hint(notice)]
+    return lines
 
 
 def _append_error(description: str, subject: Subject, notice: Notification, error: int) -> str:

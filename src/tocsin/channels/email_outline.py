@@ -57,7 +57,7 @@ def _advise_retry(notice: Notification) -> list[str]:
     # A combined message is about several incidents, and has no number to retry.
     if not has_lost_runs or notice.combined:
         return []
-    scope = "" if incident.namespace == "default" else f" --namespace {incident.namespace}"
+    scope = alert_body.format_scope(notice)
     # A retry also repeats the failed runs of jobs that have recovered since, so those count too.
     if any(subject.needs_check for subject in incident.subjects):
         return [f"Some calls may have worked. Check `tocsin undone{scope}` before you repeat any."]

@@ -108,6 +108,7 @@ def _should_page_again(alert: _AlertState, notice: Notification) -> bool:
     return (
         alert.acknowledged
         or notice.worsened
+        or notice.has_grown
         or SEVERITY_RANK[incident.severity] > alert.severity
         or incident.subject_count > alert.subjects
     )

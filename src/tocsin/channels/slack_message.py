@@ -67,7 +67,9 @@ def brief_message(notice: Notification) -> Message:
 
 def _render_note(notice: Notification) -> list[Line]:
     lines = [f"Note: {note}"] if (note := alert_body.format_note(notice)) else []
-    return [[Text(line)] for line in (*lines, *alert_body.format_tolerance_hint(notice))]
+    if not notice.incident.open:  # The message about an open one has the hint in its context.
+        lines += alert_body.format_tolerance_hint(notice)
+    return [[Text(line)] for line in lines]
 
 
 def _render_acknowledgement(notice: Notification) -> list[Line]:

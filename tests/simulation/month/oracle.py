@@ -3,6 +3,7 @@
 import re
 from collections import Counter
 from dataclasses import dataclass
+from itertools import pairwise
 
 from tests.simulation.month.record import Email, format_time
 
@@ -10,6 +11,10 @@ MAX_AVOIDABLE = 6
 
 DELIVERY = 60
 """Seconds that a message may take once its reason is certain."""
+
+LOSSES = {"A deploy kills a task with check-ins", "A reboot loses a check-in"}
+TWENTY_RUNS = 9 * 24 * 3_600
+"""The longest time that twenty runs of ``sync-carts``, whose runs deploys kill, can take."""
 
 NEEDED, UNCOUNTED, AVOIDABLE = "needed", "not counted", "avoidable"
 
@@ -42,6 +47,15 @@ def _is_critical(record, email):
     return False
 
 
+def _loses_runs(record, name, time):
+    """Whether a task's owner is owed a warning, because two of twenty runs have had no result."""
+    losses = [event.at for event in record.events if event.name == name and event.cause in LOSSES]
+    return any(
+        second - first < TWENTY_RUNS and second <= time < second + TWENTY_RUNS
+        for first, second in pairwise(losses)
+    )
+
+
 def _judge(record, email):
     names = _find_names(record, email)
     for failure in record.failures:
@@ -49,6 +63,12 @@ def _judge(record, email):
             return Judged(email, NEEDED, failure.cause)
     if names and names <= record.unreliable:
         return Judged(email, UNCOUNTED, "Laptop, development machine, flaky cron job")
+    if (
+        names
+        and all(_loses_runs(record, name, email.at) for name in names)
+        and not _is_critical(record, email)
+    ):
+        return Judged(email, NEEDED, "Two of twenty runs are lost")
     # The cause only labels the message: the last event that touched what it names, or anything.
     earlier = [event for event in record.events if event.at <= email.at]
     related = [event for event in earlier if event.name in names or not names]

@@ -46,13 +46,15 @@ class Site(Installation):
             await self.deployment.skip(time - self.time - 2)
         await self.until(time + stay)
 
-    async def add_inbox(self, name):
+    async def add_inbox(self, name, **fields):
         settings = {
             "host": "mail.example.com",
             "from": "a@example.com",
             "to": [f"{name}@b.example"],
         }
-        await self.api("PUT", f"/channels/{name}", {"kind": "email", "settings": settings})
+        await self.api(
+            "PUT", f"/channels/{name}", {"kind": "email", "settings": settings, **fields}
+        )
 
     async def add_monitor(self, name, cron, **fields):
         await self.api("PUT", f"/monitors/{name}", {"schedule": {"cron": cron}, **fields})

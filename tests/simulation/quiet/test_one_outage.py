@@ -1,5 +1,6 @@
-"""One cause is one incident, however far apart its jobs are scheduled."""
+"""One outage is one incident, however far apart its jobs are scheduled. A second one is news."""
 
+from asyncio import sleep
 from itertools import pairwise
 
 import pytest
@@ -7,6 +8,7 @@ import pytest
 from tests.simulation.alerts.clock import HOUR, MINUTE
 from tests.simulation.components.installation import STORES
 from tests.simulation.proof.site import run
+from tests.simulation.quiet.pager import add_pager
 
 pytestmark = pytest.mark.slow
 
@@ -44,6 +46,94 @@ def test_a_nights_outage_of_25_jobs_sends_at_most_eight_emails(apart, store):
         assert len(site.inbox) <= 8
 
     run(story, store)
+
+
+@pytest.mark.parametrize("track", [None, "latest"])
+def test_that_night_sends_at_most_twelve_emails_if_a_poll_succeeds_hourly(track):
+    async def story(site):
+        async def poll():
+            return (200 if site.time < HOUR or site.time % HOUR < MINUTE else 500), None
+
+        site.receivers["poll"] = poll
+        await site.add_job("poll", "*/15 * * * *", track=track)
+        for minute in range(15, 451, 5):
+            if 65 <= minute < 65 + 250 and minute % 10:
+                await fail_at(site, f"job-{minute}", minute * MINUTE)
+            else:
+                await site.jump(minute * MINUTE, stay=70)
+        assert all(any(f"job-{n}" in text for _, _, text in site.inbox) for n in range(65, 315, 10))
+        assert len(site.inbox) <= 12
+
+    run(story)
+
+
+async def advance(site, until, step=5 * MINUTE):
+    while site.time + step < until + MINUTE:
+        await site.jump((site.time // step + 1) * step, stay=70)
+
+
+@pytest.mark.parametrize("store", STORES)
+@pytest.mark.parametrize("healthy_minutes", [5, 20, 100])
+def test_a_second_outage_pages_although_a_nightly_job_keeps_the_first_open(healthy_minutes, store):
+    async def story(site):
+        pager = await add_pager(site)
+        await site.add_job("orders", "*/5 * * * *")
+        await site.add_job("nightly", "5 0 * * *")
+        site.receivers = {"orders": refuse, "nightly": refuse}
+        await advance(site, 10 * MINUTE)
+        site.receivers.clear()
+        await advance(site, (10 + healthy_minutes) * MINUTE)
+        before = len(pager.pages)
+        site.receivers["orders"] = refuse
+        await advance(site, (15 + healthy_minutes) * MINUTE)
+        assert len(pager.pages) == before + 1
+        assert len(await site.open_incidents()) == (2 if healthy_minutes == 100 else 1)
+        await advance(site, (45 + healthy_minutes) * MINUTE)
+        assert len(pager.pages) == before + 1
+
+    run(story, store)
+
+
+@pytest.mark.parametrize(
+    ("first", "second", "minutes", "incidents"),
+    [(500, 503, 4, 1), (500, 503, 60, 2), (502, 504, 60, 1), (500, 500, 355, 1)],
+)
+def test_a_later_failure_needs_the_same_status(first, second, minutes, incidents):
+    async def story(site):
+        for name, status, time in [("a", first, 10), ("b", second, 10 + minutes)]:
+            await site.add_job(name, f"{time % 60} {time // 60} * * *")
+            site.receivers[name] = lambda status=status: sleep(0, (status, None))
+            await site.jump(time * MINUTE, stay=30)
+        assert len(await site.incidents()) == incidents
+
+    run(story)
+
+
+def test_the_six_hours_count_from_the_opening():
+    async def story(site):
+        for hour in (1, 5, 8):
+            await fail_at(site, f"job-{hour}", hour * HOUR)
+        assert [incident["subject_count"] for incident in await site.incidents()] == [1, 2]
+
+    run(story)
+
+
+@pytest.mark.parametrize("minutes", [2, 260])
+def test_another_teams_job_neither_pages_nor_keeps_the_page_open(minutes):
+    async def story(site):
+        pager = await add_pager(site, default=False)
+        rule = {"when": {"names": ["payout"]}, "channels": ["team", "pager"]}
+        await site.api("PUT", "/rules/payments", rule)
+        await fail_at(site, "payout", HOUR)
+        await fail_at(site, "report", HOUR + minutes * MINUTE)
+        await sleep(2 * MINUTE)
+        del site.receivers["payout"]
+        await site.api("POST", "/jobs/payout/trigger")
+        await sleep(MINUTE)
+        assert (len(pager.pages), pager.open) == (1, set())
+        assert "Failed: report" in site.subjects()
+
+    run(story)
 
 
 @pytest.mark.parametrize("why", ["six hours", "acknowledged", "other error"])

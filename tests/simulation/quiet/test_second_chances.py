@@ -1,4 +1,4 @@
-"""What its owner can afford to lose is announced to people only if its next chance fails too."""
+"""What its owner has declared dispensable is announced only if its next chance fails too."""
 
 import re
 from asyncio import sleep
@@ -8,7 +8,9 @@ import pytest
 from tests.simulation.alerts.clock import DAY, HOUR, MINUTE, to_rfc3339
 from tests.simulation.components.installation import STORES
 from tests.simulation.components.runners import add_runner
+from tests.simulation.components.sources import Instance
 from tests.simulation.proof.site import run
+from tests.simulation.quiet.pager import add_pager
 
 pytestmark = pytest.mark.slow
 
@@ -156,6 +158,17 @@ def test_a_poll_that_fails_every_second_run_is_heard_of(store):
     run(story, store)
 
 
+def test_a_poll_that_fails_two_runs_of_three_gets_no_warning_beside_its_alerts():
+    async def story(site):
+        await site.add_job("poll", "*/20 * * * *", track="latest")
+        for number in range(1, 26):
+            site.receivers = {} if number % 3 == 1 else {"poll": refuse}
+            await site.jump(number * 20 * MINUTE, stay=30)
+        assert [title.partition(":")[0] for title in site.subjects()] == ["Failed", "Recovered"] * 8
+
+    run(story)
+
+
 async def remind(site, count, *, fails=False, host="app.example.com", **fields):
     for _ in range(count):
         name = f"remind-{next(site.runs)}"
@@ -165,6 +178,7 @@ async def remind(site, count, *, fails=False, host="app.example.com", **fields):
             "schedule": {"at": to_rfc3339(site.time + 1)},
             "target": {"url": f"https://{host}/{name}"},
             "retry": {"max_attempts": 1},
+            "track": "latest",
         }
         await site.api("PUT", f"/jobs/{name}", body | fields)
         await sleep(2)
@@ -191,16 +205,109 @@ def test_the_third_lost_call_among_twenty_is_announced(store):
         ({"count": 9}, {}),
         ({"count": 12, "host": "app.other.example"}, {}),
         ({"count": 12, "track": "every"}, {}),
+        ({"count": 12, "track": None}, {}),
+        ({"count": 12}, {"track": None}),
         ({"count": 12}, {"track": "every"}),
         ({"count": 12}, {"delivery": "at_most_once"}),
     ],
-    ids=["few", "other-host", "other-jobs", "tracked", "never-repeat"],
+    ids=["few", "other-host", "other-jobs", "no-history", "not-set", "tracked", "never-repeat"],
 )
 def test_other_lost_calls_are_announced_at_once(before, lost):
     async def story(site):
         await remind(site, **before)
         await remind(site, 1, fails=True, **lost)
         assert site.inbox
+
+    run(story)
+
+
+def test_each_failed_end_of_a_trial_is_announced_beside_reminders_that_work():
+    async def story(site):
+        for half_day in range(1, 7):
+            await remind(site, 12, track=None)
+            await remind(site, 1, fails=True, track=None)
+            alerts = [title for title in site.subjects() if title.startswith("Failed")]
+            assert (len(alerts), await level(site)) == (half_day, "critical")
+            await site.jump(half_day * 12 * HOUR)
+
+    run(story)
+
+
+def test_a_call_that_is_lost_every_five_hours_keeps_no_incident_open():
+    async def story(site):
+        pager = await add_pager(site)
+        await remind(site, 12)
+        await remind(site, 3, fails=True)
+        for number in range(1, 11):
+            await site.jump(number * 5 * HOUR)
+            await remind(site, 20)
+            await remind(site, 1, fails=True)
+        assert (len(pager.pages), pager.open, await level(site)) == (1, set(), "ok")
+        await remind(site, 1, fails=True, track=None)
+        number = (await site.incidents())[0]["number"]
+        retry = await site.api("POST", f"/incidents/{number}/retry", {"dry_run": True})
+        assert retry["found"] <= 3
+
+    run(story)
+
+
+@pytest.mark.parametrize(
+    ("fields", "count", "is_advised"),
+    [
+        ({"track": None}, 1, True),
+        ({"track": None}, 2, False),
+        ({}, 1, False),
+        ({"track": "every"}, 1, False),
+        ({"track": None, "delivery": "at_most_once"}, 1, False),
+    ],
+    ids=["not-set", "two", "latest", "tracked", "never-repeat"],
+)
+def test_the_alert_about_a_single_call_names_the_declaration(fields, count, is_advised):
+    async def story(site):
+        await remind(site, count, fails=True, **fields)
+        await sleep(MINUTE)
+        assert ("`track: latest`" in site.inbox[-1][2]) == is_advised
+
+    run(story)
+
+
+DATED = {"target": {"url": "https://app.example.com/poll", "body": {"at": "{{ fire_time }}"}}}
+
+
+@pytest.mark.parametrize(
+    ("cron", "every", "bad_runs", "fields", "is_advised"),
+    [
+        ("*/5 * * * *", 5 * MINUTE, 1, {}, True),
+        ("0 * * * *", HOUR, 1, {}, True),
+        ("*/5 * * * *", 5 * MINUTE, 2, {}, False),
+        ("0 */2 * * *", 2 * HOUR, 1, {}, False),
+        ("*/5 * * * *", 5 * MINUTE, 1, {"track": "every"}, False),
+        ("0 * * * *", HOUR, 1, DATED, False),
+        ("*/5 * * * *", 5 * MINUTE, 1, {"delivery": "at_most_once"}, False),
+    ],
+    ids=["frequent", "hourly", "twice", "rare", "tracked", "tracked-by-default", "never-repeat"],
+)
+def test_a_jobs_recovery_names_the_declaration(cron, every, bad_runs, fields, is_advised):
+    async def story(site):
+        await add_poll(site, cron, every, **{"track": None, **fields})
+        await site.jump((1 + bad_runs) * every, stay=30)
+        site.receivers.clear()
+        await site.jump((2 + bad_runs) * every, stay=30)
+        assert "Recovered" in site.subjects()[-1]
+        advised = ["`tocsin jobs update poll --track latest`" in text for _, _, text in site.inbox]
+        assert advised == [False, is_advised]
+
+    run(story)
+
+
+def test_the_recovery_from_a_first_run_names_no_declaration():
+    async def story(site):
+        site.receivers["poll"] = refuse
+        await site.add_job("poll", "*/5 * * * *")
+        await site.jump(5 * MINUTE, stay=30)
+        site.receivers.clear()
+        await site.jump(10 * MINUTE, stay=30)
+        assert "latest" not in site.inbox[1][2]
 
     run(story)
 
@@ -235,6 +342,39 @@ def test_an_offline_runner_has_fifteen_minutes(minutes, emails):
     run(story)
 
 
+@pytest.mark.parametrize(
+    ("kind", "minutes", "emails"), [("host", 10, 0), ("host", 17, 2), ("celery", 10, 2)]
+)
+def test_only_a_watched_host_has_the_fifteen_minutes_of_a_runner(kind, minutes, emails):
+    async def story(site):
+        await site.add_channel()
+        source = Instance(site, "web-1")
+        source.envelope = {"kind": kind}
+        source.entries = {"backup": {"key": "backup", "schedule": {"cron": "0 5 * * *"}}}
+        source.idle = {"backup"}
+        for source.on, seconds in [(True, 130), (False, minutes * MINUTE), (True, 4 * MINUTE)]:
+            await sleep(seconds)
+        assert (len(site.inbox), site.events()) == (emails, ["opened", "closed"])
+
+    run(story)
+
+
+def test_a_run_that_a_host_has_missed_alerts_after_its_return():
+    async def story(site):
+        source = Instance(site, "web-1", "backup", idle=["backup"])
+        source.envelope = {"kind": "host"}
+        source.entries["backup"] |= {"schedule": {"cron": "5 0 * * *"}, "grace": "1m"}
+        await sleep(130)
+        source.on = False
+        await sleep(10 * MINUTE)
+        assert site.inbox == []
+        source.on = True
+        await sleep(6 * MINUTE)
+        assert site.subjects() == ["Never reported: backup (shop)"]
+
+    run(story)
+
+
 def test_an_offline_runner_is_announced_when_a_command_waits_for_it():
     async def story(site):
         runner = await add_runner(site)
@@ -245,53 +385,6 @@ def test_an_offline_runner_is_announced_when_a_command_waits_for_it():
         assert site.inbox == []
         await sleep(MINUTE)
         assert "db-1 offline" in site.subjects()[0]
-
-    run(story)
-
-
-async def lose_a_run(site, sign_of_life=None, **fields):
-    """The run of 01:00 never ends, and that of 02:00 succeeds."""
-    await site.add_monitor("sync", "0 * * * *", **fields)
-    await site.jump(HOUR, stay=0)
-    await site.report("sync", "started", run="killed")
-    await site.jump(2 * HOUR, stay=0)
-    await site.work("sync")
-    if sign_of_life:
-        await site.report("sync", sign_of_life, run="killed")
-    await site.jump(2 * HOUR + 40 * MINUTE, stay=30)
-
-
-def test_a_lost_run_is_forgiven_after_a_later_success():
-    async def story(site):
-        await lose_a_run(site)
-        assert (site.inbox, await site.health("sync")) == ([], "up")
-
-    run(story)
-
-
-@pytest.mark.parametrize(
-    "how", [{"sign_of_life": "log"}, {"sign_of_life": "heartbeat"}, {"longest_run": "90m"}], ids=str
-)
-def test_a_run_that_lives_or_is_past_its_own_limit_is_not_forgiven(how):
-    async def story(site):
-        await lose_a_run(site, **how)
-        assert site.subjects() == ["Running too long: sync"]
-
-    run(story)
-
-
-@pytest.mark.parametrize("way", ["lost", "missed"])
-def test_a_monitor_that_loses_every_second_run_is_heard_of(way):
-    async def story(site):
-        await site.add_monitor("sync", "0 * * * *", misses=2 if way == "missed" else 1)
-        for hour in range(1, 25):
-            await site.jump(hour * HOUR, stay=0)
-            if hour % 2:
-                await site.work("sync")
-            elif way == "lost":
-                await site.report("sync", "started", run=f"killed-{hour}")
-            await site.jump(hour * HOUR + 20 * MINUTE)
-        assert site.subjects()[0] == "Too many runs fail: sync"
 
     run(story)
 

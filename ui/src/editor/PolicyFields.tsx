@@ -3,7 +3,7 @@ import { useQuery } from "@tanstack/react-query";
 import type { JobOut } from "../api/schema";
 import { errorsAt, type JobForm, overlapOf, trackOf, usualRetries } from "../lib/form";
 import { jsonProblem } from "../lib/json";
-import { POLICY_HELP } from "../lib/labels";
+import { describeTracking, POLICY_HELP } from "../lib/labels";
 import { SERVER_DEFAULT } from "../lib/retryConditions";
 import { trackQuery } from "../periods/queries";
 import { PoolInput } from "../pools/PoolInput";
@@ -66,7 +66,7 @@ const IMPORTANCE: Record<Importance, { label: string; help: string; helpOnce: st
   latest: {
     label: "Only the latest run matters",
     help: "The next success makes up for a failure, as for a poll or a backup. Failed runs are not listed as undone work.",
-    helpOnce: `${POLICY_HELP.trackOnce.latest} Choose this for a reminder.`,
+    helpOnce: `${POLICY_HELP.trackOnce.dispensable} Choose this for a reminder.`,
   },
   every: {
     label: "Every run matters",
@@ -89,9 +89,9 @@ export function ImportanceField({
   const implied = useQuery(trackQuery(stored)).data?.default_track;
   const answer = importanceOf(form, implied);
   const isOnce = form.schedule.kind === "at";
-  const help = isOnce ? POLICY_HELP.trackOnce : POLICY_HELP.track;
-  const listing = help[(trackOf(form) || implied) as "every"] ?? "";
-  const describe = (chosen: Importance) => IMPORTANCE[chosen][isOnce ? "helpOnce" : "help"];
+  const listing = describeTracking(isOnce, trackOf(form), implied);
+  const describe = (chosen: Importance) =>
+    isOnce && !trackOf(form) ? listing : IMPORTANCE[chosen][isOnce ? "helpOnce" : "help"];
   const custom = `The settings under “More options” apply. ${listing}`;
   return (
     <NativeSelect

@@ -10,7 +10,7 @@ import { ClockTime } from "../components/Time";
 import { parentToText } from "../dependencies/parents";
 import type { Job } from "../lib/definition";
 import { asCurl, asJson, asPython, asYaml } from "../lib/export";
-import { POLICY_HELP } from "../lib/labels";
+import { describeTracking, POLICY_HELP } from "../lib/labels";
 import { describeRetention } from "../lib/retention";
 import { trackQuery } from "../periods/queries";
 import { poolPage } from "../pools/query";
@@ -209,7 +209,7 @@ function Tracking({ job }: { job: Job }) {
       <>
         <dt>Tracking</dt>
         <dd>
-          {POLICY_HELP[job.schedule.at ? "trackOnce" : "track"][track]}{" "}
+          {describeTracking(Boolean(job.schedule.at), job.track ?? "", track)}{" "}
           <span className="dim mono">
             {track}
             {!job.track && " (automatic)"}

@@ -289,9 +289,18 @@ export const POLICY_HELP = {
     every:
       "If its run fails or is missed, it stays under “Undone work” until it is repaired or marked.",
     latest: "If its run fails, you get an alert, but it is not listed under “Undone work”.",
+    /** For a job that sets `latest` itself. */
+    dispensable:
+      "If its run fails, it is not listed under “Undone work”. A rare failed call among many that work sends no alert.",
   },
   delivery: {
     at_least_once: "Retry if delivery is uncertain. Duplicates are possible.",
     at_most_once: "Never resend a call. A call may be lost.",
   },
 } as const;
+
+/** What becomes of a job's failed runs. `own` is the `track` that it sets, and `applied` the one in force. */
+export function describeTracking(isOnce: boolean, own: string, applied = own): string {
+  if (isOnce && own === "latest") return POLICY_HELP.trackOnce.dispensable;
+  return POLICY_HELP[isOnce ? "trackOnce" : "track"][(own || applied) as "every"] ?? "";
+}

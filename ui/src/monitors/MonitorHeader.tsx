@@ -34,6 +34,9 @@ export function MonitorHeader({ monitor }: { monitor: MonitorOut }) {
     () => void navigate("/monitors"),
   );
   const paused = monitor.status === "paused";
+  // Cancelling a lost run ends the alert about it.
+  const lost = monitor.health === "down" ? (monitor.condition?.lost_runs.length ?? 0) : 0;
+  const runs = monitor.runs.length + lost;
   const editRoute = `${monitorPath(monitor)}/edit`;
   const toggleRefusal = refusal(paused ? "resume" : "pause");
   usePageShortcuts({
@@ -63,7 +66,7 @@ export function MonitorHeader({ monitor }: { monitor: MonitorOut }) {
         ]}
         facts={<MonitorFacts monitor={monitor} />}
       >
-        {monitor.runs.length > 0 && (
+        {runs > 0 && (
           <Guarded reason={refusal("cancel")}>
             {(disabled) => (
               <Button
@@ -72,7 +75,7 @@ export function MonitorHeader({ monitor }: { monitor: MonitorOut }) {
                 disabled={disabled}
                 onClick={askToCancel}
               >
-                {monitor.runs.length > 1 ? "Cancel runs" : "Cancel run"}
+                {runs > 1 ? "Cancel runs" : "Cancel run"}
               </Button>
             )}
           </Guarded>

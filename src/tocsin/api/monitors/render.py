@@ -7,10 +7,10 @@ from tocsin.api.attention.health_reasons import reason_json
 from tocsin.domain.alerts.incident import AlertType
 from tocsin.domain.instant import Millis, format_instant, format_optional
 from tocsin.domain.monitors.codec import monitor_spec_to_json, scheduler_limits_to_json
-from tocsin.domain.monitors.due_times import find_missed_since, report_deadline
+from tocsin.domain.monitors.due_times import find_missed_since, list_live_runs, report_deadline
 from tocsin.domain.monitors.model import Health, MonitorSpec, SourceEntry
 from tocsin.domain.monitors.proof import find_waiver
-from tocsin.domain.monitors.state import Report, Transition
+from tocsin.domain.monitors.state import Report, Run, Transition
 from tocsin.domain.old_text import split_no_result
 from tocsin.domain.wording.health import describe_monitor, describe_transition
 from tocsin.domain.wording.phrases import phrase_json
@@ -56,14 +56,7 @@ def monitor_json(record: MonitorWithState, now: Millis, *, ping_base: str | None
         "paused_until": format_optional(state.wait_until) if paused else None,
         "last_report_at": format_optional(state.seen_at),
         "last_duration_ms": state.duration,
-        "runs": [
-            {
-                "run": run.id,
-                "started_at": format_instant(run.started_at),
-                "heard_at": format_instant(run.seen_at),
-            }
-            for run in state.runs
-        ],
+        "runs": [_run_json(run) for run in list_live_runs(spec, state, now)],
         "ping_url": None if ping_base is None else f"{ping_base}/ping/{monitor.ping_id}",
         "version": monitor.version,
         "created_at": format_instant(monitor.created_at),
@@ -77,9 +70,19 @@ def condition_json(
     """Render a monitor's health in words, in the ``HealthReasonOut`` schema."""
     monitor, state = record.monitor, record.state
     detail = split_no_result(state.no_result or "")[1] if state.health is Health.UNKNOWN else None
+    live = list_live_runs(monitor.spec, state, now)
     return reason_json(explain_monitor(monitor.spec, state, warnings, now)) | {
         "phrase": phrase_json(describe_monitor(monitor, state, now)),
         "no_result_detail": detail or None,
+        "lost_runs": [_run_json(run) for run in state.runs if run not in live],
+    }
+
+
+def _run_json(run: Run) -> dict[str, Any]:
+    return {
+        "run": run.id,
+        "started_at": format_instant(run.started_at),
+        "heard_at": format_instant(run.seen_at),
     }
 
 

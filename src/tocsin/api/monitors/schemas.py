@@ -43,6 +43,10 @@ class HealthReasonOut(HealthWordsOut):
 
     phrase: PhraseOut
     no_result_detail: Annotated[str | None, Field(description="The cause within `no_result`.")]
+    lost_runs: Annotated[
+        list[RunOut],
+        Field(description="Recent runs that never ended, although a later one has started."),
+    ]
 
 
 class MonitorOut(TypedDict):

@@ -88,13 +88,14 @@ def print_monitor(monitor: Item) -> None:
     _add_limit_rows(table, monitor)
     _add_success_rule_rows(table, monitor)
     add_number_rows(table, monitor)
-    for run in monitor.get("runs") or ():
-        last_seen = format_relative_time(run.get("heard_at"), now)
-        table.add(
-            "Running", f"since {format_timestamp(run.get('started_at'), now)}, heard {last_seen}"
-        )
-        if run.get("run"):
-            table.add("", Text(f"run {single_line(run['run'])}", style="dim"))
+    lost = (monitor.get("condition") or {}).get("lost_runs")
+    for label, runs in (("Lost", lost), ("Running", monitor.get("runs"))):
+        for run in runs or ():
+            started = format_timestamp(run.get("started_at"), now)
+            last_seen = format_relative_time(run.get("heard_at"), now)
+            table.add(label, f"since {started}, heard {last_seen}")
+            if run.get("run"):
+                table.add("", Text(f"run {single_line(run['run'])}", style="dim"))
     if at := monitor.get("last_report_at"):
         duration_ms = monitor.get("last_duration_ms")
         spent = f", a run took {format_elapsed(duration_ms)}" if duration_ms is not None else ""

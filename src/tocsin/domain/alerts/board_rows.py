@@ -25,7 +25,7 @@ def build_board_row(
     """Build a monitor's board row for a time window ``[start, end)``."""
     opened_at, closes_at = window
     status = _row_status(state, opened_at, now)
-    began = min((run.started_at for run in state.runs), default=None)
+    began = min((run.started_at for run in state.runs if not run.expired), default=None)
     since = began if status is RowStatus.RUNNING else state.since
     if status is RowStatus.COMPLETED:
         since = state.succeeded_at

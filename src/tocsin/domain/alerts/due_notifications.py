@@ -198,6 +198,14 @@ def has_severity_risen(state: IncidentState, entry: OutboxEntry) -> bool:
     )
 
 
+def has_unannounced_failure(state: IncidentState, entry: OutboxEntry) -> bool:
+    """Whether a subject has joined a shared incident, or failed again, since the last alert."""
+    received = entry.received
+    if received is None or not received.open:
+        return False
+    return state.subjects > 1 and state.has_grown(received.joined)
+
+
 def build_notified_state(
     state: IncidentState, notification_type: NotificationType, sequence: int
 ) -> NotifiedState:
@@ -402,7 +410,7 @@ def _next_alert_for_new_subjects(
 ) -> Millis | None:
     """Return when to tell a channel that more jobs or monitors joined the incident, if any did."""
     received, gap = entry.received, GROUP_INTERVAL
-    if received is None or state.subjects <= 1 or not state.has_grown(received.joined):
+    if received is None or not has_unannounced_failure(state, entry):
         return None
     if entry.channel not in policy.programs:
         if state.last_loud_join is not None and state.last_loud_join <= received.joined:

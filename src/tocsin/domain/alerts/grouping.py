@@ -25,6 +25,7 @@ from tocsin.domain.alerts.incident_lifecycle import (
 )
 from tocsin.domain.alerts.incident_merging import (
     can_join_incident,
+    is_same_outage,
     merge_alert,
     note_missed_run,
     outranks,
@@ -39,19 +40,15 @@ from tocsin.domain.alerts.rules_and_silences import (
     RunLimits,
 )
 from tocsin.domain.alerts.safety_net import (
-    find_share_limit,
+    fails_too_often,
     is_net_cause,
     is_same_class,
-    is_share_too_high,
 )
 from tocsin.domain.alerts.second_chance import end_wait, find_wait, note_wait
 from tocsin.domain.alerts.signal import Signal, SignalKind
 from tocsin.domain.alerts.subject_order import track_worst
 from tocsin.domain.alerts.subjects import SubjectInfo, refresh_entry
-from tocsin.domain.instant import MINUTE, Millis
-
-JOIN_WINDOW: Millis = 5 * MINUTE
-"""How long after its last new failure an incident accepts others with the same cause."""
+from tocsin.domain.instant import Millis
 
 MAX_SUBJECTS = 10_000
 """The maximum number of jobs and monitors in an incident. One transaction reads them all."""
@@ -232,7 +229,8 @@ class _IncidentGrouper:
             subject = replace(subject, recovered_at=at, set_aside=set_aside, marked_by=by)
             if info is not None and info.could_tolerate(subject, at):
                 subject = replace(subject, is_tolerable=True)
-            state = replace(state, down=state.down - 1)
+            has_recovery = state.has_recovery or not set_aside
+            state = replace(state, down=state.down - 1, has_recovery=has_recovery)
             if set_aside and signal.kind is SubjectKind.COMPONENT:
                 note = _add_note(state.closed_note, signal.note)
                 state = replace(state, closed_note=note)
@@ -257,7 +255,9 @@ class _IncidentGrouper:
         """Open or update a warning of the safety net, unless another alert has been announced."""
         current = self._find_open_incident(info.id)
         entry = current and self._memberships[info.id][current.id]
-        if current and entry and not entry.waits_at(self._now):
+        # A job that keeps losing its second chance is heard of anyway, each time.
+        is_heard = signal.follows_alert and alert.rule.failed_percent is None
+        if current and entry and (is_heard or not entry.waits_at(self._now)):
             if entry.trouble is signal.trouble:
                 self._record_repeat_failure(current, info, alert, succeeded=False)
         elif alert.meets_rule and (
@@ -270,14 +270,11 @@ class _IncidentGrouper:
     def _fails_too_often(
         self, signal: Signal, info: SubjectInfo, subject: Subject, *, has_warned: bool
     ) -> bool:
-        if signal.failed_runs is None:
-            return False
         rule = self._stored.policies.get(info.namespace, AlertPolicy()).rule_for(subject)
-        # A monitor does not remember that it has forgiven a run, but its warning shows that.
-        has_forgiven = signal.is_forgiven or (has_warned and info.monitor_spec is not None)
-        is_tolerant = rule.failures > 1 or info.tolerates_runs or has_forgiven
-        limit = find_share_limit(rule.failed_percent, is_tolerant=is_tolerant)
-        return is_share_too_high(signal.failed_runs, limit, has_warned=has_warned)
+        is_tolerant = rule.failures > 1 or info.tolerates_runs
+        return fails_too_often(
+            signal, rule.failed_percent, is_tolerant=is_tolerant, has_warned=has_warned
+        )
 
     def _find_open_incident(self, subject_id: str) -> IncidentState | None:
         """Return the open incident in which a job or monitor is down, if any."""
@@ -385,7 +382,12 @@ class _IncidentGrouper:
                 )
             self._open_incident(record_relapse(previous, before, alert.subject), info, alert)
             return
-        candidates = [] if previous is None else [previous]
+        candidates = []
+        if previous is not None and (
+            not kind_of(alert.subject).counts_runs
+            or self._can_share_incident(previous, info, alert, is_relapse=True)
+        ):
+            candidates.append(previous)
         if (
             info.parent is not None
             and (parent := self._find_open_incident(info.parent)) is not None
@@ -425,20 +427,21 @@ class _IncidentGrouper:
         )
         self._open_incident(state, info, alert)
 
-    def _can_share_incident(self, state: IncidentState, info: SubjectInfo, alert: Alert) -> bool:
-        """Whether an incident is recent and already has the alert's channels and rule settings."""
-        kind, routing = kind_of(alert.subject), (state.severity, set(state.route or ()))
-        if kind.joins_quietly and (alert.severity, set(alert.channels)) != routing:
+    def _can_share_incident(
+        self, state: IncidentState, info: SubjectInfo, alert: Alert, *, is_relapse: bool = False
+    ) -> bool:
+        """Whether an incident is about the same outage, with the alert's very channels and rule."""
+        subject, kind = alert.subject, kind_of(alert.subject)
+        if kind.joins_quietly and alert.severity is not state.severity:
             return False
-        origins = info.origins(state.cause, alert.subject)
+        origins = info.origins(state.cause, subject)
         if is_bare_status(state.cause) and set(origins).isdisjoint(state.origins):
             return False
-        has_host = alert.subject.kind is SubjectKind.JOB and alert.subject.host is not None
-        window = max(JOIN_WINDOW, kind.joins_host_for * has_host)
+        is_same = is_same_outage(state, subject, self._now, is_relapse=is_relapse)
         return (
-            (kind.joins_at_any_time or self._now - state.joined_at <= window)
+            (kind.joins_at_any_time or is_same)
             and (state.expires_at is not None) is info.one_off
-            and set(alert.channels) <= set(state.route or ())
+            and set(alert.channels) == set(state.route or ())
             and apply_rules(state, [alert.rule]) == state
         )
 
@@ -497,6 +500,9 @@ class _IncidentGrouper:
     def _save_incident(
         self, state: IncidentState, subject: Subject, *, visible: bool = True
     ) -> None:
+        if subject.failure_key and subject.failure_key not in state.failure_keys:
+            keys = add_origins(state.failure_keys, (subject.failure_key,))
+            state = replace(state, failure_keys=keys)
         worst = track_worst(state.worst, subject)
         state = replace(state, updated_at=self._now, revision=state.revision + visible, worst=worst)
         self._incidents[state.id] = self.result.incidents[state.id] = state

@@ -175,7 +175,9 @@ class Subject:
     needs_check: bool = False
     """Whether a call of a job that is tracked, or must never repeat one, may have worked."""
     is_tolerable: bool = False
-    """Whether it is a monitor that runs at least hourly, and has recovered with its next run."""
+    """Whether a setting would have spared its alert. For a job, it is set only in a message."""
+    failure_key: str | None = None
+    """Equal for jobs that have failed on the same host with the same status or error."""
     waits_until: Millis | None = None
     """When people hear of it, if it has a second chance until then. See ``second_chance``."""
 

@@ -15,6 +15,11 @@ from tocsin.domain.alerts.rules_and_silences import (
 from tocsin.domain.alerts.safety_net import (
     is_net_cause,
 )
+from tocsin.domain.instant import HOUR, MINUTE, Millis
+
+JOIN_WINDOW: Millis = 5 * MINUTE
+JOIN_WINDOW_AFTER_RECOVERY: Millis = 30 * MINUTE
+LONGEST_OUTAGE: Millis = 6 * HOUR
 
 
 def outranks(before: Subject, new: Subject) -> bool:
@@ -51,6 +56,26 @@ def can_join_incident(state: IncidentState, alert: Alert) -> bool:
         and (not rule.escalate_to or escalation == (rule.escalate_after, rule.escalate_to))
         and (state.notify_recovery or not rule.recovered)
     )
+
+
+def is_same_outage(
+    state: IncidentState, subject: Subject, now: Millis, *, is_relapse: bool = False
+) -> bool:
+    """Whether a new problem continues the outage of an incident, instead of being a second one.
+
+    - Within five minutes of the last subject that joined, it does.
+    - Later, a job must have failed on the same host and with the same status or error. What has
+      no such key must be a relapse within ``reopen_within``.
+    - The incident must then be less than six hours old.
+    - A recovery suggests that the outage is over, so after one the last subject must have joined
+      within thirty minutes.
+    """
+    since_join = now - state.joined_at
+    if since_join <= JOIN_WINDOW:
+        return True
+    is_same = subject.failure_key in state.failure_keys if subject.failure_key else is_relapse
+    is_over = state.has_recovery and since_join > JOIN_WINDOW_AFTER_RECOVERY
+    return is_same and now - state.opened_at < LONGEST_OUTAGE and not is_over
 
 
 def merge_alert(state: IncidentState, alert: Alert) -> IncidentState:

@@ -27,6 +27,10 @@ class IncidentState(Value, frozen=True, kw_only=True, omit_defaults=True):
     cause: str | None
     origins: tuple[str, ...] = ()
     """If the cause is a bare exit status, the hosts and lines that have failed with it."""
+    failure_keys: tuple[str, ...] = ()
+    """The ``failure_key`` of each way in which its jobs have failed."""
+    has_recovery: bool = False
+    """Whether one of its subjects has recovered, even if it is down again."""
     opened_at: Millis
     updated_at: Millis
     revision: int = 0

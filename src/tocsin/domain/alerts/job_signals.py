@@ -64,6 +64,7 @@ def describe_signal(
         signal,
         error=error and error[:MAX_ERROR],
         host=described.host,
+        http_status=attempt.http_status,
         output=described.excerpt(),
         from_worker=described.output_is_end,
         cause=described.grouping_key or signal.cause,

@@ -8,7 +8,6 @@ from collections.abc import Mapping
 
 from tocsin.domain.alerts.incident import AlertType, Severity, Subject, SubjectKind
 from tocsin.domain.components.problem import find_problem_kind
-from tocsin.domain.instant import HOUR, Millis
 from tocsin.domain.value import Value
 
 
@@ -27,12 +26,10 @@ class AlertKind(Value, frozen=True, kw_only=True):
     """Whether it comes from the safety net, so that it yields to any other alert of its subject."""
     joins_any_host: bool = False
     """Whether jobs share its incident although they call different hosts."""
-    joins_host_for: Millis = 0
-    """For how long after an incident's last new subject a job with the same host still joins it."""
     joins_at_any_time: bool = False
     """Whether it joins an incident of any age."""
     joins_quietly: bool = False
-    """Whether joining only edits messages. It then needs the incident's very severity and route."""
+    """Whether joining only edits messages. It then needs the incident's very severity."""
     is_failure: bool = False
     """Whether a run has failed. That outlasts later problems, and may make a rule pause the job."""
     is_miss: bool = False
@@ -64,7 +61,6 @@ class AlertKind(Value, frozen=True, kw_only=True):
 ALERT_KINDS: Mapping[str, AlertKind] = {
     AlertType.FAILED: AlertKind(
         severity=Severity.CRITICAL,
-        joins_host_for=6 * HOUR,
         is_failure=True,
         may_wait=True,
         counts_runs=True,

@@ -88,6 +88,8 @@ class Notification:
     """Whether an earlier attempt may have delivered this notification."""
     worsened: bool = False
     """Whether this reminder is sent because the severity rose."""
+    has_grown: bool = False
+    """Whether a subject has joined or failed again since the channel's last alert."""
     combined: tuple[Incident, ...] = ()
     """The incidents that this message summarizes; ``incident`` is then their merged summary."""
     ends_combined: bool = False

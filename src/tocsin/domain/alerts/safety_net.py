@@ -24,7 +24,7 @@ SHARE_WINDOW = 20
 """The share of failures is taken from this many results."""
 
 DEFAULT_FAILED_PERCENT = 40
-"""The limit for that share if single bad runs go unannounced."""
+"""The limit for that share if the owner lets single bad runs go unannounced."""
 
 MAX_HINT = 300
 """The length of a cure that a report gives."""
@@ -132,9 +132,8 @@ def share_signal(result: Signal, failed_runs: int) -> Signal:
     """
     if result.sign is not SignalKind.DOWN:
         return replace(result, ends=(AlertType.DEGRADED,), failed_runs=failed_runs)
-    what = (
-        "failed" if result.trouble in {AlertType.FAILED, None} else "failed, or were lost or missed"
-    )
+    has_only_failed = result.trouble in {AlertType.FAILED, None} and not result.is_forgiven
+    what = "failed" if has_only_failed else "failed, or were lost or missed"
     share = f"{failed_runs} of the last {SHARE_WINDOW} runs {what}"
     return replace(
         result,
@@ -149,16 +148,25 @@ def share_signal(result: Signal, failed_runs: int) -> Signal:
     )
 
 
-def find_share_limit(failed_percent: int | None, *, is_tolerant: bool) -> int | None:
-    """Return the percentage of failed runs above which to warn, or ``None`` to never warn."""
+def fails_too_often(
+    share: Signal, failed_percent: int | None, *, is_tolerant: bool, has_warned: bool
+) -> bool:
+    """Whether a share of failures deserves a warning, or one that it already has.
+
+    - A rule's ``failed_percent`` decides, and 100 turns the warning off.
+    - Without one, a lost run is forgiven only if it is alone, since nobody has declared that it
+      may be lost. Its warning lasts until the latest results have no lost run.
+    - Otherwise there is a limit only if the subject ``is_tolerant`` of single bad runs.
+    - A warning about a limit lasts down to half of it.
+    """
+    if share.failed_runs is None:
+        return False
     if failed_percent is None:
-        return DEFAULT_FAILED_PERCENT if is_tolerant else None
-    return failed_percent if failed_percent < 100 else None
-
-
-def is_share_too_high(failed_runs: int, limit: int | None, *, has_warned: bool) -> bool:
-    """Whether a share of failures deserves a warning, which lasts down to half of the limit."""
-    return limit is not None and 100 * failed_runs * (1 + has_warned) > limit * SHARE_WINDOW
+        if share.is_forgiven and (has_warned or share.failed_runs > 1):
+            return True
+        failed_percent = DEFAULT_FAILED_PERCENT if is_tolerant else 100
+    limit = failed_percent / 2 if has_warned else failed_percent
+    return failed_percent < 100 and 100 * share.failed_runs > limit * SHARE_WINDOW
 
 
 def is_net_cause(cause: str | None) -> bool:

@@ -1,10 +1,11 @@
-"""What its owner can afford to lose is announced only if its next chance fails too.
+"""What its owner has declared dispensable is announced only if its next chance fails too.
 
 Its incident opens at once, but people get no message until ``Subject.waits_until``. If it recovers
 first, they get none at all. Webhooks do not wait, because programs read them.
 """
 
 from collections.abc import Sequence
+from itertools import groupby
 
 from msgspec.structs import replace
 
@@ -17,6 +18,9 @@ from tocsin.domain.alerts.signal import Signal
 from tocsin.domain.alerts.subjects import SubjectInfo
 from tocsin.domain.executions.model import execution_id, fire_time_from_id
 from tocsin.domain.instant import HOUR, MINUTE, Millis
+from tocsin.domain.jobs.model import DeliveryMode, Job, JobSpec, Track
+from tocsin.domain.periods.reader import PeriodReader
+from tocsin.domain.periods.tracking import find_track
 
 LONGEST_WAIT: Millis = 70 * MINUTE
 
@@ -42,10 +46,35 @@ def find_wait(
         is_next = earlier is not None and earlier.execution_id != subject.execution_id
         has_failed_again = kind.is_failure and (subject.count > 1 or is_next)
         is_final = has_failed_again or subject.is_paused or _is_triggered(subject)
-        until = None if is_final else _find_next_deadline(info, subject.since)
+        until = None if is_final else _find_next_deadline(info.job_spec, subject.since)
     else:
         until = signal.waits_until
     return earlier.waits_until if earlier and until else until
+
+
+def follows_alert(failed_runs: Sequence[bool]) -> bool:
+    """Whether the bad runs before a job's last success were announced. The newest run is first."""
+    stretches = [len(list(runs)) for failed, runs in groupby(failed_runs) if failed]
+    return len(stretches) > 1 and stretches[1] > 1
+
+
+def lacks_declaration(reader: PeriodReader, job: Job, subject: Subject) -> bool:
+    """Whether ``track: latest`` would have spared the alert about a job that has worked before.
+
+    It is false for a job whose runs all matter, whose owner must not be advised to lose one.
+    """
+    spec, kind = job.spec, kind_of(subject)
+    if spec.track is not None or spec.delivery is DeliveryMode.AT_MOST_ONCE:
+        return False
+    declared = replace(spec, track=Track.LATEST)
+    if declared.is_dispensable_call:
+        could_wait = kind.is_failure and subject.is_down
+    else:
+        is_single = subject.count == 1 and subject.missed_since is None
+        until = _find_next_deadline(spec, subject.since) if declared.has_next_chance else None
+        is_in_time = (subject.recovered_at or FOREVER) < (until or 0)
+        could_wait = kind.may_wait and is_single and is_in_time and not _is_triggered(subject)
+    return could_wait and find_track(reader, job) is Track.LATEST
 
 
 def _is_triggered(subject: Subject) -> bool:
@@ -53,9 +82,8 @@ def _is_triggered(subject: Subject) -> bool:
     return run is not None and run != execution_id(subject.id, fire_time_from_id(run))
 
 
-def _find_next_deadline(info: SubjectInfo, since: Millis) -> Millis | None:
+def _find_next_deadline(spec: JobSpec | None, since: Millis) -> Millis | None:
     """Return by when a job's next run must have succeeded, if that is due within an hour."""
-    spec = info.job_spec
     following = None if spec is None else next_fire_time(spec.schedule, since)
     if spec is None or following is None or following > since + HOUR:
         return None

@@ -47,17 +47,21 @@ class Signal:
     """The failed execution. Like the five fields above, it is shown in the incident."""
     attempt: int | None = None
     """The number of the execution's failed attempt, whose description the store adds."""
+    http_status: int | None = None
+    """The status of the response to that attempt, if it had one."""
     may_have_worked: bool = False
     """Whether a call of that execution may have done its work."""
     waits_until: Millis | None = None
     """When a component's problem is announced, if not at once."""
     is_forgiven: bool = False
-    """Whether the share of failures includes a monitor's lost run that raised no alert."""
+    """Whether a monitor's latest results include a lost run that raised no alert."""
     late: Millis | None = None
     lasted: Millis | None = None
     """The start delay and duration of a successful run, to compare with its alert rule's limits."""
     failed_runs: int | None = None
     """How many of the latest results are failures, to compare with the limit for their share."""
+    follows_alert: bool = False
+    """Whether the bad runs before the job's last success were too many for a second chance."""
     after_success: bool = False
     """Whether the job has succeeded since it went down, so that only this problem remains."""
     paused_by: str | None = None

@@ -2,7 +2,7 @@
 
 from dataclasses import dataclass, replace
 
-from tocsin.domain.alerts.common_causes import list_origins
+from tocsin.domain.alerts.common_causes import failure_key, list_origins
 from tocsin.domain.alerts.incident import AlertType, Link, Subject, SubjectKind
 from tocsin.domain.alerts.incident_state import REOPEN_QUIET, REOPEN_WITHIN
 from tocsin.domain.alerts.kinds import find_kind
@@ -52,7 +52,7 @@ class SubjectInfo:
     is_tracked: bool = False
     """Set only for a job whose call may have worked."""
     recent_calls: tuple[bool, ...] | None = None
-    """For an untracked one-off job: whether the last such calls to its host have succeeded."""
+    """For a dispensable one-off call: whether the last such calls to its host have succeeded."""
     monitor_spec: MonitorSpec | None = None
     takes_check_ins: bool = False
     """Whether an application sets the monitor's settings, which an edit would end."""
@@ -120,6 +120,9 @@ class SubjectInfo:
 
     def build_subject(self, signal: Signal, trouble: AlertType) -> Subject:
         """Build this job's or monitor's entry in an incident from a failure event."""
+        host = signal.host or self.host
+        key = failure_key(signal.cause, host, signal.http_status)
+        is_failed_job = self.kind is SubjectKind.JOB and find_kind(self.kind, trouble).is_failure
         subject = Subject(
             kind=self.kind,
             id=self.id,
@@ -130,7 +133,8 @@ class SubjectInfo:
             last_at=signal.at,
             count=signal.count,
             error=signal.error,
-            host=signal.host or self.host,
+            host=host,
+            failure_key=key if is_failed_job else None,
             output=signal.output,
             from_worker=signal.from_worker,
             target=self.target,

@@ -4,6 +4,8 @@ from collections import defaultdict
 from collections.abc import Iterable
 from uuid import UUID, uuid5
 
+from msgspec import field
+
 from tocsin.domain.alerts.incident import Awaited, Subject, SubjectKind
 from tocsin.domain.instant import MINUTE, SECOND, Millis
 from tocsin.domain.value import Value
@@ -44,8 +46,8 @@ class Problem(Value, frozen=True, kw_only=True, omit_defaults=True):
     """When the problem began, if that was before a check first saw it."""
     awaited: tuple[Awaited, ...] = ()
     """The parents of a job that ``cause`` names."""
-    is_awaited: bool = False
-    """Whether work waits for the component, which ends the ``wait`` of its kind."""
+    is_urgent: bool = field(default=False, name="is_awaited")
+    """Whether it does without the ``wait`` of its kind, as when work waits for the component."""
     dismissed: bool = False
     """Set by a check to end an open problem without a recovery, as for a removed component."""
     closing_note: str | None = None
@@ -82,7 +84,7 @@ class ProblemKind(Value, frozen=True, kw_only=True):
     after: Millis = 0
     """For how long a running node must see the problem before it opens."""
     wait: Millis = 0
-    """For how long after it began people get no message about it, unless work waits for it."""
+    """For how long after it began people get no message about it, unless it is urgent."""
     may_rest: bool = False
     """Whether a recurring silence excuses it, and the runs that its monitors miss."""
     by_host: bool = False
@@ -221,6 +223,7 @@ SOURCE_OFFLINE = _register(
     "No contact with scheduler {}",
     critical=True,
     after=MINUTE,
+    wait=RUNNER_OFFLINE.wait,
     may_rest=True,
 )
 SOURCE_PROBLEM = _register(

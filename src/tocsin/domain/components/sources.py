@@ -46,7 +46,7 @@ def _source_problems(source: Source, now: Millis) -> Iterator[Problem]:
     name, error = source.name, source.current_error(now)
     has_never_worked = error is not None and source.confirmed_at is None
     if source.status(now) is SourceStatus.OFFLINE and not has_never_worked:
-        yield SOURCE_OFFLINE.problem(
+        offline = SOURCE_OFFLINE.problem(
             name,
             namespace=source.namespace,
             since=source.confirmed_at,
@@ -55,6 +55,8 @@ def _source_problems(source: Source, now: Millis) -> Iterator[Problem]:
             remedy="Check that the scheduler or its watcher is running and can reach Tocsin. If "
             f"it is retired, run `tocsin sources delete {name}`." + _RETIRE * source.is_host,
         )
+        # Only a machine needs the time of a reboot.
+        yield replace(offline, is_urgent=not source.is_host)
     if faults := list(_list_faults(source, now)):
         causes, remedies = zip(*faults, strict=True)
         yield SOURCE_PROBLEM.problem(

@@ -93,7 +93,7 @@ class OpenProblem(Value, frozen=True, kw_only=True, omit_defaults=True):
             hint=problem.remedy,
             awaited=problem.awaited,
             waits_until=self.since + kind.wait
-            if kind and kind.wait and not problem.is_awaited
+            if kind and kind.wait and not problem.is_urgent
             else None,
             host=shown.host,
             cause=problem.grouping_key,

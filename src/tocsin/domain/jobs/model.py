@@ -125,6 +125,12 @@ class JobSpec(Value, frozen=True, kw_only=True, gc=False):
         return self.track is Track.LATEST and self.schedule.shortest_gap() is not None
 
     @property
+    def is_dispensable_call(self) -> bool:
+        """Whether it is a one-off call to a host, and its owner has said that it may be lost."""
+        is_declared = self.track is Track.LATEST and not self.is_tracked_once
+        return is_declared and self.schedule.is_once and self.target.host is not None
+
+    @property
     def is_tracked_once(self) -> bool:
         """Whether the job runs once, and is tracked or must never repeat a call."""
         is_strict = self.track is Track.EVERY or self.delivery is DeliveryMode.AT_MOST_ONCE

@@ -3,7 +3,7 @@
 from msgspec.structs import replace
 
 from tocsin.domain.alerts.incident import AlertType
-from tocsin.domain.alerts.safety_net import Outcome, share_signal
+from tocsin.domain.alerts.safety_net import Outcome
 from tocsin.domain.alerts.signal import SignalKind
 from tocsin.domain.instant import MINUTE, Millis
 from tocsin.domain.monitors.check_ins import is_overtaken_start, takes_check_ins
@@ -16,10 +16,10 @@ from tocsin.domain.monitors.due_times import (
     stale_at,
 )
 from tocsin.domain.monitors.ends_without_result import apply_end_without_result, ends_problem
+from tocsin.domain.monitors.failure_share import add_reported_result, add_share_signal
 from tocsin.domain.monitors.model import Health, Monitor
 from tocsin.domain.monitors.pauses_and_edits import resume
 from tocsin.domain.monitors.proof import (
-    add_result,
     count_unproven_run,
     end_warning,
     warn_if_alerting,
@@ -233,7 +233,7 @@ def _apply_result(monitor: Monitor, state: MonitorState, received: Report) -> Mo
             after = replace(after, duration=duration)
         has_failures = state.failed_runs or report.status is ReportStatus.FAILED
         if has_failures:
-            after = replace(after, failed_runs=add_result(state, report, began))
+            after = add_reported_result(state, after, run, report, began)
         if report.status is ReportStatus.FAILED:
             after = count_failure(spec, state, after, report, began)
             update = _apply_failure(monitor, state, after, report, began)
@@ -242,24 +242,10 @@ def _apply_result(monitor: Monitor, state: MonitorState, received: Report) -> Mo
                 after = replace(after, durations=add_duration(state.durations, duration, at))
             update = _apply_success(monitor, state, after, report, began)
         if has_failures:
-            update = _add_share_signal(monitor, state, update, report)
+            update = add_share_signal(monitor, state, update, report)
         if numbers is not None:
             update = replace(update, measurement=numbers)
     return update if report is received else replace(update, report=report)
-
-
-def _add_share_signal(
-    monitor: Monitor, before: MonitorState, update: MonitorUpdate, result: Report
-) -> MonitorUpdate:
-    """Signal the share of failures after a failure, and after a success that has lowered it."""
-    at, failed = result.happened_at, update.state.failed_runs.bit_count()
-    if result.status is ReportStatus.FAILED:
-        signal = build_signal(monitor, SignalKind.DOWN, at, update.state)
-    elif failed < before.failed_runs.bit_count():
-        signal = build_signal(monitor, SignalKind.UP, at)
-    else:
-        return update
-    return replace(update, warnings=(*update.warnings, share_signal(signal, failed)))
 
 
 def _apply_success(

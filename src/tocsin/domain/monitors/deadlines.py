@@ -1,12 +1,11 @@
 """Mark a monitor down when its deadline has passed."""
 
-import dataclasses
 from collections.abc import Collection, Sequence
 
 from msgspec.structs import replace
 
 from tocsin.domain.alerts.incident import AlertType
-from tocsin.domain.alerts.safety_net import SHARE_WINDOW, Outcome, share_signal
+from tocsin.domain.alerts.safety_net import Outcome
 from tocsin.domain.alerts.signal import SignalKind
 from tocsin.domain.duration import format_duration
 from tocsin.domain.instant import HOUR, MINUTE, Millis
@@ -25,7 +24,9 @@ from tocsin.domain.monitors.due_times import (
     restart_deadline,
     run_deadline,
     run_time_limit,
+    seems_lost,
 )
+from tocsin.domain.monitors.failure_share import add_run_result, tolerate_run
 from tocsin.domain.monitors.model import LONGEST_RUN, Health, Monitor, MonitorSpec
 from tocsin.domain.monitors.pauses_and_edits import resume
 from tocsin.domain.monitors.proof import (
@@ -166,7 +167,7 @@ def _record_miss(
     after = replace(state, misses=state.misses + 1, overdue=find_overdue(spec, state, now))
     after = count_unproven_times(spec, after, due, Outcome.MISSED)
     if after.misses < spec.misses and following is not None:
-        return _tolerate(monitor, state, replace(after, due_at=following), AlertType.MISSED, now)
+        return tolerate_run(monitor, state, replace(after, due_at=following), AlertType.MISSED, now)
     after, detail = replace(after, missed_at=due), "no report arrived within the grace period"
     return mark_down(monitor, state, after, AlertType.MISSED, at=deadline, since=due, detail=detail)
 
@@ -224,14 +225,14 @@ def _expire_run(
     if outage := _find_outage(outages, run.seen_at, deadline):
         return _handle_run_in_outage(monitor, after, run, outage, now)
     if _is_forgiven(monitor.spec, run, deadline):
-        return _tolerate(monitor, state, after, AlertType.OVERRUN, now)
+        return tolerate_run(monitor, state, after, AlertType.OVERRUN, now, is_forgiven=True)
     if counts_lost_run_as_miss(monitor) and not state.alerting:
         after = replace(after, misses=state.misses + 1)
         if after.misses < monitor.spec.misses:
             after = count_unproven_run(
                 monitor.spec, after, run.last_start, Outcome.UNFINISHED, None
             )
-            return _tolerate(monitor, state, after, AlertType.OVERRUN, now)
+            return tolerate_run(monitor, state, after, AlertType.OVERRUN, now)
     if deadline == restart_deadline(monitor.spec, run):
         trouble, error = AlertType.FAILED, run.obstacle
     elif deadline < limit:
@@ -242,6 +243,8 @@ def _expire_run(
         error, since = _describe_overrun(monitor.spec, state, run, deadline)
     if not state.failures:
         after = replace_run(after, expired, replace(expired, is_counted=True))
+    if seems_lost(monitor.spec, state, run, deadline):
+        after = add_run_result(after, failed=True)
     # Only the success of a run that began at or after `failed_at` ends the alert. Using this run's
     # start lets its own late success do that.
     after = replace(after, failed_at=max(run.started_at, state.failed_at or 0))
@@ -258,17 +261,6 @@ def _is_forgiven(spec: MonitorSpec, run: Run, deadline: Millis) -> bool:
     has_own_limit = spec.longest_run or spec.max_duration or (is_stale and spec.stale_after)
     shows_life = run.awaits_retry or run.parts or run.blocked_at or is_alive(spec, run, deadline)
     return run.is_overtaken and not (has_own_limit or shows_life)
-
-
-def _tolerate(
-    monitor: Monitor, state: MonitorState, after: MonitorState, trouble: AlertType, now: Millis
-) -> MonitorUpdate:
-    """Count a lost or missed run that raises no alert towards the share of failures."""
-    after = replace(after, failed_runs=(state.failed_runs << 1 | 1) & ((1 << SHARE_WINDOW) - 1))
-    signal = build_signal(monitor, SignalKind.DOWN, now)
-    signal = dataclasses.replace(signal, trouble=trouble, host=state.host, is_forgiven=True)
-    share = share_signal(signal, after.failed_runs.bit_count())
-    return replace(update_state_only(monitor, state, after), warnings=(share,))
 
 
 def _is_estimate(spec: MonitorSpec, state: MonitorState, run: Run) -> bool:
@@ -288,8 +280,7 @@ def _describe_overrun(
     if state.obstacle:
         return f"{error}; {state.obstacle}", deadline
     alive = bool(run.awaits_retry or run.parts) or is_alive(spec, run, deadline)
-    # Plain pings show no sign of life either, so only a later start suggests that the run has died.
-    is_lost = not alive and (state.began_at or 0) > run.started_at
+    is_lost = seems_lost(spec, state, run, deadline)
     if run.usual_limit is not None and _is_estimate(spec, state, run):
         usual = usual_duration_of(run.usual_limit)
         return describe_unusual_run(usual, is_alive=alive, is_lost=is_lost), run.started_at

@@ -166,7 +166,7 @@ def report_deadline(spec: MonitorSpec, due: Millis) -> Millis:
 def find_missed_since(spec: MonitorSpec, state: MonitorState, now: Millis) -> Millis | None:
     """If a monitor has failed and then stopped running, return the first missed due time."""
     due = state.due_at
-    if state.trouble is not AlertType.FAILED or state.runs or due is None:
+    if state.trouble is not AlertType.FAILED or due is None or list_live_runs(spec, state, now):
         return None
     return due if report_deadline(spec, due) < now else None
 
@@ -209,6 +209,18 @@ def is_alive(spec: MonitorSpec, run: Run, at: Millis) -> bool:
     """Whether a run still sends heartbeats, or its process keeps naming it."""
     has_heartbeat = run.has_heartbeat and at < (stale_at(spec, run) or 0)
     return has_heartbeat or at < run.named_at + NAMED_FOR
+
+
+def seems_lost(spec: MonitorSpec, state: MonitorState, run: Run, at: Millis) -> bool:
+    """Whether a run that is past its deadline has probably died."""
+    shows_life = run.awaits_retry or run.parts or is_alive(spec, run, at)
+    # Plain pings show no sign of life either, so only a later start suggests that the run has died.
+    return not shows_life and (state.began_at or 0) > run.started_at
+
+
+def list_live_runs(spec: MonitorSpec, state: MonitorState, now: Millis) -> list[Run]:
+    """Return the runs that have not ended, without the lost ones, which may still report late."""
+    return [run for run in state.runs if not (run.expired and seems_lost(spec, state, run, now))]
 
 
 def is_hanging(spec: MonitorSpec, state: MonitorState, at: Millis) -> bool:

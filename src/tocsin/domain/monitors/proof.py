@@ -11,7 +11,6 @@ from msgspec.structs import replace
 
 from tocsin.domain.alerts.incident import Closing, SubjectKind
 from tocsin.domain.alerts.safety_net import (
-    SHARE_WINDOW,
     Outcome,
     count_allowed_times,
     is_guard_cause,
@@ -191,11 +190,3 @@ def apply_marked_time(
     after = replace(state, unproven=None, excused_run_at=state.unproven.at)
     update = update_state_only(monitor, state, after)
     return end_warning(monitor, state, update, now, Closing.ACCEPTED)
-
-
-def add_result(before: MonitorState, report: Report, began: Millis) -> int:
-    """Return ``MonitorState.failed_runs`` after a result. A retry replaces its run's result."""
-    previous = before.ends.get(report.run)
-    is_retry = previous is not None and began < previous.counted_until
-    earlier = before.failed_runs & ~1 if is_retry else before.failed_runs << 1
-    return (earlier | (report.status is ReportStatus.FAILED)) & ((1 << SHARE_WINDOW) - 1)

@@ -8,7 +8,7 @@ from tocsin.domain.alerts.kinds import kind_of
 from tocsin.domain.components import problem
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.health import UNDONE, JobCondition, JobHealth
-from tocsin.domain.monitors.due_times import find_missed_since
+from tocsin.domain.monitors.due_times import find_missed_since, list_live_runs
 from tocsin.domain.monitors.model import Health, MonitorSpec
 from tocsin.domain.monitors.state import MonitorState
 from tocsin.domain.old_text import is_about_estimate, split_no_result
@@ -126,7 +126,7 @@ def explain_monitor(
         summary = _describe_alert(words, state.failures, find_missed_since(spec, state, now))
         error = state.obstacle if state.trouble is AlertType.MISSED else state.error
     elif health is Health.LATE:
-        summary = "Running" if state.runs else "Report due"
+        summary = "Running" if list_live_runs(spec, state, now) else "Report due"
     elif health is Health.UNKNOWN and not warnings:
         reason, error = split_no_result(state.no_result or NO_REPORT_YET)
         summary = capitalize(reason)

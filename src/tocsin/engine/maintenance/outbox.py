@@ -3,30 +3,29 @@
 import asyncio
 from collections.abc import Callable
 from dataclasses import dataclass, replace
-from functools import partial
 from hashlib import blake2b
 from typing import Protocol
 
 import structlog
 
 from tocsin.domain.alerts.combined_notification import sort_rarest_first, summarize_incidents
-from tocsin.domain.alerts.due_notifications import MessagePriority, has_severity_risen, retry_delay
-from tocsin.domain.alerts.incident import AlertType, Incident, SubjectKind
+from tocsin.domain.alerts.due_notifications import (
+    MessagePriority,
+    has_severity_risen,
+    has_unannounced_failure,
+    retry_delay,
+)
+from tocsin.domain.alerts.incident import Incident
 from tocsin.domain.alerts.incident_state import build_incident
 from tocsin.domain.alerts.notification import Notification, NotificationType, make_test_notification
 from tocsin.domain.errors import StoreError
 from tocsin.domain.instant import SECOND, Millis
-from tocsin.domain.periods.tracking import count_unattended_entries
 from tocsin.domain.ui_links import page_url
 from tocsin.engine.clock import Clock
+from tocsin.engine.maintenance.message_details import DetailStore, add_details
 from tocsin.engine.notifier_port import NotificationError, Notifier, PartialDeliveryError
 from tocsin.store.port import (
-    ExecutionQuery,
-    ExecutionStore,
-    JobStore,
-    MonitorDefinitionStore,
     OutboxStore,
-    PeriodStore,
 )
 from tocsin.store.port.alerts import MAX_LISTED_SUBJECTS, Delivery
 from tocsin.store.port.maintenance import PendingWork
@@ -50,13 +49,7 @@ _COMBINED_TYPES: dict[MessagePriority | None, NotificationType] = {
 }
 
 
-MAX_LAST_SUCCESSES = 3
-"""The most missed jobs and monitors for which one message gives the time of the last success."""
-
-
-class _Store(
-    ExecutionStore, JobStore, MonitorDefinitionStore, OutboxStore, PeriodStore, Protocol
-): ...
+class _Store(DetailStore, OutboxStore, Protocol): ...
 
 
 @dataclass(slots=True)
@@ -135,8 +128,8 @@ class Outbox:
             notification = self._build_scheduled_message(message.namespace, message.summary)
         else:
             notification = self._build_combined(message)
-        incident = await self._add_open_periods(notification.incident)
-        notification = replace(notification, incident=await self._add_last_successes(incident))
+        incident = await add_details(self._store, notification.incident, self._clock.now())
+        notification = replace(notification, incident=incident)
         started = self._clock.monotonic()
         result = await self._notify_channel(message, notification)
         delivery = Delivery(
@@ -179,48 +172,6 @@ class Outbox:
             # the message is sent again with the same idempotency key.
             log.warning("alert.not_noted", channel=message.channel, error=str(error))
 
-    async def _add_open_periods(self, incident: Incident) -> Incident:
-        """Add each recovered job's number of undone periods. An error is only logged."""
-        ids = [
-            subject.id
-            for subject in incident.subjects
-            if subject.kind is SubjectKind.JOB and subject.recovered_at and not subject.set_aside
-        ]
-        counts: dict[str, int] = {}
-        try:
-            for job in (await self._store.get_jobs(ids)).values() if ids else ():
-                count = partial(count_unattended_entries, job=job)
-                counts[job.id] = await self._store.read_periods(count, now=self._clock.now())
-        except Exception:
-            log.exception("alert.periods_not_counted", incident=incident.number)
-        subjects = (
-            replace(subject, open_periods=counts.get(subject.id, 0))
-            for subject in incident.subjects
-        )
-        return replace(incident, subjects=tuple(subjects))
-
-    async def _add_last_successes(self, incident: Incident) -> Incident:
-        """Add the last successes of missed and unproven subjects, if they can be loaded."""
-        types = {AlertType.MISSED, AlertType.UNPROVEN}
-        missed = [subject for subject in incident.down if subject.trouble in types]
-        found: dict[str, Millis | None] = {}
-        try:
-            for subject in missed[:MAX_LAST_SUCCESSES]:
-                if subject.kind is SubjectKind.JOB:
-                    query = ExecutionQuery.last_success(
-                        incident.namespace, subject.id, subject.since
-                    )
-                    for run in (await self._store.list_executions(query)).items:
-                        found[subject.id] = run.finished_at
-                elif monitor := await self._store.find_monitor(incident.namespace, subject.id):
-                    found[subject.id] = monitor.state.succeeded_at
-        except StoreError as error:
-            log.warning("alert.last_success_not_found", incident=incident.number, error=str(error))
-        subjects = (
-            replace(subject, last_success_at=found.get(subject.id)) for subject in incident.subjects
-        )
-        return replace(incident, subjects=tuple(subjects))
-
     async def _notify_channel(
         self, message: Message, notification: Notification
     ) -> NotificationError | str | None:
@@ -261,6 +212,7 @@ class Outbox:
             repeated=entry.tries > 0,
             worsened=receipt.notification_type is NotificationType.REMINDER
             and has_severity_risen(state, entry),
+            has_grown=has_unannounced_failure(state, entry),
         )
 
     def _build_combined(self, message: Message) -> Notification:

@@ -314,7 +314,9 @@ class JobIn(TypedDict, total=False):
         Field(
             description="With `every`, each period that is not done stays on the list of undone "
             "work. By default, that follows from the schedule, the target and the job's parents. "
-            "A one-off job is tracked by default if its `delivery` is `at_most_once`."
+            "A one-off job is tracked by default if its `delivery` is `at_most_once`. "
+            "Setting `latest` gives a frequent job or a one-off call a second chance before it "
+            "alerts."
         ),
     ]
     success_retention: Annotated[

@@ -49,7 +49,7 @@ async def _note_waiting_commands(
         for run in (*waiting, *await store.list_runs(namespace, Phase.RUNNING, worker=ALL_RUNNERS)):
             own = (runner for runner in absent if awaits_runner(run) and is_eligible(run, runner))
             awaited |= {(namespace, runner.name) for runner in own}
-    return [replace(p, is_awaited=(p.namespace, p.name) in awaited) for p in problems]
+    return [replace(p, is_urgent=(p.namespace, p.name) in awaited) for p in problems]
 
 
 async def _check_retired_jobs(

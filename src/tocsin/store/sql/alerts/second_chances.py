@@ -11,7 +11,7 @@ from tocsin.domain.alerts.signal import Signal, SignalKind
 from tocsin.domain.alerts.subjects import SubjectInfo
 from tocsin.domain.executions.model import State
 from tocsin.domain.instant import DAY, Millis
-from tocsin.domain.jobs.model import JobSpec, Track
+from tocsin.domain.jobs.model import Track
 from tocsin.domain.periods.tracking import find_track
 from tocsin.store.sql.alerts.incidents import query_incidents
 from tocsin.store.sql.alerts.tables import incidents
@@ -63,7 +63,7 @@ def add_histories(
             continue
         if spec.has_next_chance:
             found[key] = replace(info, has_succeeded=bool(conn.scalar(_SUCCEEDED, {"of": key})))
-        elif _is_dispensable_call(spec):
+        elif spec.is_dispensable_call:
             if info.namespace not in calls:
                 calls[info.namespace] = _load_calls(conn, cache, info.namespace)
             recent = calls[info.namespace].get(info.host, [])[:RECENT_CALLS]
@@ -75,16 +75,12 @@ def add_histories(
     return found
 
 
-def _is_dispensable_call(spec: JobSpec) -> bool:
-    return spec.schedule.is_once and not spec.is_tracked_once and spec.target.host is not None
-
-
 def _load_calls(conn: Connection, cache: JobCache, namespace: str) -> dict[str | None, list[bool]]:
-    """Return, by host, whether the newest untracked one-off calls have succeeded."""
+    """Return, by host, whether the newest dispensable one-off calls have succeeded."""
     rows = conn.execute(_CALLS, {"space": namespace}).all()
     found, by_host = load_jobs(conn, cache, {row.job_id for row in rows}), defaultdict(list)
     for job_id, failures in rows:
-        if job_id in found and _is_dispensable_call(spec := found[job_id].spec):
+        if job_id in found and (spec := found[job_id].spec).is_dispensable_call:
             by_host[spec.target.host].append(not failures)
     return by_host
 

@@ -80,8 +80,11 @@ def check_for_proof(
     return check_proof(job, activity, ProofHistory(runs=runs, outages=load_outages(conn)), now)
 
 
-def count_failed_runs(conn: Connection, job_id: str) -> int:
-    """Count a job's latest failed and missed runs, as far back as its successes are kept."""
+def list_failed_runs(conn: Connection, job_id: str) -> list[bool]:
+    """Return whether each of a job's latest runs failed or was missed, the newest first.
+
+    They reach as far back as its successes are kept.
+    """
     first = min_id_at_time(load_successes_since(conn, job_id))
     states = conn.scalars(_RESULTS, {"of": job_id, "first": first})
-    return sum(state != State.SUCCEEDED.value for state in states)
+    return [state != State.SUCCEEDED.value for state in states]

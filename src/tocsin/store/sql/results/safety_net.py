@@ -9,6 +9,7 @@ from tocsin.domain.alerts.job_deadlines import GRACE
 from tocsin.domain.alerts.kinds import ALERT_KINDS
 from tocsin.domain.alerts.rules_and_silences import Rule
 from tocsin.domain.alerts.safety_net import proof_signal, share_signal
+from tocsin.domain.alerts.second_chance import follows_alert
 from tocsin.domain.alerts.signal import Signal, SignalKind
 from tocsin.domain.alerts.subjects import as_subject
 from tocsin.domain.executions.finished_runs import Outcomes
@@ -16,7 +17,7 @@ from tocsin.domain.executions.model import Execution, State
 from tocsin.store.sql.alerts.job_activity import load_down_subjects
 from tocsin.store.sql.alerts.policies import StoredPolicies
 from tocsin.store.sql.alerts.signals import add_signals, find_alerting_subjects
-from tocsin.store.sql.alerts.unproven_jobs import count_failed_runs
+from tocsin.store.sql.alerts.unproven_jobs import list_failed_runs
 from tocsin.store.sql.common.transaction import Transaction
 from tocsin.store.sql.jobs.deadlines import request_checks
 from tocsin.store.sql.jobs.streaming import load_jobs
@@ -74,20 +75,20 @@ def insert_shares(
     recovery, it would open a warning about the failures of the incident that has just closed.
     """
     failures = Counter(signal.id for signal in signals if signal.trouble in _COUNTED)
-    counts = {
-        job_id: count_failed_runs(tx.conn, job_id) - failures[job_id]
-        for job_id in failures
-        if job_id in tolerant
+    results = {
+        job_id: list_failed_runs(tx.conn, job_id) for job_id in failures if job_id in tolerant
     }
+    counts = {job_id: sum(failed) - failures[job_id] for job_id, failed in results.items()}
     found = []
     for signal in signals:
         found.append(signal)
         if signal.trouble in _COUNTED and signal.id in counts:
             counts[signal.id] += 1
-            found.append(share_signal(signal, max(1, counts[signal.id])))
+            share = share_signal(signal, max(1, counts[signal.id]))
+            found.append(replace(share, follows_alert=follows_alert(results[signal.id])))
     last = {signal.id: signal for signal in signals}
     for subject in load_down_subjects(tx.conn, last.keys() - failures.keys()):
         if subject.trouble is AlertType.DEGRADED:
             success = replace(last[subject.id], sign=SignalKind.UP)
-            found.append(share_signal(success, count_failed_runs(tx.conn, subject.id)))
+            found.append(share_signal(success, sum(list_failed_runs(tx.conn, subject.id))))
     return found
