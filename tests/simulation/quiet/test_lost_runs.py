@@ -122,12 +122,37 @@ def test_what_opens_the_warning(runs, fields, rule, warns):
     run(story)
 
 
-def test_a_run_that_was_only_slow_is_no_loss():
+@pytest.mark.parametrize("has_ids", [True, False])
+def test_a_run_that_was_only_slow_is_no_loss(has_ids):
     async def story(site):
         await site.add_monitor("sync", "0 * * * *")
-        await live(site, ".x.")
-        await site.report("sync", "succeeded", run="run-2")
-        await live(site, ".x.", first_hour=4)
+        await live(site, ".x.", has_ids=has_ids)
+        await site.report("sync", "succeeded", **({"run": "run-2"} if has_ids else {}))
+        await live(site, ".x.", has_ids=has_ids, first_hour=4)
         assert site.inbox == []
+
+    run(story)
+
+
+def test_the_end_of_a_slow_run_ends_the_warning_that_it_has_opened():
+    async def story(site):
+        await site.add_monitor("sync", "0 * * * *")
+        await live(site, ".F..x.")
+        assert site.subjects()[-1] == WARNING
+        await site.report("sync", "succeeded", run="run-5")
+        await site.until(site.time + 5)
+        assert await site.open_incidents() == []
+
+    run(story)
+
+
+def test_the_warning_is_repeated_only_after_a_further_bad_run():
+    async def story(site):
+        await site.api("PUT", "/rules/all", {"remind": "1h"})
+        await site.add_monitor("sync", "0 * * * *")
+        await live(site, ".x.x.....")
+        assert site.subjects() == [WARNING]
+        await live(site, "x.....", first_hour=10)
+        assert len(site.inbox) == 2
 
     run(story)

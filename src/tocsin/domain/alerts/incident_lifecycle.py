@@ -6,6 +6,7 @@ from msgspec.structs import replace
 
 from tocsin.domain.alerts.incident import Closing, Severity, Subject
 from tocsin.domain.alerts.incident_state import IncidentState
+from tocsin.domain.alerts.kinds import kind_of
 from tocsin.domain.alerts.rules_and_silences import SEVERITY_RANK, Alert, AlertPolicy, Rule
 from tocsin.domain.alerts.second_chance import end_waits
 from tocsin.domain.instant import DAY, HOUR, Millis
@@ -122,7 +123,8 @@ def review_incident(state: IncidentState, alerts: Sequence[Alert], now: Millis) 
     # Subjects that wait cause no escalation, and no reminder that people would get.
     all_wait = bool(alerts) and all(alert.subject.waits_at(now) for alert in alerts)
     if remind_at is not None and remind_at <= now:
-        reminded_at = state.reminded_at if all_wait and not state.is_held else now
+        is_skipped = (all_wait and not state.is_held) or _is_healing(state, alerts)
+        reminded_at = state.reminded_at if is_skipped else now
         state = replace(state, reminded_at=reminded_at, notified_at=now)
     if escalate_at is not None and escalate_at <= now:
         if all_wait:
@@ -194,6 +196,17 @@ def _update_from_alerts(
         route=tuple(dict.fromkeys(name for alert in active or alerts for name in alert.channels)),
         muted=all(alert.muted for alert in active or alerts),
         silenced_until=None if active else min(alert.silenced_until or 0 for alert in alerts),
+    )
+
+
+def _is_healing(state: IncidentState, alerts: Sequence[Alert]) -> bool:
+    """Whether it only warns of too many bad runs, with none since a reminder was last due.
+
+    Nobody can end such a warning sooner than further successes do.
+    """
+    since = state.notified_at or 0
+    return bool(alerts) and all(
+        kind_of(alert.subject).ends_by_share and alert.subject.last_at <= since for alert in alerts
     )
 
 

@@ -13,15 +13,17 @@ from tocsin.domain.monitors.state import MonitorState, MonitorUpdate, Report, Re
 from tocsin.domain.monitors.transitions import build_signal, update_state_only
 
 _LOST_HINT = (
-    "A lost run has started and never reported its end, as after a kill or a deploy. To accept "
-    "more such losses, set `failed_percent` in an alert rule."
+    "A lost run has started and never reported its end, as after a kill or a deploy. If runs only "
+    "overlap, give them ids. To accept more losses, set `failed_percent` in an alert rule."
 )
 
 
 def add_run_result(state: MonitorState, *, failed: bool) -> MonitorState:
     """Add a run to the latest results, which drops the oldest."""
     failed_runs = (state.failed_runs << 1 | failed) & ((1 << SHARE_WINDOW) - 1)
-    return replace(state, failed_runs=failed_runs, forgiven_for=max(0, state.forgiven_for - 1))
+    # A lost run is added only after the success that follows it, so it is one older than its bit.
+    forgiven_runs = (state.forgiven_runs << 1) & ((1 << SHARE_WINDOW - 1) - 1)
+    return replace(state, failed_runs=failed_runs, forgiven_runs=forgiven_runs)
 
 
 def add_reported_result(
@@ -30,11 +32,16 @@ def add_reported_result(
     """Add a reported result to the latest ones. A retry or a late end replaces its run's result."""
     previous, failed = before.ends.get(report.run), report.status is ReportStatus.FAILED
     if previous is not None and began < previous.counted_until:
-        return replace(after, failed_runs=after.failed_runs & ~1 | failed)
-    if run and run.id and run.expired and run.is_overtaken and not run.is_counted:
-        # The forgiven run was only slow. Its place is not kept, so take back the newest bad run.
-        others = after.failed_runs & (after.failed_runs - 1)
-        after = replace(after, failed_runs=others, forgiven_for=after.forgiven_for if others else 0)
+        kept = after.failed_runs & ~1 | after.forgiven_runs
+        return replace(after, failed_runs=kept | failed)
+    if run and run.expired and run.is_overtaken and not run.is_counted:
+        # The forgiven run was only slow. Its place is not kept, so take back the newest one.
+        others = ~(after.forgiven_runs & -after.forgiven_runs)
+        after = replace(
+            after,
+            failed_runs=after.failed_runs & others,
+            forgiven_runs=after.forgiven_runs & others,
+        )
     return add_run_result(after, failed=failed)
 
 
@@ -53,8 +60,7 @@ def tolerate_run(
     """
     after = add_run_result(after, failed=True)
     if is_forgiven:
-        # That success is the first of the results that follow the lost run.
-        after = replace(after, forgiven_for=SHARE_WINDOW - 1)
+        after = replace(after, forgiven_runs=after.forgiven_runs | 1)
     signal = build_signal(monitor, SignalKind.DOWN, now)
     share = _build_share(dataclasses.replace(signal, trouble=trouble, host=before.host), after)
     return replace(update_state_only(monitor, before, after), warnings=(share,))
@@ -68,7 +74,7 @@ def add_share_signal(
     is_lower = after.failed_runs.bit_count() < before.failed_runs.bit_count()
     if result.status is ReportStatus.FAILED:
         signal = build_signal(monitor, SignalKind.DOWN, at, after)
-    elif is_lower or (before.forgiven_for and not after.forgiven_for):
+    elif is_lower or (before.forgiven_runs and not after.forgiven_runs):
         signal = build_signal(monitor, SignalKind.UP, at)
     else:
         return update
@@ -76,6 +82,6 @@ def add_share_signal(
 
 
 def _build_share(result: Signal, state: MonitorState) -> Signal:
-    if state.forgiven_for:
+    if state.forgiven_runs:
         result = dataclasses.replace(result, is_forgiven=True, hint=_LOST_HINT)
     return share_signal(result, state.failed_runs.bit_count())

@@ -39,7 +39,7 @@ def pause(
 ) -> MonitorUpdate:
     """Pause a monitor, optionally until an instant."""
     after = replace(state, wait_until=until, due_at=None, runs=(), alerting=False, unproven=None)
-    after = replace(after, failed_runs=0, forgiven_for=0, unresolved=_find_unresolved(state))
+    after = replace(after, failed_runs=0, forgiven_runs=0, unresolved=_find_unresolved(state))
     set_aside = (build_signal(monitor, SignalKind.SET_ASIDE, now),)
     signals = set_aside if state.alerting else ()
     detail = f"paused by {by}" if by else None

@@ -328,8 +328,8 @@ class MonitorState(Value, frozen=True, kw_only=True, omit_defaults=True, rename=
     """When the last run began whose status 1 raised or continued a warning."""
     failed_runs: int = 0
     """A bit for each of the latest results, set for a failure. The lowest is for the newest."""
-    forgiven_for: int = 0
-    """For how many more results they include a lost run that has raised no alert."""
+    forgiven_runs: int = 0
+    """Those bits of ``failed_runs`` that stand for a lost run which has raised no alert."""
     durations: Durations | None = None
     outage: Outage | None = None
     """The last outage of Tocsin in which a report may have been lost."""
