@@ -128,6 +128,7 @@ JOBS: Mapping[str, Mapping[str, Any]] = {
             "stdin": "text\n",
             "timeout": "2d",
             "kill_after": "1m",
+            "keep_background": True,
             "exit_codes": [0, 24],
             "start_timeout": "1h",
             "heartbeat_timeout": "10m",

@@ -35,6 +35,32 @@ def test_a_script_goes_from_the_first_page_to_a_succeeded_run(visit, start_node)
     assert node.get(f"/executions/{run['id']}/output")["items"][0]["text"] == "42\n"
 
 
+@pytest.mark.needs("linux")
+def test_a_pasted_script_is_guarded_and_its_page_says_what_the_runner_saw(visit, start_node):
+    node = start_node(options=["--run-commands"])
+    browser = visit(at=node)
+    page = browser.open("/")
+    page.get_by_role("link", name="Run a job").click()
+    page.get_by_text("Command", exact=True).click()
+    expect(page.get_by_text("-e does not catch a failure before &&")).to_be_visible()
+    script = page.get_by_role("textbox", name=re.compile("^Script"))
+    script.press("Control+Home")
+    page.keyboard.insert_text("ls /no-database\necho uploaded")
+    expect(script).to_have_value("#!/bin/bash\nset -eo pipefail\nls /no-database\necho uploaded")
+    page.get_by_role("button", name="Create job").click()
+    expect(page.get_by_role("link", name="Skip the test")).to_be_visible()
+    run = node.post("/jobs/ls/trigger", expect=202)
+    page = browser.open(f"/executions/{run['id']}")
+    expect(page.get_by_text("at line 3 of the script").first).to_be_visible()
+    expect(page.get_by_text("exit codes")).to_have_count(0)
+
+    target = {"command": "#!/bin/sh\nsleep 60 &", "runner": ["server"]}
+    node.post("/jobs", {"name": "restart", "schedule": {"on_demand": True}, "target": target})
+    node.post("/jobs/restart/trigger", expect=202)
+    note = browser.open("/jobs/restart").locator(".note.warn")
+    expect(note).to_contain_text("set keep_background in the job")
+
+
 @pytest.mark.exhaustive
 @pytest.mark.needs("linux")
 def test_a_dump_that_fails_in_the_editors_default_script_alerts(visit, start_node):

@@ -98,6 +98,9 @@ EXAMPLES = {
         "target": {"amqp": "amqps://example.com", "routing_key": "jobs", "auth": BASIC_AUTH}
     },
     ("job", "target.command"): {"target": {"command": "backup", "runner": ["db"]}},
+    ("job", "target.keep_background"): {
+        "target": {"command": "#!/bin/sh\nstart", "runner": ["db"], "keep_background": True}
+    },
     ("job", "target.credential"): {"target": JOB["target"] | {"credential": "billing"}},
     ("job", "target.deferred"): {"target": JOB["target"] | {"deferred": {"deadline": "1h"}}},
     ("job", "target.function"): {"target": {"function": "shop/clean-up"}},

@@ -1,4 +1,4 @@
-"""A SQLite file of an earlier release is backed up before it is migrated."""
+"""A SQLite file of an earlier release is backed up before it is upgraded."""
 
 import sqlite3
 from contextlib import closing
@@ -36,6 +36,13 @@ def test_one_backup_has_the_old_schema_and_replaces_that_of_an_earlier_attempt(t
     assert migrate(url) == ["backup"]
     assert migrate(url) == []
     assert schema(backup) == before != schema(tmp_path / "tocsin.db")
+    assert list(tmp_path.glob("*before*")) == [backup]
+
+
+def test_a_file_that_needs_only_a_new_format_is_backed_up_too(tmp_path, backup):
+    url = restored("sqlite", "0044-2", tmp_path)
+    assert migrate(url) == ["backup"]
+    assert [row[1] for row in schema(backup)] == [7]
     assert list(tmp_path.glob("*before*")) == [backup]
 
 

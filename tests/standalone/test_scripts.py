@@ -1,15 +1,16 @@
-"""A job's script that begins with ``#!`` runs as it would from a file."""
+"""A job's script that begins with ``#!`` runs as its line says, in the job's directory."""
 
 import os
 import pwd
+import shutil
 import signal
 import subprocess
+import tempfile
 from pathlib import Path
 
 import pytest
 
 from tests.support.process import wait_until
-from tests.support.runner_host import AWAIT_GATE
 
 pytestmark = pytest.mark.needs("linux", "python39")
 
@@ -79,21 +80,174 @@ def test_python_imports_from_the_jobs_directory(node, tmp_path):
     assert result == (0, "imported\n")
 
 
-@pytest.mark.parametrize("user", [None, pytest.param("nobody", marks=pytest.mark.needs("root"))])
+USERS = [None, pytest.param("nobody", marks=pytest.mark.needs("root"))]
+PYTHON = "#!/usr/bin/env python3\nimport os, pathlib\nown = pathlib.Path(__file__)\n"
+BASH = "#!/bin/bash\nset -eo pipefail\n"
+
+
+@pytest.fixture
+def directory():
+    """A job's directory that every user can enter and write."""
+    with tempfile.TemporaryDirectory() as folder:
+        path = Path(folder).resolve() / "shop's app"
+        path.mkdir()
+        for part in (path, path.parent):
+            part.chmod(0o777)
+        yield path
+
+
+@pytest.mark.parametrize("user", USERS)
 def test_only_its_user_can_read_the_file_and_it_is_gone_after_the_run(node, user):
-    status, output = run_script(node, '#!/bin/sh\nstat -c "%n %u %a" "$0"', user=user)
-    path, owner, mode = output.split()
-    assert (status, int(owner)) == (0, pwd.getpwnam(user).pw_uid if user else os.geteuid())
-    assert int(mode, 8) & 0o077 == 0
-    assert not Path(path).parent.exists()
+    script = PYTHON + "for path in (own, *own.parents): print(path, path.stat()[0], path.stat()[4])"
+    status, output = run_script(node, script, user=user)
+    rows = [line.split() for line in output.splitlines()]
+    uid = pwd.getpwnam(user).pw_uid if user else os.geteuid()
+    assert status == 0
+    assert {(int(mode) & 0o077, int(owner)) for _, mode, owner in rows[:3]} == {(0, uid)}
+    assert [path for path, mode, _ in rows if int(mode) & 0o022] == []
+    assert not Path(rows[2][0]).exists()
 
 
 def test_the_file_of_a_killed_supervisor_is_removed_too(host, node):
-    env = {"HOST_FOLDER": str(host.folder)}
-    run = node.offer(f'#!/bin/sh\necho "$0 begun"\n{AWAIT_GATE}', shell="/bin/sh", env=env)
+    script = PYTHON + "print(own, 'begun')\nimport time\ntime.sleep(600)"
+    run = node.offer(script, shell="/bin/sh", env={"HOST_FOLDER": str(host.folder)})
     run.wait_for_output("begun")
     path = Path(run.output.split()[0])
     assert path.exists()
     host.kill_supervisors(signal.SIGKILL)
     assert run.wait()["stopped"] == "lost"
-    wait_until(lambda: not path.parent.exists(), "the file is removed")
+    wait_until(lambda: not path.parents[1].exists(), "the file is removed")
+
+
+@pytest.mark.parametrize("user", USERS)
+@pytest.mark.parametrize(
+    ("line", "folder"),
+    [
+        ("#!/bin/sh -e", '$(dirname "$0")'),
+        ("#!/bin/sh -e", "${0%/*}"),
+        ("#!/bin/bash -eu", '$(dirname "$(readlink -f "${BASH_SOURCE[0]}")")'),
+    ],
+)
+def test_a_shell_scripts_folder_is_the_jobs_directory(node, directory, line, folder, user):
+    script = f'{line}\nls -A\ncd "{folder}"\necho rows >dump\necho "$0"\ncd ..\npwd'
+    result = run_script(node, script, directory=str(directory), user=user)
+    assert result == (0, f"./job\n{directory.parent}\n")
+    assert [path.name for path in directory.iterdir()] == ["dump"]
+
+
+@pytest.mark.parametrize("user", USERS)
+@pytest.mark.parametrize("place", ["own.parent", "own.parent.parent"])
+def test_another_script_fails_if_it_leaves_files_beside_itself_and_they_stay(node, place, user):
+    run = node.offer(PYTHON + f"({place} / 'seen').write_text('x')", shell="/bin/sh", user=user)
+    folder = Path(run.wait()["error"].rpartition(" ")[2])
+    kept = [(path.name, path.read_text()) for path in folder.rglob("*") if not path.is_dir()]
+    shutil.rmtree(folder)
+    assert kept == [("seen", "x")]
+
+
+@pytest.mark.parametrize(
+    "use",
+    [
+        'exec 9<"$0"\nflock -n 9 || exit 0',
+        "{ exec 9< ${0}; } 2>/dev/null\nflock -n 9 || exit 0",
+        '[ -n "$LOCKED" ] || LOCKED=1 exec flock -n "$0" bash "$0"',
+        '[ -n "$LOCKED" ] || LOCKED=1 exec flock -en "$0" "$0" "$@"',
+        'grep -c work "$0"',
+        'sed -n 2p "$(realpath "$0")"',
+        '[ -n "$1" ] || { "$0" again; exit 0; }',
+        '[ -n "$1" ] || { nohup "$0" again & wait; exit 0; }',
+    ],
+)
+@pytest.mark.parametrize("shell", ["sh", "bash"])
+def test_a_script_that_needs_its_own_file_does_not_succeed(node, directory, shell, use):
+    run = node.offer(f"#!/bin/{shell}\n{use}\necho work", shell="/bin/sh", directory=str(directory))
+    result = run.wait()
+    assert result.get("exit_code") != 0 or '"$0", which is no file' in result["error"]
+
+
+@pytest.mark.parametrize(
+    "use",
+    [
+        'exec 9>"$(dirname "$0")/lock"\nflock -n 9',
+        '# Not exec 9<"$0"\nflock -n "$0" true',
+        'echo "$0"; ls ./job || mkdir job',
+        'echo "usage: $0"; cat missing; missing || printf "again... "; missing',
+    ],
+)
+def test_other_uses_of_its_name_do_not_fail_a_script(node, directory, use):
+    run = node.offer(f"#!/bin/bash\n{use}\necho work", shell="/bin/sh", directory=str(directory))
+    assert (run.wait()["exit_code"], run.result.get("error")) == (0, None)
+
+
+@pytest.mark.needs("ui")  # for Node.js
+@pytest.mark.parametrize("statement", ["const pad = require('pad')", "import pad from 'pad'"])
+def test_node_finds_the_packages_of_the_jobs_directory(node, directory, statement):
+    package = directory / "node_modules/pad"
+    package.mkdir(parents=True)
+    (package / "index.js").write_text("module.exports = 'padded'")
+    script = f"#!{shutil.which('node')}\n{statement}\nconsole.log(pad)"
+    assert run_script(node, script, directory=str(directory)) == (0, "padded\n")
+    assert (package / "index.js").exists()
+
+
+def test_only_a_script_gets_the_standard_folders_and_unbuffered_python(host, node):
+    show = 'echo "$PATH [$PYTHONUNBUFFERED]"'
+    standard = "/usr/bin:/bin:/usr/local/bin:/usr/local/sbin:/usr/sbin:/sbin"
+    assert run_script(node, show) == (0, f"{standard} [1]\n")
+    assert run_script(node, show, env={"PATH": "/bin", "PYTHONUNBUFFERED": ""}) == (0, "/bin []\n")
+    host.define(named=show)
+    run = node.offer("named")
+    assert (run.wait()["exit_code"], run.output) == (0, "/usr/bin:/bin []\n")
+
+
+@pytest.mark.parametrize(
+    ("script", "line"),
+    [
+        (BASH + "echo a\ngrep -c nothing /dev/null\necho b", 4),
+        ("#!/bin/bash -ex\nn=0\n((n++))", 3),
+        (BASH + "work() {\n  echo a\n  false\n}\nwork", 5),
+        (BASH + 'echo "$(false; echo a)"\nsize=$(false | wc -c)', 4),
+        (BASH + "trap 'echo \"status $?\"; false' EXIT\nsh -c 'exit 7'", 4),
+        (BASH + "echo false >library\nsource ./library", 4),
+        (BASH + "trap 'echo own trap' ERR\nwork() { false; }\nx=$(work; echo a)\nfalse", None),
+        (BASH + "trap false EXIT\ntrue", None),
+        (BASH + "set +e\nfalse\nset -e\nfalse || true\nexit 3", None),
+        ("#!/bin/bash\nfalse\nfalse", None),
+        ("#!/bin/sh -e\nfalse", None),
+    ],
+)
+def test_the_line_at_which_bash_stops_is_reported_and_changes_no_output(
+    node, directory, script, line
+):
+    run = node.offer(script, shell="/bin/sh", directory=str(directory))
+    result = run.wait()
+    (directory / "job").write_text(script)
+    (directory / "job").chmod(0o700)
+    options = {"stdout": subprocess.PIPE, "stderr": subprocess.STDOUT, "text": True}
+    done = subprocess.run(["./job"], cwd=directory, check=False, **options)
+    assert (result["exit_code"], run.output) == (done.returncode, done.stdout)
+    assert result.get("failed_line") == line
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("keeps", [True, False])
+def test_a_script_can_keep_its_background_processes(host, node, keeps):
+    fields = {"env": {"HOST_FOLDER": str(host.folder)}, "keep_background": keeps}
+    run = node.offer(BASH + "nohup sleep 600 >/dev/null 2>&1 &", shell="/bin/sh", **fields)
+    assert run.wait()["stopped_processes"] == (None if keeps else 1)
+    assert len(host.sleepers()) == keeps
+
+
+@pytest.mark.slow
+@pytest.mark.needs("root")
+@pytest.mark.parametrize("script", [BASH + "echo cleaned", PYTHON + "print('cleaned')"])
+def test_a_script_runs_on_a_full_disk(host, node, script):
+    """The runner gets a mount namespace, in which its own folders have no room."""
+    host.kill()
+    Path("/var/lib/tocsin-scripts").mkdir(0o711, exist_ok=True)
+    fill = "mount -t tmpfs -o size=4k none {0} && head -c 4096 /dev/zero >{0}/full"
+    mounts = " && ".join(map(fill.format, ("/var/lib/tocsin-scripts", "/run")))
+    host.program = ["unshare", "--mount", "sh", "-c", f'{mounts} && exec "$@"', "-", *host.program]
+    host.start([node.url], node.key, "--allow-any-command")
+    run = node.offer(script, shell="/bin/sh")
+    assert (run.wait()["exit_code"], run.result.get("error"), run.output) == (0, None, "cleaned\n")

@@ -135,6 +135,36 @@ async def test_a_runners_warning_is_shown_after_a_success(quick, capsys):
     )
 
 
+@pytest.mark.parametrize(
+    ("report", "error", "attempts"),
+    [
+        (
+            {"exit_code": 1, "failed_line": 3},
+            "exit status 1 (expected 0) at line 3 of the script",
+            2,
+        ),
+        ({"exit_code": 0, "error": "it left files"}, "it left files", 1),
+        (
+            {"exit_code": 2, "error": "it left files"},
+            "exit status 2 (expected 0); it left files",
+            2,
+        ),
+    ],
+)
+async def test_a_scripts_alert_says_where_or_why_it_failed(quick, report, error, attempts):
+    runner = await quick.runner("db-1", free_form=True)
+    retry = {"max_attempts": 2, "on": ["exit"], "initial": "1s"}
+    await quick.job({"command": "#!/bin/bash -e\nwork"}, retry=retry)
+    execution = await quick.trigger()
+    for _ in range(attempts):
+        await runner.send(await runner.start(), "result", **report)
+        await quick.advance(5_000)
+        await quick.fire()
+    ended = await quick.get(execution)
+    assert (ended["state"], ended["error"], ended["attempt_count"]) == ("failed", error, attempts)
+    assert (await subject_of(quick))["error"] == error
+
+
 async def incident_members(lab):
     items = (await lab.api.get("/api/v1/incidents"))["items"]
     return sorted(sorted(subject["name"] for subject in one["subjects"]) for one in items)

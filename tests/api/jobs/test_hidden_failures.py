@@ -77,6 +77,14 @@ async def test_only_a_line_for_a_posix_shell_is_read(api, command, shell, warns)
             "/bin/bash",
             "",
         ),
+        ("./dump\n./upload\n#!/bin/bash\nset -eo pipefail\n", "/bin/bash", "commands before it"),
+        ("./dump || exit\n./upload\nset -e", "/bin/bash", "commands before it"),
+        ("#!/bin/bash\n./dump\nset -e\n./upload", None, "commands before it"),
+        (f"#!/bin/bash -e\n{PIPELINE}\nset -o pipefail\nrm old", None, "'|' hides"),
+        (f"#!/bin/bash -e\ncd /srv\nset -o pipefail\n{PIPELINE}", None, ""),
+        ("#!/bin/bash\nDB=shop\nsource /etc/profile\nset -e\n./dump\n./upload", None, ""),
+        ('#!/bin/bash\n[ -n "$1" ] || exit 2\nset -e\n./dump\n./upload', None, ""),
+        (f"#!/bin/bash\ndump() {{\n{PIPELINE}\n}}\nset -eo pipefail\ndump\nrm old", None, ""),
         ("cd /srv &&\n./backup &&\nrm old", "/bin/sh", ""),
         ("import sys\nsys.stdout.write('x')", "/usr/bin/python3", ""),
     ],
@@ -134,3 +142,20 @@ async def test_a_new_first_line_replaces_only_a_shell_that_nobody_chose(api, cho
     await api.ask("POST", JOBS, json=job("a", "#!/bin/bash\nwork", chosen), status=201)
     patch = {"target": {"command": "#!/usr/bin/perl\nwork"}}
     assert (await api.ask("PATCH", f"{JOBS}/a", json=patch)).json()["target"]["shell"] == shell
+
+
+@pytest.mark.parametrize(("version", "warns"), [("0.8.0", True), ("0.9.0", False)])
+async def test_saving_names_a_runner_that_would_ignore_keep_background(api, version, warns):
+    await CommandLab(api).runner("db-1", version=version, free_form=True)
+    body = job("a", "#!/bin/sh\nservice &", None)
+    body["target"]["keep_background"] = True
+    saved = (await api.ask("POST", JOBS, json=body, status=201)).json()
+    assert saved["target"]["keep_background"] is True
+    assert ("db-1 ignores keep_background" in saved.get("warning", "")) == warns
+
+
+async def test_only_the_runners_file_sets_keep_background_for_a_named_command(api):
+    body = job("a", "backup", None)
+    body["target"]["keep_background"] = True
+    (error,) = (await api.ask("POST", JOBS, json=body, status=422)).json()["errors"]
+    assert (error["field"], error["code"]) == ("target.keep_background", "conflict")

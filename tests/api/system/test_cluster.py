@@ -15,6 +15,7 @@ from tocsin.api.system.cluster_schemas import EXAMPLE, ClusterOut
 from tocsin.domain.claims.misfire_and_overlap import plan_fires
 from tocsin.domain.errors import StoreUnavailable
 from tocsin.domain.executions.after_attempt import cancellation_reason
+from tocsin.domain.formats import FORMAT
 from tocsin.domain.instant import format_instant
 from tocsin.store.port import Claim, Node
 
@@ -66,7 +67,7 @@ async def test_a_node_is_shown_with_its_lease_load_and_clock(api: Api) -> None:
         "round_trip_ms": 0.5,
         "clock_set_back_ms": 0.0,
         "zone_rules": "2026f",
-        "format": 7,
+        "format": FORMAT,
         "capabilities": ["function:a", "function:b"],
     }
     (one,) = await join(api, a_node("inc-a", load={**load, **measured}))

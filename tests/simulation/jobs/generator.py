@@ -95,6 +95,7 @@ VALUES = {
     "directory": ["/srv"],
     "stdin": ["yes"],
     "kill_after": [5],
+    "keep_background": [True],
     "exit_codes": [[0, 3]],
     "labels": [["db"], ["db"], ["web"]],
     # Pools

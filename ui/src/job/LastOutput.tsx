@@ -6,11 +6,13 @@ import { ClockTime } from "../components/Time";
 import { OutputViewer } from "../execution/Output";
 import { useOutput } from "../execution/useOutput";
 import { periodOf } from "../lib/runs";
+import { capitalize } from "../lib/text";
 import "../execution/execution.css";
 
 /** What a command printed in its latest run, live while that runs. */
 export default function LastOutput({ run }: { run: ExecutionOut }) {
   const { data, error, refetch } = useOutput(run.id);
+  const warning = run.latest_attempt?.warning;
   return (
     <Panel
       title="Last output"
@@ -20,6 +22,7 @@ export default function LastOutput({ run }: { run: ExecutionOut }) {
         </Link>
       }
     >
+      {warning && <div className="note warn">{capitalize(warning)}</div>}
       {error && <ErrorNote error={error} retry={() => void refetch()} />}
       {data?.sections.length ? (
         <div className="last-output">

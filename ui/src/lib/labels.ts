@@ -160,8 +160,8 @@ export function explainError(kind: string, status: number | null, target = ""): 
     },
     exit: {
       title: "Command failed",
-      description: "It did not end with an exit status that counts as success.",
-      remedy: "Read its output. If the status is expected, add it to the job's exit codes.",
+      description: "It started, but did not end successfully.",
+      remedy: "Read its error and its output.",
     },
     keyword: {
       title: "Failed by keyword",

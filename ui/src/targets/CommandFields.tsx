@@ -1,4 +1,4 @@
-import { NativeSelect, TagsInput, Textarea } from "@mantine/core";
+import { Checkbox, NativeSelect, TagsInput, Textarea } from "@mantine/core";
 import { useQuery } from "@tanstack/react-query";
 import { useEffect, useRef } from "react";
 import { useSession } from "../api/session";
@@ -9,10 +9,10 @@ import { labelsOf, matchingRunners, runnersQuery, SERVER_LABEL } from "../runner
 import { WhereItRuns } from "../runners/WhereItRuns";
 import { KeywordFields, type KeywordForm, keywordsOf } from "./KeywordFields";
 import type { FieldsProps } from "./kind";
+import { NEW_SCRIPT, placeInScript } from "./scriptText";
 import { TargetInput } from "./TargetInput";
 import { WithPlaceholders } from "./WithPlaceholders";
 
-export const NEW_SCRIPT = "#!/bin/bash\nset -eo pipefail\n";
 export const DEFAULT_SHELL = "/bin/sh";
 
 export interface CommandForm extends KeywordForm {
@@ -28,6 +28,7 @@ export interface CommandForm extends KeywordForm {
   stdin: string;
   commandTimeout: string;
   kill_after: string;
+  keep_background: boolean;
   exit_codes: string;
   start_timeout: string;
   heartbeat_timeout: string;
@@ -96,19 +97,13 @@ export function CommandFields(form: FieldsProps<CommandForm>) {
       {value.freeForm ? (
         <Textarea
           label="Script"
-          description={
-            value.command.startsWith("#!")
-              ? "It runs as its #! line says, as a file would."
-              : `${value.shell || DEFAULT_SHELL} runs it. To fail at the first error, begin it with #!/bin/bash and set -eo pipefail.`
-          }
+          description={describeScript(value)}
           autoCapitalize="none"
           required
           {...textareaProps("command", 12)}
           minRows={4}
-          onChange={({ currentTarget: { value: typed } }) => {
-            // A pasted script with its own #! line replaces the lines that the editor began with.
-            const isPasted = typed.startsWith(`${NEW_SCRIPT}#!`);
-            const command = isPasted ? typed.slice(NEW_SCRIPT.length) : typed;
+          onChange={({ currentTarget: { value: typed, selectionEnd } }) => {
+            const command = placeInScript(value.command, typed, selectionEnd);
             // Without a shell, the server stores the program of the new #! line.
             const isNew =
               command.startsWith("#!") && firstLine(command) !== firstLine(value.command);
@@ -194,6 +189,14 @@ export function CommandFields(form: FieldsProps<CommandForm>) {
             />
             <TargetInput form={form} name="user" span={4} label="User" />
             <TargetInput form={form} name="directory" span={4} label="Directory" />
+            <Checkbox
+              style={{ gridColumn: "span 12" }}
+              label="Keep background processes"
+              description="For a script that starts a service. Otherwise they are stopped when it exits."
+              checked={value.keep_background}
+              error={errorsAt(errors, "target.keep_background")}
+              onChange={(event) => onChange({ keep_background: event.currentTarget.checked })}
+            />
           </>
         )}
       </Advanced>
@@ -241,9 +244,20 @@ export function CommandFields(form: FieldsProps<CommandForm>) {
 
 const firstLine = (script: string) => script.split("\n", 1)[0];
 
-function inputSummary({ args, env, stdin, freeForm, shell, user, directory }: CommandForm): string {
+function describeScript({ command, shell }: CommandForm): string {
+  if (!command.startsWith("#!")) {
+    return `${shell || DEFAULT_SHELL} runs it. To stop at a failed command, begin it with #!/bin/bash and set -eo pipefail.`;
+  }
+  return /\b(ba|da|k|z)?sh\b/.test(firstLine(command) ?? "")
+    ? "It runs as its #! line says. -e does not catch a failure before && or ||, or in a condition."
+    : "It runs as its #! line says.";
+}
+
+function inputSummary(form: CommandForm): string {
+  const { args, env, stdin, freeForm, shell, user, directory } = form;
   const ofScript = freeForm ? [shell, user && `as ${user}`, directory && `in ${directory}`] : [];
   const parts = [...ofScript, args && "arguments", env && "variables", stdin && "standard input"];
+  if (freeForm && form.keep_background) parts.push("keeps background processes");
   return parts.filter(Boolean).join(", ") || "None";
 }
 

@@ -1,7 +1,8 @@
 import { type FieldError, omitUndefined, optionalNumber, optionalText } from "../lib/fields";
-import { CommandFields, type CommandForm, DEFAULT_SHELL, NEW_SCRIPT } from "./CommandFields";
+import { CommandFields, type CommandForm, DEFAULT_SHELL } from "./CommandFields";
 import { keywordForm, keywordsOf } from "./KeywordFields";
 import type { TargetKind } from "./kind";
+import { NEW_SCRIPT } from "./scriptText";
 
 /** One value per line. A value that a plain line cannot show is written as a JSON string. */
 function toLine(value: string): string {
@@ -69,6 +70,7 @@ export const command: TargetKind<CommandForm> = {
     stdin: target.stdin ?? "",
     commandTimeout: target.timeout ?? "",
     kill_after: target.kill_after ?? "",
+    keep_background: target.keep_background ?? false,
     exit_codes: target.exit_codes?.join(", ") ?? "",
     start_timeout: target.start_timeout ?? "",
     heartbeat_timeout: target.heartbeat_timeout ?? "",
@@ -86,6 +88,7 @@ export const command: TargetKind<CommandForm> = {
           (/^#![ \t]*\//.test(form.command) ? undefined : DEFAULT_SHELL),
         user: optionalText(form.user),
         directory: optionalText(form.directory),
+        keep_background: form.keep_background || undefined,
       }),
       args: optionalText(form.args) && lines(form.args),
       env: optionalText(form.env) && variables(form.env, errors),

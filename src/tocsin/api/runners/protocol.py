@@ -98,6 +98,7 @@ class _ResultIn(_ClaimIn, total=False):
     peak_memory_bytes: _Bytes | None
     stopped_processes: _Bytes | None
     during_shutdown: bool
+    failed_line: _Bytes | None
 
 
 def add_routes(app: FastAPI, context: ApiContext) -> None:
@@ -267,6 +268,7 @@ def _command_json(taken: TakenRun) -> dict[str, object]:
         "stdin": target.stdin,
         "timeout_ms": target.timeout,
         "kill_after_ms": target.kill_after,
+        "keep_background": target.keep_background,
         "heartbeat_ms": HEARTBEAT_INTERVAL,
         "mask": list(taken.secrets.values()),
     }

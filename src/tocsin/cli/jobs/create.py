@@ -246,6 +246,13 @@ def create(
     kill_after: Annotated[
         str | None, _command(help="Time between TERM and KILL.", metavar="DURATION")
     ] = None,
+    keep_background: Annotated[
+        bool | None,
+        _command(
+            "--keep-background/--stop-background",
+            help="For a script: let its processes go on after it. Default: stop them.",
+        ),
+    ] = None,
     start_timeout: Annotated[
         str | None, _command(help="How long to wait for a runner. Default: 5m.", metavar="DURATION")
     ] = None,

@@ -74,6 +74,7 @@ OPTIONS = {
     "target.stdin": "--stdin",
     "target.exit_codes": "--exit-codes",
     "target.kill_after": "--kill-after",
+    "target.keep_background": "--keep-background",
     "target.start_timeout": "--start-timeout",
     "target.heartbeat_timeout": "--heartbeat-timeout",
     "target.on_silence": "--on-silence",

@@ -46,7 +46,7 @@ class CommandResult(Value, frozen=True, kw_only=True):
     signal: str | None = None
     stopped: Literal["timeout", "cancel", "lost"] | None = None
     error: str | None = None
-    """Why the runner refused the command or could not start it."""
+    """Why the runner refused the command, could not start it, or doubts its exit code."""
     success_codes: Sequence[int] | None = None
     """The exit codes that the runner's configuration file counts as success."""
     duration_ms: float | None = None
@@ -55,6 +55,8 @@ class CommandResult(Value, frozen=True, kw_only=True):
     stopped_processes: int | None = None
     """How many processes outlived the command's main process, and were stopped by the runner."""
     during_shutdown: bool = False
+    failed_line: int | None = None
+    """The line at which ``-e`` stopped a bash script."""
 
 
 class RunnerProgress(Value, frozen=True, kw_only=True):
@@ -248,10 +250,7 @@ def result_from_report(
         if (value := getattr(report, name)) is not None
     }
     if count := report.stopped_processes:
-        details["warning"] = (
-            f"the runner stopped {count} process{'es' * (count > 1)} that the command left "
-            "running; if it starts a daemon, define it in a runner's file, with keep_background"
-        )
+        details["warning"] = _describe_leftovers(command_target(run), count)
     result = WorkerResult(details=details)
     if report.duration_ms is not None:
         result = replace(result, finished_at=run.attempt.started_at + round(report.duration_ms))
@@ -269,14 +268,31 @@ def result_from_report(
             error = f"killed by {report.signal}{when}"
             return replace(result, error_kind=ErrorKind.EXIT, error=error)
         if report.exit_code in accepted:
-            return result
+            if report.error is None:
+                return result
+            # A retry would repeat the work, and end in the same way.
+            return replace(result, error_kind=ErrorKind.EXIT, error=report.error, retry=False)
         if report.exit_code is not None:
             error = f"exit status {report.exit_code} (expected {', '.join(map(str, accepted))})"
-            return replace(result, error_kind=ErrorKind.EXIT, error=error + when)
+            where = f" at line {report.failed_line} of the script" if report.failed_line else ""
+            error = "; ".join(filter(None, (error + where + when, report.error)))
+            return replace(result, error_kind=ErrorKind.EXIT, error=error)
         if report.error is not None:
             return _not_started_result(report.error)
     error = f"the outcome is unknown: {report.error or 'the runner lost track of the command'}"
     return replace(result, error_kind=ErrorKind.RUNNER_LOST, error=error)
+
+
+def _describe_leftovers(target: CommandTarget | None, count: int) -> str:
+    if target is None or target.shell is None:
+        cure = "set keep_background in the runner's file"
+    elif target.keep_background:
+        cure = "upgrade the runner, which ignores the job's keep_background"
+    else:
+        cure = "set keep_background in the job"
+    processes = "1 process" if count == 1 else f"{count} processes"
+    stopped = f"the runner stopped {processes} that the command left running"
+    return f"{stopped}; if it starts a daemon, {cure}"
 
 
 def finish(run: DeferredRun, name: str, result: WorkerResult, now: Millis) -> DeferredRun:

@@ -57,6 +57,8 @@ class CommandTarget(Target, frozen=True, kw_only=True):
     stdin: str | None = None
     timeout: Millis | None = None
     kill_after: Millis | None = None
+    keep_background: bool = False
+    """Whether a script's processes may go on after it has exited."""
     exit_codes: tuple[int, ...] | None = None
     """The exit codes that count as success; ``None`` uses the runner's configuration, or else 0."""
     keywords: Keywords | None = None
@@ -75,6 +77,7 @@ class CommandTarget(Target, frozen=True, kw_only=True):
             "stdin": self.stdin,
             "timeout": None if self.timeout is None else format_duration(self.timeout),
             "kill_after": None if self.kill_after is None else format_duration(self.kill_after),
+            "keep_background": self.keep_background or None,
             "exit_codes": None if self.exit_codes is None else list(self.exit_codes),
         }
         return {
@@ -103,6 +106,7 @@ class CommandTarget(Target, frozen=True, kw_only=True):
             stdin=data.get("stdin"),
             timeout=parse_duration(data["timeout"]) if "timeout" in data else None,
             kill_after=parse_duration(data["kill_after"]) if "kill_after" in data else None,
+            keep_background=data.get("keep_background", False),
             exit_codes=tuple(data["exit_codes"]) if "exit_codes" in data else None,
             keywords=keywords_from_json(data),
             start_timeout=parse_duration(data["start_timeout"]),

@@ -14,7 +14,13 @@ from tocsin.standalone.runner.shebang import find_shebang
 _CURE = "begin it with the lines `#!/bin/bash` and `set -eo pipefail`"
 _SCRIPT_CURES = JOB_CURES._replace(bash=f"Instead of its first line, {_CURE}.")
 
-_HANDLES_FAILURES = re.compile(r"\bset( -\w{1,9}){0,5} -[A-Za-z]{0,9}e|\b(errexit|exit|trap)\b")
+_ERREXIT = re.compile(r"\bset( -\w{1,9}){0,5} -[A-Za-z]{0,9}e|(?<!\+o )\berrexit\b")
+_HANDLES_FAILURES = re.compile(r"\b(exit|trap)\b")
+_PREPARATION = re.compile(
+    r"(set|shopt|export|readonly|declare|unset|umask|trap|source|echo|\.)\s|\w+=|exec [\d<>&]"
+)
+"""A line that does none of the work, so that the shell's options may follow it."""
+_FUNCTION = re.compile(r"function\s|[\w:.-]+ ?\(\)")
 _PIPE = re.compile(r"(?<![|>\\])\|(?!\|)")
 _PIPEFAIL = re.compile(r"(?<!\+o )\bpipe_?fail\b", re.IGNORECASE)
 _NO_CODE = re.compile(
@@ -28,6 +34,7 @@ _HERE_DOCUMENT = re.compile(r"(?<!<)<<-? ?[\"'\\]?([A-Za-z_]\w*)")
 _OPTIONS = re.compile(r"set [-+][\w +-]*")
 _BEFORE_SHEBANGS = re.compile(r"0\.[0-7]\.")
 """The versions of the runner that give every script to its job's ``shell``."""
+_BEFORE_KEEP_BACKGROUND = re.compile(r"0\.[0-8]\.")
 
 
 def has_shell_text(job: Job) -> bool:
@@ -48,7 +55,7 @@ def describe_hidden_failures(job: Job) -> str | None:
         return None
     commands = list(_read_commands(target.command))
     code = [" ".join(["set", *options])] * bool(options) + commands
-    if len(commands) > 1 and (warning := _describe_script("\n".join(code))):
+    if len(commands) > 1 and (warning := _describe_script(code)):
         return warning
     # Apart from the shell's options, a script may have only one line, which can be read exactly.
     settings = [command for command in code if _OPTIONS.fullmatch(command)]
@@ -79,25 +86,54 @@ def _read_commands(script: str) -> Iterator[str]:
                 next((end for end in lines if end == here[1]), None)
 
 
-def _describe_script(code: str) -> str | None:
-    bare = "\n".join(_NO_CODE.sub(r"\1", line) for line in code.splitlines())
-    if _PIPE.search(bare) and not _PIPEFAIL.search(bare):
+def _describe_script(code: Sequence[str]) -> str | None:
+    """Return the warning about a script's lines. An option guards only the lines after it."""
+    bare = [_NO_CODE.sub(r"\1", line) for line in code]
+    work = _find_first_work(bare)
+    pipe, pipefail = _find_line(_PIPE, bare), _find_line(_PIPEFAIL, bare)
+    if pipe is not None and (pipefail is None or pipefail > max(pipe, work)):
         return f"the script's '|' hides a failure of the command before it; {_CURE}"
-    if not _HANDLES_FAILURES.search(code):
-        return f"the script succeeds whenever its last command does; {_CURE}"
-    return None
+    errexit = _find_line(_ERREXIT, code)
+    if errexit is not None and errexit <= work:
+        return None
+    is_last = errexit == len(code) - 1 and _OPTIONS.fullmatch(code[-1])
+    if not is_last and any(map(_HANDLES_FAILURES.search, code)):
+        return None
+    if errexit is not None:
+        return f"the script's `set -e` does not guard the commands before it; {_CURE}"
+    return f"the script succeeds whenever its last command does; {_CURE}"
+
+
+def _find_line(pattern: re.Pattern[str], lines: Sequence[str]) -> int | None:
+    return next((index for index, line in enumerate(lines) if pattern.search(line)), None)
+
+
+def _find_first_work(lines: Sequence[str]) -> int:
+    """Return the index of the first line that neither prepares the work nor defines a function."""
+    is_in_function = False
+    for index, line in enumerate(lines):
+        if is_in_function or _FUNCTION.match(line):
+            is_in_function = not (line == "}" or line.endswith("; }"))
+        elif not _PREPARATION.match(line):
+            return index
+    return len(lines)
 
 
 def describe_older_runners(target: CommandTarget, registered: Sequence[Runner]) -> str | None:
-    """Name a matching runner that is too old to run a script as its ``#!`` line says."""
+    """Name a matching runner that is too old to run a script as the job says."""
     line = find_shebang(target.command, target.shell or "")
-    if line is None or list(map(basename, line.interpreter)) == [basename(target.shell or "")]:
-        return None
-    for runner in registered:
-        is_older = _BEFORE_SHEBANGS.match(runner.host.version)
-        if is_older and runner.is_selected_by(target) and runner.allows(target):
+    needs_line = line and list(map(basename, line.interpreter)) != [basename(target.shell or "")]
+    for runner in registered if needs_line or target.keep_background else ():
+        if not (runner.is_selected_by(target) and runner.allows(target)):
+            continue
+        if needs_line and _BEFORE_SHEBANGS.match(runner.host.version):
             return (
                 f"the runner {runner.name} ignores the script's #! line with its options, and "
                 f"gives the script to {target.shell}; upgrade it to 0.8.0 or later"
+            )
+        if target.keep_background and _BEFORE_KEEP_BACKGROUND.match(runner.host.version):
+            return (
+                f"the runner {runner.name} ignores keep_background, and stops what the script "
+                "leaves running; upgrade it to 0.9.0 or later"
             )
     return None

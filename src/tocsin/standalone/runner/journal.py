@@ -79,7 +79,7 @@ class Journal:
     def __init__(self, directory: Path) -> None:
         """Open or create the journal; raise ``BlockingIOError`` if another runner uses it."""
         directory.mkdir(mode=0o700, parents=True, exist_ok=True)
-        self._directory = directory
+        self.directory = directory
         self.boot_id = Path("/proc/sys/kernel/random/boot_id").read_text().strip()
         self.descriptor = os.open(directory / "journal", os.O_RDWR | os.O_CREAT, 0o600)
         fcntl.lockf(self.descriptor, fcntl.LOCK_EX | fcntl.LOCK_NB, 1, _SIZE)
@@ -141,7 +141,7 @@ class Journal:
     def record_stop(self) -> None:
         """Leave proof that this process polls no more, so the next boot is accepted at once."""
         with suppress(OSError):  # the next boot then waits for a minute
-            (self._directory / _STOPPED).write_bytes(bytes.fromhex(self.process))
+            (self.directory / _STOPPED).write_bytes(bytes.fromhex(self.process))
 
     def sync(self) -> None:
         """Flush the journal to the disk."""
@@ -171,7 +171,7 @@ class Journal:
 
     def spool_path(self, entry: Entry) -> Path:
         """Return the file for a run's unsent output."""
-        return self._directory / f"{entry.claim}.output"
+        return self.directory / f"{entry.claim}.output"
 
 
 def _sync_directory(path: Path) -> None:

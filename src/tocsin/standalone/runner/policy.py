@@ -13,6 +13,7 @@ from typing import Any, NamedTuple
 
 from tocsin.standalone.adopt.cron_session import read_cron_session
 from tocsin.standalone.cron.commands import basename
+from tocsin.standalone.cron.shells import SHELLS
 from tocsin.standalone.runner.config import Command
 from tocsin.standalone.runner.files import ConfigFiles
 from tocsin.standalone.runner.log import log
@@ -28,6 +29,9 @@ RUN_VARIABLE = "TOCSIN_RUN_ID"
 
 DEFAULT_PATH = "/usr/bin:/bin"
 """The ``PATH`` that cron gives to commands."""
+
+_STANDARD_FOLDERS = ("/usr/local/bin", "/usr/local/sbin", "/usr/sbin", "/sbin")
+"""What a script's ``PATH`` ends with. They come last, so that they replace no program."""
 
 SCRIPT_ENV_VARIABLE = "TOCSIN_SCRIPT_ENV"
 """The variable in which a node gives its own runner the variables for scripts, as JSON."""
@@ -56,6 +60,13 @@ class Script(NamedTuple):
     name: str
     text: str
     interpreter: list[str]
+    program: str
+    """The name of the program that reads it, such as ``bash``."""
+
+    @property
+    def is_shell(self) -> bool:
+        """Whether it is for a shell with POSIX syntax."""
+        return self.program in SHELLS
 
 
 class ProcessSpec(NamedTuple):
@@ -77,7 +88,9 @@ class ProcessSpec(NamedTuple):
     is_unit: bool = False
     """Whether ``argv`` has the arguments of ``start_unit``, after the program that it needs."""
     script: Script | None = None
-    """If set, ``argv`` has only the script's arguments until ``write_script`` has made its file."""
+    """If set, ``argv`` has only the script's arguments until its file is written."""
+    start_in: str | None = None
+    """The folder in which the process starts, if it changes to ``directory`` by itself."""
 
 
 class Policy:
@@ -89,7 +102,9 @@ class Policy:
         """``script_env`` is to the scripts of jobs what ``env`` is to a named command."""
         self.files = files
         self.free_form = free_form
-        self._script_env = script_env or {}
+        env = {"PATH": DEFAULT_PATH, "PYTHONUNBUFFERED": "1", **(script_env or {})}
+        path = ":".join(dict.fromkeys((*env["PATH"].split(":"), *_STANDARD_FOLDERS)))
+        self._script_env = {**env, "PATH": path}
 
     @property
     def commands(self) -> Mapping[str, Command]:
@@ -180,6 +195,7 @@ class Policy:
             user=run.get("user"),
             directory=run.get("directory"),
             env=self._script_env,
+            keep_background=bool(run.get("keep_background")),
         )
 
     def _named_command(self, run: Assignment) -> Command:
@@ -220,7 +236,7 @@ def _find_script(run: Assignment, env: dict[str, str], directory: str) -> Script
     if text.partition("\n")[0].endswith("\r"):
         text = text.replace("\r\n", "\n")
     # A name such as `email.py` or `sync.json` would mean something to the interpreter.
-    return Script(run["job_name"].replace(".", "-"), text, line.argv)
+    return Script(run["job_name"].replace(".", "-"), text, line.argv, basename(program))
 
 
 def find_account(user: str | None, group: str | None) -> Account:

@@ -24,7 +24,7 @@ _PR_SET_CHILD_SUBREAPER = 36
 _IGNORED_SIGNALS = [n for n in signal.valid_signals() if signal.getsignal(n) is signal.SIG_IGN]
 """Signals that Python or the runner's parent ignores. A command would inherit that setting."""
 
-_REHEARSAL = marshal.dumps((["/"], {"PATH": "/"}, ("", "", 0, 0, None), ".", False, None, False))
+_REHEARSAL = marshal.dumps((["/"], {"PATH": "/"}, ("", "", 0, 0, None), ["."], False, None, False))
 """A request that changes nothing and fails at its last step, since a directory cannot be executed.
 
 A forked process copies each page of memory on first use, which takes longer than the work itself.
@@ -87,8 +87,10 @@ class Launcher:
     def start(self, spec: ProcessSpec) -> None:
         """Start the command; raise ``NotStarted`` or ``OSError`` if that fails."""
         account, has_input = tuple(spec.account), bool(spec.stdin)
+        # Entering the directory first gives the usual error if the user cannot.
+        folders = [spec.directory, *filter(None, [spec.start_in])]
         request = marshal.dumps(
-            (spec.argv, spec.env, account, spec.directory, has_input, spec.pam, spec.is_unit)
+            (spec.argv, spec.env, account, folders, has_input, spec.pam, spec.is_unit)
         )
         while request:
             request = request[os.write(self._request, request) :]
@@ -129,7 +131,7 @@ def _execute(request: bytes, stdin: int) -> str:
     """Replace this process with the requested command, or return why that failed."""
     step = "cannot start"
     try:
-        words, variables, identity, directory, has_input, pam, is_unit = marshal.loads(request)  # noqa: S302
+        words, variables, identity, folders, has_input, pam, is_unit = marshal.loads(request)  # noqa: S302
         account = Account(*identity)
         if has_input:
             os.dup2(stdin, 0)
@@ -142,8 +144,9 @@ def _execute(request: bytes, stdin: int) -> str:
             os.setgroups(account.groups)
             os.setgid(account.gid)
             os.setuid(account.uid)
-        step = f"cannot enter the directory {directory}"
-        os.chdir(directory)
+        for folder in folders:
+            step = f"cannot enter the directory {folder}"
+            os.chdir(folder)
         step = f"cannot run {words[0]}"
         # As UTF-8, whatever the runner's locale is.
         argv = [word.encode() for word in words]

@@ -1,60 +1,150 @@
-"""The file from which an interpreter reads a job's script, for as long as the run lasts."""
+"""The file from which an interpreter reads a job's script, for as long as the run lasts.
+
+A run has a folder of its own, which only its user can enter. The script lies one level deeper, so
+that what it writes to the parent of its own folder is noticed too::
+
+    tocsin-1f0e…/script/NAME
+    tocsin-1f0e…/line            where bash notes the line at which -e stops it
+    tocsin-1f0e…/node_modules    a link to the packages of the job's directory
+    tocsin-1f0e…/package.json    keeps Node.js from following that of a folder further up
+"""
 
 from __future__ import annotations
 
 import os
-from contextlib import suppress
+import stat
+from contextlib import ExitStack, suppress
 from pathlib import Path
+from typing import Any, NamedTuple
 
-from tocsin.standalone.runner.policy import NotStarted, ProcessSpec
+from tocsin.standalone.runner.policy import NotStarted, ProcessSpec, Script
+from tocsin.standalone.runner.shell_script import LINE_SIZE, replace_first_line
 
-_FOLDERS = ("/tmp", "/dev/shm")  # noqa: S108
-"""Every user can enter these. The second lets a script run that is to clean up a full disk."""
+_INNER, _LINE, _MODULES, _PACKAGE = "script", "line", "node_modules", "package.json"
 
-
-def new_folder_name() -> str:
-    """Return a name for a run's folder that no other user can guess, and so create first."""
-    return f"tocsin-{os.urandom(8).hex()}"
-
-
-def write_script(spec: ProcessSpec, folder_name: str) -> ProcessSpec:
-    """Write a process's script, if it has one, and return the process with the file's path.
-
-    The interpreter is started with that path, so the file system need not allow executing it.
-    """
-    if (script := spec.script) is None:
-        return spec
-    reason = None
-    for parent in _FOLDERS:
-        path = Path(parent, folder_name, script.name)
-        try:
-            path.parent.mkdir(0o700)
-            with os.fdopen(
-                os.open(path, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o500), "wb"
-            ) as file:
-                file.write(script.text.encode(errors="replace"))
-                if spec.account.groups is not None:
-                    os.fchown(file.fileno(), spec.account.uid, spec.account.gid)
-            # A script that writes beside itself must fail, and not leave its results in /tmp.
-            path.parent.chmod(0o555)
-        except OSError as error:
-            reason = error.strerror
-            remove_script(folder_name, script.name)
-        else:
-            return spec._replace(argv=[*script.interpreter, str(path), *spec.argv])
-    raise NotStarted(f"cannot write the script to {' or '.join(_FOLDERS)}: {reason}")
+_LAST_RESORTS = ("/dev/shm", "/tmp")  # noqa: S108
+"""Every user can write here. They let a script run that is to clean up a full disk."""
 
 
-def remove_script(folder_name: str, name: str) -> None:
-    """Remove a run's script and its folder, but nothing else that root may have put there."""
-    for parent in _FOLDERS:
-        with suppress(OSError):
-            # Another user can have taken the name since a reboot, so follow no link.
-            folder = os.open(Path(parent, folder_name), os.O_DIRECTORY | os.O_NOFOLLOW)
+class ScriptFile(NamedTuple):
+    """The names of a run's folder and of its script, which the journal keeps for a recovery."""
+
+    folder: str
+    name: str
+
+    def write(self, spec: ProcessSpec, script: Script, state_directory: Path) -> ProcessSpec:
+        """Write the script, and return the process that runs it.
+
+        The interpreter is started with a path, so the file system need not allow executing it. A
+        shell starts beside its file, and its first line takes it to the job's directory. The folder
+        of ``$0``, which is ``.``, is then that directory.
+        """
+        reasons = []
+        for parent in sorted(_list_parents(state_directory), key=_has_shared_ancestor):
+            folder = parent / self.folder
             try:
-                os.fchmod(folder, 0o700)
-                with suppress(FileNotFoundError):
-                    os.unlink(name, dir_fd=folder)
-            finally:
-                os.close(folder)
-            Path(parent, folder_name).rmdir()
+                _fill_folder(folder, spec, script)
+            except OSError as error:
+                reasons.append(f"{parent}: {error.strerror}")
+                self.remove(state_directory)
+                continue
+            path = f"./{self.name}" if script.is_shell else str(folder / _INNER / self.name)
+            start_in = str(folder / _INNER) if script.is_shell else None
+            return spec._replace(argv=[*script.interpreter, path, *spec.argv], start_in=start_in)
+        raise NotStarted(f"cannot write the script to {'; '.join(reasons)}")
+
+    def remove(self, state_directory: Path) -> dict[str, Any]:
+        """Remove the runner's own files, and return what the folder adds to the run's result.
+
+        What the script has written there stays, because it may be the only copy.
+        """
+        found: dict[str, Any] = {}
+        for parent in _list_parents(state_directory):
+            folder = parent / self.folder
+            with suppress(OSError):
+                found["failed_line"] = _empty_folder(folder, self.name)
+                folder.rmdir()
+            if os.path.lexists(folder):
+                found["error"] = (
+                    "the script wrote beside its own file, which is not in the job's directory; "
+                    f"write to the working directory instead. The files are in {folder}"
+                )
+        return found
+
+
+def name_script_file(script: Script) -> ScriptFile:
+    """Choose a name for a run's folder that no other user can guess, and so create first."""
+    return ScriptFile(f"tocsin-{os.urandom(8).hex()}", script.name)
+
+
+def _list_parents(state_directory: Path) -> list[Path]:
+    """Return where a run's folder may be, in the order of preference."""
+    if os.geteuid() == 0:  # The job's user could not enter the state directory.
+        own = ["/var/lib/tocsin-scripts", "/run/tocsin-scripts"]
+    else:
+        home = os.path.expanduser("~")  # noqa: PTH111  # pathlib raises for a user without a name
+        own = [f"{state_directory}/scripts", f"{home}/.tocsin-scripts"]
+    return [Path(os.path.realpath(parent)) for parent in (*own, *_LAST_RESORTS)]
+
+
+def _has_shared_ancestor(folder: Path) -> bool:
+    """Whether another user could put files above a script, where Node.js looks for packages."""
+    for ancestor in (folder, *folder.parents):
+        with suppress(OSError):
+            found = ancestor.stat()
+            if found.st_uid not in {0, os.geteuid()} or found.st_mode & (
+                stat.S_IWGRP | stat.S_IWOTH
+            ):
+                return True
+    return False
+
+
+def _fill_folder(folder: Path, spec: ProcessSpec, script: Script) -> None:
+    with suppress(FileExistsError):
+        folder.parent.mkdir(0o700)
+        folder.parent.chmod(0o711)
+    folder.mkdir(0o700)
+    (folder / _INNER).mkdir(0o700)
+    if script.is_shell:
+        text = replace_first_line(script, spec.directory, str(folder / _LINE))
+        # Its bytes exist in advance, so that bash can overwrite them on a full disk.
+        files = {f"{_INNER}/{script.name}": text, _LINE: " " * LINE_SIZE}
+    else:
+        files = {f"{_INNER}/{script.name}": script.text, _PACKAGE: "{}"}
+        (folder / _MODULES).symlink_to(Path(spec.directory, _MODULES))  # NODE_PATH misses `import`.
+    for name, content in files.items():
+        descriptor = os.open(folder / name, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o700)
+        with os.fdopen(descriptor, "wb") as file:
+            file.write(content.encode(errors="replace"))
+    # The user may write here. A write that is denied could go unnoticed, and one that works cannot.
+    if spec.account.groups is not None:
+        for name in (*files, _INNER, "."):
+            os.chown(folder / name, spec.account.uid, spec.account.gid)
+
+
+def _empty_folder(folder: Path, name: str) -> int | None:
+    """Remove the runner's files from a run's folder; return the line that bash has noted."""
+    line = None
+    with ExitStack() as descriptors:
+
+        def open_own(path: str | Path, flags: int, within: int | None = None) -> int:
+            # The job's user owns the folder and the runner may be root, so follow no link.
+            descriptor = os.open(path, flags | os.O_NOFOLLOW | os.O_NONBLOCK, dir_fd=within)
+            descriptors.callback(os.close, descriptor)
+            return descriptor
+
+        outer = open_own(folder, os.O_DIRECTORY)
+        with suppress(OSError, ValueError):
+            line = int(os.read(open_own(_LINE, os.O_RDONLY, outer), LINE_SIZE))
+        with suppress(OSError):
+            inner = open_own(_INNER, os.O_DIRECTORY, outer)
+            with suppress(FileNotFoundError):
+                os.unlink(name, dir_fd=inner)
+            os.rmdir(_INNER, dir_fd=outer)
+        # A runner of 0.8.0 has put the script itself here, and made the folder read-only.
+        os.fchmod(outer, 0o700)
+        for own in (_LINE, _MODULES, _PACKAGE, name):
+            with suppress(OSError):
+                os.unlink(own, dir_fd=outer)
+    # Line 1 is the runner's own. Bash also gives it for a command in the text of a trap.
+    return line if line and line > 1 else None

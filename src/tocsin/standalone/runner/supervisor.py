@@ -20,10 +20,11 @@ from tocsin.standalone.runner.processes import (
     send_signals,
 )
 from tocsin.standalone.runner.reporter import Reporter
-from tocsin.standalone.runner.script_file import new_folder_name, remove_script, write_script
+from tocsin.standalone.runner.script_file import ScriptFile, name_script_file
 from tocsin.standalone.runner.server import Refused, RunnerClient, Unavailable
 from tocsin.standalone.runner.server_stop import REPORT_TIME, SERVER_STOP_SIGNAL
 from tocsin.standalone.runner.service import is_host_stopping
+from tocsin.standalone.runner.shell_script import OwnFileGuard
 from tocsin.standalone.runner.tree import ProcessTree, Waker
 
 GRANT_LIFETIME = 15.0
@@ -91,8 +92,7 @@ class Supervisor:
         self._output = OutputBuffer(journal.spool_path(entry))
         self._reporter: Reporter | None = None
         self._tree: ProcessTree | None = None
-        self._script: list[str] | None = entry.details.get("script")
-        """The folder and name of the run's script file, which a recovery removes too."""
+        self._script = ScriptFile(*entry.details["script"]) if "script" in entry.details else None
         self._shutting_down = False
         self._stop_grace = stop_grace
         self._end_by: float | None = None
@@ -122,8 +122,9 @@ class Supervisor:
                 self._save_state(State.REPORTED, {})
                 return
             finally:
-                if self._script:
-                    remove_script(*self._script)
+                noted = self._script.remove(self._journal.directory) if self._script else {}
+            if result.get("stopped") is None:
+                result = {**noted, **result}
             self._output.save()
             self._save_state(State.ENDED, result)
             logged = ("exit_code", "signal", "stopped", "error", "duration_ms", "stopped_processes")
@@ -171,13 +172,14 @@ class Supervisor:
             launcher = launcher or Launcher()
             details: dict[str, Any] = {"process": launcher.process, "kill_after": spec.kill_after}
             if spec.script:
-                details["script"] = self._script = [new_folder_name(), spec.script.name]
+                details["script"] = self._script = name_script_file(spec.script)
             self._journal.write(self._entry._replace(state=State.STARTED, details=details))
-            if self._script:
-                spec = write_script(spec, self._script[0])
-            mail = OutputMail(spec, run["job_name"])
+            if self._script and spec.script:
+                spec = self._script.write(spec, spec.script, self._journal.directory)
+            mail, guard = OutputMail(spec, run["job_name"]), OwnFileGuard(spec)
 
             def keep(data: bytes, *, final: bool = False) -> None:
+                guard.feed(data)
                 self._output.append(data := masker.feed(data, final=final))
                 mail.append(data)
 
@@ -196,6 +198,8 @@ class Supervisor:
         result = tree.wait(lambda: reporter.cancelled)
         keep(b"", final=True)
         self._output.append(mail.send().encode())
+        if guard.error and result["stopped"] is None:
+            result["error"] = guard.error
         if result.get("exit_code") != 0 and (self._shutting_down or is_host_stopping()):
             result["during_shutdown"] = True
         return result

@@ -1,4 +1,4 @@
-"""The backups that nobody asks for each time: the daily one, and the one before a migration."""
+"""The backups that nobody asks for each time: the daily one, and the one before an upgrade."""
 
 import fcntl
 import os
@@ -70,7 +70,7 @@ class BackupFolder:
 
 @contextmanager
 def backup_before_migration(path: str, version: str, report: FindingReporter) -> Iterator[None]:
-    """Back up a database that has an older schema, and let no other process do so in the block.
+    """Back up a database that has an older schema or format, and let no other do so in the block.
 
     ``report`` receives the result. A failure does not prevent the migration.
     """
@@ -88,7 +88,7 @@ def _is_outdated(path: str) -> bool:
     with suppress(TocsinError), translated_errors(translate_error, path):
         if os.path.isfile(path):  # noqa: PTH113  # `Path.is_file` may raise
             with connect(path, "rw", reader=True) as conn:
-                return migrations.next_revision(conn) is not None
+                return migrations.is_upgrade_due(conn)
     return False
 
 
@@ -104,7 +104,10 @@ def _back_up_beside(path: str, target: Path) -> Finding:
         if (free := shutil.disk_usage(target.parent).free) < needed:
             raise StoreFull(f"{format_mib(free)} are free, and {format_mib(needed)} are needed")
         back_up(path, fresh, lambda *_: None)
-        fresh.replace(target)
+        if _is_outdated(str(fresh)):
+            fresh.replace(target)
+        else:  # Another node has made its backup, and raised the format since.
+            fresh.unlink()
     except (TocsinError, OSError) as error:
         problem = f"no backup was made before the migration: {str(error).partition('; ')[0]}"
         return Finding(code="no_backup", problem=problem, remedy="keep your last backup")

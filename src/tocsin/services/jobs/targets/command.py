@@ -69,6 +69,10 @@ class _RequestFields(KeywordsIn, total=False):
     stdin: Annotated[str | None, Field(max_length=MAX_TEXT, description="Standard input.")]
     timeout: Annotated[Duration, Field(description=TIMEOUT_DESCRIPTION)]
     kill_after: Annotated[Duration, Field(description="Between TERM and KILL; up to 1 h.")]
+    keep_background: Annotated[
+        bool | None,
+        Field(description="With `shell`: let the script's processes go on after it has exited."),
+    ]
     exit_codes: Annotated[
         list[Annotated[int, Field(ge=0, le=255)]] | None,
         Field(min_length=1, max_length=256, description="Exit statuses that mean success."),
@@ -100,6 +104,7 @@ class _ResponseFields(KeywordsOut, total=False):
     stdin: str
     timeout: Annotated[str, Field(examples=["1h30m"])]
     kill_after: str
+    keep_background: bool
     exit_codes: list[int]
     start_timeout: str
     heartbeat_timeout: str
@@ -123,6 +128,7 @@ def _read_target(data: _RequestFields, problems: Problems, _: TargetDefaults) ->
         stdin=data.get("stdin"),
         timeout=duration("timeout", 1, MAX_TIMEOUT),
         kill_after=duration("kill_after", 0, HOUR),
+        keep_background=bool(data.get("keep_background")),
         exit_codes=None if codes is None else tuple(dict.fromkeys(codes)),
         keywords=keywords_from_json(data),
         start_timeout=duration("start_timeout", SECOND, 7 * DAY) or START_TIMEOUT,
@@ -182,7 +188,11 @@ def _check_named_command(target: CommandTarget, problems: Problems) -> None:
         problems.append(target_problem("command", message, "pattern"))
     problems += [
         target_problem(name, "needs shell; for a named command, the runner sets it", "conflict")
-        for name, value in (("user", target.user), ("directory", target.directory))
+        for name, value in (
+            ("user", target.user),
+            ("directory", target.directory),
+            ("keep_background", target.keep_background or None),
+        )
         if value is not None
     ]
 
