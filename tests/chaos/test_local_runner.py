@@ -156,6 +156,7 @@ def test_scripts_get_the_servers_path_and_time_zone_and_named_commands_do_not(tm
 
         script = SCRIPT | {"command": "/usr/bin/env"}
         path = f"/usr/bin:/bin:/opt/tools:{Path(sys.executable).parent}"
+        path += ":/usr/local/bin:/usr/local/sbin:/usr/sbin:/sbin"
         assert variables(script) == {"PATH": path, "TZ": "Asia/Tokyo"}
         own = {"PATH": "/opt/job", "TZ": "UTC"}
         assert variables(script | {"env": own}) == own

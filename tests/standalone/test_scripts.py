@@ -152,6 +152,9 @@ def test_another_script_fails_if_it_leaves_files_beside_itself_and_they_stay(nod
         "{ exec 9< ${0}; } 2>/dev/null\nflock -n 9 || exit 0",
         '[ -n "$LOCKED" ] || LOCKED=1 exec flock -n "$0" bash "$0"',
         '[ -n "$LOCKED" ] || LOCKED=1 exec flock -en "$0" "$0" "$@"',
+        'ME=$(readlink -f "$0")\n[ -n "$LOCKED" ] || LOCKED=1 exec flock -n "$ME" bash "$ME"',
+        'exec >>log 2>&1; LOCK=$0\nexec 9<"$LOCK"\nflock -n 9 || exit 0',
+        'exec >>log 2>&1\n(flock -n 9 || exit 0) 9<"$0"',
         'grep -c work "$0"',
         'sed -n 2p "$(realpath "$0")"',
         '[ -n "$1" ] || { "$0" again; exit 0; }',
@@ -170,6 +173,8 @@ def test_a_script_that_needs_its_own_file_does_not_succeed(node, directory, shel
     [
         'exec 9>"$(dirname "$0")/lock"\nflock -n 9',
         '# Not exec 9<"$0"\nflock -n "$0" true',
+        "exec 9>lock; flock -n 9; echo 90 | awk '80 < $0 { print }'",
+        'usage() { head -3 < "$0"; }\nLOCK="$0.lock"; touch "$LOCK"; exec 9<"$LOCK"; flock -n 9',
         'echo "$0"; ls ./job || mkdir job',
         'echo "usage: $0"; cat missing; missing || printf "again... "; missing',
     ],
@@ -188,6 +193,12 @@ def test_node_finds_the_packages_of_the_jobs_directory(node, directory, statemen
     script = f"#!{shutil.which('node')}\n{statement}\nconsole.log(pad)"
     assert run_script(node, script, directory=str(directory)) == (0, "padded\n")
     assert (package / "index.js").exists()
+
+
+def test_bash_reads_its_startup_file_from_the_jobs_directory(node, directory):
+    (directory / "settings").write_text("DB=shop")
+    fields = {"directory": str(directory), "env": {"BASH_ENV": "settings"}}
+    assert run_script(node, BASH + "echo $DB", **fields) == (0, "shop\n")
 
 
 def test_only_a_script_gets_the_standard_folders_and_unbuffered_python(host, node):
@@ -210,6 +221,12 @@ def test_only_a_script_gets_the_standard_folders_and_unbuffered_python(host, nod
         (BASH + "trap 'echo \"status $?\"; false' EXIT\nsh -c 'exit 7'", 4),
         (BASH + "echo false >library\nsource ./library", 4),
         (BASH + "trap 'echo own trap' ERR\nwork() { false; }\nx=$(work; echo a)\nfalse", None),
+        (BASH + "echo a\n[[ -d /missing ]]", 4),
+        (BASH + "echo a\n(exit 3)", 4),
+        (BASH + "sh -c 'exit 3' | cat", 3),
+        (BASH + "echo a\nwhile read -r row; do\n  echo\ndone <missing", None),
+        (BASH + "log() { :; }\n[ \"$(sh -c 'echo $PPID')\" = $$ ]\nfalse", 5),
+        (BASH + "log() { :; }\n(cd / && sleep 9) &\nsleep .3; cat /proc/$!/comm; kill $!", None),
         (BASH + "trap false EXIT\ntrue", None),
         (BASH + "set +e\nfalse\nset -e\nfalse || true\nexit 3", None),
         ("#!/bin/bash\nfalse\nfalse", None),

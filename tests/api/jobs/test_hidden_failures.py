@@ -85,6 +85,7 @@ async def test_only_a_line_for_a_posix_shell_is_read(api, command, shell, warns)
         ("#!/bin/bash\nDB=shop\nsource /etc/profile\nset -e\n./dump\n./upload", None, ""),
         ('#!/bin/bash\n[ -n "$1" ] || exit 2\nset -e\n./dump\n./upload', None, ""),
         (f"#!/bin/bash\ndump() {{\n{PIPELINE}\n}}\nset -eo pipefail\ndump\nrm old", None, ""),
+        ("#!/bin/bash\n[[ -n $DEBUG ]] && set -x\nset -e\n./dump\n./upload", None, ""),
         ("cd /srv &&\n./backup &&\nrm old", "/bin/sh", ""),
         ("import sys\nsys.stdout.write('x')", "/usr/bin/python3", ""),
     ],

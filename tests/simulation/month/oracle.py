@@ -47,11 +47,13 @@ def _is_critical(record, email):
     return False
 
 
-def _loses_runs(record, name, time):
-    """Whether a task's owner is owed a warning, because two of twenty runs have had no result."""
-    losses = [event.at for event in record.events if event.name == name and event.cause in LOSSES]
+def _warns_of_lost_runs(record, email):
+    """Whether it is about a task with check-ins of which two runs in twenty have had no result."""
+    losses = [
+        event.at for event in record.events if event.cause in LOSSES and event.name in email.subject
+    ]
     return any(
-        second - first < TWENTY_RUNS and second <= time < second + TWENTY_RUNS
+        second - first < TWENTY_RUNS and second <= email.at < second + TWENTY_RUNS
         for first, second in pairwise(losses)
     )
 
@@ -63,11 +65,7 @@ def _judge(record, email):
             return Judged(email, NEEDED, failure.cause)
     if names and names <= record.unreliable:
         return Judged(email, UNCOUNTED, "Laptop, development machine, flaky cron job")
-    if (
-        names
-        and all(_loses_runs(record, name, email.at) for name in names)
-        and not _is_critical(record, email)
-    ):
+    if not names and _warns_of_lost_runs(record, email) and not _is_critical(record, email):
         return Judged(email, NEEDED, "Two of twenty runs are lost")
     # The cause only labels the message: the last event that touched what it names, or anything.
     earlier = [event for event in record.events if event.at <= email.at]

@@ -3,17 +3,18 @@
 import pytest
 
 from tests.simulation.month.oracle import list_violations
-from tests.simulation.month.record import Email, Failure, Record
+from tests.simulation.month.record import Email, Event, Failure, Record
 
 ALERT = Email(1_100, "db-backup is broken", "")
 
 
-def list_found(*emails, severity="warning"):
+def list_found(*emails, severity="warning", events=()):
     record = Record(
         names={"db-backup", "db-backup-2", "laptop-backup"},
         unreliable={"laptop-backup"},
         failures=[Failure("Backup fails", "db-backup", 1_000, 1_040, 5_000)],
         emails=list(emails),
+        events=list(events),
         webhooks=[(0, {"data": {"incident": {"number": 7, "severity": severity}}})],
     )
     return list_violations(record)
@@ -49,3 +50,10 @@ def test_one_critical_avoidable_message_is_a_violation():
 def test_a_failure_must_be_announced_within_a_minute_of_its_certainty(at):
     (violation,) = list_found(Email(at, ALERT.subject, ""))
     assert violation.startswith("db-backup was not announced")
+
+
+@pytest.mark.parametrize(("kills", "is_needed"), [([100], False), ([100, 900], True)])
+def test_a_warning_about_a_task_is_needed_only_after_its_second_lost_run(kills, is_needed):
+    events = [Event(at, "A deploy kills a task with check-ins", "carts") for at in kills]
+    warnings = [Email(2_000, "shop-carts", "")] * 7
+    assert (list_found(ALERT, *warnings, events=events) == []) is is_needed

@@ -249,7 +249,7 @@ def create(
     keep_background: Annotated[
         bool | None,
         _command(
-            "--keep-background/--stop-background",
+            "--keep-background/--no-keep-background",
             help="For a script: let its processes go on after it. Default: stop them.",
         ),
     ] = None,

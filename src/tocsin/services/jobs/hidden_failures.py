@@ -18,6 +18,7 @@ _ERREXIT = re.compile(r"\bset( -\w{1,9}){0,5} -[A-Za-z]{0,9}e|(?<!\+o )\berrexit
 _HANDLES_FAILURES = re.compile(r"\b(exit|trap)\b")
 _PREPARATION = re.compile(
     r"(set|shopt|export|readonly|declare|unset|umask|trap|source|echo|\.)\s|\w+=|exec [\d<>&]"
+    r"|(conda|module) |.{0,200}&& (set|source|\.) "
 )
 """A line that does none of the work, so that the shell's options may follow it."""
 _FUNCTION = re.compile(r"function\s|[\w:.-]+ ?\(\)")

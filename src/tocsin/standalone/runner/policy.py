@@ -235,6 +235,11 @@ def _find_script(run: Assignment, env: dict[str, str], directory: str) -> Script
         env["PYTHONPATH"] = ":".join(filter(None, (env.get("PYTHONPATH"), directory)))
     if text.partition("\n")[0].endswith("\r"):
         text = text.replace("\r\n", "\n")
+    if startup := env.get("BASH_ENV", ""):
+        # Bash reads this file before it is in the job's directory.
+        env["BASH_ENV"] = startup if startup[0] in "/$~" else f"{directory}/{startup}"
+    if basename(program) == "busybox":
+        program = line.interpreter[:2][-1]
     # A name such as `email.py` or `sync.json` would mean something to the interpreter.
     return Script(run["job_name"].replace(".", "-"), text, line.argv, basename(program))
 

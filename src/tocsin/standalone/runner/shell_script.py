@@ -14,28 +14,46 @@ from tocsin.standalone.runner.policy import NotStarted, ProcessSpec, Script
 
 LINE_SIZE = 16
 
-_NOTE_LINE = """{{ if [[ $- == *e* && ${{BASHPID-$$}} == $$ ]]; then
-if [[ ${{BASH_SOURCE-}} == "$0" ]]; then builtin echo "$LINENO";
+_NOTE_LINE = """{{ if [[ $- == *e* && ${{BASHPID-$$}} == $$ &&
+( " ${{PIPESTATUS[*]}} " == *" $? "* ||
+${{BASH_COMMAND::2}} == "((" || ${{BASH_COMMAND::2}} == "[[" ) ]];
+then if [[ ${{BASH_SOURCE-}} == "$0" ]]; then builtin echo "$LINENO";
 else builtin echo "${{BASH_LINENO[@]: -2:1}}"; fi 1<>{file} || :;
 builtin trap - ERR; fi; }} 2>/dev/null""".replace("\n", " ")
 """The trap that notes where ``-e`` stops a script, or where it has called a library that fails.
 
 It prints nothing, even with ``-x``. It must not note ``$BASH_COMMAND``, which can hold secrets.
+After a loop's redirection has failed, ``LINENO`` and ``PIPESTATUS`` are still those of the command
+before it, so nothing is noted then. Bash's own message has that line. A test or an arithmetic
+command is the exception, because it has not set ``PIPESTATUS`` yet.
 """
 
-_MAY_SET_TRAP = re.compile(r"\b(ERR|source)\b|\btrap\b.{0,200}\berr\b|(^|[;&|{\s])\.[ \t]+\S*[/$.]")
-"""With ``set -E``, a trap of the script or of its libraries would fire in more places."""
+_FUNCTION = re.compile(r"\(\)|\bfunction\b")
+_NOTICES_INHERITED_TRAP = re.compile(
+    r"\b(ERR|source)\b|\btrap\b.{0,200}\berr\b|(^|[;&|{\s])\.[ \t]{1,9}\S{0,99}[/$.]"
+    r"|\b(ps|pgrep|pkill|pidof|fuser|lsof|kill|killall|jobs|PPID)\b|\$\{?!|/proc/"
+)
+"""A failure in a function has a line only with ``set -E``, which a script notices in two ways.
 
-_OWN_PATH = r"\$\{?(?:0|BASH_SOURCE)\b"
-_OWN_FILE = r"\"?\$(?:0|\{0\}|BASH_SOURCE|\{BASH_SOURCE(?:\[0\])?\})\"?(?![^\s;&|)])"
-_OPENS_OWN_FILE = re.compile(rf"(?:<[ \t]?|\b\w{{0,2}}sh(?: -\w{{1,9}})? ){_OWN_FILE}")
+A trap of its own or of its libraries fires in more places. And a subshell stays beside its last
+command instead of becoming it, which changes ``$!`` and what ``pgrep`` counts.
+"""
+
+_OWN_PATH = re.compile(r"\$\{?(?:0|BASH_SOURCE)\b")
+_VARIABLE = r"\"?\$\{?(\w{1,99})(?:\[0\])?\}?\"?(?![^\s;&|)])"
+_OWN_FILE_VARIABLE = re.compile(
+    r"\b(\w{1,99})=\"?(?:\$\((?:realpath|readlink)(?: --?\w?){0,2} \"?)?"
+    r"\$\{?(?:0|BASH_SOURCE)(?:\[0\])?\}?[\")]{0,3}(?![^\s;])"
+)
+_OPENED_FOR_LOCK = re.compile(rf"(?:\bexec|[)}}]) (?:\d{{1,3}}|\{{\w{{1,99}}\}})< ?{_VARIABLE}")
+_RUN_UNDER_LOCK = re.compile(rf"\bflock .{{0,200}}sh(?: -\w{{1,9}})? {_VARIABLE}")
 _COMMENT = re.compile(r"^[ \t]{0,80}#.*", re.MULTILINE)
 
-_MISSING_FILE = (
-    "(?:[ '\"`]|\u2018)PATH(?:['\"]|\u2019)?(?: for reading)?:? [(]?"
-    "(?:No such file|(?:command )?not found)|o such file or directory: PATH\n"
+_BEFORE_PATH = (b" ", b"'", b'"', b"`", "\u2018".encode())
+_IS_MISSING = re.compile(
+    rb"(?:['\"]|\xe2\x80\x99)?(?: for reading)?:? \(?(?:No such file|(?:command )?not found)"
 )
-"""How the shells and the usual programs say that a file is missing."""
+"""How the shells and the usual programs say that a file is missing. Only zsh names it last."""
 _LONGEST_MESSAGE = 1_000
 
 
@@ -46,7 +64,9 @@ def replace_first_line(script: Script, directory: str, line_file: str) -> str:
     lock that another run holds, and succeed without ever working.
     """
     code = _COMMENT.sub("", script.text)
-    if "flock" in code and _OPENS_OWN_FILE.search(code):
+    own_file = {"0", "BASH_SOURCE", *_OWN_FILE_VARIABLE.findall(code)}
+    locked = {*_OPENED_FOR_LOCK.findall(code), *_RUN_UNDER_LOCK.findall(code)}
+    if "flock" in code and own_file & locked:
         raise NotStarted(
             'the script locks "$0", which is no file; lock a file with a fixed path, or set the '
             "job's overlap to skip"
@@ -54,8 +74,8 @@ def replace_first_line(script: Script, directory: str, line_file: str) -> str:
     steps = [f"cd -P -- {shlex.quote(directory)} || exit", "unset OLDPWD"]
     if script.program == "bash":
         steps.append(f"trap {shlex.quote(_NOTE_LINE.format(file=shlex.quote(line_file)))} ERR")
-        if not _MAY_SET_TRAP.search(code):
-            steps.append("set -E")  # Without it, a failure in a function has no line.
+        if _FUNCTION.search(code) and not _NOTICES_INHERITED_TRAP.search(code):
+            steps.append("set -E")
     return f"{{ {'; '.join(steps)}; }} 2>/dev/null\n" + script.text.partition("\n")[2]
 
 
@@ -65,24 +85,33 @@ class OwnFileGuard:
     def __init__(self, spec: ProcessSpec) -> None:
         self.error: str | None = None
         """Why the run must fail, once the output has shown that."""
-        self._tail, self._pattern = b"", None
+        self._tail = b""
+        self._paths: list[bytes] = []
         script = spec.script
         # A script that names `./NAME` itself means a file of its own, which may rightly be missing.
         if not (script and script.is_shell) or f"./{script.name}" in script.text:
             return
-        if re.search(_OWN_PATH, script.text):
-            folder, name = re.escape(os.path.realpath(spec.directory)), re.escape(script.name)
-            pattern = _MISSING_FILE.replace("PATH", rf"(?:\.|{folder})/{name}")
-            self._pattern = re.compile(pattern.encode(errors="replace"))
+        if _OWN_PATH.search(script.text):
+            folders = ".", os.path.realpath(spec.directory).rstrip("/")
+            self._paths = [f"{folder}/{script.name}".encode(errors="replace") for folder in folders]
 
     def feed(self, data: bytes) -> None:
         """Look at the next bytes of output."""
-        if self._pattern is None or self.error:
+        if not self._paths or self.error:
             return
         data = self._tail + data
         self._tail = data[-_LONGEST_MESSAGE:]
-        if (b"o such file" in data or b"not found" in data) and self._pattern.search(data):
+        if any(_says_missing(data, path) for path in self._paths):
             self.error = (
                 'the script tried to open or start "$0", which is no file; keep such a script in '
                 "a file on the host, and call that"
             )
+
+
+def _says_missing(output: bytes, path: bytes) -> bool:
+    parts = output.split(path)
+    return any(
+        (before.endswith(_BEFORE_PATH) and _IS_MISSING.match(after))
+        or (before.endswith(b"no such file or directory: ") and after.startswith(b"\n"))
+        for before, after in zip(parts, parts[1:])
+    )
