@@ -1,12 +1,13 @@
 """Settings and verbs of ``tocsin monitors`` with a real server."""
 
 import json
+import re
 from collections.abc import Callable, Iterator
 from pathlib import Path
 
 import pytest
 
-from tests.support.process import KEY, Tocsin
+from tests.support.process import KEY, Tocsin, wait_until
 from tocsin.cli.main import run
 from tocsin.client import Client
 
@@ -127,3 +128,16 @@ def test_filters_are_set_reset_exported_and_applied(say):
     say("apply all.yaml")
     assert filters() == [[1, 24], ["NO"], "5s", "fail"]
     assert "0 to 255" in say("monitors update filtered --success-codes 256", fails=True)
+
+
+@pytest.mark.slow
+def test_a_run_that_never_ends_is_shown_as_lost(say: Say, server: Tocsin) -> None:
+    say("monitors create export --longest-run 1s")
+    for run_id, status in (("killed", "started"), ("next", "started"), ("next", "succeeded")):
+        server.client.post(
+            "/api/v1/monitors/export/reports", json={"status": status, "run": run_id}
+        )
+    wait_until(lambda: not server.get("/monitors/export")["runs"], "the run is lost")
+    shown = say("monitors show export")
+    assert "Running" not in shown
+    assert re.search("^Lost +since .*\n +run killed$", shown, re.MULTILINE), shown

@@ -91,14 +91,13 @@ def test_a_failed_dump_before_gzip_alerts_in_the_derived_image(
     assert "finished" in run_script(host, "careless", f"#!/bin/bash\nset -e\n{DUMP}")
 
 
-def test_python_and_perl_run_from_their_first_lines_although_tmp_is_noexec(host, api):
-    assert "noexec" in host.shell(f"{EXEC} grep ' /tmp ' /proc/mounts")
+def test_python_and_perl_run_from_their_first_lines_and_leave_no_file(host, api):
     # Each result depends on an option that only the first line gives.
     python = "#!/usr/bin/env python3 -O\nimport sys\nprint(sys.argv[1], __debug__, __file__)"
-    assert "first False /tmp/" in run_script(host, "python", python, "--arg", "first")
+    assert "first False /data/" in run_script(host, "python", python, "--arg", "first")
     perl = '#!/usr/bin/perl -w\nprint "$ARGV[0] $^W $0\\n";'
-    assert "second 1 /tmp/" in run_script(host, "perl", perl, "--arg", "second")
-    assert "tocsin-" not in host.shell(f"{EXEC} ls /tmp")
+    assert "second 1 /data/" in run_script(host, "perl", perl, "--arg", "second")
+    assert host.shell(f"{EXEC} find /data -path '*/scripts/*'") == ""
 
 
 @pytest.mark.needs("python39", "curl")

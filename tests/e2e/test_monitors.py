@@ -260,7 +260,7 @@ def test_a_run_is_cancelled_and_a_pause_before_it_is_shown(
     expect(runs).to_contain_text("Paused by")
     page.get_by_role("button", name="Cancel run").click()
     page.get_by_role("button", name="Stop waiting").click()
-    expect(runs).to_contain_text("No end reported")
+    expect(runs).to_contain_text("no end reported")
 
 
 @pytest.mark.exhaustive

@@ -82,6 +82,7 @@ export function JobProblemPanel({
       }
     >
       {job.warning && <div data-testid="job-warning">{job.warning}</div>}
+      {attempt?.warning && <div>{capitalize(attempt.warning)}</div>}
       {waiting && onlyWaits && (
         <section aria-label="Waiting run">
           <ParentResults execution={waiting} />

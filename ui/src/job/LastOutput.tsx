@@ -22,7 +22,11 @@ export default function LastOutput({ run }: { run: ExecutionOut }) {
         </Link>
       }
     >
-      {warning && <div className="note warn">{capitalize(warning)}</div>}
+      {warning && (
+        <div className="note warn" style={{ marginBottom: 8 }}>
+          {capitalize(warning)}
+        </div>
+      )}
       {error && <ErrorNote error={error} retry={() => void refetch()} />}
       {data?.sections.length ? (
         <div className="last-output">

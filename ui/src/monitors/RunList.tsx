@@ -35,7 +35,7 @@ const STATES: Record<MonitorRun["status"], { label: string; tone: Tone; icon: Re
   ended: { label: "Result unknown", tone: "quiet", icon: <IconQuestionMark {...size} /> },
   skipped: { label: "Skipped", tone: "quiet", icon: <IconMinus {...size} /> },
   running: { label: "Running", tone: "busy", icon: <IconLoader2 {...size} className="turning" /> },
-  lost: { label: "No end reported", tone: "quiet", icon: <IconQuestionMark {...size} /> },
+  lost: { label: "Lost", tone: "quiet", icon: <IconQuestionMark {...size} /> },
   log: { label: "Log", tone: "quiet", icon: <IconNote {...size} /> },
 };
 
@@ -143,6 +143,7 @@ function Run({
   const at = run.startedAt ?? run.endedAt;
   const bytes = run.outputs.reduce((sum, output) => sum + output.size, 0);
   const details = [
+    run.status === "lost" && "no end reported",
     run.skipReason && SKIP_REASONS[run.skipReason],
     // A ping's host is only its address, with which the source begins.
     !run.source?.startsWith(`${run.host} `) && run.host && `on ${run.host}`,

@@ -88,9 +88,8 @@ def print_monitor(monitor: Item) -> None:
     _add_limit_rows(table, monitor)
     _add_success_rule_rows(table, monitor)
     add_number_rows(table, monitor)
-    lost = (monitor.get("condition") or {}).get("lost_runs")
-    for label, runs in (("Lost", lost), ("Running", monitor.get("runs"))):
-        for run in runs or ():
+    for label, field in (("Lost", "lost_runs"), ("Running", "runs")):
+        for run in monitor.get(field) or ():
             started = format_timestamp(run.get("started_at"), now)
             last_seen = format_relative_time(run.get("heard_at"), now)
             table.add(label, f"since {started}, heard {last_seen}")

@@ -78,6 +78,10 @@ def show_with_pause(
         if not as_json and (item.get("expect") or item.get("usual")):
             with suppress(ApiError):
                 item["numbers"] = client.get(f"{path}/numbers")["items"]
+        if not (is_job or as_json):
+            with suppress(ApiError):  # Only a terminal has got the condition already.
+                full = item if "condition" in item else client.get(path, include="condition")
+                item["lost_runs"] = full.get("condition", {}).get("lost_runs")
         if is_job and not as_json:
             with suppress(ApiError):
                 item["children"] = [
