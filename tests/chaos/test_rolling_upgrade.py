@@ -266,7 +266,9 @@ def roll(workload):
         upgrade(first)
     expected = {first.name: FORMAT} | {node.name: FORMATS[LATEST] for node in others}
     assert formats(first) == expected
-    assert upgrade_status(first) == BESIDE_OLD_NODES
+    # In a replicated cluster the leader runs the checks, and an old one knows of no upgrade.
+    if api(first, "POST", "/doctor", {})["node"] == first.name:
+        assert upgrade_status(first) == BESIDE_OLD_NODES
     with workload.in_flight(incidents=12 if scale.exhaustive else 1):
         # The old nodes alone must finish what the new one has stored. Twelve incidents make a
         # digest, which takes a minute.
