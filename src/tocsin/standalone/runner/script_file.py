@@ -92,9 +92,8 @@ def _has_shared_ancestor(folder: Path) -> bool:
     for ancestor in (folder, *folder.parents):
         with suppress(OSError):
             found = ancestor.stat()
-            if found.st_uid not in {0, os.geteuid()} or found.st_mode & (
-                stat.S_IWGRP | stat.S_IWOTH
-            ):
+            is_writable = found.st_mode & (stat.S_IWGRP | stat.S_IWOTH)
+            if is_writable or found.st_uid not in {0, os.geteuid()}:
                 return True
     return False
 
