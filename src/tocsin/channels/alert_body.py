@@ -27,6 +27,7 @@ from tocsin.domain.alerts.incident import AlertType, Closing, Subject, SubjectKi
 from tocsin.domain.alerts.notification import Notification, NotificationType, RunOutput
 from tocsin.domain.instant import parse_instant
 from tocsin.domain.sentences import capitalize
+from tocsin.domain.wording.phrases import format_namespace_option
 from tocsin.domain.wording.subjects import describe_failure, get_subject_words
 
 _MAX_NOTE = 500
@@ -137,19 +138,13 @@ def format_tolerance_hint(notice: Notification) -> list[str]:
     (subject,) = incident.subjects
     if incident.open:
         return [_ONE_OFF_HINT]
-    is_single = subject.count == 1 and subject.missed_since is None
     option = _TOLERANCES.get((subject.kind, subject.trouble))
-    if incident.closing is not Closing.RECOVERED or not is_single or option is None:
+    if incident.closing is not Closing.RECOVERED or not subject.is_single_run or option is None:
         return []
     command = f"tocsin {subject.kind}s update {one_line(subject.name)} {option}"
+    command += format_namespace_option(incident.namespace)
     what = get_subject_words(subject).label
-    return [f"Hint: To tolerate a single {what} run, use `{command}{format_scope(notice)}`."]
-
-
-def format_scope(notice: Notification) -> str:
-    """Return the option that a command needs to reach the incident's namespace, after a space."""
-    namespace = notice.incident.namespace
-    return "" if namespace == "default" else f" --namespace {namespace}"
+    return [f"Hint: To tolerate a single {what} run, use `{command}`."]
 
 
 def _find_hint(subject: Subject) -> str | None:

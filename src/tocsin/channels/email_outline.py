@@ -6,6 +6,7 @@ from tocsin.channels import alert_body, texts
 from tocsin.channels.subject_groups import SubjectGroup, group_subjects
 from tocsin.domain.alerts.incident import AlertType, SubjectKind
 from tocsin.domain.alerts.notification import Notification
+from tocsin.domain.wording.phrases import format_namespace_option
 
 MAX_SUBJECTS: Final = 50
 MAX_ERROR: Final = 500
@@ -57,7 +58,7 @@ def _advise_retry(notice: Notification) -> list[str]:
     # A combined message is about several incidents, and has no number to retry.
     if not has_lost_runs or notice.combined:
         return []
-    scope = alert_body.format_scope(notice)
+    scope = format_namespace_option(incident.namespace)
     # A retry also repeats the failed runs of jobs that have recovered since, so those count too.
     if any(subject.needs_check for subject in incident.subjects):
         return [f"Some calls may have worked. Check `tocsin undone{scope}` before you repeat any."]

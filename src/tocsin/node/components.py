@@ -7,12 +7,12 @@ from typing import TypeAlias
 from urllib.parse import urlsplit
 
 from tocsin.delivery.queues.sqs_consumer import SqsConsumer
-from tocsin.domain.access.permissions import DEFAULT_NAMESPACE
 from tocsin.domain.components import problem as kinds
 from tocsin.domain.components.capacity import check_limit
 from tocsin.domain.components.problem import Problem
 from tocsin.domain.instant import Millis
 from tocsin.domain.secrets.references import SIGNING
+from tocsin.domain.wording.phrases import format_namespace_option
 from tocsin.engine.core import EngineCore
 from tocsin.engine.maintenance.components import NodeCheck, StoredCheck
 from tocsin.node.certificates import CertificateFiles, check_stored_certificates
@@ -206,7 +206,7 @@ def check_secrets(
         if name == SIGNING:
             subject, command = "signing key", "signing rotate"
             then = " and give the new key to the receivers"
-        where = "" if namespace == DEFAULT_NAMESPACE else f" --namespace {namespace}"
+        where = format_namespace_option(namespace)
         yield kinds.SECRET_UNREADABLE.problem(
             name,
             namespace=namespace,

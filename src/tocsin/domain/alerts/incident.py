@@ -191,6 +191,11 @@ class Subject:
         return self.recovered_at is None
 
     @property
+    def is_single_run(self) -> bool:
+        """Whether its problem is about one bad run, with none missed after it."""
+        return self.count == 1 and self.missed_since is None
+
+    @property
     def paused_by_rule(self) -> bool:
         """Whether an alert rule has paused the job, which keeps it down until it is resumed."""
         return self.recovered_at is None and self.is_paused

@@ -18,9 +18,7 @@ from tocsin.domain.alerts.signal import Signal
 from tocsin.domain.alerts.subjects import SubjectInfo
 from tocsin.domain.executions.model import execution_id, fire_time_from_id
 from tocsin.domain.instant import HOUR, MINUTE, Millis
-from tocsin.domain.jobs.model import DeliveryMode, Job, JobSpec, Track
-from tocsin.domain.periods.reader import PeriodReader
-from tocsin.domain.periods.tracking import find_track
+from tocsin.domain.jobs.model import DeliveryMode, JobSpec, Track
 
 LONGEST_WAIT: Millis = 70 * MINUTE
 
@@ -58,23 +56,16 @@ def follows_alert(failed_runs: Sequence[bool]) -> bool:
     return len(stretches) > 1 and stretches[1] > 1
 
 
-def lacks_declaration(reader: PeriodReader, job: Job, subject: Subject) -> bool:
-    """Whether ``track: latest`` would have spared the alert about a job that has worked before.
-
-    It is false for a job whose runs all matter, whose owner must not be advised to lose one.
-    """
-    spec, kind = job.spec, kind_of(subject)
+def lacks_declaration(spec: JobSpec, subject: Subject) -> bool:
+    """Whether ``track: latest`` would have spared the alert about a job that has worked before."""
     if spec.track is not None or spec.delivery is DeliveryMode.AT_MOST_ONCE:
         return False
-    declared = replace(spec, track=Track.LATEST)
+    kind, declared = kind_of(subject), replace(spec, track=Track.LATEST)
     if declared.is_dispensable_call:
-        could_wait = kind.is_failure and subject.is_down
-    else:
-        is_single = subject.count == 1 and subject.missed_since is None
-        until = _find_next_deadline(spec, subject.since) if declared.has_next_chance else None
-        is_in_time = (subject.recovered_at or FOREVER) < (until or 0)
-        could_wait = kind.may_wait and is_single and is_in_time and not _is_triggered(subject)
-    return could_wait and find_track(reader, job) is Track.LATEST
+        return kind.is_failure and subject.is_down
+    until = _find_next_deadline(spec, subject.since) if declared.has_next_chance else None
+    is_in_time = (subject.recovered_at or FOREVER) < (until or 0)
+    return kind.may_wait and subject.is_single_run and is_in_time and not _is_triggered(subject)
 
 
 def _is_triggered(subject: Subject) -> bool:

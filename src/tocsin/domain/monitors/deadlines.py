@@ -18,13 +18,13 @@ from tocsin.domain.monitors.due_times import (
     find_overdue,
     find_warning_time,
     first_due_not_yet_missed,
-    is_alive,
     next_due_time,
     report_deadline,
     restart_deadline,
     run_deadline,
     run_time_limit,
     seems_lost,
+    shows_life,
 )
 from tocsin.domain.monitors.failure_share import add_run_result, tolerate_run
 from tocsin.domain.monitors.model import LONGEST_RUN, Health, Monitor, MonitorSpec
@@ -259,8 +259,8 @@ def _is_forgiven(spec: MonitorSpec, run: Run, deadline: Millis) -> bool:
     """Whether a run is merely lost, and one that started later has succeeded."""
     is_stale = deadline < run_time_limit(spec, run)
     has_own_limit = spec.longest_run or spec.max_duration or (is_stale and spec.stale_after)
-    shows_life = run.awaits_retry or run.parts or run.blocked_at or is_alive(spec, run, deadline)
-    return run.is_overtaken and not (has_own_limit or shows_life)
+    may_go_on = run.blocked_at or shows_life(spec, run, deadline)
+    return run.is_overtaken and not (has_own_limit or may_go_on)
 
 
 def _is_estimate(spec: MonitorSpec, state: MonitorState, run: Run) -> bool:
@@ -279,7 +279,7 @@ def _describe_overrun(
     error = f"a run did not end within {format_duration(round(allowed, -3) or allowed)}"
     if state.obstacle:
         return f"{error}; {state.obstacle}", deadline
-    alive = bool(run.awaits_retry or run.parts) or is_alive(spec, run, deadline)
+    alive = shows_life(spec, run, deadline)
     is_lost = seems_lost(spec, state, run, deadline)
     if run.usual_limit is not None and _is_estimate(spec, state, run):
         usual = usual_duration_of(run.usual_limit)

@@ -211,11 +211,15 @@ def is_alive(spec: MonitorSpec, run: Run, at: Millis) -> bool:
     return has_heartbeat or at < run.named_at + NAMED_FOR
 
 
+def shows_life(spec: MonitorSpec, run: Run, at: Millis) -> bool:
+    """Whether a run is alive, or waits for its scheduler to retry it or to start its parts."""
+    return bool(run.awaits_retry or run.parts) or is_alive(spec, run, at)
+
+
 def seems_lost(spec: MonitorSpec, state: MonitorState, run: Run, at: Millis) -> bool:
     """Whether a run that is past its deadline has probably died."""
-    shows_life = run.awaits_retry or run.parts or is_alive(spec, run, at)
     # Plain pings show no sign of life either, so only a later start suggests that the run has died.
-    return not shows_life and (state.began_at or 0) > run.started_at
+    return not shows_life(spec, run, at) and (state.began_at or 0) > run.started_at
 
 
 def list_live_runs(spec: MonitorSpec, state: MonitorState, now: Millis) -> list[Run]:

@@ -4,6 +4,7 @@ import re
 from collections.abc import Callable, Iterable, Sequence
 from typing import NamedTuple, TypeAlias
 
+from tocsin.domain.access.permissions import DEFAULT_NAMESPACE
 from tocsin.domain.duration import format_duration
 from tocsin.domain.instant import Millis, format_instant, parse_instant
 from tocsin.domain.sentences import capitalize
@@ -89,3 +90,8 @@ def localize_times(cause: str, format_time: Callable[[Millis], str]) -> str:
 
     own, colon, quoted = cause.partition(": ")
     return _TIMESTAMP.sub(localize, own) + colon + quoted
+
+
+def format_namespace_option(namespace: str) -> str:
+    """Return what a suggested command needs to reach a namespace, after a space."""
+    return "" if namespace == DEFAULT_NAMESPACE else f" --namespace {namespace}"

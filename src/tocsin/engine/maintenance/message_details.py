@@ -9,7 +9,8 @@ import structlog
 from tocsin.domain.alerts.incident import AlertType, Incident, Subject, SubjectKind
 from tocsin.domain.alerts.second_chance import lacks_declaration
 from tocsin.domain.instant import Millis
-from tocsin.domain.periods.tracking import count_unattended_entries
+from tocsin.domain.jobs.model import Track
+from tocsin.domain.periods.tracking import count_unattended_entries, find_track
 from tocsin.store.port import (
     ExecutionQuery,
     ExecutionStore,
@@ -79,10 +80,10 @@ async def _add_tolerance(
         return incident.subjects
     (subject,) = incident.subjects
     jobs = await store.get_jobs([subject.id]) if subject.kind is SubjectKind.JOB else {}
-    if (job := jobs.get(subject.id)) is None:
+    if (job := jobs.get(subject.id)) is None or not lacks_declaration(job.spec, subject):
         return incident.subjects
-    lacks = partial(lacks_declaration, job=job, subject=subject)
-    is_tolerable = await store.read_periods(lacks, now=now)
+    # The owner of a job whose runs all matter must not be advised to lose one.
+    is_tolerable = await store.read_periods(partial(find_track, job=job), now=now) is Track.LATEST
     if is_tolerable and not job.spec.schedule.is_once:
         is_tolerable = await _find_last_success(store, incident.namespace, subject) is not None
     return (replace(subject, is_tolerable=is_tolerable),)

@@ -18,6 +18,7 @@ from tocsin.domain.errors import InvalidInput
 from tocsin.domain.instant import Millis
 from tocsin.domain.secrets.credential_patterns import mask_credentials
 from tocsin.domain.secrets.references import SecretUnavailable
+from tocsin.domain.wording.phrases import format_namespace_option
 from tocsin.node.outbound import OutboundComponents
 from tocsin.node.settings import Settings
 from tocsin.node.sqs_settings import parse_inputs
@@ -76,7 +77,7 @@ async def check_channels(
             )
         if error is None and not send_test and (namespace, name) in failing:
             error = f"its last message failed: {failing[namespace, name]}"
-        option = "" if namespace == DEFAULT_NAMESPACE else f" --namespace {namespace}"
+        option = format_namespace_option(namespace)
         remedy = (
             "correct its settings, the service or TOCSIN_EGRESS_ALLOW, then run "
             f"`tocsin channels test {name}{option}`"
