@@ -85,7 +85,7 @@ def _node_families() -> list[Metric]:
     """A node's metrics, including those that appear only once they have a value."""
     metrics = Metrics(version="", node="")
     metrics.add_gauges(
-        in_flight=int, held=int, lease_held=bool, clock_set_back=float, clock_offset=float
+        in_flight=int, claimed=int, lease_valid=bool, clock_set_back=float, clock_offset=float
     )
     metrics.set_store_gauges(
         Stats(jobs={}, pending=0, claimed=0, totals=ExecutionCounters(), minutes=()),

@@ -120,8 +120,8 @@ def series() -> Series:
     )
     metrics.add_gauges(
         in_flight=lambda: 0,
-        held=lambda: 0,
-        lease_held=lambda: True,
+        claimed=lambda: 0,
+        lease_valid=lambda: True,
         clock_set_back=lambda: 0.0,
         clock_offset=lambda: 0.0,
     )

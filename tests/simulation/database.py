@@ -47,7 +47,7 @@ _FIRST_WORK = f"""
     THEN 0 ELSE (SELECT coalesce(min(due_at), {MAX_INSTANT}) FROM timers) END"""
 
 _without_times = attrgetter(
-    *{field.name for field in fields(ClaimRequest)} - {"now", "ahead_until", "held_bytes"}
+    *{field.name for field in fields(ClaimRequest)} - {"now", "ahead_until", "buffered_bytes"}
 )
 
 

@@ -143,7 +143,7 @@ def test_the_first_sample_that_counts_is_looked_for_at_once() -> None:
         slow = Fate(before=0.0, after=0.21)
         world.faults.script("a", "time", slow, slow, slow)
         node = world.start_node("a")
-        await world.until(lambda: node.engine.core.lease.held, within=0.7)
+        await world.until(lambda: node.engine.core.lease.is_valid, within=0.7)
         assert node.engine.core.problems() == []
 
     world.run(story)
@@ -166,7 +166,7 @@ def test_a_node_that_knew_the_time_goes_on_for_ten_minutes_without_comparing() -
         so_far = len(world.receiver.calls)
         await world.sleep(30)
         assert len(world.receiver.calls) == so_far
-        assert node.engine.core.lease.held, "what is under way keeps its lease"
+        assert node.engine.core.lease.is_valid, "what is under way keeps its lease"
         assert node.engine.core.problems()[0] == f"{TOO_SLOW} count"
         world.faults.heal()
         await world.sleep(3)

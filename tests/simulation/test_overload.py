@@ -82,7 +82,7 @@ def watch_scopes(world):
 @pytest.mark.parametrize(("fields", "onset"), [({}, 100), ({"delivery": "at_most_once"}, 150)])
 def test_another_namespace_is_on_time_with_its_fires_triggers_retries_and_results(fields, onset):
     async def story(world):
-        node = world.start_node(horizon=200, max_held=800)
+        node = world.start_node(horizon=200, max_claimed=800)
         await world.sleep(0.1)
         busy = await add_load(world, "busy", 1.5 * CAPACITY, **fields)
         quiet = await add_quiet_jobs(world)
@@ -176,7 +176,7 @@ def test_another_namespace_gets_slots_at_a_target_that_one_keeps_busy():
 @pytest.mark.slow
 def test_two_namespaces_that_are_behind_share_the_node_evenly():
     async def story(world):
-        world.start_node(horizon=200, max_held=800)
+        world.start_node(horizon=200, max_claimed=800)
         await world.sleep(0.1)
         jobs = [
             *await add_load(world, "large", 2 * CAPACITY),
@@ -208,7 +208,7 @@ def test_a_backlog_of_skipped_runs_does_not_take_all_turns(monkeypatch):
     )
 
     async def story(world):
-        world.start_node(horizon=200, max_held=800)
+        world.start_node(horizon=200, max_claimed=800)
         await world.sleep(0.1)
         world.receiver.script = lambda claim: BUSY if claim.job.namespace == "down" else OK
         fields, count = {"overlap": "skip", "retry": {"initial": "1m"}}, round(1.5 * CAPACITY)
@@ -269,7 +269,7 @@ def test_a_namespace_with_a_sustainable_load_of_exact_jobs_catches_up_after_a_bu
 @pytest.mark.parametrize("seed", sampled(range(12), 0))
 def test_every_promise_holds_during_an_overload_with_faults(seed):
     async def story(world):
-        nodes = [world.start_node(name, horizon=200, max_held=400) for name in "ab"]
+        nodes = [world.start_node(name, horizon=200, max_claimed=400) for name in "ab"]
         await world.sleep(0.1)
         await add_load(world, "large", 0.4 * CAPACITY)
         await add_load(world, "small", 0.2 * CAPACITY, overlap="queue")

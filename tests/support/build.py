@@ -211,7 +211,7 @@ def claim_request(
     yielding: frozenset[str] = frozenset(),
     is_shared: bool = False,
     scope: ClaimScope | None = None,
-    held_bytes: dict[str, int] | None = None,
+    buffered_bytes: dict[str, int] | None = None,
 ) -> ClaimRequest:
     """A claim by a node with plenty of room, one second ahead."""
     return ClaimRequest(
@@ -226,7 +226,7 @@ def claim_request(
         yielding=yielding,
         is_shared=is_shared,
         scope=scope,
-        held_bytes=held_bytes or {},
+        buffered_bytes=buffered_bytes or {},
     )
 
 

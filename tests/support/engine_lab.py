@@ -190,7 +190,7 @@ class Bench:
     def __init__(
         self,
         *,
-        max_held: int = 100,
+        max_claimed: int = 100,
         max_in_flight: int = 10,
         max_per_lane: int = 10,
         max_per_job: int = 100_000,
@@ -215,7 +215,7 @@ class Bench:
             clock=self.clock,
             bus=self.bus,
             node_name="node-a",
-            max_held=max_held,
+            max_claimed=max_claimed,
             max_in_flight=max_in_flight,
             max_per_lane=max_per_lane,
             max_per_job=max_per_job,

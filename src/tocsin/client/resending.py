@@ -118,12 +118,12 @@ class Round:
 
     def __init__(self) -> None:
         self._is_stopped = False
-        self._held_monitors: set[str] = set()
+        self._postponed_monitors: set[str] = set()
         self._overtaken_monitors: set[str] = set()
 
     def may_send(self, monitor: str) -> bool:
         """Return whether a monitor's next report may be sent in this round."""
-        return not (self._is_stopped or monitor in self._held_monitors)
+        return not (self._is_stopped or monitor in self._postponed_monitors)
 
     def record(self, monitor: str, refusal: Refusal) -> Verdict:
         """Take note of a refusal, and return what happens to its report."""
@@ -134,7 +134,7 @@ class Round:
         if verdict is Verdict.HOLD_REPORT:
             self._overtaken_monitors.add(monitor)
         elif verdict is Verdict.HOLD_MONITOR:
-            self._held_monitors.add(monitor)
+            self._postponed_monitors.add(monitor)
         elif verdict is Verdict.HOLD_ALL:
             self._is_stopped = True
         return verdict

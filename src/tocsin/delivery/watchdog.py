@@ -13,7 +13,7 @@ PING_INTERVAL = 60.0
 """Seconds between two pings."""
 
 RECHECK_INTERVAL = 15.0
-"""Seconds until a node that withheld its ping checks the reasons again."""
+"""Seconds until a node that skipped its ping checks the reasons again."""
 
 TIMEOUT = 20.0
 
@@ -33,21 +33,21 @@ class Watchdog:
         self._url = url
         self._call = call
         self._reasons = reasons
-        self._withheld: list[str] = []
+        self._skip_reasons: list[str] = []
         self._failed = False
 
     def next_delay(self) -> float:
         """Return the seconds until the next step."""
-        return RECHECK_INTERVAL if self._withheld else PING_INTERVAL
+        return RECHECK_INTERVAL if self._skip_reasons else PING_INTERVAL
 
     async def step(self, now: Millis) -> bool:
         """Ping the watchdog URL if this node is healthy; return whether a ping succeeded."""
-        before, self._withheld = self._withheld, await self._reasons(now)
-        if self._withheld and self._withheld != before:
-            log.warning("watchdog.withheld", reason="; ".join(self._withheld), meaning=_MEANING)
-        elif before and not self._withheld:
+        before, self._skip_reasons = self._skip_reasons, await self._reasons(now)
+        if self._skip_reasons and self._skip_reasons != before:
+            log.warning("watchdog.withheld", reason="; ".join(self._skip_reasons), meaning=_MEANING)
+        elif before and not self._skip_reasons:
             log.info("watchdog.resumed")
-        if self._withheld:
+        if self._skip_reasons:
             return False  # The missing ping raises the alert.
         outcome = await self._call(HttpRequest(method="GET", url=self._url, timeout=TIMEOUT))
         arrived = outcome.status is not None and 200 <= outcome.status < 300

@@ -152,7 +152,7 @@ class Backlog:
         }
         # A node without a lease starts nothing, whatever its load, so overdue work is then no sign
         # of a backlog.
-        samples = [*self._in_store.values(), self._sample_lanes(at)] if self._lease.held else []
+        samples = [*self._in_store.values(), self._sample_lanes(at)] if self._lease.is_valid else []
         lag = self._find_causes(samples, at)
         change = 1_000 * (elapsed if lag >= SATURATED_LAG else -elapsed)
         most = SATURATED_AFTER + SATURATION_MARGIN if self._saturating_at else 0

@@ -46,7 +46,7 @@ _GONE = ClaimStage.GONE
 
 
 class BufferedClaim:
-    """A claimed execution held in memory, with its start time and lifecycle stage."""
+    """A claimed execution kept in memory, with its start time and lifecycle stage."""
 
     __slots__ = (
         "again",

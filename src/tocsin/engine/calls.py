@@ -88,7 +88,7 @@ class CallRunner:
         self._hand_over = hand_over
         self._forget = forget
         self._wait_for_secrets = wait_for_secrets
-        self._held: dict[BufferedClaim, asyncio.Future[None]] = {}
+        self._waiting_for_secrets: dict[BufferedClaim, asyncio.Future[None]] = {}
         """Due claims that wait for their secrets."""
 
     def start_batch(self, now: Millis) -> bool:
@@ -146,7 +146,7 @@ class CallRunner:
             self._release_slot(buffered)
             self._on_free()
             return
-        if not self._lease.held:
+        if not self._lease.is_valid:
             # The lease was valid when this call got its slot, but has run out since, because the
             # event loop was blocked or the process was suspended. No call may start without a
             # lease.
@@ -186,19 +186,24 @@ class CallRunner:
             return False
         self._release_slot(buffered)
         buffered.stage, buffered.waited = ClaimStage.READY, True
-        self._held[buffered] = asyncio.ensure_future(reading)
-        self._held[buffered].add_done_callback(lambda _: self._resume_held_claim(buffered))
+        self._waiting_for_secrets[buffered] = asyncio.ensure_future(reading)
+        self._waiting_for_secrets[buffered].add_done_callback(
+            lambda _: self._resume_waiting_claim(buffered)
+        )
         self._on_free()
         return True
 
-    def _resume_held_claim(self, buffered: BufferedClaim) -> None:
-        if self._held.pop(buffered, None) is not None and buffered.stage is ClaimStage.READY:
+    def _resume_waiting_claim(self, buffered: BufferedClaim) -> None:
+        if (
+            self._waiting_for_secrets.pop(buffered, None) is not None
+            and buffered.stage is ClaimStage.READY
+        ):
             self._requeue_claim(buffered)
             self._on_free()
 
-    def _drop_held_claims(self) -> None:
-        while self._held:
-            self._held.popitem()[1].cancel()
+    def _drop_waiting_claims(self) -> None:
+        while self._waiting_for_secrets:
+            self._waiting_for_secrets.popitem()[1].cancel()
 
     def _on_response(self, buffered: BufferedClaim, result: CallResult | Exception) -> None:
         self._on_result(buffered, result)
@@ -303,7 +308,7 @@ class CallRunner:
 
     def abort_all(self) -> None:
         """Abort all running calls immediately, without recording results."""
-        self._drop_held_claims()
+        self._drop_waiting_claims()
         for buffered, call in tuple(self.in_progress.items()):
             if isinstance(call, asyncio.Task):
                 # A task cancelled before it starts would leak its slot, so let it exit by itself.
@@ -316,7 +321,7 @@ class CallRunner:
 
     async def finish_calls(self, grace: Millis) -> None:
         """Wait up to ``grace`` ms for running calls, then abort the rest as lost attempts."""
-        self._drop_held_claims()
+        self._drop_waiting_claims()
         await self._wait_until_idle(grace / 1_000)
         tasks = []
         for buffered, call in tuple(self.in_progress.items()):

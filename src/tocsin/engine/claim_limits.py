@@ -9,7 +9,7 @@ from itertools import islice
 
 from tocsin.domain.jobs.model import Job
 from tocsin.engine.buffer import BufferedClaim, ClaimBuffer
-from tocsin.engine.held_payloads import HeldPayloads
+from tocsin.engine.buffered_payloads import BufferedPayloads
 from tocsin.engine.lanes import RESERVE, LaneScheduler
 from tocsin.engine.result_queue import ResultQueue
 
@@ -60,24 +60,24 @@ class ClaimCapacity:
         lanes: LaneScheduler,
         results: ResultQueue,
         *,
-        max_held: int,
+        max_claimed: int,
         max_in_flight: int,
     ) -> None:
         self._claims = claims
         self._lanes = lanes
         self._results = results
-        self._max_held = max_held
+        self._max_claimed = max_claimed
         self._max_in_flight = max_in_flight
         # One lane may fill half of the buffer, so that a burst to one target can be claimed ahead.
         # `saturated_lanes` stops the claims for a hanging target long before that.
-        self._max_held_per_lane = max(1, max_held // 2)
+        self._max_claimed_per_lane = max(1, max_claimed // 2)
         # The number of places in the buffer that are kept for exact runs (those claimed only when
         # they can start), so that a burst of other runs cannot block them.
-        self._reserve = min(math.ceil(max_in_flight / RESERVE), max_held // 2)
+        self._reserve = min(math.ceil(max_in_flight / RESERVE), max_claimed // 2)
         self._waiters: dict[Callable[[], None], CapacityWaiter] = {}
         """The claim loops that wait for capacity, by the callback that wakes each."""
         self._check_timer: asyncio.TimerHandle | None = None
-        self.payloads = HeldPayloads(claims)
+        self.payloads = BufferedPayloads(claims)
         self.fetches: list[ClaimFetch] = []
         self._unconfirmed = 0
         self.children_behind = False
@@ -95,17 +95,17 @@ class ClaimCapacity:
         """
         if self.children_behind and self._results.is_behind():
             return 0
-        return max(0, self._room - self._max_held // 8) if self._lanes.yielding else self._room
+        return max(0, self._room - self._max_claimed // 8) if self._lanes.yielding else self._room
 
     @property
     def _room(self) -> int:
         promised = sum(fetch.expected for fetch in self.fetches)
-        return max(0, self._max_held - len(self._claims) - promised - self._unconfirmed)
+        return max(0, self._max_claimed - len(self._claims) - promised - self._unconfirmed)
 
     @property
     def ahead_limit(self) -> int:
         """The most executions that one request may claim in advance: up to 1/8 of the buffer."""
-        return min(max(0, self.remaining - self._reserve), max(1, self._max_held // 8))
+        return min(max(0, self.remaining - self._reserve), max(1, self._max_claimed // 8))
 
     @property
     def free_slots(self) -> int:
@@ -131,8 +131,8 @@ class ClaimCapacity:
 
         This keeps a hanging target from starving the others.
         """
-        backlogged = self._lanes.saturated_lanes(has_room=2 * len(self._claims) < self._max_held)
-        return backlogged | self._claims.lanes_at_limit(self._max_held_per_lane)
+        backlogged = self._lanes.saturated_lanes(has_room=2 * len(self._claims) < self._max_claimed)
+        return backlogged | self._claims.lanes_at_limit(self._max_claimed_per_lane)
 
     def busy_jobs(self) -> frozenset[str]:
         """Return up to ``MAX_BUSY_JOBS`` jobs that the next claim request should skip.

@@ -99,7 +99,7 @@ class ClaimLoop:
 
     async def step(self, now: Millis) -> Millis:
         """Claim as many due executions as capacity allows; return the time of the next poll."""
-        if not (self._lease.held and self._clock.ready):
+        if not (self._lease.is_valid and self._clock.ready):
             return now + self._poll
         claimed = await self._claim_batch(now) if self._claimer.allowed.is_set() else None
         self._last_step = self._clock.monotonic()
@@ -125,7 +125,7 @@ class ClaimLoop:
         busy_lanes: Callable[[], frozenset[int]],
         available: Callable[[], int],
     ) -> None:
-        """If a limit held back the last claim, claim again as soon as that limit allows."""
+        """If a limit restricted the last claim, claim again as soon as that limit allows."""
         is_full = not available()
         if skipped or is_full or self._capacity.busy_jobs():
             self._capacity.notify_when_free(

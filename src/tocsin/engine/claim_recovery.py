@@ -65,9 +65,11 @@ class ClaimReconciler:
             self._wake.clear()
             pause = self._poll
             try:
-                if self._lease.held:
-                    held = self._dispatcher.buffered_count + self._dispatcher.capacity.unconfirmed
-                    if held or not self._idleness.is_idle():
+                if self._lease.is_valid:
+                    claimed = (
+                        self._dispatcher.buffered_count + self._dispatcher.capacity.unconfirmed
+                    )
+                    if claimed or not self._idleness.is_idle():
                         await self.step()
                     pause = self._interval
             except LeaseRevoked as error:

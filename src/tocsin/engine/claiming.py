@@ -116,7 +116,7 @@ class Claimer:
             is_shared=self.is_shared,
             children_behind=self.dispatcher.capacity.children_behind,
             scope=scope,
-            held_bytes=self.dispatcher.capacity.payloads.by_namespace(self.clock.monotonic()),
+            buffered_bytes=self.dispatcher.capacity.payloads.by_namespace(self.clock.monotonic()),
         )
         with self._track_ownership_change(ahead + exact):
             if turns is not None and (turn := turns.next_turn(request)) is not None:

@@ -78,7 +78,7 @@ class EngineCore:
             clock=clock,
             bus=bus,
             node_name=options.node_name,
-            max_held=options.max_held,
+            max_claimed=options.max_claimed,
             max_in_flight=options.max_in_flight,
             max_per_lane=options.max_per_lane,
             max_per_job=options.max_per_job,
@@ -175,7 +175,7 @@ class EngineCore:
         clock_problem = self.clock_sync.problem
         if clock_problem is not None:
             found.append(clock_problem)
-        elif not self.lease.held:
+        elif not self.lease.is_valid:
             found.append("this node holds no lease: the store did not respond in time")
         loop = max((self.fire, self.fire_exact), key=lambda loop: loop.stalled_for)
         if loop.stalled_for > max(5.0, 10 * self.options.poll / 1_000):

@@ -50,15 +50,15 @@ class Lease:
         self._gapless_since = max(self._gapless_since, self._clock.monotonic())
 
     @property
-    def held(self) -> bool:
+    def is_valid(self) -> bool:
         """Whether the lease has enough time left for the node to claim work and start calls."""
         return self._clock.monotonic() < self._ends - MARGIN * self._ttl
 
     @property
     def is_stable(self) -> bool:
-        """Whether this node has held its lease without a gap for a full lease period.
+        """Whether this node has had its lease without a gap for a full lease period.
 
         Only then may it revoke other nodes. After a store outage all leases appear expired, and the
         other nodes need time to renew.
         """
-        return self.held and self._clock.monotonic() - self._gapless_since >= self._ttl
+        return self.is_valid and self._clock.monotonic() - self._gapless_since >= self._ttl

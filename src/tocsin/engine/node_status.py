@@ -40,7 +40,7 @@ class NodeStatus:
             lease_until=now + options.lease_ttl,
             load={
                 "held": core.dispatcher.buffered_count,
-                "max_held": options.max_held,
+                "max_held": options.max_claimed,
                 "in_flight": core.dispatcher.in_flight,
                 "max_in_flight": options.max_in_flight,
                 "waiting_results": core.recorder.waiting,

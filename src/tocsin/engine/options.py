@@ -15,7 +15,7 @@ class EngineOptions:
     horizon: Millis = 1_000
     connect_ahead: Millis = 10_000
     poll: Millis = 500
-    max_held: int = 20_000
+    max_claimed: int = 20_000
     max_in_flight: int = 1_000
     max_per_lane: int = 250
     max_per_job: int = 100

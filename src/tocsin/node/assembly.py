@@ -277,8 +277,8 @@ class NodeParts:
         )
         self.metrics.add_gauges(
             in_flight=lambda: core.dispatcher.in_flight,
-            held=lambda: core.dispatcher.buffered_count,
-            lease_held=lambda: self._lease.held,
+            claimed=lambda: core.dispatcher.buffered_count,
+            lease_valid=lambda: self._lease.is_valid,
             restore_held=lambda: self._gate.is_held,
             clock_set_back=lambda: core.rewind.last_backward_jump / 1_000,
             clock_offset=(
@@ -293,7 +293,7 @@ class NodeParts:
         hooks = NodeHooks(
             lead=self._become_leader,
             follow=self._become_follower,
-            holds_lease=lambda: self._lease.held,
+            holds_lease=lambda: self._lease.is_valid,
             stop=self.stopping.set,
             forget_keys=self.sign_in.clear_cache,
             receive=self.peer_events.receive,

@@ -116,27 +116,27 @@ async def check_stored_certificates(
 ) -> list[Problem]:
     """Check the certificates in credentials and secrets. An unreadable one keeps its problem."""
     await vault.refresh()
-    held: dict[tuple[str, str], tuple[str | None, str]] = {}
+    texts: dict[tuple[str, str], tuple[str | None, str]] = {}
     for document in await store.list_documents(None, DocumentKind.CREDENTIAL):
         for field, suffix in _CREDENTIAL_FIELDS.items():
             remedy = f"Save the credential {document.name} with a renewed {field}."
             text = str(document.data.get(field) or "")
-            held[document.namespace, f"credential:{document.name}{suffix}"] = text, remedy
+            texts[document.namespace, f"credential:{document.name}{suffix}"] = text, remedy
     for namespace, name in vault.names():
         secret, external = vault.get(namespace, name), vault.external.secrets.get((namespace, name))
         how = f"in {external.source}" if external else f"with `tocsin secrets set {name}`"
         remedy = f"Store a renewed certificate {how}, or delete the secret if it is unused."
-        held[namespace, f"secret:{name}"] = None if secret is None else secret.value, remedy
+        texts[namespace, f"secret:{name}"] = None if secret is None else secret.value, remedy
     found = [
         problem
-        for (namespace, name), (text, remedy) in held.items()
+        for (namespace, name), (text, remedy) in texts.items()
         for problem in check_certificate(
             name, read_validity(text or ""), now, remedy=remedy, namespace=namespace
         )
     ]
     for problem in known:
         if problem.kind == CERTIFICATE_EXPIRING.name and problem.namespace is not None:
-            entry = held.get((problem.namespace, problem.name))
+            entry = texts.get((problem.namespace, problem.name))
             if entry is None or entry[0] is None:
                 found.append(replace(problem, dismissed=entry is None))
     return found

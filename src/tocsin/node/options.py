@@ -89,7 +89,7 @@ def engine_options(settings: Settings, url: str, version: str) -> EngineOptions:
         horizon=settings.claim_horizon,
         connect_ahead=settings.connect_ahead,
         poll=settings.poll_interval,
-        max_held=settings.max_held,
+        max_claimed=settings.max_held,
         max_in_flight=settings.max_in_flight,
         max_per_lane=settings.max_in_flight_per_lane,
         max_per_job=settings.max_in_flight_per_job,

@@ -55,7 +55,7 @@ class OutboundComponents:
         embedding: Embedding | None = None,
     ) -> None:
         def may_send() -> bool:
-            return lease.held
+            return lease.is_valid
 
         self._settings = settings
         self._store = store

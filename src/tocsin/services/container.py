@@ -12,8 +12,8 @@ from tocsin.services.access.authentication import SignInService
 from tocsin.services.access.cluster_members import MemberService
 from tocsin.services.access.code_verifier import CodeVerifier
 from tocsin.services.access.directory import Directory, SsoUserLookup
-from tocsin.services.access.held_credentials import HeldCredentialService
 from tocsin.services.access.keys import KeyService
+from tocsin.services.access.known_credentials import KnownCredentialService
 from tocsin.services.access.memberships import MembershipService
 from tocsin.services.access.passwords import PasswordService
 from tocsin.services.access.people import PeopleService
@@ -104,7 +104,7 @@ class Services(ResourceServices):
     members: MemberService
     keys: KeyService
     people: PeopleService
-    held_credentials: HeldCredentialService
+    known_credentials: KnownCredentialService
     memberships: MembershipService
     passwords: PasswordService
     second_factors: SecondFactorService
@@ -280,7 +280,7 @@ def make_services(
         people=PeopleService(
             directory=directory, sign_in=sign_in, keys=keys, now=now, new_id=new_id
         ),
-        held_credentials=HeldCredentialService(
+        known_credentials=KnownCredentialService(
             directory=directory,
             keys=keys,
             runners=runners,

@@ -199,8 +199,8 @@ class Metrics(Collector):
         self,
         *,
         in_flight: Callable[[], int],
-        held: Callable[[], int],
-        lease_held: Callable[[], bool],
+        claimed: Callable[[], int],
+        lease_valid: Callable[[], bool],
         clock_set_back: Callable[[], float],
         clock_offset: Callable[[], float] | None = None,
         restore_held: Callable[[], bool] = bool,
@@ -208,8 +208,10 @@ class Metrics(Collector):
         """Add the node's gauges, whose values are read at scrape time."""
         gauge = partial(Gauge, registry=self.registry)
         gauge("tocsin_in_flight", "Calls in progress on this node").set_function(in_flight)
-        gauge("tocsin_held", "Unfinished executions that this node has claimed").set_function(held)
-        gauge("tocsin_lease_held", "Whether this node has a valid lease").set_function(lease_held)
+        gauge("tocsin_held", "Unfinished executions that this node has claimed").set_function(
+            claimed
+        )
+        gauge("tocsin_lease_held", "Whether this node has a valid lease").set_function(lease_valid)
         gauge(
             "tocsin_restore_held", "Whether this node starts no work until a restore is released"
         ).set_function(restore_held)

@@ -112,8 +112,8 @@ def test_gauges_are_read_at_each_scrape(metrics: Metrics) -> None:
     level = 3
     metrics.add_gauges(
         in_flight=lambda: level,
-        held=lambda: level * 2,
-        lease_held=lambda: level > 3,
+        claimed=lambda: level * 2,
+        lease_valid=lambda: level > 3,
         clock_set_back=lambda: 0.0,
     )
     found = values(metrics)
@@ -126,8 +126,8 @@ def test_gauges_are_read_at_each_scrape(metrics: Metrics) -> None:
 def test_the_offset_of_the_clock_is_shown_where_there_is_one(metrics: Metrics) -> None:
     nothing: dict[str, Any] = {
         "in_flight": lambda: 0,
-        "held": lambda: 0,
-        "lease_held": lambda: True,
+        "claimed": lambda: 0,
+        "lease_valid": lambda: True,
         "clock_set_back": lambda: 7_200.0,
     }
     metrics.add_gauges(**nothing)

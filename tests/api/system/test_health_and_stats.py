@@ -131,7 +131,7 @@ class TestMetrics:
             await api.store.register(build.node(incarnation, ttl=ttl))
         api.clock.now = (await api.store.nodes())[2].lease_until + 1
         api.context.metrics.add_gauges(
-            in_flight=int, held=int, lease_held=bool, clock_set_back=float
+            in_flight=int, claimed=int, lease_valid=bool, clock_set_back=float
         )
         answer = await api.ask("GET", "/metrics")
         assert answer.headers["content-type"].startswith("text/plain; version=")

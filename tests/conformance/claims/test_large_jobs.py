@@ -13,7 +13,7 @@ from tocsin.delivery.request import CompiledTarget
 from tocsin.domain.jobs.model import Misfire, Overlap
 from tocsin.domain.targets.http import EncodedBody, HttpTarget
 from tocsin.engine.buffer import ClaimBuffer
-from tocsin.engine.held_payloads import HeldPayloads
+from tocsin.engine.buffered_payloads import BufferedPayloads
 from tocsin.store.port import ClaimScope
 
 BODY = [[]] * 35_000
@@ -94,10 +94,10 @@ async def test_a_pool_admits_large_jobs_in_turn(store, decoded):
 
 async def test_a_namespace_that_holds_its_share_waits_and_another_does_not(store):
     await add_due(store, large("own", NOW - 1), large("other", namespace="quiet"))
-    claimed = await claim(store, held_bytes=FULL)
+    claimed = await claim(store, buffered_bytes=FULL)
     assert [each.job.name for each in claimed.claims] == ["other"]
     assert claimed.wake_at < NOW + SECOND
-    assert await started(store, held_bytes={"many": 128 << 20}) == []
+    assert await started(store, buffered_bytes={"many": 128 << 20}) == []
     assert await started(store) == ["own"]
 
 
@@ -106,7 +106,7 @@ async def test_large_jobs_without_room_do_not_hide_a_small_one(store, monkeypatc
     monkeypatch.setattr("tocsin.store.sql.claims.candidates.EXTRA_CANDIDATES", 1)
     jobs = [large(f"large-{ms}", NOW - 9 + ms, [[]] * 300, overlap=overlap) for ms in range(4)]
     await add_due(store, *jobs, job("small", at(NOW), overlap=overlap))
-    limits = {"limit": 1, "exact_limit": 1, "held_bytes": FULL}
+    limits = {"limit": 1, "exact_limit": 1, "buffered_bytes": FULL}
     assert [name for _ in range(3) for name in await started(store, **limits)] == ["small"]
     later = (await claim(store, NOW + 5 * SECOND)).claims
     assert sorted(each.execution.due - NOW for each in later) == [-9, -8, -7, -6]
@@ -115,7 +115,7 @@ async def test_large_jobs_without_room_do_not_hide_a_small_one(store, monkeypatc
 async def test_a_definition_is_held_until_its_claim_leaves_and_for_a_second(store):
     await add_due(store, large("large"), job("small", at(NOW)))
     claimed, buffer = await claim(store), ClaimBuffer(many_of_job=10)
-    held = HeldPayloads(buffer)
+    held = BufferedPayloads(buffer)
     for each in claimed.claims:
         buffer.add(each)
     held.add(claimed, 0)
@@ -130,7 +130,7 @@ async def test_a_definition_is_held_until_its_claim_leaves_and_for_a_second(stor
 async def test_a_definition_counts_although_its_run_only_joins_a_queue(store):
     await put_pool(store, concurrency=0)
     await add_due(store, large("large", pool="db"))
-    claimed, held = await claim(store), HeldPayloads(ClaimBuffer(many_of_job=10))
+    claimed, held = await claim(store), BufferedPayloads(ClaimBuffer(many_of_job=10))
     held.add(claimed, 0)
     assert not claimed.claims
     assert held.by_namespace(0.5)["default"] > 64 * len(BODY)
@@ -139,7 +139,7 @@ async def test_a_definition_counts_although_its_run_only_joins_a_queue(store):
 async def test_full_namespaces_leave_room_for_one_that_holds_little(store):
     await add_due(store, large("own", NOW - 1), large("other", namespace="quiet"))
     held = dict.fromkeys("abc", 32 << 20) | {"default": 2 << 20}
-    assert await started(store, held_bytes=held) == ["other"]
+    assert await started(store, buffered_bytes=held) == ["other"]
 
 
 async def test_a_claim_takes_one_of_the_runs_that_the_largest_job_catches_up_on(store):

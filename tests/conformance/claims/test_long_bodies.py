@@ -11,7 +11,7 @@ from tests.support.pools import put_pool
 from tocsin.domain.executions.model import Reason
 from tocsin.domain.jobs.model import Overlap
 from tocsin.engine.buffer import ClaimBuffer
-from tocsin.engine.held_payloads import HeldPayloads
+from tocsin.engine.buffered_payloads import BufferedPayloads
 from tocsin.store.port import ExecutionQuery
 from tocsin.store.sql.executions.tables import output_chunks, trigger_bodies
 
@@ -111,7 +111,7 @@ async def test_a_list_reads_no_body_and_the_output_has_none(store):
 async def test_a_namespace_that_holds_its_share_waits_and_another_does_not(store, fields):
     own = await add_triggers(store, 1, **fields)
     other = await add_triggers(store, 1, "other", namespace="quiet")
-    claimed = await claim(store, held_bytes=FULL)
+    claimed = await claim(store, buffered_bytes=FULL)
     assert bodies_of(claimed.claims) == other
     assert claimed.wake_at < NOW + SECOND
     assert bodies_of((await claim(store)).claims) == own
@@ -123,7 +123,7 @@ async def test_a_body_of_a_few_kilobytes_does_not_wait_for_room(store, fields):
     await add(store, target)
     run = triggered(target, input=json.dumps("x" * 2_000))
     await trigger(store, run)
-    assert bodies_of((await claim(store, held_bytes=FULL)).claims) == {run.id: run.input}
+    assert bodies_of((await claim(store, buffered_bytes=FULL)).claims) == {run.id: run.input}
 
 
 async def test_the_oldest_run_gets_the_last_room_although_it_is_queued(store):
@@ -134,7 +134,7 @@ async def test_the_oldest_run_gets_the_last_room_although_it_is_queued(store):
     for run in (first, second):
         await trigger(store, run)
     await store.cancel_executions(reason=Reason.REQUESTED, now=NOW, execution_id=first.id)
-    claimed = await claim(store, held_bytes={"default": FULL["default"] - 1})
+    claimed = await claim(store, buffered_bytes={"default": FULL["default"] - 1})
     assert list(bodies_of(claimed.claims)) == [second.id]
     assert bodies_of((await claim(store)).claims) == plain
 
@@ -145,7 +145,7 @@ async def test_bodies_without_room_do_not_hide_another_run(store, monkeypatch):
     small = job("small", at(NOW + HOUR))
     await add(store, small)
     await trigger(store, triggered(small, NOW))
-    limits = {"limit": 1, "exact_limit": 1, "held_bytes": FULL}
+    limits = {"limit": 1, "exact_limit": 1, "buffered_bytes": FULL}
     claims = [each for _ in range(3) for each in (await claim(store, **limits)).claims]
     assert [each.job.name for each in claims] == ["small"]
     assert bodies_of((await claim(store, NOW + 5 * SECOND)).claims) == expected
@@ -155,7 +155,7 @@ async def test_bodies_without_room_do_not_hide_another_run(store, monkeypatch):
 async def test_a_body_counts_while_its_claim_is_held(store, fields):
     ((run_id, text),) = (await add_triggers(store, 1, **fields)).items()
     claimed, buffer = await claim(store), ClaimBuffer(many_of_job=10)
-    held = HeldPayloads(buffer)
+    held = BufferedPayloads(buffer)
     buffer.add(claimed.claims[0])
     held.add(claimed, 0)
     assert held.by_namespace(60) == {"default": len(text.encode())}

@@ -62,11 +62,11 @@ async def test_a_429_holds_back_the_pool_for_its_longest_retry_after(store):
     result = await claim(store, NOW + 2 * SECOND, incarnation="inc-b")
     assert (list(result.claims), result.exact_at) == ([], NOW + MINUTE)
     wait = await first_wait(store)
-    assert (wait.reason, wait.held_until) == ("retry_after", NOW + MINUTE)
-    assert (await usage(store)).held_until == NOW + MINUTE
+    assert (wait.reason, wait.throttled_until) == ("retry_after", NOW + MINUTE)
+    assert (await usage(store)).throttled_until == NOW + MINUTE
     assert await started(store, NOW + MINUTE - 1) == []
     assert await started(store, NOW + MINUTE) == ["c", "d"]
-    assert (await usage(store, NOW + MINUTE)).held_until is None
+    assert (await usage(store, NOW + MINUTE)).throttled_until is None
 
 
 async def test_only_a_429_with_retry_after_holds_and_the_hold_can_be_ended(store):
@@ -75,11 +75,11 @@ async def test_only_a_429_with_retry_after_holds_and_the_hold_can_be_ended(store
     await respond(store, await claim_one(store), 503, MINUTE)
     await respond(store, await claim_one(store), 429, None)
     await respond(store, await claim_one(store), 429, 100 * HOUR)
-    assert (await usage(store)).held_until == NOW + HOUR
+    assert (await usage(store)).throttled_until == NOW + HOUR
     await set_paused(store, False)
     await respond(store, await claim_one(store), 429, MINUTE)
     await drive.rewind_all(store, NOW - 1)
-    assert (await usage(store)).held_until is None, "the clock was ahead"
+    assert (await usage(store)).throttled_until is None, "the clock was ahead"
 
 
 async def test_of_429s_that_are_recorded_together_the_longest_holds(store):

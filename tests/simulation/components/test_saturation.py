@@ -87,5 +87,5 @@ def test_other_backlogs_are_no_saturation(load):
         story,
         **LIMITS,
         max_in_flight_per_job=2,
-        max_held=16 if load is job_at_its_limit else 20_000,
+        max_claimed=16 if load is job_at_its_limit else 20_000,
     )

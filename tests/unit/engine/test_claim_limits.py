@@ -8,7 +8,7 @@ from tocsin.store.port import ClaimResult
 
 
 async def test_a_backlog_leaves_an_eighth_of_the_buffer_to_other_namespaces():
-    dispatcher = Bench(max_held=80).dispatcher
+    dispatcher = Bench(max_claimed=80).dispatcher
     dispatcher.add_claims(many(job(), 69))
     assert dispatcher.capacity.remaining == 11
     dispatcher.set_yielding(frozenset({"default"}))

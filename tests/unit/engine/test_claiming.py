@@ -140,7 +140,7 @@ def test_fires_are_claimed_ahead_and_called_at_their_instant() -> None:
 
 def test_a_large_claim_is_taken_over_in_parts_and_ends_with_the_lease() -> None:
     async def story(*, revoked_after: int | None) -> None:
-        bench = FireBench(max_held=20_000, max_in_flight=1_000, max_per_lane=1_000)
+        bench = FireBench(max_claimed=20_000, max_in_flight=1_000, max_per_lane=1_000)
         await bench.join(*jobs_at(NOW + 900, BATCH))
         held: list[int] = []
 
@@ -202,7 +202,7 @@ def test_without_a_provable_lease_nothing_is_claimed() -> None:
 
 def test_claims_of_both_kinds_share_the_capacity() -> None:
     async def story() -> None:
-        bench = FireBench(max_held=20, max_in_flight=10, max_per_lane=10)
+        bench = FireBench(max_claimed=20, max_in_flight=10, max_per_lane=10)
         await bench.join(*jobs_at(NOW + 500, 40), *jobs_at(NOW, 40, "http://two.example", **SKIP))
         for _ in range(50):
             await bench.step()
@@ -214,7 +214,7 @@ def test_claims_of_both_kinds_share_the_capacity() -> None:
 
 def test_exact_fires_come_first_when_capacity_is_low() -> None:
     async def story() -> None:
-        bench = FireBench(max_held=3, max_in_flight=2, max_per_lane=2)
+        bench = FireBench(max_claimed=3, max_in_flight=2, max_per_lane=2)
         ahead = jobs_at(NOW + 500, 10, "http://two.example")
         await bench.join(*ahead, *jobs_at(NOW, 2, **SKIP))
         await bench.step()
@@ -225,7 +225,7 @@ def test_exact_fires_come_first_when_capacity_is_low() -> None:
 
 def test_without_capacity_the_store_is_not_queried() -> None:
     async def story() -> None:
-        bench = FireBench(max_held=1, max_in_flight=1, max_per_lane=1)
+        bench = FireBench(max_claimed=1, max_in_flight=1, max_per_lane=1)
         await bench.join(*jobs_at(NOW, 3))
         await bench.step()
         asked = len(bench.store.requests)
@@ -292,7 +292,7 @@ def test_a_backlog_is_refilled_before_its_lane_has_a_free_slot() -> None:
 
 def test_more_than_one_batch_is_claimed_without_a_pause() -> None:
     async def story() -> None:
-        bench = FireBench(max_held=100_000, max_in_flight=5_000, max_per_lane=5_000)
+        bench = FireBench(max_claimed=100_000, max_in_flight=5_000, max_per_lane=5_000)
         await bench.join(*jobs_at(NOW + 900, BATCH + 1))
         assert await bench.step() == 0
         assert bench.dispatcher.buffered_count == BATCH
@@ -305,7 +305,7 @@ def test_more_than_one_batch_is_claimed_without_a_pause() -> None:
 @pytest.mark.parametrize(("is_shared", "limit"), [(False, BATCH), (True, SMALL_BATCH)])
 def test_claims_are_small_beside_other_namespaces(is_shared, limit):
     async def story():
-        bench = FireBench(max_held=100_000, max_in_flight=10_000)
+        bench = FireBench(max_claimed=100_000, max_in_flight=10_000)
         await bench.join()
         bench.claimer.note_store_users(PendingWork(has_several_namespaces=is_shared))
         await bench.step()
@@ -331,7 +331,7 @@ def test_only_a_node_with_peers_polls_at_varying_intervals(has_peers):
 
 def test_a_claim_ahead_is_small_while_others_are_expected_at_their_instant() -> None:
     async def story() -> None:
-        bench = FireBench(max_held=100_000)
+        bench = FireBench(max_claimed=100_000)
         later = jobs_at(NOW + 4_000, 1, "http://two.example", **SKIP)
         await bench.join(*jobs_at(NOW + 4_900, 3 * BATCH), *later)
         asked = bench.store.requests
@@ -350,7 +350,7 @@ def test_a_claim_ahead_is_small_while_others_are_expected_at_their_instant() -> 
 
 def test_a_burst_that_can_be_claimed_ahead_keeps_the_full_batch_size() -> None:
     async def story() -> None:
-        bench = FireBench(max_held=20_000, max_in_flight=1_000, max_per_lane=1_000)
+        bench = FireBench(max_claimed=20_000, max_in_flight=1_000, max_per_lane=1_000)
         await bench.join(*jobs_at(NOW + 1_900, 2 * BATCH), *jobs_at(NOW + 9_000, 1, **SKIP))
         await bench.step()  # It looks for both kinds, and finds the burst ahead of it.
         assert not bench.exact_demand.expects_claims()
@@ -367,7 +367,7 @@ def test_a_burst_that_can_be_claimed_ahead_keeps_the_full_batch_size() -> None:
 
 def test_a_backlog_of_children_waits_for_results_and_overtakes_no_write() -> None:
     async def story() -> None:
-        bench = FireBench(max_held=20_000, max_in_flight=1_000)
+        bench = FireBench(max_claimed=20_000, max_in_flight=1_000)
         (parent,) = jobs_at(NOW + 9_000, 1)
         await bench.join(parent, *jobs_at(NOW, MAX_CHILDREN + 1, after=(Parent(name=parent.name),)))
         capacity, asked = bench.dispatcher.capacity, bench.store.requests
@@ -459,7 +459,7 @@ def test_fires_left_after_skips_are_claimed_without_a_pause() -> None:
 
 def test_claims_ahead_leave_room_for_exact_fires() -> None:
     async def story() -> None:
-        bench = FireBench(max_held=40, max_in_flight=32, max_per_lane=32)
+        bench = FireBench(max_claimed=40, max_in_flight=32, max_per_lane=32)
         for origin in ("http://one.example", "http://two.example", "http://six.example"):
             await bench.add(*jobs_at(NOW + 900, 19, origin))
         await bench.join()
@@ -476,7 +476,7 @@ def test_claims_ahead_leave_room_for_exact_fires() -> None:
 
 def test_concurrent_claims_do_not_reserve_the_same_capacity() -> None:
     async def story() -> None:
-        bench = FireBench(max_held=20)
+        bench = FireBench(max_claimed=20)
         await bench.join(*jobs_at(NOW + 900, 30), *jobs_at(NOW, 30, "http://two.example", **SKIP))
         bench.store.slow["claim"] = asyncio.Event()
         both = [asyncio.create_task(loop.step(NOW)) for loop in (bench.exact, bench.ahead)]
@@ -590,7 +590,7 @@ def test_a_claim_whose_response_was_lost_is_adopted() -> None:
 
 def test_capacity_is_reserved_for_a_claim_whose_response_was_lost() -> None:
     async def story() -> None:
-        bench = FireBench(max_held=4)
+        bench = FireBench(max_claimed=4)
         await bench.join(*jobs_at(NOW, 4))
         bench.store.loses["claim"] = StoreUnavailable("lost")
         with pytest.raises(StoreUnavailable):
@@ -706,7 +706,7 @@ def test_a_claim_detects_that_the_node_was_revoked() -> None:
         bench.run()
         await asyncio.sleep(0.1)
         await bench.stop()
-        assert (bench.lease.incarnation, bench.lease.held) == ("", False)
+        assert (bench.lease.incarnation, bench.lease.is_valid) == ("", False)
 
     play(story)
 

@@ -262,7 +262,7 @@ def test_an_unsendable_call_waits_for_lease_renewal_without_spinning() -> None:
 
 def test_a_burst_starts_in_slices_and_the_loop_goes_on_between() -> None:
     async def story() -> None:
-        bench = Bench(max_held=100_000, max_in_flight=100_000, max_per_lane=100_000)
+        bench = Bench(max_claimed=100_000, max_in_flight=100_000, max_per_lane=100_000)
         bench.begin()
         hosts = [target_job(f"job-{n}", f"http://host-{n}.example") for n in range(250)]
         burst = [one for host in hosts for one in many(host, 20)]
@@ -286,7 +286,7 @@ def test_a_burst_starts_in_slices_and_the_loop_goes_on_between() -> None:
 
 def test_slow_starts_come_in_smaller_batches_once_many_calls_run() -> None:
     async def story() -> None:
-        bench = Bench(max_held=1_000, max_in_flight=1_000, max_per_lane=250)
+        bench = Bench(max_claimed=1_000, max_in_flight=1_000, max_per_lane=250)
         bench.begin()
         hosts = [target_job(f"job-{n}", f"http://host-{n}.example") for n in range(200)]
         begin = bench.caller.begin
@@ -312,7 +312,7 @@ def test_a_fast_target_gets_few_calls_at_a_time() -> None:
     """Each would open a connection that the next ones can do without."""
 
     async def story() -> None:
-        bench = Bench(max_held=1_000, max_in_flight=1_000, max_per_lane=250, follows=True)
+        bench = Bench(max_claimed=1_000, max_in_flight=1_000, max_per_lane=250, follows=True)
         bench.begin()
         await bench.hold(*many(JOB, 500))
         most = 0
@@ -335,7 +335,7 @@ def test_a_fast_target_gets_few_calls_at_a_time() -> None:
 
 def test_a_slow_target_gets_calls_up_to_its_limit() -> None:
     async def story() -> None:
-        bench = Bench(max_held=1_000, max_in_flight=1_000, max_per_lane=250, follows=True)
+        bench = Bench(max_claimed=1_000, max_in_flight=1_000, max_per_lane=250, follows=True)
         bench.begin()
         await bench.hold(*many(JOB, 500))
         assert bench.dispatcher.in_flight == EAGER_LIMIT
@@ -355,7 +355,7 @@ def test_a_slow_target_gets_calls_up_to_its_limit() -> None:
 
 def test_exact_calls_do_not_wait_behind_potentially_slow_calls() -> None:
     async def story() -> None:
-        bench = Bench(max_held=1_000, max_in_flight=1_000, max_per_lane=250, follows=True)
+        bench = Bench(max_claimed=1_000, max_in_flight=1_000, max_per_lane=250, follows=True)
         bench.begin()
         await bench.hold(*many(JOB, 500))
         at_most_once = target_job("exact", delivery=DeliveryMode.AT_MOST_ONCE)
@@ -368,7 +368,7 @@ def test_exact_calls_do_not_wait_behind_potentially_slow_calls() -> None:
 
 def test_a_busy_event_loop_does_not_make_a_call_count_as_slow() -> None:
     async def story() -> None:
-        bench = Bench(max_held=1_000, max_in_flight=1_000, max_per_lane=250, follows=True)
+        bench = Bench(max_claimed=1_000, max_in_flight=1_000, max_per_lane=250, follows=True)
         bench.begin()
         await bench.hold(*many(JOB, EAGER_LIMIT + 1))
 
@@ -391,7 +391,7 @@ def test_a_lone_claim_does_not_wait_for_a_burst_of_another_lane() -> None:
     """Of 20,000 that are due at one instant, all before it, it gives way to a few."""
 
     async def story() -> None:
-        bench = Bench(max_held=100_000, max_in_flight=1_000, max_per_lane=250)
+        bench = Bench(max_claimed=100_000, max_in_flight=1_000, max_per_lane=250)
         bench.begin()
         lone = claim(OTHER, NOW + 10)
         await bench.hold(*many(JOB, 20_000, NOW + 10), lone)
@@ -770,7 +770,7 @@ def test_a_claim_that_found_no_slot_is_rejected() -> None:
 
 def test_requests_are_prepared_while_they_wait_some_at_a_time() -> None:
     async def story() -> None:
-        bench = Bench(max_held=1_000, max_in_flight=1_000, max_per_lane=1_000)
+        bench = Bench(max_claimed=1_000, max_in_flight=1_000, max_per_lane=1_000)
         bench.begin()
         claims = many(JOB, PREPARE_BATCH + 1, NOW + 50)
         bench.dispatcher.add_claims(claims)
@@ -792,7 +792,7 @@ def test_requests_are_prepared_while_they_wait_some_at_a_time() -> None:
 
 def test_one_lane_cannot_fill_the_memory() -> None:
     async def story() -> None:
-        bench = Bench(max_held=40, max_in_flight=8, max_per_lane=2)
+        bench = Bench(max_claimed=40, max_in_flight=8, max_per_lane=2)
         await bench.hold(*many(JOB, 19, NOW + 50))
         assert bench.dispatcher.capacity.saturated_lanes() == frozenset()
         await bench.hold(claim(JOB, NOW + 51))

@@ -83,7 +83,7 @@ def test_a_pending_run_is_found_behind_the_last_request():
 def test_a_full_request_is_continued():
     async def story():
         jobs = [job(str(number), at(NOW + 100 + number)) for number in range(7)]
-        bench = await Overload(max_held=10).start(*jobs)
+        bench = await Overload(max_claimed=10).start(*jobs)
         assert len(await bench.step()) < 7
         assert len(await bench.step()) == 7
 
@@ -107,7 +107,7 @@ def test_requests_follow_a_clock_that_is_set_back(overlap):
 @pytest.mark.parametrize("overlap", [Overlap.ALLOW, Overlap.SKIP])
 def test_work_that_found_no_room_is_read_again(overlap):
     async def story():
-        bench = await Overload(max_held=4).start(job("later", at(NOW + 100), overlap=overlap))
+        bench = await Overload(max_claimed=4).start(job("later", at(NOW + 100), overlap=overlap))
         bench.clock.pass_by(200)
         bench.dispatcher.capacity.reserve_unconfirmed(4 if overlap is Overlap.SKIP else 3)
         assert await bench.step() == set()

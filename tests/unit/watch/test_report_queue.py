@@ -23,10 +23,10 @@ def test_held_reports_cost_one_request_in_each_round_and_expire_after_a_day():
     queue, tried, losses = build_queue()
     queue.add(Report("new", "failed", run, 0) for run in "ab")
     for now, lost in ((1, 0), (MAX_HOLD, 0), (MAX_HOLD + 1, 2)):
-        queue.retry_held()
+        queue.retry_postponed()
         queue.flush(now)
         assert losses == [f"failed was not reported to the monitor web1.new: {FULL}"] * lost
-    assert (tried, queue.held) == (["a"] * 3, [])
+    assert (tried, queue.postponed) == (["a"] * 3, [])
 
 
 def test_a_full_queue_drops_held_reports_first(monkeypatch):

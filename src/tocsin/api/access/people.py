@@ -7,7 +7,7 @@ from fastapi import FastAPI, Path, Query, Request, Response
 from pydantic import Field
 from typing_extensions import TypedDict
 
-from tocsin.api.access.held_credentials import HeldCredentialsOut, review_json
+from tocsin.api.access.known_credentials import HeldCredentialsOut, review_json
 from tocsin.api.access.passwords import MAX_BODY
 from tocsin.api.access.schemas import KeyOut, RoleOut, key_json
 from tocsin.api.auth.authenticator import check_same_origin, get_caller, scoped_to_caller
@@ -116,7 +116,7 @@ PersonPage = page_schema("PersonPage", PersonOut, "All people in the caller's na
 def add_routes(app: FastAPI, context: ApiContext) -> None:
     """Add the routes that manage people."""
     scoped, max_body = scoped_to_caller(context.services.people), context.body_limits.body
-    held = scoped_to_caller(context.services.held_credentials)
+    reviews = scoped_to_caller(context.services.known_credentials)
     memberships = scoped_to_caller(context.services.memberships)
 
     def with_link(request: Request, view: PersonView, token: str) -> PersonWithLinkOut:
@@ -170,7 +170,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
             {
                 **_person_json(found.view, now),
                 "keys": [key_json(key, now) for key in found.keys],
-                "credentials": review_json(await held(request).review(found.departure)),
+                "credentials": review_json(await reviews(request).review(found.departure)),
                 "other_sign_in": found.other and _person_json(found.other, now),
             }
         )
@@ -191,14 +191,14 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     ) -> Response:
         data = await read_json(request, max_body)
         view, demotion = await scoped(request).set_role(ref, data, dry_run=True)
-        review = demotion and await held(request).review(demotion)
+        review = demotion and await reviews(request).review(demotion)
         if not dry_run:
             view, demotion = await scoped(request).set_role(ref, data)
-            review = demotion and await held(request).settle(
+            review = demotion and await reviews(request).settle(
                 demotion, review or Review(), revoke=revoke
             )
-            await held(request).withdraw_warnings(view.person)
-            if review and (names := quote_names([found.name for found, _ in review.held])):
+            await reviews(request).withdraw_warnings(view.person)
+            if review and (names := quote_names([found.name for found, _ in review.known])):
                 warn(request, f"their credentials exceed the new role until revoked: {names}")
             await warn_of_empty(request, view.roles)
         credentials = review and review_json(review)
@@ -274,9 +274,9 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         revoke: Revoke = False,
     ) -> Response:
         found = await scoped(request).get(ref)
-        before = await held(request).review(found.departure)
+        before = await reviews(request).review(found.departure)
         removal, now = await scoped(request).remove(ref, revoke_keys=revoke_keys), context.now()
-        review = await held(request).settle(removal.departure, before, revoke=revoke)
+        review = await reviews(request).settle(removal.departure, before, revoke=revoke)
         if found.other and len(removal.removed) == 1:
             other = found.other.person
             way = "a password" if other.is_account else "single sign-on"

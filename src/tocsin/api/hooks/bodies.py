@@ -58,12 +58,12 @@ class BodyReceiver:
         self, chunks: AsyncIterator[bytes], reader: DeliveryReader, scope: CallerScope
     ) -> Delivery:
         body = bytearray()
-        async with AsyncExitStack() as held:
+        async with AsyncExitStack() as stack:
             async with asyncio.timeout(None) as upload:
                 async for chunk in chunks:
                     if len(body) <= LARGE < len(body) + len(chunk):
-                        await held.enter_async_context(self._places_of(scope.namespace))
-                        await held.enter_async_context(self._places)
+                        await stack.enter_async_context(self._places_of(scope.namespace))
+                        await stack.enter_async_context(self._places)
                         upload.reschedule(asyncio.get_running_loop().time() + LARGE_TIMEOUT)
                     body += chunk
             return await self._parse(body, reader, scope)

@@ -23,7 +23,7 @@ def pool_wait_json(wait: PoolWait) -> PoolWaitOut:
         "reason": wait.reason,
         "description": describe_wait(wait.reason, [holder.job_name for holder in wait.holders]),
         "since": format_instant(wait.since),
-        "held_until": format_optional(wait.held_until),
+        "held_until": format_optional(wait.throttled_until),
         "position": wait.position,
         "holders": [pool_entry_json(holder) for holder in wait.holders],
     }

@@ -8,7 +8,7 @@ from typing_extensions import TypedDict
 from tocsin.api.http.schemas import DurationText, Instant, page_schema
 from tocsin.domain.pools.model import WaitReason
 
-HeldUntil: TypeAlias = Annotated[
+ThrottledUntil: TypeAlias = Annotated[
     Instant | None,
     Field(description="Until when a 429 response with `Retry-After` holds back the pool."),
 ]
@@ -25,7 +25,7 @@ class PoolOut(TypedDict):
     max_wait: DurationText
     expire_after: DurationText | None
     paused: Annotated[bool, Field(description="Paused by a user; saving the pool keeps this.")]
-    held_until: HeldUntil
+    held_until: ThrottledUntil
     running: Annotated[int, Field(description="Executions that hold a slot.")]
     waiting: int
     waiting_since: Annotated[Instant | None, Field(description="When the longest wait began.")]
@@ -66,7 +66,7 @@ class PoolWaitOut(TypedDict):
     reason: WaitReason
     description: Annotated[str, Field(description="The reason in words.")]
     since: Instant
-    held_until: HeldUntil
+    held_until: ThrottledUntil
     position: Annotated[int, Field(description="Its place in the queue, from 1.")]
     holders: Annotated[
         list[PoolEntryOut],

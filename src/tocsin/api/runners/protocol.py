@@ -112,7 +112,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     async def poll(request: Request) -> Response:
         received_at = context.now()
         try:
-            # Otherwise the runner would wait for as long as a poll may be held.
+            # Otherwise the runner would wait for as long as a poll may stay open.
             async with asyncio.timeout(STORE_TIMEOUT):
                 runner = await authenticate(request)
         except TimeoutError:

@@ -170,7 +170,7 @@ def cluster_json(cluster: ClusterStatus) -> ClusterOut:
         "replication": replication_json(cluster.replication) if cluster.replication else None,
         "totals": {
             "nodes": len(cluster.members),
-            "leases": {"held": cluster.held, "lapsed": cluster.expired_leases},
+            "leases": {"held": cluster.valid_leases, "lapsed": cluster.expired_leases},
             "load": _render_load(cluster.load),
         },
         "nodes": [_render_node(member) for member in cluster.members],
@@ -190,7 +190,7 @@ def _render_node(member: NodeStatus) -> NodeOut:
         "uptime_ms": member.uptime,
         "heartbeat_at": format_instant(node.heartbeat_at),
         "lease": {
-            "state": "held" if member.held else "lapsed",
+            "state": "held" if member.has_lease else "lapsed",
             "until": format_instant(node.lease_until),
             "remaining_ms": member.remaining,
         },
@@ -205,8 +205,8 @@ def _render_node(member: NodeStatus) -> NodeOut:
 
 def _render_load(load: NodeLoad) -> LoadOut:
     return {
-        "held": load.held,
-        "max_held": load.max_held,
+        "held": load.claimed,
+        "max_held": load.max_claimed,
         "in_flight": load.in_flight,
         "max_in_flight": load.max_in_flight,
         "waiting_results": load.waiting_results,

@@ -8,7 +8,7 @@ from typing import Annotated, Any, TypeAlias
 import typer
 
 from tocsin.cli.access.direct import write_directly
-from tocsin.cli.access.held_credentials import (
+from tocsin.cli.access.known_credentials import (
     DryRun,
     Revoke,
     ask_to_revoke,
@@ -141,7 +141,7 @@ def update(
         # An older server refuses the preview. Any other error recurs in the change itself.
         with suppress(ApiError):
             revoke = ask_to_revoke(
-                _list_held(send(params={"dry_run": True})),
+                _list_known(send(params={"dry_run": True})),
                 revoke=revoke,
                 otherwise="Change the role, and keep them valid?",
             )
@@ -209,7 +209,7 @@ def remove(
         if _may_ask(revoke or revoke_keys, yes=yes, as_json=as_json):
             ask = partial(ask_to_revoke, otherwise="Remove the person, and keep them valid?")
             if revoke or revoke_keys is None:
-                revoke = ask(_list_held(found), revoke=revoke)
+                revoke = ask(_list_known(found), revoke=revoke)
             if revoke_keys and not revoke:
                 ask(_list_keys(found), revoke=True)
         sign_ins = _list_sign_ins(found, person)
@@ -251,7 +251,7 @@ def _list_sign_ins(found: Item, ref: str) -> list[Item]:
     )
 
 
-def _list_held(person: Item) -> list[Item]:
+def _list_known(person: Item) -> list[Item]:
     return list((person.get("credentials") or {}).get("held", ()))
 
 

@@ -98,8 +98,8 @@ def _print_status(report: Item) -> None:
         if not check.get("ok"):
             table.add("", Text(f"{check.get('name')}: {check.get('detail')}", style="red"))
     if report["restore"].get("held"):
-        held = "Restored from a backup: no job runs, and no alert is sent."
-        table.add("Hold", Text(held, style="bold red"))
+        notice = "Restored from a backup: no job runs, and no alert is sent."
+        table.add("Hold", Text(notice, style="bold red"))
         release = "An admin ends this with `tocsin database release`."
         table.add("", "This is a drill." if report["restore"]["drill"] else release)
     leases = (report["cluster"].get("totals") or {}).get("leases") or {}

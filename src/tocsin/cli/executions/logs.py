@@ -135,7 +135,7 @@ class _OutputPrinter:
     def __init__(self) -> None:
         self._attempt = 1
         self._in_line = False
-        self._held = ""
+        self._unfinished_line = ""
         """An unfinished line that is being redrawn, or that may end within an escape sequence."""
 
     def print(self, items: list[dict[str, Any]]) -> None:
@@ -147,10 +147,10 @@ class _OutputPrinter:
                 self._attempt = item["attempt"]
                 self.end_line()
                 print_note(f"attempt {self._attempt}:")
-            text = self._held + item["text"]
+            text = self._unfinished_line + item["text"]
             last = text.rpartition("\n")[2]
-            self._held = last if "\r" in last or "\x1b" in last else ""
-            self._write(text.removesuffix(self._held))
+            self._unfinished_line = last if "\r" in last or "\x1b" in last else ""
+            self._write(text.removesuffix(self._unfinished_line))
 
     def _write(self, output: str) -> None:
         if self._in_line and "\r" in output.partition("\n")[0].rstrip("\r"):
@@ -160,8 +160,8 @@ class _OutputPrinter:
             self._in_line = not text.endswith("\n")
 
     def end_line(self) -> None:
-        self._write(self._held)
-        self._held = ""
+        self._write(self._unfinished_line)
+        self._unfinished_line = ""
         if self._in_line:
             print(flush=True)
             self._in_line = False

@@ -32,8 +32,8 @@ def _offer_to_skip(client: "Client", name: str) -> None:
     summary = client.get(f"{path}/periods:summary")
     if not (time := summary.get("repeated_time")):
         return
-    is_held = client.get(path).get("skipped_fire_at") == time
-    if not (is_held or summary["track"] == "every"):
+    is_skipped = client.get(path).get("skipped_fire_at") == time
+    if not (is_skipped or summary["track"] == "every"):
         return
     local = datetime.fromisoformat(time).astimezone(load_zone(summary["timezone"]))
     run = f"the run of {name} at {local:%Y-%m-%d %H:%M %Z}"
@@ -42,6 +42,6 @@ def _offer_to_skip(client: "Client", name: str) -> None:
         mark = {"status": "skipped", "periods": [time], "downstream": True, "note": _NOTE}
         client.call("POST", f"{path}/marks", body=mark)
         print_note(f"skipped {run}")
-    elif is_held:
+    elif is_skipped:
         client.call("POST", f"{path}/unskip")
         print_note(f"{run} will start")

@@ -28,7 +28,7 @@ from ..skipped import Skipped
 from .apscheduler_entries import assign_keys, build_job_entry, has_generated_id, is_one_off
 from .apscheduler_stores import StoreReader
 from .inventory import Inventory, start_thread
-from .runs import NEVER_AWAITED, HeldRun, Run, errors_logged
+from .runs import NEVER_AWAITED, BufferedRun, Run, errors_logged
 from .source import Source
 
 
@@ -50,7 +50,7 @@ class APSchedulerHooks:
         self._jobs: dict[str, Any] = {}
         self._keys: dict[str, str] = {}
         self._runs: dict[tuple[str, datetime], Run] = {}
-        self._held_runs: deque[tuple[Any, datetime, HeldRun]] = deque()
+        self._buffered_runs: deque[tuple[Any, datetime, BufferedRun]] = deque()
         self._executors: WeakSet[Any] = WeakSet()
         self._readers: dict[int, StoreReader] = {}
         """By the ``id`` of the store, which its reader keeps alive."""
@@ -117,7 +117,7 @@ class APSchedulerHooks:
         return self._scheduler.state == STATE_RUNNING and not is_hung
 
     def _list_entries(self) -> Inventory | None:
-        held_before = len(self._held_runs)
+        buffered_before = len(self._buffered_runs)
         try:
             if not self._is_scheduling():
                 return None
@@ -128,19 +128,19 @@ class APSchedulerHooks:
             jobs = [job for stored, _ in listings for job in stored]
             self._jobs, self._keys = {job.id: job for job in jobs}, assign_keys(jobs)
         finally:
-            self._release_runs(held_before)
+            self._release_runs(buffered_before)
         entries = [build_job_entry(job, self._keys[job.id]) for job in jobs]
         troubles = "; ".join(trouble for _, trouble in listings if trouble)
         return self._source.build_inventory(entries, troubles or None)
 
     def _release_runs(self, count: int | None = None) -> None:
-        """Give the oldest held runs their keys, also if the last listing lacks their jobs."""
+        """Give the oldest buffered runs their keys, also if the last listing lacks their jobs."""
         with errors_logged():
-            count = len(self._held_runs) if count is None else count
-            held = [self._held_runs.popleft() for _ in range(count)]
-            missing = {job.id: job for job, _, _ in held if job.id not in self._jobs}
+            count = len(self._buffered_runs) if count is None else count
+            buffered = [self._buffered_runs.popleft() for _ in range(count)]
+            missing = {job.id: job for job, _, _ in buffered if job.id not in self._jobs}
             keys = assign_keys([*self._jobs.values(), *missing.values()]) if missing else self._keys
-            for job, moment, run in held:
+            for job, moment, run in buffered:
                 run.release(self._create_run(keys[job.id], moment))
 
     def _follow_executors(self) -> None:
@@ -198,8 +198,8 @@ class APSchedulerHooks:
         for moment in (run_time.astimezone(timezone.utc) for run_time in run_times):
             if key is None:
                 # The key depends on the other jobs, and the loop must not wait for their listing.
-                runs[job.id, moment] = held = HeldRun()
-                self._held_runs.append((job, moment, held))
+                runs[job.id, moment] = buffered = BufferedRun()
+                self._buffered_runs.append((job, moment, buffered))
                 self._must_list.set()
             elif run := self._create_run(key, moment):
                 runs[job.id, moment] = run

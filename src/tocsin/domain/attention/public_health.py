@@ -46,7 +46,9 @@ def publish_health(spec: MonitorSpec, state: MonitorState, now: Millis) -> Publi
 def _is_accepted(spec: MonitorSpec, state: MonitorState, now: Millis) -> bool:
     """Whether an accepted result is the only reason why a monitor is unknown."""
     is_overdue = state.misses or (state.due_at is not None and state.due_at < now)
-    has_other_reason = state.trouble or state.unproven or state.unresolved or state.held_since
+    has_other_reason = (
+        state.trouble or state.unproven or state.unresolved or state.source_silent_since
+    )
     return (
         any(spec.waivers.values())
         and bool(state.no_result)

@@ -45,7 +45,7 @@ def find_known_objection(period: Period) -> str | None:
     if _may_be_repaired(period):
         return _REPAIR_MAY_HAVE_WORKED
     doubt = period.doubt if period.may_be_done else None
-    if period.is_held or (doubt and doubt.kind is not DoubtKind.CALL):
+    if period.is_prevented or (doubt and doubt.kind is not DoubtKind.CALL):
         return _OTHER_RUN_MAY_HAVE_WORKED
     return None
 

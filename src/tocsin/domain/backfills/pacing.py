@@ -128,7 +128,7 @@ def advance(
         return backfill, []
     if backfill.restored:
         return replace(backfill, waiting_for=Wait.RESTORE), []
-    if is_held(backfill, job):
+    if is_paused_by_job(backfill, job):
         return replace(backfill, waiting_for=Wait.PAUSED, progress_at=now), []
     if backfill.not_before and not is_check_due(backfill.not_before, now):
         return replace(backfill, check_at=backfill.not_before), []
@@ -159,7 +159,7 @@ def _wait_or_start(
     return replace(backfill, execution_id=run.id, **started), run
 
 
-def is_held(backfill: Backfill, job: Job) -> bool:
+def is_paused_by_job(backfill: Backfill, job: Job) -> bool:
     """Whether the job is retired, or was paused after the request. An earlier pause is moot."""
     if job.status is JobStatus.RETIRED:
         return True

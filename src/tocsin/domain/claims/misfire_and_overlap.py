@@ -251,10 +251,10 @@ def _plan_all_due_fires(job: Job, timer: Timer, live: LiveCounts, window: ClaimW
     if next_fire is not None and len(seen) == MAX_FIRES_PER_PLAN and run_anyway and seen[-1].missed:
         # The misfire policy runs only the newest missed times, and this plan has not seen all of
         # them. Leave its newest ones to the next plan, which can tell whether they are the last.
-        held_back = missed[-run_anyway].fire_time
-        seen = [fire for fire in seen if fire.fire_time < held_back]
+        first_postponed = missed[-run_anyway].fire_time
+        seen = [fire for fire in seen if fire.fire_time < first_postponed]
         missed = [fire for fire in seen if fire.missed]
-        next_fire = held_back
+        next_fire = first_postponed
         run_anyway = 0
     skipped = {fire.fire_time for fire in missed[: len(missed) - run_anyway]}
 

@@ -4,7 +4,7 @@ from msgspec.structs import replace
 
 from tocsin.domain.alerts.subjects import own_timezone
 from tocsin.domain.backfills.model import Backfill
-from tocsin.domain.backfills.pacing import is_held
+from tocsin.domain.backfills.pacing import is_paused_by_job
 from tocsin.domain.components.problem import BACKFILL_FAILING, Problem
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.model import Job, JobStatus
@@ -15,7 +15,7 @@ def is_watched(backfill: Backfill, job: Job) -> bool:
     """Whether a backfill's problems count. A pause holds its runs, but hides no failure."""
     given_up = backfill.dismissed or job.status in {JobStatus.DELETED, JobStatus.CANCELLED}
     has_failed = bool(backfill.failures or backfill.failed)
-    return not given_up and (has_failed or not is_held(backfill, job))
+    return not given_up and (has_failed or not is_paused_by_job(backfill, job))
 
 
 def check_backfill(backfill: Backfill, job: Job, now: Millis) -> Problem | None:

@@ -91,8 +91,8 @@ class DeferredAttempt(Value, frozen=True, kw_only=True):
     timings: Timings | None = None
     output_offset: int = 0
     """The number of output bytes that the worker has sent or skipped."""
-    held_output: str = ""
-    """Encrypted trailing output that is withheld, as it may be part of a character or a secret."""
+    buffered_output: str = field(default="", name="held_output")
+    """Encrypted trailing output that is buffered, as it may be part of a character or a secret."""
     keywords: Keywords | None = None
     """The job's keywords when the work began."""
     searches: dict[str, KeywordSearch] = field(default_factory=dict)

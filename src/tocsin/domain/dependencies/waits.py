@@ -127,10 +127,12 @@ def decide(reader: PeriodReader, run: Execution, job: Job) -> Decision:
     }
     if NeedStatus.NOT_NEEDED in statuses:
         outcome = Outcome.NOT_NEEDED
-    elif not wait.unmet and (_is_held(reader, job, key, wait) or _has_extra_run(reader, job, key)):
+    elif not wait.unmet and (
+        _is_behind_repair(reader, job, key, wait) or _has_extra_run(reader, job, key)
+    ):
         check_at = now + HOLD_RECHECK
-        held = replace(wait, until=max(until, check_at))
-        return Decision(outcome=Outcome.WAIT, wait=held, check_at=check_at)
+        extended = replace(wait, until=max(until, check_at))
+        return Decision(outcome=Outcome.WAIT, wait=extended, check_at=check_at)
     elif not wait.unmet:
         zone = _find_former_timezone(reader, job, key)
         return Decision(outcome=Outcome.START, wait=wait, check_at=until, timezone=zone)
@@ -148,7 +150,7 @@ def _find_former_timezone(reader: PeriodReader, job: Job, key: PeriodKey) -> str
     return find_former_timezone(job, reader.list_past_schedules(job), key.time)
 
 
-def _is_held(reader: PeriodReader, job: Job, key: PeriodKey, wait: ParentWait) -> bool:
+def _is_behind_repair(reader: PeriodReader, job: Job, key: PeriodKey, wait: ParentWait) -> bool:
     """Whether a run must let a repair, begun during its wait, do an earlier period first."""
     repair = reader.find_running_repair(job)
     return repair is not None and wait.since <= repair.created_at and (repair.next_key or key) < key

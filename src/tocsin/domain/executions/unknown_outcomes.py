@@ -44,7 +44,7 @@ def broke_bound(run: Execution) -> bool:
 
 
 def was_aborted(run: Execution) -> bool:
-    """Whether a run was cancelled while a node held it, so that its call may have been sent.
+    """Whether a run was cancelled while a node owned it, so that its call may have been sent.
 
     No attempt need be stored for that call.
     """

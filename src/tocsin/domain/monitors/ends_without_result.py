@@ -70,7 +70,7 @@ def apply_end_without_result(
     if _may_have_run(monitor, report):
         if spec.schedule is None and not state.alerting:
             text = report.error or "may have run"
-            after = replace(state, held_since=None, no_result=text)
+            after = replace(state, source_silent_since=None, no_result=text)
             return set_health(monitor, state, after, Health.UNKNOWN, at, detail=text)
         if state.alerting or state.due_at is None or state.due_at > at:
             return MonitorUpdate(state=state, report=replace(report, ignored=True))
@@ -104,7 +104,7 @@ def apply_end_without_result(
     if state.trouble is AlertType.FAILED and after.unproven:  # A recovery would need proof.
         after = replace(after, unproven=replace(after.unproven, has_warned=True))
     signals = (_end_alert_without_proof(monitor, after, at),) if state.alerting else ()
-    after = replace(after, alerting=False, held_since=None, no_result=text)
+    after = replace(after, alerting=False, source_silent_since=None, no_result=text)
     update = set_health(monitor, state, after, Health.UNKNOWN, at, detail=text, signals=signals)
     if not (after.has_warned and (state.alerting or report.guarded)):
         return update

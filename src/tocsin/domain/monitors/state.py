@@ -22,6 +22,7 @@ _STORED_KEYS = {
     "alerting": "told",
     "expired": "given_up",
     "has_heartbeat": "beats",
+    "source_silent_since": "held_since",
 }
 
 
@@ -64,7 +65,7 @@ class Report(Value, frozen=True, kw_only=True):
     client_time: Millis | None = None
     """Time of the event by the client's clock, which may be wrong."""
     delay: Millis | None = None
-    """How long the client held the report before sending it, if known."""
+    """How long the client kept the report before sending it, if known."""
     run: str = ""
     """The run id; empty if the client sent none."""
     exit_status: int | None = None
@@ -304,7 +305,7 @@ class MonitorState(Value, frozen=True, kw_only=True, omit_defaults=True, rename=
     """When due times last began to count afresh without a run, such as at the end of a pause."""
     obstacle: str | None = None
     """Why a run cannot start, from a log report since the last start or result."""
-    held_since: Millis | None = None
+    source_silent_since: Millis | None = None
     """When the monitor became unknown because its source had stopped reporting.
 
     While this equals ``since``, the health has not changed again, and the source's return marks the

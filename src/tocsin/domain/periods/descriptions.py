@@ -81,7 +81,7 @@ def _describe_state(period: Period) -> str:
         return f"{mark.by} marked it as {mark.kind}" + (f": {mark.note}" if mark.note else ".")
     if period.owed_since is not None and reason is not Reason.RESTORED:
         return "The job was paused at this time, and the run is owed."
-    if period.is_held:
+    if period.is_prevented:
         return "Tocsin held back this run, because the job must never repeat a call."
     if period.was_dropped_by_outage:
         return _WORDS[Reason.MISFIRE]

@@ -36,7 +36,7 @@ class Effect(NamedTuple):
     """Over what the schedules were compared: "today", "this week" or "this month"."""
     repeat: tuple[Millis, Millis] | None = None
     """A time that was due, and the time at which the new schedule does its work again."""
-    held: Sequence[Millis] = ()
+    prevented: Sequence[Millis] = ()
     """The repeating times that do not start, because the job must never repeat a call."""
     lost: Sequence[Millis] = ()
     """The times, already past, to which the new schedule moves runs that had not happened yet."""
@@ -78,15 +78,15 @@ def find_effect(reader: PeriodReader, old: Job, new: Job) -> Effect:
     return effect._replace(entries=len(reader.list_entries(old)) if _meets_entries(old, new) else 0)
 
 
-def skip_first_held(job: Job, effect: Effect) -> Job:
-    """Make an edited job skip the first time that is held, unless it already skips another."""
-    if effect.held and job.skipped_fire_at is None:
-        return replace(job, skipped_fire_at=effect.held[0])
+def skip_first_prevented(job: Job, effect: Effect) -> Job:
+    """Make an edited job skip the first prevented time, unless it already skips another."""
+    if effect.prevented and job.skipped_fire_at is None:
+        return replace(job, skipped_fire_at=effect.prevented[0])
     return job
 
 
 def overtakes_schedule(job: Job, run: Execution) -> bool:
-    """Whether a trigger does the work of a one-off job, whose own run must then be held back."""
+    """Whether a trigger does the work of a one-off job, whose own run must then be prevented."""
     is_plain = bool(run.context and run.context.extra)
     return is_plain and job.spec.schedule.is_once and may_hold_repeats(job)
 
@@ -104,7 +104,7 @@ def find_next_repeat(reader: PeriodReader, job: Job) -> Millis | None:
             if counterpart <= reader.now and was_scheduled(job, past, counterpart)
         )
     own, *counterparts = reader.load_periods(job, keys).values()
-    has_counterpart = own.is_held or any(
+    has_counterpart = own.is_prevented or any(
         counterpart.status is not Status.SKIPPED for counterpart in counterparts
     )
     return (
@@ -151,8 +151,8 @@ def _compare_in_span(
         effect = Effect(span.name, repeat=(due[-1], coming[0]))
         if was == becomes or not may_hold_repeats(new):
             return effect
-        held = [time for time in coming if find_repeated(reader, old, time, edited=new)]
-        return effect._replace(held=held)
+        prevented = [time for time in coming if find_repeated(reader, old, time, edited=new)]
+        return effect._replace(prevented=prevented)
     if len(was) != len(becomes):
         return Effect()
     expected = sum(now < time != old.skipped_fire_at for time in was)
@@ -176,4 +176,4 @@ def _check_next_run(reader: PeriodReader, old: Job, new: Job) -> Effect | None:
     day, pending = find_own_day(schedule, time), find_pending_time(reader, old)
     # If the day's run was still to come, somebody has chosen that repeat before this edit.
     was_chosen = day and pending and day.includes(pending, old.spec.schedule.timezone)
-    return Effect("today", repeat=(other.key.time, time), held=[] if was_chosen else [time])
+    return Effect("today", repeat=(other.key.time, time), prevented=[] if was_chosen else [time])

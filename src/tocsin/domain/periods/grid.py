@@ -115,9 +115,9 @@ def _pair_parent(reader: PeriodReader, child: Job, cells: _Cells, parent: Linked
     if isinstance(subject, Job):
         periods = reader.load_periods(subject, set(filter(None, keys)), for_children=True)
         # `_fill` hides a period that has not started or is from before the parent's creation. Show
-        # it anyway if the child's period is held up by its parents.
+        # it anyway if the child's period is blocked by its parents.
         return [
-            Cell(periods[key]) if key and _is_held_up(cell) else shown
+            Cell(periods[key]) if key and _is_blocked(cell) else shown
             for key, cell, shown in zip(keys, cells, _fill(keys, periods), strict=True)
         ]
     found = load_monitor_periods(reader, parent, sorted({key.time for key in keys if key}))
@@ -173,7 +173,7 @@ def _fill(keys: Sequence[PeriodKey | None], periods: Mapping[PeriodKey, Period])
     return [Cell(periods[key]) if key and _is_shown(periods[key]) else None for key in keys]
 
 
-def _is_held_up(cell: Cell | None) -> bool:
+def _is_blocked(cell: Cell | None) -> bool:
     return cell is not None and cell.period.reason in {Cause.BLOCKED, Reason.UPSTREAM}
 
 

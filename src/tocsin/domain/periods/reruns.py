@@ -56,7 +56,7 @@ def find_exclusion_reason(period: Period, consent: Consent) -> ExclusionReason |
             return ExclusionReason.SETTLED
         case PeriodState.UNCERTAIN if is_newer or not consent.uncertain:
             return ExclusionReason.UNCERTAIN
-        case PeriodState.DROPPED if period.is_held and not consent.uncertain:
+        case PeriodState.DROPPED if period.is_prevented and not consent.uncertain:
             return ExclusionReason.UNCERTAIN
         case PeriodState.UNKNOWN if not consent.unknown:
             return ExclusionReason.UNKNOWN

@@ -232,14 +232,14 @@ def _find_origin(reader: PeriodReader, job: Job, key: PeriodKey) -> Schedule:
 
 
 def _load_own_work(reader: PeriodReader, job: Job, keys: Sequence[PeriodKey]) -> list[Period]:
-    """Load the scheduled periods and extra runs among ``keys``, without those that are held."""
+    """Load the scheduled periods and extra runs among ``keys``, except the prevented ones."""
     found = []
     for key, period in reader.load_periods(job, keys).items():
         # A period shows its mark only once its time has come.
         mark = key.time > reader.now and reader.load_marks(job.id, key.time, key.time).get(key)
         if mark and mark.kind is MarkKind.DONE:
             found.append(apply_mark(period, mark))
-        elif not period.is_held and (key.is_regular or is_extra(reader, job, period)):
+        elif not period.is_prevented and (key.is_regular or is_extra(reader, job, period)):
             found.append(period)
     return found
 

@@ -176,7 +176,7 @@ class Period(Value, frozen=True, kw_only=True):
         return self.reason is Cause.MARKED
 
     @property
-    def is_held(self) -> bool:
+    def is_prevented(self) -> bool:
         """Whether Tocsin keeps it from running, because it would repeat another run's work."""
         return self.mark is not None and self.mark.holds(self.key.time)
 

@@ -121,7 +121,7 @@ def select_entries(reader: PeriodReader, job: Job, periods: Sequence[Period]) ->
     return [
         period
         for period in periods
-        if period.key in tracked or period.reason is Reason.RESTORED or period.is_held
+        if period.key in tracked or period.reason is Reason.RESTORED or period.is_prevented
     ]
 
 

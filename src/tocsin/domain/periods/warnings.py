@@ -153,7 +153,7 @@ def warn_of_change(
                 f"use `tocsin jobs cancel {job.name}`"
             )
         skipped, last = job.skipped_fire_at, before.last_execution
-        is_new_skip = skipped != before.job.skipped_fire_at and skipped not in effect.held
+        is_new_skip = skipped != before.job.skipped_fire_at and skipped not in effect.prevented
         if skipped and is_new_skip and last is not None and last.live:
             found.append(
                 f"this skips {_name(job, [skipped])}, but not the unfinished run for "
@@ -241,9 +241,9 @@ def _describe_effect(old: Job, job: Job, effect: Effect) -> Iterator[str]:
         # Each time is shown in its schedule's zone, where it has the date that the job sends.
         was, again = _format(old, effect.repeat[0]), _format(job, effect.repeat[1])
         outcome, choice = f"and runs again at {again}", ""
-        if effect.held:
-            held = " or ".join(_format(job, time) for time in effect.held)
-            outcome = f"and must never repeat a call, so it will not run at {held} by itself"
+        if effect.prevented:
+            prevented = " or ".join(_format(job, time) for time in effect.prevented)
+            outcome = f"and must never repeat a call, so it will not run at {prevented} by itself"
             choice = f"; to let it start, use `tocsin jobs unskip {job.name}`"
         yield (
             f"the job was due {effect.span} at {was}, {outcome}; to skip that run after this "

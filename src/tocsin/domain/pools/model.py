@@ -79,13 +79,13 @@ class PoolLoad:
     bucket: TokenBucket | None
     """The pool's token bucket; ``None`` if no token was ever taken."""
     paused: bool = False
-    held_until: Millis | None = None
+    throttled_until: Millis | None = None
     """The end of the last ``requested_hold``, which may have passed."""
     now: Millis
 
     def free_slots(self, limit: int) -> int:
         """Return how many attempts may start now, up to ``limit``."""
-        if self.paused or self._is_held:
+        if self.paused or self._is_throttled:
             return 0
         if self.pool.concurrency is not None:
             limit = min(limit, max(0, self.pool.concurrency - self.running))
@@ -105,7 +105,7 @@ class PoolLoad:
         concurrency = self.pool.concurrency
         if self.paused or concurrency == 0:
             return WaitReason.PAUSED
-        if self._is_held:
+        if self._is_throttled:
             return WaitReason.RETRY_AFTER
         if concurrency is not None and self.running >= concurrency:
             return WaitReason.CONCURRENCY
@@ -115,7 +115,7 @@ class PoolLoad:
     def wait_ends_at(self) -> Millis | None:
         """When the current wait reason ends; ``None`` if time alone does not end it."""
         if self.wait_reason is WaitReason.RETRY_AFTER:
-            return self.held_until
+            return self.throttled_until
         bucket, rate = self._refilled_bucket(), self.pool.rate
         if bucket is None or rate is None or self.wait_reason is not WaitReason.RATE:
             return None
@@ -127,8 +127,8 @@ class PoolLoad:
         return None if self.pool.expire_after is None else self.now - self.pool.expire_after
 
     @property
-    def _is_held(self) -> bool:
-        return self.held_until is not None and self.now < self.held_until
+    def _is_throttled(self) -> bool:
+        return self.throttled_until is not None and self.now < self.throttled_until
 
     def _refilled_bucket(self) -> TokenBucket | None:
         rate, bucket, full = self.pool.rate, self.bucket, self.pool.burst * TOKEN

@@ -15,11 +15,11 @@ from tocsin.domain.sources.model import OFFLINE_AFTER, Source
 from tocsin.domain.sources.restarts import count_from_restart
 
 SILENT_RECHECK: Millis = 10 * MINUTE
-"""Only a safeguard: ``restore_health`` has held deadlines checked at once."""
+"""Only a safeguard: ``restore_health`` has postponed deadlines checked at once."""
 
 
 def hold_deadline(source: Source | None, deadline: Millis, now: Millis) -> Millis:
-    """Return a deadline, or, if it has passed but is held, when to check it again."""
+    """Return a deadline, or, if it has passed but is postponed, when to check it again."""
     if source is None or not source.deadlines_until < deadline <= now:
         return deadline
     wait = source.interval if source.is_silent(now) else source.interval // 3
@@ -68,12 +68,16 @@ def mark_unknown(monitor: Monitor, state: MonitorState, now: Millis) -> MonitorU
     if state.health is not Health.UP:
         return None
     update = set_health(monitor, state, state, Health.UNKNOWN, now, detail="its source is silent")
-    return replace(update, state=replace(update.state, held_since=update.state.since))
+    return replace(update, state=replace(update.state, source_silent_since=update.state.since))
 
 
 def restore_health(monitor: Monitor, state: MonitorState, now: Millis) -> MonitorUpdate | None:
     """Undo ``mark_unknown`` unless the health has changed since; ``None`` if nothing changes."""
-    after = replace(state, held_since=None, check_at=next_check(monitor.spec, state))
-    if state.health is Health.UNKNOWN and state.held_since == state.since and not state.trouble:
+    after = replace(state, source_silent_since=None, check_at=next_check(monitor.spec, state))
+    if (
+        state.health is Health.UNKNOWN
+        and state.source_silent_since == state.since
+        and not state.trouble
+    ):
         return set_health(monitor, state, after, Health.UP, now, detail="its source has returned")
     return None if after == state else MonitorUpdate(state=after)

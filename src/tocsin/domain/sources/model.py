@@ -113,9 +113,9 @@ class Source(Value, frozen=True, kw_only=True, omit_defaults=True):
     confirmed_by: str | None = None
     """The id of that instance."""
     returned_at: Millis | None = None
-    """The end of a silence or a restart whose deadlines are still held."""
+    """The end of a silence or a restart whose deadlines are still postponed."""
     deadlines_until: Millis = 0
-    """The deadlines of its monitors apply up to here. Later ones are held."""
+    """The deadlines of its monitors apply up to here. Later ones are postponed."""
     shows_unknown: bool = False
     """Whether its monitors were marked unknown, and have to be restored when it returns."""
     environments: tuple[Environment, ...] = ()

@@ -72,7 +72,7 @@ class ClockRewind:
 
     async def step(self, now: Millis) -> int:
         """Replan jobs if the clock was set back; return how many got a new fire time."""
-        if not (self._claimer.lease.held and self._clock.ready):
+        if not (self._claimer.lease.is_valid and self._clock.ready):
             return 0
         if abs(self._jumps.measure_jump(now)) >= MIN_TIMER_JUMP:
             self._claimer.dispatcher.on_clock_change()

@@ -22,7 +22,7 @@ MIN_PAUSE = 0.1
 """Minimum seconds between checks."""
 
 UNSTABLE_POLL_FACTOR = 4
-"""How many times as often to check until this node has held its lease for a full lease period."""
+"""How many times as often to check until this node has had its lease for a full lease period."""
 
 
 MIN_FORWARD_JUMP: Millis = SECOND
@@ -70,7 +70,7 @@ class OrphanRescuer:
 
     async def step(self, now: Millis) -> int:
         """Revoke expired leases and recover orphaned executions; return the number recovered."""
-        if not (self._lease.held and self._clock.ready):
+        if not (self._lease.is_valid and self._clock.ready):
             return 0
         if self._jumps.measure_jump(now) >= MIN_FORWARD_JUMP:
             # After the clock has jumped ahead, all leases seem expired. Give the other nodes time

@@ -49,7 +49,7 @@ class Heartbeat:
         Registration waits for clock sync. Raises ``LeaseRevoked`` if another node ended the
         lease.
         """
-        if not self._lease.held:
+        if not self._lease.is_valid:
             # After a start or a stall, this node's estimate of the database's clock may be wrong,
             # so compare the clocks before using the time for a lease.
             now = await self._clock_sync.step(now)
@@ -75,9 +75,9 @@ class Heartbeat:
             # The lease was lost during the request, and another loop has already dropped the
             # claims.
             return
-        was_held = self._lease.held
+        was_valid = self._lease.is_valid
         self._lease.mark_renewed(requested_at)
-        if not was_held:
+        if not was_valid:
             self._dispatcher.dispatch()
         await self._clock_sync.note_renewal(now, until - self._ttl)
         await self._check_long_calls(incarnation, requested_at)

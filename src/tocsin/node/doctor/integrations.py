@@ -115,7 +115,7 @@ async def check_channels(
 
 
 async def check_watchdog(url: str, out: OutboundComponents, reasons: Sequence[str]) -> CheckResult:
-    """Connect to the watchdog without pinging it, and report why pings are withheld."""
+    """Connect to the watchdog without pinging it, and report why pings are skipped."""
     host = urlsplit(url).hostname
     findings = [
         Finding(

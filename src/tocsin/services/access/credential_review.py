@@ -27,12 +27,12 @@ class Holding(NamedTuple):
 class Review:
     """The credentials that give more than a person's remaining roles."""
 
-    held: list[Holding] = field(default_factory=list)
+    known: list[Holding] = field(default_factory=list)
     revoked: list[Holding] = field(default_factory=list)
     unknown: list[Holding] = field(default_factory=list)
     """Nothing records who has these."""
     elsewhere: list[Holding] = field(default_factory=list)
-    """Held in namespaces that the caller cannot see, who may learn only their number."""
+    """Those in namespaces that the caller cannot see, who may learn only their number."""
     justified: set[str] = field(default_factory=set)
     """The hashes of the values that they hold within their remaining roles."""
     consider: list[str] = field(default_factory=list)
@@ -71,7 +71,7 @@ class CredentialReviewService(AccountChanges):
             is_visible = administers(self._rights, credential.namespace)
             is_traced = all(map(holders.is_known, chain(*traced.values())))
             if seen:
-                (review.held if is_visible else review.elsewhere).append(holding)
+                (review.known if is_visible else review.elsewhere).append(holding)
             elif is_visible and could_see_any and not is_traced:
                 review.unknown.append(holding)
         return review

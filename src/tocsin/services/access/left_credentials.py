@@ -65,10 +65,10 @@ async def check_left_credentials(
     ended = {notice for notice in notices if notice.hash not in valid}
     await update_notices(store, remove=ended)
     people = {found.name for found in credentials if found.kind is CredentialKind.PERSON}
-    held = defaultdict(set)
+    known = defaultdict(set)
     for value, person in notices - ended:
         kind, namespace, name, *_ = valid[value]
-        held[namespace, person].add(f"{kind.replace('_', ' ')} {name}")
+        known[namespace, person].add(f"{kind.replace('_', ' ')} {name}")
     return [
         CREDENTIALS_LEFT.problem(
             person,
@@ -77,7 +77,7 @@ async def check_left_credentials(
             f"role here: {', '.join(sorted(names))}",
             remedy=_describe_remedy(person, is_deleted=person not in people),
         )
-        for (namespace, person), names in sorted(held.items())
+        for (namespace, person), names in sorted(known.items())
     ]
 
 

@@ -227,8 +227,8 @@ class PeopleService(AccountChanges):
         )
 
     def _plan_removal(self, entries: Sequence[DirectoryEntry]) -> Departure:
-        remaining = (held for entry in entries for held in self._foreign(entry.roles).items())
-        ascending = sorted(remaining, key=lambda held: rank(held[1]))
+        remaining = (pair for entry in entries for pair in self._foreign(entry.roles).items())
+        ascending = sorted(remaining, key=lambda pair: rank(pair[1]))
         return departure_of(entries, without_covered(dict(ascending)))
 
     async def _end_memberships(self, entry: DirectoryEntry) -> int:
@@ -322,7 +322,9 @@ class PeopleService(AccountChanges):
             for entry in await self._directory.list(now)
             if entry.person.status(now) == "active"
         ]
-        covered = {name for held in remaining for name, role in held.items() if role is Role.ADMIN}
+        covered = {
+            name for roles in remaining for name, role in roles.items() if role is Role.ADMIN
+        }
         for name, role in old.roles.items():
             if role is Role.ADMIN and covered.isdisjoint({name, ALL_NAMESPACES}):
                 where = "all namespaces" if name == ALL_NAMESPACES else name

@@ -34,7 +34,7 @@ class SsoRoleChanges(CredentialReviewService):
         if old is None:
             return identity
         earlier = () if is_partial else map(self._directory.roles_of, old.identities)
-        if any(is_demotion(held, roles) for held in earlier):
+        if any(is_demotion(granted, roles) for granted in earlier):
             await self._demote(old, identity)
         await self.withdraw_warnings(replace(old.person, identity=identity))
         return identity
@@ -54,8 +54,8 @@ class SsoRoleChanges(CredentialReviewService):
 
         changed = list_changed(old.roles, roles)
         before, after = (
-            {name: role for name, role in held.items() if name in changed}
-            for held in (old.roles, roles)
+            {name: role for name, role in granted.items() if name in changed}
+            for granted in (old.roles, roles)
         )
         audit = self._audit("person.update", person, before, after)
         await self._directory.demote_user(person, old.sessions, restrict, audit)

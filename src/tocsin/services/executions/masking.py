@@ -52,7 +52,7 @@ class ReportMasker:
     def __init__(self, secrets: Sequence[str], token: str | None, cipher: Cipher | None) -> None:
         self._mask = Mask(secrets if token is None else [*secrets, token])
         # The random token holds nothing back, or output would appear at random times.
-        self._count_withheld = Mask(secrets).partial_secret_length
+        self._partial_secret_length = Mask(secrets).partial_secret_length
         self._cipher = cipher
 
     def append(self, run: DeferredRun, data: bytes, offset: int | None) -> DeferredRun:
@@ -66,12 +66,12 @@ class ReportMasker:
         if skipped:
             run = self.flush(run)
         decoder = codecs.getincrementaldecoder("utf-8")("replace")
-        text = self._mask(decoder.decode(self._decrypt_held_output(run) + data))
-        ready = len(text) - self._count_withheld(text)
+        text = self._mask(decoder.decode(self._decrypt_buffered_output(run) + data))
+        ready = len(text) - self._partial_secret_length(text)
         run = update_attempt(
             run,
             output_offset=expected + skipped + len(data),
-            held_output=self._encrypt_held_output(
+            buffered_output=self._encrypt_buffered_output(
                 run, text[ready:].encode() + decoder.getstate()[0]
             ),
         )
@@ -86,12 +86,12 @@ class ReportMasker:
         return replace(run, output=(*run.output, *new))
 
     def flush(self, run: DeferredRun) -> DeferredRun:
-        """Append the output that was withheld because it might have been the start of a secret."""
-        if not run.attempt.held_output:
+        """Append the output that was buffered because it might have been the start of a secret."""
+        if not run.attempt.buffered_output:
             return run
-        held = self._decrypt_held_output(run).decode(errors="replace")
-        text = self._mask(held, truncated=True)
-        run = update_attempt(run, held_output="")
+        buffered = self._decrypt_buffered_output(run).decode(errors="replace")
+        text = self._mask(buffered, truncated=True)
+        run = update_attempt(run, buffered_output="")
         return replace(run, output=(*run.output, NewOutput(text=text)))
 
     async def mask_result(self, result: WorkerResult, namespace: str) -> WorkerResult:
@@ -99,15 +99,15 @@ class ReportMasker:
         error, details = await mask_json(self._mask, [result.error, result.details], namespace)
         return replace(result, error=error, details=details)
 
-    def _encrypt_held_output(self, run: DeferredRun, data: bytes) -> str:
+    def _encrypt_buffered_output(self, run: DeferredRun, data: bytes) -> str:
         if not data or self._cipher is None:  # Without a master key there are no secrets.
             return data.hex()
         return self._cipher.encrypt(data.hex(), run.execution.id)
 
-    def _decrypt_held_output(self, run: DeferredRun) -> bytes:
-        held = run.attempt.held_output
+    def _decrypt_buffered_output(self, run: DeferredRun) -> bytes:
+        buffered = run.attempt.buffered_output
         with suppress(DecryptionError, ValueError):  # The master key has changed.
-            if held and self._cipher is not None:
-                held = self._cipher.decrypt(held, run.execution.id)
-            return bytes.fromhex(held)
+            if buffered and self._cipher is not None:
+                buffered = self._cipher.decrypt(buffered, run.execution.id)
+            return bytes.fromhex(buffered)
         return b""

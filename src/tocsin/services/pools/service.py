@@ -202,7 +202,7 @@ class PoolService(DocumentService[_Store]):
 
 def state_json(usage: PoolUsage) -> dict[str, Json]:
     """Render the fields that say whether a pool is stopped."""
-    return {"paused": usage.paused, "held_until": format_optional(usage.held_until)}
+    return {"paused": usage.paused, "held_until": format_optional(usage.throttled_until)}
 
 
 async def load_pool_names(store: DocumentStore, namespace: str) -> set[str]:

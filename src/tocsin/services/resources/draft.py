@@ -303,11 +303,11 @@ class DraftStore(StoreProxy):
             stored = await self._store.storage_usage()
             own = stored.by_namespace.get(self._namespace, 0)
             self._usage = self._usage or [stored.jobs, stored.bytes, own]
-        held_jobs, held_bytes, own = self._usage
+        stored_jobs, stored_bytes, own = self._usage
         error = limits.find_namespace_excess(self._namespace, own, jobs=jobs)
-        error = error or limits.find_excess(held_jobs, held_bytes, jobs=jobs, growth=size)
+        error = error or limits.find_excess(stored_jobs, stored_bytes, jobs=jobs, growth=size)
         if error is None:
-            self._usage = [held_jobs + jobs, held_bytes + size, own + jobs]
+            self._usage = [stored_jobs + jobs, stored_bytes + size, own + jobs]
         return error
 
     async def find_users(

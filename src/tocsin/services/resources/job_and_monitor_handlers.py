@@ -323,9 +323,9 @@ class MonitorHandler(Handler[MonitorWithState]):
         takers = {_given_ping_id(step): step async for step, _ in cooperatively(to_save(steps))}
         released = set()
         for step in steps:
-            held = step.before and step.before.stored.monitor.ping_id
-            if held and held in takers and held != _given_ping_id(step) and not step.error:
-                takers[held].takes_ping_id = True
+            old_id = step.before and step.before.stored.monitor.ping_id
+            if old_id and old_id in takers and old_id != _given_ping_id(step) and not step.error:
+                takers[old_id].takes_ping_id = True
                 released.add(step.name)
                 with step.catching():
                     patch = {"ping_id": str(uuid4())}

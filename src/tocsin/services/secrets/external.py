@@ -1,4 +1,4 @@
-"""The values of external secrets: read in the background, and held only in memory."""
+"""The values of external secrets: read in the background, and kept only in memory."""
 
 import asyncio
 from collections.abc import Iterable, Mapping, Sequence

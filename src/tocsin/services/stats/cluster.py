@@ -27,14 +27,16 @@ _MAX_SAFE_INTEGER = 2**53
 class NodeLoad:
     """A node's load at its last heartbeat. Values that it did not report are ``None``."""
 
-    held: int | None = None
-    max_held: int | None = None
+    claimed: int | None = None
+    max_claimed: int | None = None
     in_flight: int | None = None
     max_in_flight: int | None = None
     waiting_results: int | None = None
 
 
 _LOAD_FIELDS = [field.name for field in fields(NodeLoad)]
+_STORED_KEYS = {"claimed": "held", "max_claimed": "max_held"}
+"""The fields of ``NodeLoad`` that a heartbeat stores under another name."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -42,7 +44,7 @@ class NodeStatus:
     """A node with its lease and load status."""
 
     node: Node
-    held: bool
+    has_lease: bool
     """Whether its lease has not ended yet."""
     remaining: Millis
     """Time left on the lease; negative once expired."""
@@ -71,8 +73,8 @@ class ClusterStatus:
     this_incarnation: str
     """The responding node's incarnation; empty without a lease."""
     members: Sequence[NodeStatus]
-    held: int
-    """Nodes whose lease is held."""
+    valid_leases: int
+    """The number of nodes whose lease is valid."""
     load: NodeLoad
     """The total reported load of the nodes with a lease."""
     database: DatabaseKind
@@ -85,7 +87,7 @@ class ClusterStatus:
     @property
     def expired_leases(self) -> int:
         """The number of nodes whose lease has expired but has not been revoked yet."""
-        return len(self.members) - self.held
+        return len(self.members) - self.valid_leases
 
 
 class ClusterService:
@@ -115,7 +117,7 @@ class ClusterService:
         nodes = await self._store.nodes()
         now, this = self._now(), self._incarnation()
         members = [_build_node_status(node, now=now, this=this) for node in nodes]
-        alive = [member for member in members if member.held]
+        alive = [member for member in members if member.has_lease]
         total = {
             name: sum(getattr(node.load, name) or 0 for node in alive) for name in _LOAD_FIELDS
         }
@@ -126,7 +128,7 @@ class ClusterService:
             this_name=self._node_name,
             this_incarnation=this,
             members=members,
-            held=len(alive),
+            valid_leases=len(alive),
             load=NodeLoad(**total),
             database=self._database,
             schema_revision=self._schema_revision,
@@ -148,13 +150,14 @@ def _holds_lease(node: Node, now: Millis) -> bool:
 
 
 def _build_node_status(node: Node, *, now: Millis, this: str) -> NodeStatus:
-    held = _holds_lease(node, now)
+    has_lease = _holds_lease(node, now)
+    load = {name: _read_count(node.load, _STORED_KEYS.get(name, name)) for name in _LOAD_FIELDS}
     return NodeStatus(
         node=node,
-        held=held,
+        has_lease=has_lease,
         remaining=node.lease_until - now,
-        uptime=max(0, (now if held else node.heartbeat_at) - node.started_at),
-        load=NodeLoad(**{name: _read_count(node.load, name) for name in _LOAD_FIELDS}),
+        uptime=max(0, (now if has_lease else node.heartbeat_at) - node.started_at),
+        load=NodeLoad(**load),
         clock_offset=_read_float(node.load, "clock_offset_ms"),
         round_trip=_read_float(node.load, "round_trip_ms"),
         set_back=_read_float(node.load, "clock_set_back_ms"),

@@ -211,11 +211,11 @@ class WorkerPool:
     ) -> AsyncIterator[list[bytes]]:
         """Read a body ahead of its turn. A namespace has one large body in memory at a time."""
         chunks, size = [], 0
-        async with AsyncExitStack() as held:
+        async with AsyncExitStack() as stack:
             async for chunk in body:
                 if size <= MIB < size + len(chunk):
                     lock = self._uploads.setdefault(scope.namespace, asyncio.Lock())
-                    await held.enter_async_context(lock)
+                    await stack.enter_async_context(lock)
                 chunks.append(chunk)
                 size += len(chunk)
                 if size > MIB and not self._has_room():

@@ -41,11 +41,11 @@ class ReportQueue(Generic[R]):
         source: str,
         send: Callable[[R], Refusal | None],
         on_loss: Callable[[str], None],
-        held: Iterable[tuple[R, float]] = (),
+        postponed: Iterable[tuple[R, float]] = (),
     ) -> None:
-        """``held`` is the attribute of that name from before a restart."""
+        """``postponed`` is the attribute of that name from before a restart."""
         self._source, self._send, self._on_loss = source, send, on_loss
-        self.held = list(held)
+        self.postponed = list(postponed)
         """The reports that are set aside, each with the Unix time since which it is."""
         self._ready: deque[tuple[R, float | None]] = deque()
         self._round = Round()
@@ -72,39 +72,39 @@ class ReportQueue(Generic[R]):
     def add(self, reports: Iterable[R]) -> None:
         """Append reports, oldest first."""
         self._ready.extend((report, None) for report in reports)
-        if (excess := len(self.held) + len(self._ready) - MAX_REPORTS) > 0:
+        if (excess := len(self.postponed) + len(self._ready) - MAX_REPORTS) > 0:
             self._drop_excess(excess)
 
-    def retry_held(self) -> None:
+    def retry_postponed(self) -> None:
         """Begin a new round, in which ``flush`` first sends the reports that were set aside."""
-        self._ready.extendleft(reversed(self.held))
-        self.held, self._round, self._refusals = [], Round(), {}
+        self._ready.extendleft(reversed(self.postponed))
+        self.postponed, self._round, self._refusals = [], Round(), {}
 
     def hold_all(self, now: float) -> None:
-        """Set everything aside, so that ``held`` has all that a restart must not lose."""
-        self.held += [(report, since or now) for report, since in self._ready]
+        """Set everything aside, so that ``postponed`` has all that a restart must not lose."""
+        self.postponed += [(report, since or now) for report, since in self._ready]
         self._ready.clear()
 
     def flush(self, now: float) -> Refusal | None:
         """Send what is ready. If all reports must wait, stop and return why."""
         while self._ready:
-            report, held_since = self._ready[0]
-            monitor, since = monitor_name(self._source, report.key), held_since or now
+            report, postponed_since = self._ready[0]
+            monitor, since = monitor_name(self._source, report.key), postponed_since or now
             is_expired = now - since >= MAX_HOLD
             if not self._round.may_send(monitor):
                 if is_expired:
                     self._lose(report, self._refusals[monitor])
                 else:
-                    self.held.append((report, since))
+                    self.postponed.append((report, since))
             elif refusal := self._send(report):
                 verdict = self._round.record(monitor, refusal)
                 if verdict is Verdict.HOLD_ALL:
-                    self.retry_held()
+                    self.retry_postponed()
                     return refusal
                 if verdict.keeps_report:
                     self._refusals.setdefault(monitor, refusal)
                 if verdict.keeps_report and not is_expired:
-                    self.held.append((report, since))
+                    self.postponed.append((report, since))
                 elif verdict is not Verdict.STORED:
                     self._lose(report, refusal)
             self._ready.popleft()
@@ -112,7 +112,10 @@ class ReportQueue(Generic[R]):
 
     def _drop_excess(self, excess: int) -> None:
         """Drop the oldest, and first those set aside, which must not push out all others."""
-        dropped, self.held = [report for report, _ in self.held[:excess]], self.held[excess:]
+        dropped, self.postponed = (
+            [report for report, _ in self.postponed[:excess]],
+            self.postponed[excess:],
+        )
         dropped += [self._ready.popleft()[0] for _ in range(excess - len(dropped))]
         for report in dropped:
             self._lose(report, explain_limit(f"more than {MAX_REPORTS:,} reports are undelivered"))

@@ -65,8 +65,10 @@ class Watcher:
         self._cron.logs_ends = is_cronie()
         self._obstacles, self._has_past_errors = CronObstacles(), False
         self._units = UnitRuns(state.setdefault("units", {}))
-        held = ((Report(*fields), since) for fields, since in state.get("held", ()))
-        self._reports = ReportQueue(settings.name, self._client.send_report, self._note_loss, held)
+        postponed = ((Report(*fields), since) for fields, since in state.get("held", ()))
+        self._reports = ReportQueue(
+            settings.name, self._client.send_report, self._note_loss, postponed
+        )
         self._namings = Namings(self._client.name_run)
         self._lines: list[Entry] = []
         self._timers: list[Entry] = []
@@ -119,7 +121,7 @@ class Watcher:
     def _step(self) -> None:
         if is_clone(self._settings):  # Its host name was set late. Systemd starts it again.
             raise SystemExit("tocsin watch host: this host is a clone, and gets a name of its own")
-        self._reports.retry_held()
+        self._reports.retry_postponed()
         self._send(())
         problems = [*filter(None, [describe_doubt(self._settings)]), *self._read_crontabs()]
         self._read_timers()
@@ -211,7 +213,7 @@ class Watcher:
         for message in messages:
             self._read_message(message)
             state["cursor"], state["at"] = message["__CURSOR"], logged_at(message)
-            if self._is_stopping and len(self._reports.held) >= MAX_SAVED_REPORTS:
+            if self._is_stopping and len(self._reports.postponed) >= MAX_SAVED_REPORTS:
                 return
 
     def _read_message(self, message: Message) -> None:
@@ -253,7 +255,7 @@ class Watcher:
 
     def _save(self) -> None:
         # The cursor has passed these reports, so the journal would not bring them back.
-        self._state["held"] = self._reports.held
+        self._state["held"] = self._reports.postponed
         self._state["has_gap"] = self._has_gap
         if (text := json.dumps(self._state)) != self._saved:
             try:

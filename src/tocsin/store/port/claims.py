@@ -86,7 +86,7 @@ class ClaimRequest:
     children_behind: bool = False
     """The ``ClaimResult.children_behind`` of the node's last claim of exact work."""
     scope: ClaimScope | None = None
-    held_bytes: Mapping[str, int] = field(default_factory=dict)
+    buffered_bytes: Mapping[str, int] = field(default_factory=dict)
     """The ``payloads`` that the node's claims still hold, by namespace."""
 
     @property
@@ -189,7 +189,7 @@ class ClaimStore(Protocol):
         A due execution of a job with a pool joins the pool's queue instead of being claimed. What
         is left of ``exact_limit`` goes to the queues, in order of due time, as far as each pool's
         rate and its number of claimed executions allow. An execution is passed over if its lane or
-        job is busy, or if no running node has its capability. A pool that is paused or held back
+        job is busy, or if no running node has its capability. A pool that is paused or throttled
         admits nothing. Executions that have waited for ``expire_after`` are cancelled first. One
         that replaces a waiting execution inherits its place, but not its expiry.
 
@@ -198,8 +198,9 @@ class ClaimStore(Protocol):
         is unreadable, the error is logged and only that job is postponed by a minute.
 
         Only a few large definitions are decoded, the longest due first, and none beyond a limit on
-        ``held_bytes``. The work of the other large jobs stays due, unless it fills the rows that a
-        claim reads while the node has no room for it: then it is postponed, to let the rest by.
+        ``buffered_bytes``. The work of the other large jobs stays due, unless it fills the rows
+        that a claim reads while the node has no room for it: then it is postponed, to let the rest
+        by.
 
         Raises ``LeaseRevoked`` if the node is no longer registered.
         """

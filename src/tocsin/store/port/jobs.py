@@ -85,32 +85,32 @@ class StorageLimits:
     max_jobs_by_namespace: Mapping[str, int] = field(default_factory=dict)
 
     def find_namespace_excess(
-        self, namespace: str, held: int, *, jobs: int
+        self, namespace: str, stored: int, *, jobs: int
     ) -> CapacityExceeded | None:
-        """Return an error if adding ``jobs`` jobs to ``held`` would exceed a namespace's limit."""
+        """Return an error if adding ``jobs`` to ``stored`` would exceed a namespace's limit."""
         most = self.max_jobs_by_namespace.get(namespace)
-        if most is None or not jobs or held + jobs <= most:
+        if most is None or not jobs or stored + jobs <= most:
             return None
         return CapacityExceeded(
-            f"the namespace {namespace} holds {held:,} jobs, {jobs:,} more would exceed its limit "
-            f"of {most:,}; delete jobs, or ask an admin to run: tocsin limits set {namespace} "
-            "--max-jobs N",
+            f"the namespace {namespace} holds {stored:,} jobs, {jobs:,} more would exceed its "
+            f"limit of {most:,}; delete jobs, or ask an admin to run: tocsin limits set "
+            f"{namespace} --max-jobs N",
             limit="namespace_jobs",
         )
 
     def find_excess(
-        self, held_jobs: int, held_bytes: int, *, jobs: int, growth: int
+        self, stored_jobs: int, stored_bytes: int, *, jobs: int, growth: int
     ) -> CapacityExceeded | None:
         """Return an error if adding ``jobs`` jobs and ``growth`` bytes would exceed a limit."""
-        if jobs and held_jobs + jobs > self.max_jobs:
+        if jobs and stored_jobs + jobs > self.max_jobs:
             return CapacityExceeded(
-                f"the store holds {held_jobs:,} jobs, {jobs:,} more would exceed the limit of "
+                f"the store holds {stored_jobs:,} jobs, {jobs:,} more would exceed the limit of "
                 f"{self.max_jobs:,}; delete jobs, or raise TOCSIN_MAX_JOBS",
                 limit="jobs",
             )
-        if growth > 0 and held_bytes + growth > self.max_bytes:
+        if growth > 0 and stored_bytes + growth > self.max_bytes:
             return CapacityExceeded(
-                f"the definitions take {held_bytes:,} bytes, {growth:,} more would exceed the "
+                f"the definitions take {stored_bytes:,} bytes, {growth:,} more would exceed the "
                 f"limit of {self.max_bytes:,}; delete jobs, or raise TOCSIN_MAX_DEFINITION_BYTES",
                 limit="bytes",
             )

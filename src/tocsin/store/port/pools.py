@@ -23,8 +23,8 @@ class PoolUsage:
     waiting_since: Millis | None = None
     """When the longest wait began."""
     paused: bool = False
-    held_until: Millis | None = None
-    """Until when a target's ``Retry-After`` holds back the pool."""
+    throttled_until: Millis | None = None
+    """Until when a target's ``Retry-After`` throttles the pool."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -45,7 +45,7 @@ class PoolWait:
     pool: str
     reason: WaitReason
     since: Millis
-    held_until: Millis | None
+    throttled_until: Millis | None
     """When the wait ends, if its reason is ``RETRY_AFTER``."""
     position: int
     """The execution's position in the queue, from 1."""

@@ -30,7 +30,7 @@ from tocsin.store.sqlite.schema import create_private_file
 Batch: TypeAlias = Sequence[tuple[Any, ...]]
 
 BATCH = 500
-"""The number of rows that are held in memory at a time."""
+"""The number of rows that are kept in memory at a time."""
 
 _NO_TIMEOUTS = """SET LOCAL statement_timeout = 0; SET LOCAL lock_timeout = 0;
     SET LOCAL idle_in_transaction_session_timeout = 0"""

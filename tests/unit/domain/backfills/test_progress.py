@@ -33,7 +33,7 @@ from tocsin.domain.backfills.pacing import (
     advance,
     estimate_duration,
     expect_releases,
-    is_held,
+    is_paused_by_job,
 )
 from tocsin.domain.executions.model import ErrorKind, Reason, TriggerKind
 from tocsin.domain.jobs.model import JobStatus, Overlap
@@ -123,7 +123,9 @@ def test_scheduled_and_triggered_periods_run_in_order_of_time():
 )
 def test_a_retirement_or_a_pause_after_the_request_holds_a_backfill(status, paused_version, held):
     assert (
-        is_held(backfill(), replace(JOB, status=JobStatus(status), paused_version=paused_version))
+        is_paused_by_job(
+            backfill(), replace(JOB, status=JobStatus(status), paused_version=paused_version)
+        )
         is held
     )
 

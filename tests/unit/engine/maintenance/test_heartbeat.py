@@ -74,7 +74,7 @@ def test_the_first_beat_joins_and_the_others_renew() -> None:
         await bench.beat()
         assert list(bench.store.table("nodes")) == ["inc-1"]
         bench.clock.pass_by(4_000)
-        assert bench.lease.held
+        assert bench.lease.is_valid
 
     play(story)
 
@@ -116,7 +116,7 @@ def test_a_lease_that_survives_an_outage_is_unstable_for_a_while() -> None:
         with pytest.raises(StoreUnavailable):
             await bench.beat()
         for _ in range(5):
-            assert bench.lease.held
+            assert bench.lease.is_valid
             assert not bench.lease.is_stable
             await bench.beat()
             bench.clock.pass_by(1_000)
@@ -135,9 +135,9 @@ def test_a_renewal_counts_from_its_request() -> None:
         bench.clock.pass_by(4_000)
         bench.gates["renew"].set()
         await beating
-        assert bench.lease.held
+        assert bench.lease.is_valid
         bench.clock.pass_by(600)
-        assert not bench.lease.held
+        assert not bench.lease.is_valid
 
     play(story)
 
@@ -152,7 +152,7 @@ def test_a_slow_renewal_does_not_revive_a_lease_that_was_lost_meanwhile() -> Non
         bench.lease.mark_lost()
         bench.gates["renew"].set()
         await beating
-        assert not bench.lease.held
+        assert not bench.lease.is_valid
 
     play(story)
 
@@ -199,11 +199,11 @@ def test_an_unsynced_clock_prevents_joining_but_not_renewal() -> None:
         assert (bench.lease.incarnation, bench.store.table("nodes")) == ("", {})
         bench.clock.ready = True
         await bench.beat()
-        assert bench.lease.held
+        assert bench.lease.is_valid
         bench.clock.ready = False
         for _ in range(3):
             bench.clock.pass_by(4_000)
             await bench.beat()
-            assert bench.lease.held
+            assert bench.lease.is_valid
 
     play(story)

@@ -53,7 +53,7 @@ def write_backfills(conn: Connection, changed: Sequence[Backfill]) -> None:
     upsert_rows(conn, backfills, rows)
 
 
-def wake_held_runs(tx: Transaction, before: Backfill, after: Backfill) -> None:
+def wake_runs_behind_repair(tx: Transaction, before: Backfill, after: Backfill) -> None:
     """Have a job's waiting runs checked if its repair has moved on or ended."""
     if (
         before.repair
@@ -75,7 +75,7 @@ def record_backfill_results(tx: Transaction, runs: Sequence[Execution]) -> None:
                 after = apply_result(after, run)
         if after != before:
             write_backfills(tx.conn, [after])
-            wake_held_runs(tx, before, after)
+            wake_runs_behind_repair(tx, before, after)
             tx.alerts.wake = True
 
 

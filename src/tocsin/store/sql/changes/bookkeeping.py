@@ -149,8 +149,8 @@ def capacity_error(
     ) and statements.lock_capacity(conn):
         usage = counters.load_storage_usage(conn)
     for namespace in sorted(limited):
-        held = usage.by_namespace.get(namespace, 0) + earlier[namespace]
-        if error := limits.find_namespace_excess(namespace, held, jobs=added[namespace]):
+        in_namespace = usage.by_namespace.get(namespace, 0) + earlier[namespace]
+        if error := limits.find_namespace_excess(namespace, in_namespace, jobs=added[namespace]):
             return error
-    held_jobs, held_bytes = usage.jobs + earlier.total(), usage.bytes + earlier_bytes
-    return limits.find_excess(held_jobs, held_bytes, jobs=jobs, growth=growth)
+    stored_jobs, stored_bytes = usage.jobs + earlier.total(), usage.bytes + earlier_bytes
+    return limits.find_excess(stored_jobs, stored_bytes, jobs=jobs, growth=growth)

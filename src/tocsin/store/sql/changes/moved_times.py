@@ -13,7 +13,7 @@ from tocsin.store.sql.periods.marks import delete_mark, save_marks
 from tocsin.store.sql.periods.reader import read_periods_in
 
 
-def find_held_times(tx: Transaction, old: Job, new: Job, now: Millis) -> Effect:
+def find_prevented_times(tx: Transaction, old: Job, new: Job, now: Millis) -> Effect:
     """Return the effect of an edit that is not stored yet, if it may hold back runs."""
     if not (is_moved(old, new) and may_hold_repeats(new)):
         return Effect()
@@ -29,9 +29,11 @@ def hold_times(tx: Transaction, old: Job, new: Job, effect: Effect, now: Millis)
     released = old.skipped_fire_at
     if released and now < released != new.skipped_fire_at:
         delete_mark(tx.conn, new.id, PeriodKey(released), MarkKind.MOVED)
-    if effect.held:
-        save_marks(tx.conn, new.id, map(PeriodKey, effect.held), Mark(kind=MarkKind.MOVED, at=now))
-    if further := [time for time in effect.held if time != new.skipped_fire_at]:
+    if effect.prevented:
+        save_marks(
+            tx.conn, new.id, map(PeriodKey, effect.prevented), Mark(kind=MarkKind.MOVED, at=now)
+        )
+    if further := [time for time in effect.prevented if time != new.skipped_fire_at]:
         records = [skipped_execution(new, [time], time, Reason.REQUESTED, now) for time in further]
         tx.statements.insert_executions(tx.conn, records)
         tx.periods.note(new.id, map(PeriodKey, further), now)

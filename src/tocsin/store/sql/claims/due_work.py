@@ -89,7 +89,7 @@ def claim_due_work(tx: Transaction, request: ClaimRequest, plan: Planner) -> Cla
         children_behind=assigned.children_behind,
         overdue=find_overdue(work.candidates, work.jobs, now, more=assigned.more),
         resume_at=None if request.scope is None else min(assigned.left_from, default=None),
-        payloads=budget.list_held(claims),
+        payloads=budget.list_payloads(claims),
     )
 
 

@@ -30,7 +30,7 @@ from tocsin.store.sql.common.ids import id_chunks
 from tocsin.store.sql.common.rows import try_decode_execution
 from tocsin.store.sql.common.statements import WriteOutcome
 from tocsin.store.sql.common.transaction import Transaction
-from tocsin.store.sql.executions.held_executions import load_claimed_rows, load_jobs_for_rows
+from tocsin.store.sql.executions.claimed_executions import load_claimed_rows, load_jobs_for_rows
 from tocsin.store.sql.executions.tables import CLAIMED, executions
 from tocsin.store.sql.executions.trigger_bodies import read_bodies
 from tocsin.store.sql.executions.unfinished import write_attempts

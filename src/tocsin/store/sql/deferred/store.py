@@ -50,8 +50,8 @@ from tocsin.store.sql.deferred.rows import (
     write_attempt,
 )
 from tocsin.store.sql.deferred.tables import OPEN_ATTEMPT, deferred_attempts
+from tocsin.store.sql.executions.claimed_executions import load_jobs_for_rows
 from tocsin.store.sql.executions.descriptions import AttemptDescriber
-from tocsin.store.sql.executions.held_executions import load_jobs_for_rows
 from tocsin.store.sql.executions.output import read_output
 from tocsin.store.sql.executions.tables import (
     CLAIMED,

@@ -23,8 +23,8 @@ from tocsin.store.sql.executions.tables import EXECUTION_COLUMNS
 MAX_READ = 2 << 20
 """No further payload is read at once after so many bytes. A definition counts for each run."""
 
-MAX_HELD = 128 << 20
-MAX_HELD_PER_NAMESPACE = 32 << 20
+MAX_BUFFERED = 128 << 20
+MAX_BUFFERED_PER_NAMESPACE = 32 << 20
 """The bytes of definitions and bodies that a node's claims may hold, give or take one request."""
 
 RESERVE = 32 << 20
@@ -65,7 +65,7 @@ class PayloadBudget:
     def __init__(self, tx: Transaction, request: ClaimRequest) -> None:
         self._tx = tx
         self._yielding = request.yielding
-        self._held = Counter(request.held_bytes)
+        self._buffered = Counter(request.buffered_bytes)
         self._definitions: dict[str, tuple[str, int]] = {}
         self._bodies: dict[str, tuple[str, int]] = {}
 
@@ -99,7 +99,7 @@ class PayloadBudget:
                 jobs |= self._load_job(job_id, namespace)
             if body_size:
                 self._bodies[key] = namespace, body_size
-                self._held[namespace] += body_size
+                self._buffered[namespace] += body_size
             read += size + body_size + self._definitions.get(job_id, (namespace, 0))[1]
         whole = complete_rows(tx.conn, [row for row in rows if row[0] not in left])
         return Loaded(jobs, whole, left)
@@ -108,7 +108,7 @@ class PayloadBudget:
         """Return how many runs the timer of each large job may claim."""
         return {job_id: 1 + MAX_READ // size for job_id, (_, size) in self._definitions.items()}
 
-    def list_held(self, claims: Sequence[Claim]) -> dict[str, tuple[str, int]]:
+    def list_payloads(self, claims: Sequence[Claim]) -> dict[str, tuple[str, int]]:
         """Return ``ClaimResult.payloads``."""
         ids = {claim.execution.id for claim in claims} if self._bodies else ()
         return self._definitions | {key: body for key, body in self._bodies.items() if key in ids}
@@ -126,13 +126,13 @@ class PayloadBudget:
         for row in rows:
             size = row_size(row) + PLACEHOLDER_SIZE * row[7].count("{{")
             self._definitions[job_id] = namespace, size
-            self._held[namespace] += size
+            self._buffered[namespace] += size
         return self._tx.cache.decode_rows(rows)
 
     def _has_room(self, namespace: str) -> bool:
-        own = self._held[namespace]
-        limit = MAX_HELD if own < SMALL_SHARE else MAX_HELD - RESERVE
-        return own < MAX_HELD_PER_NAMESPACE and self._held.total() < limit
+        own = self._buffered[namespace]
+        limit = MAX_BUFFERED if own < SMALL_SHARE else MAX_BUFFERED - RESERVE
+        return own < MAX_BUFFERED_PER_NAMESPACE and self._buffered.total() < limit
 
 
 def _find_payloads(

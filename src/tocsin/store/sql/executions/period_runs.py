@@ -102,8 +102,8 @@ HAS_NO_RESPONSE = or_(
 _UNCONFIRMED = [query.where(text(UNSUCCESSFUL), HAS_NO_RESPONSE) for query in _WINDOWS]
 _WAS_AT_MOST_ONCE = json_equals(_run.context, "at_most_once", value=True)
 _UNCONFIRMED_BEFORE_EDIT = [query.where(_WAS_AT_MOST_ONCE | _BROKE_BOUND) for query in _UNCONFIRMED]
-_WAS_HELD = or_(_run.attempt_count > 0, _run.owner.is_not(None))
-_FAILED_WINDOWS = [query.where(text(UNSUCCESSFUL), _WAS_HELD) for query in _WINDOWS]
+_WAS_CLAIMED = or_(_run.attempt_count > 0, _run.owner.is_not(None))
+_FAILED_WINDOWS = [query.where(text(UNSUCCESSFUL), _WAS_CLAIMED) for query in _WINDOWS]
 _IN_SEARCH = _run.job_id == bindparam("of"), _run.id < bindparam("high")
 _SEARCHED = select(_run.id).where(*_IN_SEARCH, _run.id >= bindparam("low"))
 _OLDEST_SEARCHED = _SEARCHED.order_by(_run.id.desc()).offset(TRIGGERS_SEARCHED).limit(1)

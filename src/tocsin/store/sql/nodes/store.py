@@ -26,7 +26,7 @@ from tocsin.store.sql.common.rows import (
 )
 from tocsin.store.sql.common.statements import ExecutionUpdate, WriteOutcome
 from tocsin.store.sql.common.transaction import Transaction
-from tocsin.store.sql.executions.held_executions import load_claimed_rows, load_jobs_for_rows
+from tocsin.store.sql.executions.claimed_executions import load_claimed_rows, load_jobs_for_rows
 from tocsin.store.sql.maintenance.pending_work import list_claim_owners
 from tocsin.store.sql.nodes import formats
 from tocsin.store.sql.nodes.heartbeats import list_nodes, renew_lease, store_idle_times

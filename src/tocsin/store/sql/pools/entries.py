@@ -144,7 +144,7 @@ def load_pools_in_use(
             running=row.running,
             bucket=bucket,
             paused=bool(row.paused),
-            held_until=row.held_until,
+            throttled_until=row.held_until,
             now=now,
         )
         found[row.namespace, row.name] = PoolState(load, row.admitted > row.running, row.first_due)

@@ -52,7 +52,7 @@ class SqlPools(StoreBase, PoolStore):
             usage[row.pool] = replace(
                 usage.get(row.pool, PoolUsage()),
                 paused=row.paused,
-                held_until=row.held_until if (row.held_until or now) > now else None,
+                throttled_until=row.held_until if (row.held_until or now) > now else None,
             )
         return usage
 
@@ -125,7 +125,7 @@ class SqlPools(StoreBase, PoolStore):
         return PoolWait(
             pool=row.pool,
             reason=reason,
-            held_until=conn.scalar(hold) if reason is WaitReason.RETRY_AFTER else None,
+            throttled_until=conn.scalar(hold) if reason is WaitReason.RETRY_AFTER else None,
             since=row.since,
             position=1 + conn.execute(ahead, {"space": key[0], "name": key[1]}).scalar_one(),
             holders=list_entries(conn, key, SHOWN_HOLDERS, waiting=False),

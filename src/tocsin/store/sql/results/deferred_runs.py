@@ -24,7 +24,7 @@ from tocsin.store.sql.deferred.rows import (
     load_attempt,
     write_attempt,
 )
-from tocsin.store.sql.executions.held_executions import load_jobs_for_rows
+from tocsin.store.sql.executions.claimed_executions import load_jobs_for_rows
 from tocsin.store.sql.executions.output import append_output
 from tocsin.store.sql.executions.tables import executions
 from tocsin.store.sql.executions.unfinished import (

@@ -17,7 +17,7 @@ class _Copy(NamedTuple):
     execution_ids: list[str]
 
 
-class HeldPayloads:
+class BufferedPayloads:
     """Counts each copy of a large definition or body until its last claim leaves the buffer."""
 
     def __init__(self, buffered: ClaimBuffer) -> None:
@@ -43,7 +43,7 @@ class HeldPayloads:
             for copy in self._copies
             if now - copy.decoded_at < MIN_HOLD or any(map(is_buffered, copy.execution_ids))
         ]
-        held: Counter[str] = Counter()
+        sizes: Counter[str] = Counter()
         for copy in self._copies:
-            held[copy.namespace] += copy.size
-        return held
+            sizes[copy.namespace] += copy.size
+        return sizes

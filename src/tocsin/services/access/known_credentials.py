@@ -18,7 +18,7 @@ from tocsin.services.runners.enrolment import EnrolmentService
 from tocsin.services.runners.registry import RunnerService
 
 
-class HeldCredentialService(CredentialReviewService):
+class KnownCredentialService(CredentialReviewService):
     """Also revokes what a review finds."""
 
     def __init__(
@@ -42,13 +42,13 @@ class HeldCredentialService(CredentialReviewService):
         """
         review = after = await self.warn(departure)
         if revoke:
-            for credential, _ in review.held:
+            for credential, _ in review.known:
                 with suppress(Forbidden, Conflict, NotFound):
                     await self._revoke(credential)
-            # Whatever could not be revoked, or was made in the meantime, is still listed as held.
+            # Whatever could not be revoked, or was made in the meantime, is still listed as known.
             after = await self.review(departure)
-        valid = dict(after.held)
-        earlier = map(Holding._make, dict(before.held + review.held).items())
+        valid = dict(after.known)
+        earlier = map(Holding._make, dict(before.known + review.known).items())
         after.revoked = [holding for holding in earlier if holding.credential not in valid]
         return after
 

@@ -23,15 +23,15 @@ DryRun: TypeAlias = Annotated[
 ]
 
 
-def ask_to_revoke(held: Sequence[Item], *, revoke: bool | None, otherwise: str) -> bool:
+def ask_to_revoke(known: Sequence[Item], *, revoke: bool | None, otherwise: str) -> bool:
     """List what a person holds, and ask whether to revoke it.
 
     Declining changes nothing, unless no option was given and the question ``otherwise`` is
     confirmed.
     """
-    if not held or revoke is False:
+    if not known or revoke is False:
         return bool(revoke)
-    _print_effects("they were shown these credentials; if you revoke them:", held)
+    _print_effects("they were shown these credentials; if you revoke them:", known)
     if typer.confirm("Revoke them?", err=True):
         return True
     if revoke or not typer.confirm(otherwise, err=True):

@@ -10,6 +10,7 @@ from tocsin.domain.access.credentials import CredentialKind
 from tocsin.services.access.credential_review import Holding, Review
 
 
+# The names of these two classes are released as schemas of the OpenAPI document.
 class HeldCredentialOut(TypedDict):
     """A credential, without its value."""
 
@@ -34,7 +35,7 @@ class HeldCredentialsOut(TypedDict):
 def review_json(review: Review) -> HeldCredentialsOut:
     """Render a review."""
     return {
-        "held": _holdings_json(review.held),
+        "held": _holdings_json(review.known),
         "revoked": _holdings_json(review.revoked),
         "unknown": _holdings_json(review.unknown),
         "elsewhere": len(review.elsewhere),
