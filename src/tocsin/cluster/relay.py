@@ -250,7 +250,8 @@ class Relay:
     def _is_wanted(self, execution: Execution) -> bool:
         """Whether to send a start or a success. Readers learn of one that is dropped."""
         is_wanted = self._subscribers.take(execution.namespace)
-        self._dropped += not is_wanted
+        if not is_wanted:
+            self._dropped += 1
         return is_wanted
 
     def _enqueue_work_due(self, at: Millis) -> None:

@@ -71,7 +71,7 @@ class ExternalSecretSettings(BaseModel):
             return self
         if self.vault_auth != "token" and not self.vault_role:
             raise ValueError(f"vault_auth={self.vault_auth} needs vault_role")
-        given = bool(self.vault_credential) + bool(self.vault_credential_file)
-        if given > 1 or not (given or self.vault_auth == "kubernetes"):
+        given = bool(self.vault_credential), bool(self.vault_credential_file)
+        if all(given) or not (any(given) or self.vault_auth == "kubernetes"):
             raise ValueError("Vault needs either vault_credential or vault_credential_file")
         return self

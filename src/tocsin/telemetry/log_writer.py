@@ -206,7 +206,8 @@ class LogWriter:
         try:
             self._sink.write(lines)
         except OSError as error:
-            self._count_lost_lines(len(lines) - bool(self._lost), error.strerror or str(error))
+            count = len(lines) - 1 if self._lost else len(lines)  # The notice does not count.
+            self._count_lost_lines(count, error.strerror or str(error))
         else:
             self._lost = 0
 

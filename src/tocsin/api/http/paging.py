@@ -30,7 +30,8 @@ def read_job_cursor(text: str | None, sort: JobSort, order: str) -> Cursor | Non
         raise _bad_cursor_error()
     key = cursor[0]
     if sort in {JobSort.NAME, JobSort.HEALTH}:
-        fits = isinstance(key, str) and len(key) <= 100 + (sort is JobSort.HEALTH)
+        max_length = 101 if sort is JobSort.HEALTH else 100
+        fits = isinstance(key, str) and len(key) <= max_length
     else:
         fits = _is_instant(key) or (sort in _NULLABLE_SORTS and key is None)
     if not fits:

@@ -86,7 +86,9 @@ async def batch_response(
         else:
             views = again[start : start + BATCH_SLICE]  # They may have other parents by now.
             jobs = await hidden.conceal(list(map(job_json, views)))
-        parts += (b"," * (start > 0), orjson.dumps(jobs)[1:-1])
+        if start > 0:
+            parts.append(b",")
+        parts.append(orjson.dumps(jobs)[1:-1])
     parts.append(b"]}")
     return Response(b"".join(parts), status, replay_headers(again is not None), JSON)
 

@@ -221,7 +221,8 @@ def remove(
         return
     count, name = result["ended"], _format_name(sign_ins)
     if result.get("deleted", True):
-        print_note(f"removed {name}, and ended {count} session{'s' * (count != 1)}")
+        noun = "session" if count == 1 else "sessions"
+        print_note(f"removed {name}, and ended {count} {noun}")
     elif namespaces := _format_namespaces(sign_ins):
         print_note(f"removed {name} from {namespaces}")
         print_note("they keep their roles outside your namespaces")
@@ -276,7 +277,8 @@ def _print_preview(found: Item, sign_ins: list[Item], *, as_json: bool) -> None:
 
 
 def _format_name(sign_ins: list[Item]) -> str:
-    return f"{sign_ins[0]['name']}{' (account and single sign-on)' * (len(sign_ins) > 1)}"
+    name = str(sign_ins[0]["name"])
+    return f"{name} (account and single sign-on)" if len(sign_ins) > 1 else name
 
 
 def _format_namespaces(sign_ins: list[Item]) -> str:

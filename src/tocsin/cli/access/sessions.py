@@ -42,7 +42,8 @@ def end(
         return
     count = result["ended"]
     if count:
-        print_note(f"ended {count} session{'s' * (count > 1)} of {user}")
+        noun = "sessions" if count > 1 else "session"
+        print_note(f"ended {count} {noun} of {user}")
     else:
         print_note(f"{user} has no session; `tocsin sessions list` shows who has")
     for key in result["keys"]:

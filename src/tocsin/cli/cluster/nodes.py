@@ -42,7 +42,8 @@ def list_nodes(server: Server = DEFAULT_SERVER, as_json: AsJson = False) -> None
     for node in nodes:
         lease, load = node.get("lease") or {}, node.get("load") or {}
         state = str(lease.get("state") or "unknown")
-        lapsed += state == "lapsed"
+        if state == "lapsed":
+            lapsed += 1
         table.add(
             Text(str(node.get("name")), style="bold" if node.get("this") else ""),
             format_state(state),

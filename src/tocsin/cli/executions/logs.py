@@ -97,7 +97,8 @@ def _print_response(client: "Client", output_path: str) -> bool:
     responses = [attempt["response"] for attempt in attempts if attempt.get("response")]
     if not (responses and (text := responses[-1].get("excerpt"))):
         return False
-    print_note(f"the {'beginning of the ' * bool(responses[-1].get('truncated'))}last response:")
+    is_truncated = responses[-1].get("truncated")
+    print_note("the beginning of the last response:" if is_truncated else "the last response:")
     print(sanitize(text).rstrip("\n"))
     return True
 

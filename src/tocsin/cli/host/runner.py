@@ -17,7 +17,10 @@ def _exec_runner(context: typer.Context, **values: Any) -> None:
     args = [f"--server={leading}"] if leading else []
     for name, placeholder, _ in OPTIONS:
         value = values[_parameter_name(name)]
-        args += [f"{name}={item}" for item in value or ()] if placeholder else [name] * value
+        if placeholder:
+            args += [f"{name}={item}" for item in value or ()]
+        elif value:
+            args.append(name)
     if key := get_identity_option("key"):
         os.environ[KEY_VARIABLE] = key
     # A fresh process does not carry the memory of all the other commands.

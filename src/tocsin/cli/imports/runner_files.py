@@ -78,7 +78,8 @@ def update_runner_file(path: Path, result: ImportCollector, *, with_schedules: b
     except OSError as error:
         raise CommandFailed(f"cannot write {path}: {error.strerror}") from None
     labels = {"+".join(entry.definition["target"]["runner"]) for entry in entries if entry.command}
-    count = f"{len(commands):,} command{'s' * (len(commands) > 1)}"
+    noun = "commands" if len(commands) > 1 else "command"
+    count = f"{len(commands):,} {noun}"
     if with_schedules:
         print_note(f"Wrote {count} to {path}; read the comments there.")
         print_note("Disable these jobs in the old scheduler, or they run twice.")

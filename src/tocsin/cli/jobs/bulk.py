@@ -153,7 +153,9 @@ def _print_summary(headline: str, result: Item) -> None:
     for group in groups[:MAX_REASONS]:
         print_line(f"\nleft out: {_describe(group)}")
         advice = group[0]["advice"]
-        _print_indented(advice + " --repeat-uncertain runs it anyway." * (advice == NEEDS_CHECK))
+        if advice == NEEDS_CHECK:
+            advice += " --repeat-uncertain runs it anyway."
+        _print_indented(advice)
         _print_indented(_join(item["job_name"] for item in group))
     if rest := sum(map(_count, groups[MAX_REASONS:])):
         print_line(f"\nleft out: {rest:,} more; --dry-run --json lists them")

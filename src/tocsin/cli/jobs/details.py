@@ -84,7 +84,9 @@ def describe_repeats(job: Item) -> str:
         limit = f"timeout ({target['timeout']})" if target.get("timeout") else "timeout"
         named = [limit if condition == "timeout" else condition for condition in conditions]
         text = f"up to {attempts} attempts, {target_class(target).describe_retries(target, named)}"
-    return f"repeats: {text}{'; runs may overlap' * (job.get('overlap') == 'allow')}"
+    if job.get("overlap") == "allow":
+        text += "; runs may overlap"
+    return f"repeats: {text}"
 
 
 def print_job(job: Item) -> None:
@@ -273,7 +275,7 @@ def _print_output(execution: Item) -> None:
         text = "\n".join(excerpt["text"].rstrip().split("\n")[-_OUTPUT_LINES:])
     else:
         response = (execution.get("attempts") or [{}])[-1].get("response") or {}
-        title = "Last response" + " (its beginning)" * bool(response.get("truncated"))
+        title = "Last response (its beginning)" if response.get("truncated") else "Last response"
         text = str(response.get("excerpt") or "")
     if text.strip():
         console().print(f"\n{title}:", style="bold")

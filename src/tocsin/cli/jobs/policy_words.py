@@ -36,4 +36,6 @@ def explain_retries(job: Item) -> str:
         *others, last = dict.fromkeys(_CONDITIONS.get(on, f"HTTP {on}") for on in conditions)
         causes = f"{', '.join(others)} or {last}" if others else last
         text = f"A run gets up to {attempts} attempts, after {causes}."
-    return text + " Runs may overlap." * (job.get("overlap") == "allow")
+    if job.get("overlap") == "allow":
+        text += " Runs may overlap."
+    return text

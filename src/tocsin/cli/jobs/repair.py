@@ -190,7 +190,8 @@ def _print_steps(found: Item, *, dry_run: bool) -> None:
             )
         return
     verb = "would repair" if dry_run else "repairing"
-    print_line(f"{verb} {count_periods(found['total'])}{', in this order' * (len(steps) > 1)}:")
+    order = ", in this order" if len(steps) > 1 else ""
+    print_line(f"{verb} {count_periods(found['total'])}{order}:")
     for number, step in enumerate(steps, 1):
         title = Text(f"\n{number}. {step['job_name']}", style="bold")
         console().print(title, count_periods(step["total"]), sep="  ", soft_wrap=True)
@@ -245,7 +246,7 @@ def _print_advice(advice: str) -> None:
     """Print advice with its command on a line of its own, unbroken, so that it can be copied."""
     out = console()
     words, _, command = single_line(advice).partition(" `")
-    for line in Text(words + ":" * bool(command)).wrap(out, max(20, out.width - 3)):
+    for line in Text(f"{words}:" if command else words).wrap(out, max(20, out.width - 3)):
         print_line(f"   {line.plain.rstrip()}")
     if command:
         print_line(f"     {command.removesuffix('`.')}")

@@ -141,7 +141,8 @@ def set_allow_schedules(
 ) -> None:
     """Let the schedules in a runner's file become jobs."""
     call_api(server, "PATCH", resource_path("runners", name), body={"allow_schedules": not off})
-    print_note(f"schedules in the file of {name} are {'no longer ' * off}allowed")
+    state = "no longer allowed" if off else "allowed"
+    print_note(f"schedules in the file of {name} are {state}")
 
 
 @app.command()
@@ -204,7 +205,8 @@ def _format_status(runner: dict[str, Any]) -> Text:
 
 
 def _format_commands(runner: dict[str, Any]) -> str:
-    return ", ".join(["(any)"] * runner["free_form"] + runner["commands"])
+    commands = runner["commands"]
+    return ", ".join(["(any)", *commands] if runner["free_form"] else commands)
 
 
 def _print_key(runner: dict[str, Any], *, as_json: bool) -> None:

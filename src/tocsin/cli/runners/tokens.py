@@ -44,12 +44,12 @@ def create_token(
         print_json(made)
         return
     url = find_url_for_hosts(client.server)
-    plain = url.startswith("http:") and not is_this_machine(url)
+    allow_http = "--allow-http " if url.startswith("http:") and not is_this_machine(url) else ""
     print_note(f"valid for {expires_in}; on each host, run:")
     typer.echo(
         f"  curl -fsSO {shlex.quote(f'{url}/tocsin.pyz')}\n"
         f"  sudo python3 tocsin.pyz runner setup --server {shlex.quote(url)} \\\n"
-        f"    {'--allow-http ' * plain}--token TOKEN",
+        f"    {allow_http}--token TOKEN",
         err=True,
     )
     if is_this_machine(url):

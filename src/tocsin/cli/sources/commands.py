@@ -40,7 +40,10 @@ def list_sources(server: Server = DEFAULT_SERVER, as_json: AsJson = False) -> No
     columns = "NAME", "KIND", "STATUS", "ENTRIES", "WARNINGS", "DOWN", "LAST SEEN"
     table = ListTable(*columns, flexible=("NAME",), right=("ENTRIES", "WARNINGS", "DOWN"))
     for source in sorted(sources, key=lambda source: -source.get("urgency", 0)):
-        counts = f"{source['entries']:,}", str(len(source["warnings"]) + bool(source.get("error")))
+        warnings = len(source["warnings"])
+        if source.get("error"):
+            warnings += 1
+        counts = f"{source['entries']:,}", str(warnings)
         down = f"{source['health']['down']:,}"
         seen = format_relative_time(source["last_seen_at"], now)
         table.add(source["name"], source["kind"], _format_status(source), *counts, down, seen)

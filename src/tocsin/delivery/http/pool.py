@@ -109,7 +109,8 @@ class Pool:
                 break
             if self._idle.get(connection, 0.0) > until:
                 self._reserved[connection] = self._idle.pop(connection)
-            count -= self._reserved.get(connection, 0.0) > until
+            if self._reserved.get(connection, 0.0) > until:
+                count -= 1
         return count <= 0
 
     def reserve_spare_slot(self, key: str, opening: int) -> bool:

@@ -60,8 +60,10 @@ class HandshakeRunner:
 
     def record_handshake(self, *, resumed: bool, seconds: float) -> None:
         """Count a completed handshake, and update the average CPU time per handshake."""
-        self.resumed += resumed
-        self.full += not resumed
+        if resumed:
+            self.resumed += 1
+        else:
+            self.full += 1
         self.cost += (seconds - self.cost) / min(16, self.full + self.resumed)
 
     def remember_session(self, tls: ssl.SSLObject) -> None:

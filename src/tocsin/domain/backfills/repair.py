@@ -374,7 +374,9 @@ def _block(node: _Node, need: Need) -> None:
 def _advise_run(start: str, job: Job, period: Period, retry: str | None = None) -> Advice:
     """End a sentence with the command that runs a period, or that retries the given run."""
     if retry is None and not period.key.is_regular and period.runs:
-        start, retry = start + " cancel its run, and" * period.runs[0].live, period.runs[0].id
+        retry = period.runs[0].id
+        if period.runs[0].live:
+            start += " cancel its run, and"
     trigger = f"jobs trigger {job.name} --for {format_period(job, period)}"
     command = f"run `tocsin {f'runs retry {retry}' if retry else trigger}`"
     return Advice(f"{start} {command}.", command)

@@ -106,7 +106,8 @@ def select_downstream(
                 period, consent._replace(settled=again, unknown=again)
             )
             wanted += [period] if exclusion in (None, ExclusionReason.IN_PROGRESS) else []
-            uncertain += exclusion is ExclusionReason.UNCERTAIN
+            if exclusion is ExclusionReason.UNCERTAIN:
+                uncertain += 1
         selected[job.id] = Selection(
             job=job,
             scheduled=times,

@@ -64,7 +64,8 @@ class Calendar:
         first, last = (day_to_date(pick(dates.first for dates in listed)) for pick in (min, max))
         # A year's list often ends with the winter break, which says nothing about the next year.
         is_winter_break = first.year < last.year and last <= date(last.year, 1, 7)
-        year_end = date_to_day(date(last.year - is_winter_break, 12, 31))
+        year = last.year - 1 if is_winter_break else last.year
+        year_end = date_to_day(date(year, 12, 31))
         return max(year_end, *(dates.last for dates in listed))
 
     @cached_property

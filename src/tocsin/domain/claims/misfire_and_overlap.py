@@ -285,9 +285,12 @@ def _plan_all_due_fires(job: Job, timer: Timer, live: LiveCounts, window: ClaimW
             continue
         replaces = replaces or admission.replaces
         claim = not admission.queued and claimed < window.capacity
-        claimed += claim
-        running += not admission.queued
-        queued += admission.queued
+        if claim:
+            claimed += 1
+        if admission.queued:
+            queued += 1
+        else:
+            running += 1
         rows.add_run(fire, owner=window.owner if claim else None, queued=admission.queued)
     return FirePlan(
         job_id=job.id,

@@ -64,6 +64,7 @@ def _runner_problems(runner: Runner, now: Millis) -> Iterator[Problem]:
         )
     if runner.host.config_error:
         names_file = runner.host.config_error.startswith("/")
+        hint = " `tocsin runner --check` tests a correction." if names_file else ""
         yield RUNNER_FILE_REJECTED.problem(
             name,
             namespace=runner.namespace,
@@ -71,7 +72,7 @@ def _runner_problems(runner: Runner, now: Millis) -> Iterator[Problem]:
             cause=f"Rejected: {'; '.join(runner.host.config_error.splitlines())}",
             remedy=f"Correct this on {host or 'the host'}, or on the server if it says so; the "
             "runner tries again by itself. Until then, the rejected change has no effect. Other "
-            "changes apply." + " `tocsin runner --check` tests a correction." * names_file,
+            f"changes apply.{hint}",
         )
     if runner.host.cron_drift:
         yield CRONTAB_CHANGED.problem(

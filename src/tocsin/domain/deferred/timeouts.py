@@ -128,7 +128,9 @@ def _on_heartbeat_timeout(run: DeferredRun, now: Millis) -> DeferredRun:
     error = f"no heartbeat for {timeout}"
     if names:
         others = len(names) - _NAMED_RUNNERS
-        error += f" from {', '.join(names[:_NAMED_RUNNERS])}" + f" and {others} more" * (others > 0)
+        error += f" from {', '.join(names[:_NAMED_RUNNERS])}"
+        if others > 0:
+            error += f" and {others} more"
     if waits_for_lost_worker(attempt):
         return mark_worker_missing(run, f"{error}; the work may still be running", now)
     return _time_out(run, error, now, retry=None)

@@ -158,7 +158,8 @@ def _apply_overlap(
             live = replace(live, running=live.running + 1)
             admitted[execution.id] = replace(execution, queued=waits and execution.queued)
         elif live.running:
-            live = replace(live, queued=live.queued + 1, triggered=live.triggered + (not scheduled))
+            triggered = live.triggered if scheduled else live.triggered + 1
+            live = replace(live, queued=live.queued + 1, triggered=triggered)
             pending = mark_pending(execution, execution.available_at or now)
             admitted[execution.id] = replace(pending, queued=True, exact=True)
         else:

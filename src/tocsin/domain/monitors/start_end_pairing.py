@@ -151,7 +151,8 @@ def count_failure(
     until = 0 if previous is None else previous.counted_until
     expired = (run for run in before.runs if run.expired and run not in after.runs)
     is_counted = began < until or any(run.is_counted for run in expired)
-    after = replace(after, failures=max(1, before.failures + (not is_counted)))
+    failures = before.failures if is_counted else before.failures + 1
+    after = replace(after, failures=max(1, failures))
     if not report.run:
         return after
     if began >= until:

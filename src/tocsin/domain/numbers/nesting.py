@@ -63,7 +63,7 @@ def choose_keys(
     for mark in structure:
         if mark == _KEY:
             name = keys[position := next(positions)]
-            level = depth + in_string
+            level = depth + 1 if in_string else depth
             if not depth or (chunk[position] == _EQUALS and not in_string):  # This is not JSON.
                 chosen[name] = Chosen([position])
                 depths.pop(name, None)
@@ -74,7 +74,8 @@ def choose_keys(
         elif mark in {_OPEN, _NEXT_ITEM}:
             if mark == _OPEN and not depth:  # A new document begins.
                 depths = {}
-            depth += not in_string
+            if not in_string:
+                depth += 1
         elif mark == _CLOSE:
             if depth and not in_string:
                 depth -= 1

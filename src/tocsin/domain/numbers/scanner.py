@@ -213,7 +213,8 @@ def _key_pattern(name: str, *, last: bool = False) -> re.Pattern[bytes]:
     # a literal comes first, so the character before the name is checked afterwards.
     word = re.escape(name).encode()
     plain, quoted = rb"=(?<!%b%b=)" % (_IN_NAME, word), rb"""["'](?<=["']%b.) ?:""" % word
-    return re.compile(rb"%b%b(?:%b|%b)" % (b"(?s:.*)" * last, word, plain, quoted))
+    prefix = b"(?s:.*)" if last else b""
+    return re.compile(rb"%b%b(?:%b|%b)" % (prefix, word, plain, quoted))
 
 
 def _parse_value(text: bytes) -> Reading:

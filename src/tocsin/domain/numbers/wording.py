@@ -26,7 +26,8 @@ def format_range(name: str, low: float, high: float) -> str:
         return f"{first}{first_scale} to {last}{scale}"
     if first != last:
         return f"{first} to {last}{scale}"
-    return f"{'about ' * (low != high or bool(scale))}{last}{scale}"
+    about = "about " if low != high or scale else ""
+    return f"{about}{last}{scale}"
 
 
 def describe_unreadable(name: str, reading: Reading) -> str:

@@ -92,7 +92,7 @@ def _read_batches(
     """
     size = min(size, BATCH)
     while True:
-        last = before.time - before.is_regular
+        last = before.time - 1 if before.is_regular else before.time
         keys, reached = reader.find_keys(job, first, last, limit=size, unsettled=unsettled)
         if not unsettled:
             since = max(reached, job.created_at + 1)

@@ -121,7 +121,8 @@ def list_shared_spans(
     now, new, past = reader.now, edited.spec.schedule, reader.list_past_schedules(job)
     formers = [] if job.spec.schedule.is_once else [job.spec.schedule]
     for until, schedule in reversed(past):
-        formers += [schedule] * (until > now - LONGEST_SPAN and schedule not in formers)
+        if until > now - LONGEST_SPAN and schedule not in formers:
+            formers.append(schedule)
     for former in formers:
         gap = min(schedule.shortest_gap() or 0 for schedule in (former, new))
         days = sorted(find_date(now, schedule.timezone) for schedule in (former, new))

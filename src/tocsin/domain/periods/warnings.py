@@ -253,10 +253,12 @@ def _describe_effect(old: Job, job: Job, effect: Effect) -> Iterator[str]:
         outcome = "this does not undo it" if job.status in ENDED else "will make another"
         yield f"{_describe_call(job, effect.called)}, and {outcome}"
     for lost in (_format(job, time) for time in effect.lost):
-        yield f"the job loses a run {effect.span}, because {lost} has passed" + (
-            f"; to run it after this change, use `tocsin jobs repair {job.name} --period {lost}`"
-            * (not job.spec.target.uses_since)  # Its next window includes that time.
-        )
+        loss = f"the job loses a run {effect.span}, because {lost} has passed"
+        if job.spec.target.uses_since:  # Its next window includes that time.
+            yield loss
+        else:
+            command = f"tocsin jobs repair {job.name} --period {lost}"
+            yield f"{loss}; to run it after this change, use `{command}`"
     if count := effect.entries:
         work = count_noun(count, "undone period")
         if job.status is JobStatus.DELETED:

@@ -119,11 +119,10 @@ def _simulate_job(job: Job, since: Millis, until: Millis) -> MissedFires:
                 continue
             late += 1
             latest = max(latest, until - execution.due)
-            live = replace(
-                live,
-                running=live.running + (not execution.queued),
-                queued=live.queued + execution.queued,
-            )
+            if execution.queued:
+                live = replace(live, queued=live.queued + 1)
+            else:
+                live = replace(live, running=live.running + 1)
         timer = plan.next
     return MissedFires(job=job.name, late=late, latest=latest, skipped=dict(skipped))
 

@@ -96,7 +96,7 @@ class CronTimes:
     def count(self, since: Millis, until: Millis) -> int:
         """Count the fire times in ``[since, until)``; the cost is linear in the number of days."""
         return sum(
-            (catch_up is not None) + self._count_local_matches(first, end)
+            self._count_local_matches(first, end) + (0 if catch_up is None else 1)
             for first, end, _, catch_up in self._local_ranges(since, until)
         )
 

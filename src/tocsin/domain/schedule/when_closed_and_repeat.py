@@ -94,7 +94,8 @@ class DayFilter(Value, frozen=True, kw_only=True, cache_hash=True):
         """Return the day on which a nominal day's runs take place, ignoring pins."""
         if (nth := self.business_day) is not None:
             days = open_days_of_month(self.open_days, nominal)
-            return days[nth - (nth > 0)] if abs(nth) <= len(days) else None
+            index = nth - 1 if nth > 0 else nth
+            return days[index] if abs(nth) <= len(days) else None
         if self.when_closed is WhenClosed.SKIP:
             return nominal if self.open_days.is_open(nominal) else None
         step = 1 if self.when_closed is WhenClosed.NEXT else -1

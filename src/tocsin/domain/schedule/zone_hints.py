@@ -89,10 +89,8 @@ def _offset_hint(match: re.Match[str]) -> str:
     length = f"{int(match[2])}{minutes} h {'ahead of' if match[1] == '+' else 'behind'} UTC"
     if not (zones := _find_fixed_zones(match)):
         return f". No zone is always {length}"
-    is_reversed = zones[0].startswith("Etc/")
-    return (
-        f". Always {length} is {' or '.join(zones[:3])}" + ", whose sign is reversed" * is_reversed
-    )
+    hint = f". Always {length} is {' or '.join(zones[:3])}"
+    return f"{hint}, whose sign is reversed" if zones[0].startswith("Etc/") else hint
 
 
 def _similar_zones(name_lower: str) -> list[str]:

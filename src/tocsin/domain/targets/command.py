@@ -197,9 +197,12 @@ class CommandTarget(Target, frozen=True, kw_only=True):
     @classmethod
     @override
     def retried_conditions(cls, data: Mapping[str, Any], on: Sequence[str]) -> Sequence[str]:
-        causes = ["exit", "timeout"] * ("exit" in on)
-        causes += ["keyword"] * ("keyword" in on)
-        return causes + ["silence"] * (data.get("on_silence") == "retry")
+        causes = ["exit", "timeout"] if "exit" in on else []
+        if "keyword" in on:
+            causes.append("keyword")
+        if data.get("on_silence") == "retry":
+            causes.append("silence")
+        return causes
 
     @classmethod
     @override
@@ -263,7 +266,10 @@ def _format_hosts(results: Mapping[str, Mapping[str, Any]]) -> str | None:
         for name, result in results.items()
     ]
     more = len(names) - _NAMED_HOSTS
-    return ", ".join(names[:_NAMED_HOSTS]) + f" and {more} more" * (more > 0) or None
+    named = ", ".join(names[:_NAMED_HOSTS])
+    if more > 0:
+        return f"{named} and {more} more"
+    return named or None
 
 
 def _mask_argument(prefix: str, value: str) -> str:

@@ -27,7 +27,9 @@ def adapt_shell_conditions(command: str, shell: str, cures: Cures) -> tuple[str,
             "discover --all)",
         )
     adapted = _adapt_date_tests(command, shell)
-    notes = ["the new line reports success when its date test is false"] * (adapted != command)
+    notes = []
+    if adapted != command:
+        notes.append("the new line reports success when its date test is false")
     reading = read_on_host(split_cron_stdin(adapted)[0], shell)
     doubts = reading.explain_hiding(cures), reading.explain_guard(cures)
     return adapted, (*notes, *(doubt.describe() for doubt in doubts if doubt))

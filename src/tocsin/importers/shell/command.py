@@ -277,7 +277,8 @@ class _ScriptInterpreter(Flow):
     def _apply_assignments(self, command: Command) -> bool:
         """If a command only assigns shell variables, record them and return true."""
         export = command.words[:1] == ["export"]
-        matches = [ASSIGNMENT.fullmatch(word) for word in command.words[export:]]
+        words = command.words[1:] if export else command.words
+        matches = [ASSIGNMENT.fullmatch(word) for word in words]
         if command.redirects or not all(match and match[1] != "IFS" for match in matches):
             return False
         for match in filter(None, matches):

@@ -171,11 +171,13 @@ class LeaderRouter:
             await send(message)
 
         writes = scope["method"] not in SAFE_METHODS
-        self.writing += writes
+        if writes:
+            self.writing += 1
         try:
             await self._app(scope, receive, send_position)
         finally:
-            self.writing -= writes
+            if writes:
+                self.writing -= 1
             if self._state.stopping:
                 self._state.notify_waiters()
 

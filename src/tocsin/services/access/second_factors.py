@@ -115,7 +115,8 @@ class SecondFactorService(AccountChanges):
                     unreadable.append(f"the second factor of {account.name}")
                     break
                 account = replace(account, second_factor=self._with_secret(factor, secret))
-                done += await self._store.replace_account(account, audit=())
+                if await self._store.replace_account(account, audit=()):
+                    done += 1
                 # A simultaneous sign-in makes the write fail, and keeps the old encryption.
                 account = await self._store.get_person(account.id)
         return done, unreadable

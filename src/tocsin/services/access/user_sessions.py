@@ -68,7 +68,8 @@ class UserSessionService(AuditedService[AccessStore]):
             for session in entry.sessions:
                 subject = AuditSubject(type="session", id=session.audit_id, name=entry.person.name)
                 audit = self._new_audit_entry("session.revoke", subject, namespace=ALL_NAMESPACES)
-                count += await self._store.delete_session(session.hash, audit=[audit])
+                if await self._store.delete_session(session.hash, audit=[audit]):
+                    count += 1
         self._forget()
         every = await self._store.list_keys()
         identities = [identity for entry in found for identity in entry.identities]

@@ -50,7 +50,9 @@ class IdempotencyKey:
         _require_valid_key(key)
         body = hashlib.blake2b(b'{"jobs":[', digest_size=16)
         async for index, job in cooperatively(enumerate(jobs)):
-            body.update(b"," * (index > 0) + _encode(job))
+            if index > 0:
+                body.update(b",")
+            body.update(_encode(job))
         body.update(b"]}")
         return cls(namespace=namespace, operation=operation, key=key, fingerprint=body.hexdigest())
 

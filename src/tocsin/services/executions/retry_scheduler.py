@@ -193,8 +193,8 @@ class RetryScheduler(ScopedService):
             if decision.state is not State.SKIPPED:
                 fitting.append(repeat)
                 live = LiveCounts(
-                    running=live.running + (not decision.queued),
-                    queued=live.queued + decision.queued,
+                    running=live.running if decision.queued else live.running + 1,
+                    queued=live.queued + 1 if decision.queued else live.queued,
                     triggered=live.triggered,
                 )
             unfinished[job.id] = live

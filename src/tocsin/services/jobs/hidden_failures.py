@@ -55,7 +55,7 @@ def describe_hidden_failures(job: Job) -> str | None:
     if basename(shell) not in SHELLS:
         return None
     commands = list(_read_commands(target.command))
-    code = [" ".join(["set", *options])] * bool(options) + commands
+    code = [" ".join(["set", *options]), *commands] if options else commands
     if len(commands) > 1 and (warning := _describe_script(code)):
         return warning
     # Apart from the shell's options, a script may have only one line, which can be read exactly.

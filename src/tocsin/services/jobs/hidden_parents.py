@@ -109,7 +109,11 @@ def _conceal(value: Any, parents: _Parents) -> Any:
     is_blocked = record.get("waits_for_parent") or (
         record.get("caused_by") and record["kind"] == JOB
     )
-    texts = (*_TEXTS, *["description"] * is_period, *["label", "summary"] * bool(is_blocked))
+    texts = list(_TEXTS)
+    if is_period:
+        texts.append("description")
+    if is_blocked:
+        texts += ["label", "summary"]
     for name in texts:
         if isinstance(text := record.get(name), str):
             awaited = [Awaited(**parent) for parent in value.get("awaited", ())]

@@ -52,9 +52,8 @@ class JobLookup(AuditedService[_StoreT_co]):
         for job in jobs:
             for needed in (*map(parents.get, parent_job_names(job.spec)), job):
                 if needed is not None and needed.status is JobStatus.RETIRED:
-                    found[job.id] = "its parent " * (needed is not job) + describe_retirement(
-                        needed
-                    )
+                    prefix = "" if needed is job else "its parent "
+                    found[job.id] = prefix + describe_retirement(needed)
         return {key: warning for key, warning in found.items() if warning}
 
     async def get(self, ref: str) -> JobView:

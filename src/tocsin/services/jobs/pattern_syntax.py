@@ -75,7 +75,10 @@ def split_pattern(pattern: str) -> Iterator[Part]:
 def _find_class_end(pattern: str, start: int) -> int:
     depth = 1
     for token in _CLASS_TOKEN.finditer(pattern, start):
-        depth += 1 if token["opening"] else -(token[0] == "]")
+        if token["opening"]:
+            depth += 1
+        elif token[0] == "]":
+            depth -= 1
         if not depth:
             return token.end()
     return len(pattern)

@@ -45,7 +45,9 @@ def require_source_fields(before: Monitor, after: Monitor) -> None:
         name for name in entry.fields if getattr(before.spec, name) != getattr(after.spec, name)
     ]
     message = f"is set by the source {entry.source}; change it in that scheduler"
-    if changed := ["name"] * (before.name != after.name) + changed:
+    if before.name != after.name:
+        changed.insert(0, "name")
+    if changed:
         raise InvalidInput(
             [FieldProblem(field=name, message=message, code="read_only") for name in changed]
         )

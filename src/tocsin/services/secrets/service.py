@@ -236,7 +236,8 @@ class SecretService(AuditedService[_Store]):
             )
             # Whoever changed it meanwhile has encrypted it with the new key.
             audit = [self._audit_entry("secret.rekey", stored.namespace, stored.name)]
-            done += await self._store.put_secret(again, if_version=stored.version, audit=audit)
+            if await self._store.put_secret(again, if_version=stored.version, audit=audit):
+                done += 1
         await self._vault.refresh()
         if lost:
             raise Conflict(

@@ -224,7 +224,7 @@ def _print_outcome(text: str) -> None:
 
 
 def _count(lines: Sequence[Line]) -> str:
-    return f"{len(lines)} line{'s' * (len(lines) != 1)}"
+    return "1 line" if len(lines) == 1 else f"{len(lines)} lines"
 
 
 def _clock_time(seconds: int) -> str:

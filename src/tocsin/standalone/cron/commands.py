@@ -159,7 +159,7 @@ def strip_wrapper_commands(words: list[str], *, enter: bool = True) -> list[str]
         if not enter and base in {"su", "runuser"} and (text := _find_su_command(words)):
             return ["sh", "-c", text]
         while words and words[0].startswith("-"):
-            words = words[1 + _takes_next_word(words[0], takes_value) :]
+            words = words[2:] if _takes_next_word(words[0], takes_value) else words[1:]
         words = words[between:]
         if words[:1] == ["-c"]:
             if not enter:

@@ -70,8 +70,8 @@ class Spool:
             at, server_hash, _ = name.split("-")
             if int(at) < time.time_ns() // 1_000_000 - MAX_AGE:
                 self._drop_file(name, f"it was undelivered for {MAX_AGE // 86_400_000} days")
-            elif server_hash == self._server_hash:
-                sent += self._send_file(name, deliver, busy_monitors)
+            elif server_hash == self._server_hash and self._send_file(name, deliver, busy_monitors):
+                sent += 1
         return sent
 
     def count(self) -> int:

@@ -138,9 +138,8 @@ def _parse_command(name: str, table: Any) -> Command:
     if len(table.keys() & {"script", "argv", "unit"}) != 1:
         raise ConfigError(f"{location}: needs either script or argv, or else unit")
     for key in table.keys() & (_NOT_FOR_UNITS if "unit" in table else {"user_unit", "conditions"}):
-        raise ConfigError(
-            f"{location}.{key}: has no effect with{'out' * ('unit' not in table)} unit"
-        )
+        preposition = "with" if "unit" in table else "without"
+        raise ConfigError(f"{location}.{key}: has no effect {preposition} unit")
     if "shell" in table and "argv" in table:
         raise ConfigError(f"{location}.shell: applies only to script; argv runs without a shell")
     command = Command(

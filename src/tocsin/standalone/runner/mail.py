@@ -38,7 +38,7 @@ class OutputMail:
             "Content-Type": spec.env.get("CONTENT_TYPE") or "text/plain; charset=UTF-8",
         }
         head = "".join(f"{name}: {' '.join(text.split())}\n" for name, text in headers.items())
-        note = b"\n[The rest is left out.]\n" * (len(self._body) == self._limit)
+        note = b"\n[The rest is left out.]\n" if len(self._body) == self._limit else b""
         try:
             subprocess.run(  # noqa: S603
                 [SENDMAIL, "-i", "-t"],

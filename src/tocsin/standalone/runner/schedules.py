@@ -93,7 +93,8 @@ class ScheduleSender:
         That poll goes without them, so that schedules which a proxy rejects stop no command.
         """
         self._disconnected = True
-        self._failures += bool(poll.get("schedules"))
+        if poll.get("schedules"):
+            self._failures += 1
         self._due_at = 0.0
         if self._failures >= MAX_FAILURES:
             self._due_at = time.monotonic() + RETRY_INTERVAL

@@ -59,7 +59,9 @@ WantedBy=multi-user.target
 
 def format_unit(program: Sequence[str], *, allow_http: bool) -> str:
     """Return the systemd unit that starts the runner with a program."""
-    words = [*program, "runner", "--key-file", KEY, *["--allow-http"] * allow_http]
+    words = [*program, "runner", "--key-file", KEY]
+    if allow_http:
+        words.append("--allow-http")
     return _UNIT.format(command=format_command(words), environment=ENVIRONMENT)
 
 

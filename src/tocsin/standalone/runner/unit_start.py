@@ -85,7 +85,10 @@ class _ServiceRun:
         if not (failure := find_failure(service)):
             return 0
         _print(f"{self._name}: {failure}\n")
-        return int(service["ExecMainStatus"]) + 128 * was_killed(service) or 1
+        status = int(service["ExecMainStatus"])
+        if was_killed(service):
+            status += 128
+        return status or 1
 
     def _cancel(self, *_: object) -> None:
         self._is_cancelled = True

@@ -92,5 +92,9 @@ def read_machine() -> str:
 def _list_changes(settings: Settings) -> list[str]:
     if not settings.machine:
         return []
-    changes = [f"the host name has become {default_name()}"] * (default_name() != settings.host)
-    return changes + ["the machine id has changed"] * (read_machine() != settings.machine)
+    changes = []
+    if default_name() != settings.host:
+        changes.append(f"the host name has become {default_name()}")
+    if read_machine() != settings.machine:
+        changes.append("the machine id has changed")
+    return changes

@@ -53,7 +53,9 @@ def _read(start: str, matches: Sequence[str]) -> Iterator[Message]:
                     break
                 yield {name: _to_text(value) for name, value in json.loads(line).items()}
         errors.seek(0)
-        reason = os.fsdecode(errors.read(500)) or "journalctl was killed" * (reader.returncode < 0)
+        reason = os.fsdecode(errors.read(500))
+        if not reason and reader.returncode < 0:
+            reason = "journalctl was killed"
         if reader.returncode and reason:
             raise Failed(f"the journal cannot be read: {reason}")
 

@@ -82,7 +82,7 @@ def name_job(job: Job, label: str) -> str:
 
 def find_free_name(name: str, taken: Container[str]) -> str:
     """Return a name, with a number if it is taken."""
-    names = (name + f"-{number}" * (number > 1) for number in count(1))
+    names = (f"{name}-{number}" if number > 1 else name for number in count(1))
     return next(name for name in names if name not in taken)
 
 

@@ -165,8 +165,9 @@ def take_output(name: str, uid: int) -> str:
             os.unlink(path)  # noqa: PTH108
     lines = data.decode(errors="replace").replace("\0", "").splitlines()
     # The rest of a line that was cut may be a secret which can no longer be recognized.
-    is_cut = len(data) == MAX_OUTPUT and len(lines) > 1
-    return "\n".join(lines[is_cut:][-MAX_LINES:])
+    if len(data) == MAX_OUTPUT and len(lines) > 1:
+        del lines[0]
+    return "\n".join(lines[-MAX_LINES:])
 
 
 def _open_plainly(path: str, flags: int) -> int:

@@ -147,7 +147,8 @@ class Watcher:
         self._namings.step([*self._cron.list_live(), *self._units.list_live()], time.monotonic())
         problems += self._obstacles.list_problems(self._lines, problems)
         problems += filter(None, [self._reports.problem])
-        problems += [self._trouble] * (time.monotonic() < self._trouble_until)
+        if time.monotonic() < self._trouble_until:
+            problems.append(self._trouble)
         inventory = [
             {"key": entry.key, **entry.fields, **self._last_runs.get(entry.key, {})}
             for entry in entries

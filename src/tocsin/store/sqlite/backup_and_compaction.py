@@ -153,7 +153,8 @@ def _used_bytes(driver: sqlite3.Connection) -> int:
 
 def _require_space(folder: Path, size: int, database: str) -> None:
     is_shared = folder.stat().st_dev == Path(database).stat().st_dev
-    needed, free = size + SPARE_BYTES * is_shared, shutil.disk_usage(folder).free
+    needed = size + SPARE_BYTES if is_shared else size
+    free = shutil.disk_usage(folder).free
     if free < needed:
         spare = f", including {format_mib(SPARE_BYTES)} for running nodes" if is_shared else ""
         raise StoreFull(

@@ -66,7 +66,9 @@ def _count_attempts(execution: Execution, now: Millis) -> int:
     """Count the attempts that have begun. A running one is stored only when it ends."""
     # An execution can be claimed before it is due.
     starts_at = execution.available_at or execution.due
-    return len(execution.attempts) + (execution.state is State.CLAIMED and starts_at <= now)
+    if execution.state is State.CLAIMED and starts_at <= now:
+        return len(execution.attempts) + 1
+    return len(execution.attempts)
 
 
 def state_json(view: JobView, now: Millis, nodes: Mapping[str, str]) -> dict[str, Json]:

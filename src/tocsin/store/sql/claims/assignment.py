@@ -154,7 +154,8 @@ class _Assigner:
         if pool is None and self.result.free[execution.exact] <= 0:
             return False
         if execution.queued and (live := self._live.get(job_id)) is not None:
-            triggered = live.triggered - (execution.trigger is TriggerKind.MANUAL)
+            is_manual = execution.trigger is TriggerKind.MANUAL
+            triggered = live.triggered - 1 if is_manual else live.triggered
             self._live[job_id] = replace(
                 live, running=live.running + 1, queued=live.queued - 1, triggered=triggered
             )
@@ -233,7 +234,8 @@ class _Assigner:
             plan = self._replace_executions(plan)
         for row in plan.executions:
             self._examined += row.skipped_count or 1
-            capacity -= row.state is _CLAIMED
+            if row.state is _CLAIMED:
+                capacity -= 1
         self.result.free[exact] = capacity
         if is_exact and job.spec.applied_overlap is _QUEUE:
             self._first_queued[job_id] = None

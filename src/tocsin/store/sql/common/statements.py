@@ -168,7 +168,9 @@ def earliest_due(
     """
 
     def earliest(exact: bool) -> Millis | None:
-        sources = alternating[exact::2] if exact in kinds else ()
+        if exact not in kinds:
+            return None
+        sources = alternating[1::2] if exact else alternating[::2]
         return min(
             (at for source in sources for at in read(source) if at is not None), default=None
         )

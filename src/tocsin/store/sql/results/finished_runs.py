@@ -104,7 +104,7 @@ def finish_transaction(
 
 def _add_minute_counts(tx: Transaction, ended: Outcomes, node: str) -> None:
     for (minute, namespace, excused), counts in sorted(ended.counts.items()):
-        counter = namespaced_name(EXCUSED * excused + node, namespace)
+        counter = namespaced_name(EXCUSED + node if excused else node, namespace)
         if (stored := tx.statements.read_minute_counts(tx.conn, minute, counter)) is not None:
             counts.merge(decode_execution_counts(stored))
         tx.statements.write_minute_counts(tx.conn, minute, counter, dump_json(counts.to_json()))

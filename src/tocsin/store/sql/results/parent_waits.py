@@ -332,10 +332,10 @@ class WaitResolver:
             # The job's next released run must replace this one, and so has to find it in the
             # database. Without the job's counts, it waits for the next transaction.
             del live[job.id]
+        elif queued:
+            live[job.id] = replace(counts, queued=counts.queued + 1)
         else:
-            live[job.id] = replace(
-                counts, running=counts.running + (not queued), queued=counts.queued + queued
-            )
+            live[job.id] = replace(counts, running=counts.running + 1)
         return [replace(run, queued=queued)]
 
     def _replace_runs(self, job_id: str) -> bool:
