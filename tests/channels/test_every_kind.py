@@ -12,7 +12,6 @@ from tocsin.channels.on_call import PagerChannel
 from tocsin.channels.port import NotificationError
 from tocsin.channels.registry import all_kinds
 from tocsin.channels.settings import SettingType
-from tocsin.domain.alerts.daily_summary import SETTING, build_daily_summary, gets_daily_summary
 from tocsin.domain.alerts.incident import AlertType, Closing, Link, Severity, SubjectKind
 from tocsin.domain.alerts.notification import (
     NotificationType,
@@ -20,6 +19,8 @@ from tocsin.domain.alerts.notification import (
     RunOutput,
     make_test_notification,
 )
+from tocsin.domain.alerts.summaries.daily_summary import SETTING, gets_daily_summary
+from tocsin.domain.alerts.summaries.daily_summary_text import build_daily_summary
 from tocsin.domain.attention.items import channel_item
 from tocsin.services.alerts.report_channels import ON_CALL_KINDS
 
@@ -257,6 +258,18 @@ async def test_follow_ups_notify_after_an_acknowledgement(recipient, reason):
     assert_mentions(await recipient.receives(notice(reason)), "nightly-import")
     await recipient.receives(notice(NotificationType.CLOSED, closed_at=NOW))
     assert recipient.open_alerts == set()
+
+
+async def test_a_recovery_beside_a_subject_that_stays_down_notifies_but_pages_nobody(recipient):
+    report, billing = subject("report"), subject("billing")
+    await recipient.receives(notice(NotificationType.OPENED, report, billing))
+    healed = replace(billing, recovered_at=NOW)
+    update = notice(NotificationType.CHANGED, report, healed, recovered=(healed,))
+    texts = await recipient.receives(update)
+    if isinstance(recipient.channel, PagerChannel):
+        assert (texts, len(recipient.open_alerts)) == ([], 1)
+    else:
+        assert any("Recovered: billing; 1 still down" in text for text in texts)
 
 
 async def test_a_skipped_update_does_not_count_as_a_delivery(recipient):

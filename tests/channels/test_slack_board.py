@@ -11,14 +11,14 @@ from tests.support.slack import TOKEN, FakeSlack, Post
 from tests.support.slack_blocks import links
 from tocsin.channels.port import NotificationError, Transport
 from tocsin.channels.slack_board_message import SlackBoard
-from tocsin.domain.alerts.board import (
+from tocsin.domain.alerts.summaries.board import (
     Board,
     BoardRow,
     BoardState,
-    DailyWindow,
     RowStatus,
     plan_board_update,
 )
+from tocsin.domain.alerts.summaries.daily_window import DailyWindow
 from tocsin.domain.instant import HOUR, MINUTE, SECOND, Millis, parse_instant
 
 BOARD = Board(

@@ -21,7 +21,7 @@ pytestmark = pytest.mark.needs("linux")
 SHORT_DEADLINES = prelude(
     lower_constants,
     {
-        "tocsin.domain.alerts.job_deadlines.GRACE": 2_000,
+        "tocsin.domain.alerts.detection.job_deadlines.GRACE": 2_000,
         "tocsin.store.sql.jobs.deadlines.GRACE": 2_000,
         "tocsin.engine.maintenance.alert_timers.SWEEP_INTERVAL": 1_000,
     },

@@ -12,7 +12,7 @@ from tests.support.build import DAY, HOUR, MINUTE, cron, every
 from tests.support.scale import seeds
 from tests.support.stores import InMemory
 from tocsin.domain.alerts.notification import NotificationType
-from tocsin.domain.alerts.selectors import SubjectSelector
+from tocsin.domain.alerts.policy.selectors import SubjectSelector
 from tocsin.store.port.documents import DocumentKind
 
 ALARMING = {NotificationType.OPENED, NotificationType.REOPENED}

@@ -8,7 +8,7 @@ import pytest
 
 from tests.support.scale import seeds
 from tocsin.domain.alerts.incident import AlertType, Subject, SubjectKind
-from tocsin.domain.alerts.selectors import SelectorIndex, SubjectSelector
+from tocsin.domain.alerts.policy.selectors import SelectorIndex, SubjectSelector
 
 # The expressions of `fnmatch` can look like nested sets.
 pytestmark = pytest.mark.filterwarnings("ignore::FutureWarning")

@@ -9,13 +9,14 @@ from tests.support.build import HOUR, job, new_job
 from tests.support.engine_lab import ManualClock
 from tests.support.engines import ignore_pause_request
 from tests.support.monitors import monitor, report
-from tocsin.domain.alerts.codec import rule_to_json, silence_to_json
 from tocsin.domain.alerts.incident import AlertType, SubjectKind
 from tocsin.domain.alerts.incident_state import IncidentState
 from tocsin.domain.alerts.notification import Notification, NotificationType
-from tocsin.domain.alerts.rules_and_silences import FOREVER, Rule, Silence
+from tocsin.domain.alerts.policy.codec import rule_to_json, silence_to_json
+from tocsin.domain.alerts.policy.rules import Rule
+from tocsin.domain.alerts.policy.silences import Silence
 from tocsin.domain.alerts.signal import Signal, SignalKind
-from tocsin.domain.instant import Millis
+from tocsin.domain.instant import FOREVER, Millis
 from tocsin.domain.jobs.model import Job
 from tocsin.domain.monitors.apply_report import apply_report
 from tocsin.domain.monitors.model import Monitor

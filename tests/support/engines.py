@@ -3,7 +3,7 @@
 from collections.abc import Callable
 
 from tocsin.cluster.bus import Bus
-from tocsin.domain.alerts.grouping import JobPauseRequest
+from tocsin.domain.alerts.policy.rule_pauses import JobPauseRequest
 from tocsin.engine.caller_port import Caller
 from tocsin.engine.clock import Clock
 from tocsin.engine.core import EngineCore

@@ -15,8 +15,8 @@ from tocsin.channels.links import format_links
 from tocsin.channels.port import ChannelKind, NotificationError, Transport
 from tocsin.channels.settings import Setting, SettingValues, daily_summary_setting
 from tocsin.channels.style import MessageStyle, choose_style
-from tocsin.domain.alerts.daily_summary import SETTING
 from tocsin.domain.alerts.notification import Notification
+from tocsin.domain.alerts.summaries.daily_summary import SETTING
 from tocsin.domain.errors import FieldProblem
 from tocsin.domain.extras import describe_missing, is_installed
 from tocsin.domain.jobs.model import Json

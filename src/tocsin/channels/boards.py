@@ -11,9 +11,9 @@ from tocsin.channels.port import NotificationError
 from tocsin.channels.resolved_settings import ResolvedSettings
 from tocsin.channels.slack_board_message import SlackBoard
 from tocsin.channels.transport import TransportFactory
-from tocsin.domain.alerts.board import BoardRow, BoardState, plan_board_update
-from tocsin.domain.alerts.board_rows import build_board_row
 from tocsin.domain.alerts.notification import NotificationType
+from tocsin.domain.alerts.summaries.board import BoardRow, BoardState, plan_board_update
+from tocsin.domain.alerts.summaries.board_rows import build_board_row
 from tocsin.domain.errors import StoreError
 from tocsin.domain.instant import MINUTE, SECOND, Millis
 from tocsin.domain.ui_links import page_url
@@ -72,7 +72,7 @@ class BoardUpdater:
         for board in boards:
             key = (board.namespace, board.name)
             if board.enabled and now >= self._next_check.get(key, 0):
-                sent += await self._update_board(board, now)
+                sent += 1 if await self._update_board(board, now) else 0
         return sent
 
     async def _update_board(self, board: Document, now: Millis) -> bool:

@@ -4,7 +4,6 @@ https://docs.discord.com/developers/resources/webhook
 """
 
 import re
-from dataclasses import replace
 from typing import Final
 from urllib.parse import quote, urlsplit, urlunsplit
 
@@ -82,7 +81,7 @@ class DiscordChannel:
             await self._post(
                 notice, brief if texts.is_reminder(notice) else _render_message(notice)
             )
-        elif not notice.incident.open and not notice.quiet:
+        elif notice.is_recovery or not (notice.incident.open or notice.quiet):
             await self._post(notice, {**brief, "flags": SILENT})  # Recoveries are sent silently.
         return first
 
@@ -96,7 +95,7 @@ class DiscordChannel:
 
     async def _edit_message(self, notice: Notification, message: str) -> bool:
         """Edit a message. Return false if it was deleted or belongs to another webhook."""
-        card = _render_message(replace(notice, notification_type=NotificationType.CHANGED))
+        card = _render_message(notice.as_card(NotificationType.CHANGED))
         url = self._build_url(f"/messages/{quote(message, safe='')}", "")
         try:
             await self._client.send("PATCH", url, card, now=notice.at)

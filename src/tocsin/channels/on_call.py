@@ -11,8 +11,8 @@ from dataclasses import asdict, dataclass, replace
 
 from tocsin.channels.port import NotificationError
 from tocsin.channels.style import needs_attention
+from tocsin.domain.alerts.incident import SEVERITY_RANK
 from tocsin.domain.alerts.notification import Notification, NotificationType
-from tocsin.domain.alerts.rules_and_silences import SEVERITY_RANK
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -102,8 +102,10 @@ class PagerChannel(ABC):
 
 def _should_page_again(alert: _AlertState, notice: Notification) -> bool:
     incident = notice.incident
+    if notice.only_lists or not incident.down_count:  # That is only added to the alert's log.
+        return False
     if not needs_attention(notice):
-        return alert.acknowledged and incident.acknowledged_at is None and incident.down_count > 0
+        return alert.acknowledged and incident.acknowledged_at is None
     # Tocsin cannot see acknowledgements made in the service, so new failures always page.
     return (
         alert.acknowledged

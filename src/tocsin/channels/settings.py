@@ -9,7 +9,7 @@ from urllib.parse import unquote
 
 from tocsin.delivery.http import RESERVED, CallFailed
 from tocsin.delivery.http.url import parse_url
-from tocsin.domain.alerts.daily_summary import ON_BY_DEFAULT, SETTING
+from tocsin.domain.alerts.summaries.daily_summary import ON_BY_DEFAULT, SETTING
 from tocsin.domain.calls.placeholders import SECRET_REFERENCE
 from tocsin.domain.errors import FieldProblem
 from tocsin.domain.jobs.model import Json

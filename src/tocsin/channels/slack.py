@@ -16,6 +16,7 @@ from tocsin.channels.settings import SettingValues, daily_summary_setting
 from tocsin.channels.slack_api import MESSAGE_GONE, MessageRef, SlackApi, slack_timestamp
 from tocsin.channels.slack_errors import SlackError
 from tocsin.channels.slack_message import (
+    brief_message,
     error_details_reply,
     follow_up_message,
     incident_message,
@@ -147,6 +148,8 @@ class SlackChannel:
         reply: Message | None
         if broadcast:
             reply = follow_up_message(notice, self._mention)
+        elif notice.is_recovery:
+            reply, broadcast = brief_message(notice), True
         elif not incident.open and thread.closed:
             reply = None
         else:

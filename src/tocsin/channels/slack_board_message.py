@@ -28,7 +28,8 @@ from tocsin.channels.slack_text import (
     render_mrkdwn,
     render_section,
 )
-from tocsin.domain.alerts.board import DAYS, BoardRow, BoardSnapshot, BoardState, RowStatus
+from tocsin.domain.alerts.summaries.board import BoardRow, BoardSnapshot, BoardState, RowStatus
+from tocsin.domain.alerts.summaries.daily_window import DAYS
 from tocsin.domain.instant import DAY, MINUTE, Millis
 from tocsin.domain.jobs.model import Json
 from tocsin.domain.schedule.zones import to_local_datetime

@@ -54,13 +54,11 @@ def incident_message(notice: Notification, default_mention: Mention | None) -> M
         )
     if not notice.incident.open:
         return brief_message(notice)
-    return _render_open_incident(
-        notice, replace(notice, notification_type=NotificationType.OPENED), default_mention
-    )
+    return _render_open_incident(notice, notice.as_card(NotificationType.OPENED), default_mention)
 
 
 def brief_message(notice: Notification) -> Message:
-    """Render the headline of a closing or an acknowledgement, and the person's note, if any."""
+    """Render the headline of a recovery, closing or acknowledgement, and the person's note."""
     headline = [*_render_headline(notice), *_render_links(notice, first=" · ", limit=1)]
     return build_message([Paragraph([headline, *_render_note(notice)])])
 

@@ -32,7 +32,8 @@ class SlackWebhookChannel:
         """Post a notification, unless it is a minor update that should alert nobody."""
         if notice.quiet:
             return
-        if notice.notification_type is NotificationType.ACKNOWLEDGED and notice.notified:
+        is_acknowledgement = notice.notification_type is NotificationType.ACKNOWLEDGED
+        if notice.is_recovery or (is_acknowledgement and notice.notified):
             message = brief_message(notice)
         else:
             render = follow_up_message if needs_attention(notice) else incident_message

@@ -48,7 +48,7 @@ def choose_style(notice: Notification) -> MessageStyle:
     if notice.is_test_or_report:
         return MessageStyle.INFO if notice.is_report else MessageStyle.TEST
     if incident.open:
-        return MessageStyle(incident.severity)
+        return MessageStyle.RECOVERED if notice.is_recovery else MessageStyle(incident.severity)
     recovered = incident.closing in {None, Closing.RECOVERED} and not notice.superseded
     return MessageStyle.RECOVERED if recovered else MessageStyle.CLOSED
 

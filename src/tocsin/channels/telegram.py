@@ -4,7 +4,6 @@ https://core.telegram.org/bots/api
 """
 
 from collections.abc import Mapping
-from dataclasses import replace
 from html import escape
 from typing import Final
 
@@ -70,16 +69,16 @@ class TelegramChannel:
             or not await self._edit_message(notice, int(first))
         ):
             return f"{self._chat}/{await self._post(notice, _render_message(notice))}"
-        closed = not notice.incident.open
-        if needs_attention(notice) or (closed and not notice.quiet):
+        is_end = notice.is_recovery or not notice.incident.open
+        if needs_attention(notice) or (is_end and not notice.quiet):
             reply: Json = {"message_id": int(first), "allow_sending_without_reply": True}
             text = (
                 _render_headline(notice)
-                if closed or texts.is_reminder(notice)
+                if is_end or texts.is_reminder(notice)
                 else _render_message(notice)
             )
             # Recoveries are sent silently.
-            await self._post(notice, text, reply_parameters=reply, disable_notification=closed)
+            await self._post(notice, text, reply_parameters=reply, disable_notification=is_end)
         return notice.reference
 
     async def _post(self, notice: Notification, text: str, **more: Json) -> int:
@@ -94,7 +93,7 @@ class TelegramChannel:
 
     async def _edit_message(self, notice: Notification, message: int) -> bool:
         """Edit a message. Return false if it was deleted or is too old to edit."""
-        text = _render_message(replace(notice, notification_type=NotificationType.CHANGED))
+        text = _render_message(notice.as_card(NotificationType.CHANGED))
         try:
             await self._call(notice, "editMessageText", text, {"message_id": message})
         except ResponseError as rejected:

@@ -27,7 +27,13 @@ from tocsin.domain.secrets.credential_patterns import mask_credentials
 from tocsin.domain.sentences import capitalize
 from tocsin.domain.sources.names import source_of, source_tag
 from tocsin.domain.wording.alert_types import CLOSING_WORDS, NO_LONGER_CHECKED, get_alert_words
-from tocsin.domain.wording.phrases import Phrase, choose_timezone, format_phrase, localize_times
+from tocsin.domain.wording.phrases import (
+    Phrase,
+    choose_timezone,
+    format_phrase,
+    join_names,
+    localize_times,
+)
 from tocsin.domain.wording.subjects import describe_subject, get_subject_words, is_undone_work
 
 MAX_NAME: Final = 80
@@ -189,11 +195,11 @@ def format_of_subject(subject: Subject, notice: Notification) -> str:
 
 
 def list_failing_subjects(notice: Notification) -> list[Subject]:
-    """Return the listed subjects that are down in an open incident, the worst first."""
+    """Return the listed subjects whose failures a message explains, the worst first."""
+    if not notice.incident.open or notice.is_recovery:
+        return []
     subjects, _ = subjects_to_list(notice, len(notice.incident.subjects))
-    return [
-        subject for subject in subjects if notice.incident.open and subject.recovered_at is None
-    ]
+    return [subject for subject in subjects if subject.is_down]
 
 
 def describe_subject_status(subject: Subject, notice: Notification) -> str:
@@ -213,9 +219,8 @@ def render_phrase(phrase: Phrase, notice: Notification) -> str:
 
 
 def _describe_open_periods(count: int) -> str:
-    if count <= 1:
-        return "; 1 earlier run is still listed as undone work" * count
-    return f"; {count} earlier runs are still listed as undone work"
+    runs = "1 earlier run is" if count == 1 else f"{count} earlier runs are"
+    return f"; {runs} still listed as undone work" if count else ""
 
 
 def subjects_to_list(notice: Notification, limit: int) -> tuple[Sequence[Subject], int]:
@@ -316,6 +321,8 @@ def _summarize_incident(notice: Notification) -> str:
         return f"Output of {truncate(one_line(run.job_name), MAX_NAME)}{where}{state}"
     if notice.notification_type is NotificationType.TEST:
         return "Test: alerts from Tocsin arrive here"
+    if notice.recovered is not None:
+        return _summarize_recovered(notice, notice.recovered)
     down = list_failing_subjects(notice) or incident.down or incident.subjects
     count = incident.down_count or incident.subject_count
     if not incident.down_count:
@@ -330,7 +337,8 @@ def _summarize_incident(notice: Notification) -> str:
     if down:
         text = ": ".join(filter(None, (text, format_subject_name(down[0]))))
         if count > 1:
-            text += "," * _is_about_components(notice) + f" and {count - 1:,} more"
+            comma = "," if _is_about_components(notice) else ""
+            text += f"{comma} and {count - 1:,} more"
     if incident.open and 0 < (paused := _count_paused(notice)) < count:
         text += f", {paused:,} paused by a rule"
     if notice.combined or notice.superseded:
@@ -346,6 +354,22 @@ def _summarize_incident(notice: Notification) -> str:
     if len(down) == 1 and down[0].count > 1 and get_subject_words(down[0]).streak:
         return f"{text}, {down[0].count:,} in a row"
     return text
+
+
+def _summarize_recovered(notice: Notification, subjects: Sequence[Subject]) -> str:
+    """Return the headline about the recovered subjects of an incident that is still open."""
+    text = "Partly recovered"
+    # A large incident lists what is down first, and so may lack some that have recovered.
+    if subjects and notice.incident.more == notice.incident.more_down:
+        first = worst_first(subjects)[0]
+        text = "Resolved" if first.kind is SubjectKind.COMPONENT else "Recovered"
+        if not notice.is_recovery:
+            text = f"{capitalize(get_subject_words(first).label)} and {text.lower()}"
+        text += f": {join_names([format_subject_name(first)], len(subjects) - 1)}"
+    elif not notice.is_recovery:
+        text = "More failed and recovered"
+    down = notice.incident.down_count
+    return f"{text}; {down:,} still down" if down else text
 
 
 def format_incident_label(notice: Notification) -> str:

@@ -14,6 +14,9 @@ MIN_INSTANT: Millis = 0
 MAX_INSTANT: Millis = 253_402_300_799_999
 """The latest supported instant: 9999-12-31T23:59:59.999Z."""
 
+FOREVER: Millis = 253_402_300_799_000
+"""The end of what has none, such as a silence without a limit."""
+
 SECOND: Millis = 1_000
 MINUTE: Millis = 60 * SECOND
 HOUR: Millis = 60 * MINUTE

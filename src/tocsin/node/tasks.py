@@ -5,7 +5,7 @@ from collections.abc import Sequence
 from functools import partial
 
 from tocsin.delivery.queues.sqs_consumer import SqsConsumer
-from tocsin.domain.alerts.grouping import JobPauseRequest
+from tocsin.domain.alerts.policy.rule_pauses import JobPauseRequest
 from tocsin.domain.errors import Conflict, NotFound
 from tocsin.engine.core import EngineCore
 from tocsin.engine.loop import MaintenanceTask

@@ -6,7 +6,7 @@ import pytest
 
 from tests.api.harness import Api
 from tests.support import build
-from tocsin.domain.alerts.grouping import JobPauseRequest
+from tocsin.domain.alerts.policy.rule_pauses import JobPauseRequest
 from tocsin.domain.executions.after_attempt import settle_attempt
 from tocsin.domain.executions.model import Attempt, ErrorKind, Execution
 from tocsin.engine.maintenance.late_and_long_runs import OverrunDetector

@@ -8,7 +8,7 @@ from tests.support import build
 from tests.support.alert_desk import AlertDesk
 from tocsin.channels.alert_body import body_text
 from tocsin.channels.texts import format_headline
-from tocsin.domain.alerts import notify_output as run_output
+from tocsin.domain.alerts.outbox import notify_output as run_output
 from tocsin.domain.executions.model import ResponseExcerpt, State, close_execution
 from tocsin.domain.instant import MINUTE, SECOND
 from tocsin.engine.notifier_port import NotificationError

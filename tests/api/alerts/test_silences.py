@@ -6,8 +6,7 @@ from tests.api.access.callers import guarded
 from tests.api.monitors.single_monitor import SYNC, ping_url
 from tests.support.alert_desk import AlertDesk
 from tests.support.build import DAY, HOUR, MINUTE, NOW, every
-from tocsin.domain.alerts.rules_and_silences import FOREVER
-from tocsin.domain.instant import format_instant
+from tocsin.domain.instant import FOREVER, format_instant
 from tocsin.engine.maintenance.retention import MonitorRetention
 
 QUIET, TOMORROW = "/api/v1/silences/quiet", format_instant(NOW + DAY)

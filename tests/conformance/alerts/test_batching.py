@@ -11,7 +11,7 @@ from tests.support.build import MINUTE, NOW, SECOND, every, fail, succeed, trigg
 from tests.support.monitors import report
 from tests.support.scale import scaled
 from tests.support.stores import InMemory
-from tocsin.domain.alerts.selectors import SubjectSelector
+from tocsin.domain.alerts.policy.selectors import SubjectSelector
 from tocsin.domain.executions.retry_policy import RetryPolicy
 from tocsin.domain.instant import DAY
 from tocsin.domain.monitors.apply_report import apply_report

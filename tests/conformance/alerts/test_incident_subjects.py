@@ -27,3 +27,12 @@ async def test_a_recovery_uses_the_current_name(desk):
     await desk.succeed("backup")
     incident = desk.channels.news[-1].notice.incident
     assert (incident.open, incident.subjects[0].name) == (False, "db-backup")
+
+
+async def test_each_listed_subject_has_the_status_of_its_alert(desk):
+    await desk.fail("first", error="disk full")
+    await desk.fail("second", error="disk full")
+    (view,) = await desk.incidents()
+    found = await desk.store.explain_alerts(view, now=desk.clock.now())
+    statuses = {subject.name: found[subject.id].status for subject in view.subjects}
+    assert statuses == {"first": "sent", "second": "due"}

@@ -8,8 +8,8 @@ from tests.support.build import HOUR, MINUTE, NOW, every, fail, succeed, trigger
 from tests.support.monitors import report
 from tests.support.stores import InMemory
 from tocsin.domain.alerts.incident import Severity
-from tocsin.domain.alerts.rules_and_silences import Silence
-from tocsin.domain.alerts.selectors import SubjectSelector
+from tocsin.domain.alerts.policy.selectors import SubjectSelector
+from tocsin.domain.alerts.policy.silences import Silence
 from tocsin.domain.executions.retry_policy import RetryPolicy
 from tocsin.domain.instant import SECOND
 from tocsin.domain.monitors.apply_report import apply_report

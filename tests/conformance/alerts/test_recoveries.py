@@ -90,7 +90,7 @@ async def test_a_job_that_a_rule_has_paused_is_announced_and_down_until_it_is_re
 async def test_the_incident_of_a_one_off_job_that_a_rule_has_paused_does_not_expire(
     lab, monkeypatch
 ):
-    monkeypatch.setattr("tocsin.domain.alerts.grouping.ONE_OFF_EXPIRY", MINUTE)
+    monkeypatch.setattr("tocsin.domain.alerts.grouping.membership.ONE_OFF_EXPIRY", MINUTE)
     await lab.put("rules/breaker", pause_after=1)
     await lab.api.create(name="payout", schedule={"at": "2099-01-01T00:00:00Z"}, retry=ONE_ATTEMPT)
     await lab.post("jobs/payout/trigger")

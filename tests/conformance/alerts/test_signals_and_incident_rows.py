@@ -11,9 +11,9 @@ from tests.support.alert_desk import AlertDesk
 from tests.support.build import DAY, HOUR, MINUTE, NOW, SECOND, every, triggered
 from tests.support.drive import by_overlap
 from tests.support.monitors import report
+from tocsin.domain.alerts.detection.job_signals import overrun_signal
 from tocsin.domain.alerts.incident_lifecycle import close_manually
-from tocsin.domain.alerts.job_signals import overrun_signal
-from tocsin.domain.alerts.rules_and_silences import AlertPolicy
+from tocsin.domain.alerts.policy.routing import AlertPolicy
 from tocsin.domain.monitors.apply_report import apply_report
 from tocsin.domain.monitors.state import ReportStatus
 from tocsin.engine.notifier_port import NotificationError

@@ -10,7 +10,7 @@ from tests.support import drive
 from tests.support.build import DAY, HOUR, MINUTE, NOW, SECOND, at, every
 from tests.support.monitors import report
 from tocsin.domain.alerts.incident_lifecycle import acknowledge_incident, close_manually
-from tocsin.domain.alerts.selectors import SubjectSelector
+from tocsin.domain.alerts.policy.selectors import SubjectSelector
 from tocsin.domain.monitors.apply_report import apply_report
 from tocsin.domain.monitors.state import ReportStatus
 from tocsin.engine.notifier_port import NotificationError

@@ -11,7 +11,7 @@ from tests.support import build, drive
 from tests.support.alert_desk import AlertDesk
 from tests.support.build import DAY, HOUR, MINUTE, NOW, every
 from tests.support.monitors import report
-from tocsin.domain.alerts.grouping import JobPauseRequest
+from tocsin.domain.alerts.policy.rule_pauses import JobPauseRequest
 from tocsin.domain.errors import StoreUnavailable
 from tocsin.domain.executions.retry_policy import RetryPolicy
 from tocsin.domain.jobs.model import DeliveryMode, Misfire, MisfirePolicy

@@ -4,8 +4,8 @@ import pytest
 
 from tests.support.build import HOUR, MINUTE, NOW, every, job, succeed
 from tests.support.drive import add, claim, claim_all, join, record, view
-from tocsin.domain.alerts.rules_and_silences import FOREVER
 from tocsin.domain.dependencies.model import Parent
+from tocsin.domain.instant import FOREVER
 from tocsin.store.sql.claims.candidates import MAX_CHILDREN
 from tocsin.store.sql.claims.overdue_parents import FEW_CHILDREN
 

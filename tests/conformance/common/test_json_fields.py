@@ -3,7 +3,7 @@
 import pytest
 from sqlalchemy import Text, literal, select
 
-from tocsin.store.sql.common.json_fields import json_equals, json_has_array, json_includes
+from tocsin.store.sql.common.json_fields import json_equals, json_has_field, json_includes
 
 FIELDS = '"pool":"a_b","on":true,"of":[1,12,3]'
 MATCHES = {
@@ -31,7 +31,7 @@ async def evaluate(store, text, build, *arguments):
     [
         (json_equals, "pool", "a_b"),
         (json_equals, "on", True),
-        (json_has_array, "of"),
+        (json_has_field, "of"),
         (json_includes, "of", 12),
     ],
 )

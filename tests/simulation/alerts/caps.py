@@ -13,7 +13,7 @@ Up to 100 they are the rate limits of a channel and the subjects that a message 
 LOWERED = {
     "subjects per incident": (
         (2, 9),
-        "domain.alerts.grouping:MAX_SUBJECTS",
+        "domain.alerts.grouping.incident_choice:MAX_SUBJECTS",
         "store.sql.alerts.incident_review:MAX_SUBJECTS",
     ),
     "incidents per combined message": (

@@ -37,8 +37,8 @@ def test_there_is_no_violation_without_a_fault():
     [
         ("domain.monitors.due_times.stale_at", lambda *_: None, "not detected"),
         ("domain.monitors.due_times.stale_at", lambda _, run: run.seen_at + 22_000, "not at once"),
-        ("domain.alerts.due_notifications._urgent_message", lambda *_: None, "not notified"),
-        ("domain.alerts.incident_lifecycle._escalate_at", lambda _: None, "not escalated"),
+        ("domain.alerts.outbox.due_notifications._urgent_message", lambda *_: None, "not notified"),
+        ("domain.alerts.incident_review.find_escalation_time", lambda _: None, "not escalated"),
     ],
 )
 def test_a_fault_is_noticed(monkeypatch, function, fault, violation):

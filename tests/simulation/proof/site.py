@@ -86,9 +86,9 @@ class Site(Installation):
         return [subject for _, subject, _ in self.inbox]
 
 
-def run(story, store="sqlite"):
+def run(story, store="sqlite", *, site=None):
     """Run a story in which email is the default channel."""
-    site = Site(store)
+    site = site or Site(store)
 
     async def deliver(_server, mail, *_, **__):
         message = email.message_from_bytes(mail.content, policy=email.policy.default)

@@ -443,7 +443,9 @@ def test_a_job_that_waits_causes_no_reminder_after_the_announced_one_has_recover
         await sleep(20)
         for minutes in (20, 40, 60):
             await site.jump(2 * HOUR + minutes * MINUTE, stay=2 * MINUTE)
-        assert [title.partition(":")[0] for title in site.subjects()] == ["Failed", "Recovered"]
+        *first, last = site.subjects()
+        assert first == ["Failed: bill", "Recovered: bill; 1 still down"]
+        assert last.startswith("Recovered: bill and 1 more")
         assert site.inboxes["boss"] == []
 
     run(story)

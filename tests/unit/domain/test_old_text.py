@@ -6,9 +6,10 @@ import json
 
 import pytest
 
-from tocsin.domain.alerts import daily_summary, grouping
+from tocsin.domain.alerts.grouping import grouper, incident_choice, membership
 from tocsin.domain.alerts.incident import AlertType
 from tocsin.domain.alerts.kinds import ALERT_KINDS
+from tocsin.domain.alerts.summaries import daily_summary, daily_summary_text
 from tocsin.domain.attention import items, merging
 from tocsin.store.sql.alerts.rows import SUBJECT
 
@@ -29,7 +30,10 @@ def test_a_subject_of_0_7_0_keeps_its_meaning(stored, meaning):
     assert getattr(SUBJECT.load(json.dumps(row | stored)), meaning)
 
 
-@pytest.mark.parametrize("module", [grouping, daily_summary, items, merging])
+@pytest.mark.parametrize(
+    "module",
+    [grouper, incident_choice, membership, daily_summary, daily_summary_text, items, merging],
+)
 def test_no_decision_about_incidents_compares_with_a_type_of_alert(module):
     assert set(ALERT_KINDS) == set(AlertType)
     tree = ast.parse(inspect.getsource(module))

@@ -5,7 +5,8 @@ import pytest
 from tests.support import drive
 from tests.support.build import MINUTE, NOW, SECOND, failed_attempt, job
 from tests.support.engine_lab import claim
-from tocsin.domain.alerts.rules_and_silences import AlertPolicy, Rule
+from tocsin.domain.alerts.policy.routing import AlertPolicy
+from tocsin.domain.alerts.policy.rules import Rule
 from tocsin.engine.maintenance.late_and_long_runs import OverrunDetector
 
 

@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from tocsin.domain.alerts.safety_net import MAX_HINT
+from tocsin.domain.alerts.detection.safety_net import MAX_HINT
 from tocsin.standalone.watch import cron_results
 from tocsin.standalone.watch.cron_runs import CronRuns
 from tocsin.standalone.watch.entries import Entry

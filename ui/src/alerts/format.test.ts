@@ -22,6 +22,7 @@ const subject = (overrides: Partial<SubjectOut>): SubjectOut => ({
   label: "failed",
   phrase: [],
   waits_for_parent: false,
+  alert: null,
   paused_by_rule: false,
   since: "2026-12-24T00:30:00Z",
   last_at: "2026-12-24T08:30:00Z",

@@ -10,10 +10,12 @@ import { ErrorNote } from "../components/ErrorNote";
 import { Panel, SkeletonLines } from "../components/Panel";
 import { ClockTime } from "../components/Time";
 import { explainNoNotification, failingDeliveries, firstToEachChannel } from "./notified";
+import { useAlertText } from "./useAlertText";
 
 /** When each channel was told and whether it fails now, or why none was told. */
 export function NotifiedPanel({ incident }: { incident: IncidentOut }) {
   const deliveries = useQuery(incidentDeliveriesQuery(String(incident.number)));
+  const alert = useAlertText(incident.subject_count === 1 ? incident.subjects[0] : undefined);
   const [all, setAll] = useState(false);
   const items = deliveries.data?.items ?? [];
   const brief = [...failingDeliveries(items), ...firstToEachChannel(items)];
@@ -29,7 +31,7 @@ export function NotifiedPanel({ incident }: { incident: IncidentOut }) {
           {items.every((delivery) => delivery.error !== null && !delivery.partial) && (
             <p className="panel-note wrap">
               <strong>Nobody was notified.</strong>{" "}
-              {explainNoNotification(incident, items.length > 0)}
+              {explainNoNotification(incident, items.length > 0, alert)}
             </p>
           )}
           {items.length > 0 && (
@@ -40,7 +42,10 @@ export function NotifiedPanel({ incident }: { incident: IncidentOut }) {
             </ul>
           )}
           {items.length > 0 && untold.length > 0 && (
-            <p className="panel-note wrap">Not notified: {untold.join(", ")}</p>
+            <p className="panel-note wrap">
+              Not notified: {untold.join(", ")}
+              {alert && `. ${alert}`}
+            </p>
           )}
           {!all && items.length > brief.length && (
             <Button variant="subtle" color="gray" fullWidth onClick={() => setAll(true)}>

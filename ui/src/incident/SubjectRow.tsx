@@ -7,6 +7,7 @@ import { useTicking } from "../components/Time";
 import { serverTime } from "../lib/clock";
 import { useZone } from "../lib/prefs";
 import { WorkButton } from "../work/WorkButton";
+import { useAlertText } from "./useAlertText";
 
 interface Props {
   subject: SubjectOut;
@@ -19,6 +20,7 @@ interface Props {
 export function SubjectRow({ subject, incident, isCause }: Props) {
   const zone = useZone();
   const condition = useTicking(() => describeCondition(subject, zone, serverTime.now()));
+  const alert = useAlertText(subject);
   const down = incident.closed_at === null && subject.recovered_at === null;
   const silence = incident.silences.find((silence) => silence.subject_ids.includes(subject.id));
   const page = subjectPath(subject);
@@ -47,6 +49,8 @@ export function SubjectRow({ subject, incident, isCause }: Props) {
           >
             {condition}
           </div>
+          {/* The panel of notifications has it if there is no other subject. */}
+          {alert && incident.subject_count > 1 && <div className="dim">{alert}</div>}
           <div className="subject-links">
             {subject.execution_id && !isCause && !waits && (
               <Link

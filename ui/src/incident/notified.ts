@@ -24,7 +24,12 @@ export function failingDeliveries(items: readonly DeliveryOut[]): DeliveryOut[] 
   return lastOfEachChannel(items).filter(({ error }) => error !== null);
 }
 
-export function explainNoNotification(incident: IncidentOut, attempted: boolean): string {
+/** `alert` is what the server says of the subject in question, if that is known. */
+export function explainNoNotification(
+  incident: IncidentOut,
+  attempted: boolean,
+  alert: string,
+): string {
   const open = incident.closed_at === null;
   if (attempted) return "Every delivery failed.";
   if (incident.muted) return "The alert rule or monitor is set to notify no channel.";
@@ -34,7 +39,5 @@ export function explainNoNotification(incident: IncidentOut, attempted: boolean)
       : "Alerts were silenced.";
   }
   if (incident.channels.length === 0) return `No channel ${open ? "is" : "was"} enabled.`;
-  return open
-    ? `The notification to ${incident.channels.join(", ")} is waiting to be sent.`
-    : "The incident closed before a notification was sent.";
+  return alert || (open ? "" : "The incident closed before a notification was sent.");
 }

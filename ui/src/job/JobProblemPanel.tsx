@@ -70,7 +70,7 @@ export function JobProblemPanel({
       }
       output={onlyWaits ? null : (run?.output_excerpt ?? stored)}
       incident={problem.incident}
-      since={entry?.since}
+      entry={entry}
       down={job.failing_since ? { id: job.id, since: job.failing_since } : undefined}
       remedy={
         problem.repairable && <WorkButton action="repair" jobs={[job]} of={job.name} primary />

@@ -104,7 +104,7 @@ export function MonitorProblem({
       cause={cause}
       output={output && !cause?.includes(output.trim()) ? { text: output, is_end: true } : null}
       incident={incident}
-      since={entry?.since}
+      entry={entry}
       down={isDown ? monitor : undefined}
       otherActions={
         waiver && (

@@ -2,13 +2,17 @@ import { useQuery } from "@tanstack/react-query";
 import { type CSSProperties, Fragment, type ReactNode } from "react";
 import { Link } from "react-router";
 import { Acknowledge } from "../alerts/IncidentRow";
-import { incidentDeliveriesQuery, incidentsQuery } from "../alerts/queries";
+import { incidentDeliveriesQuery, incidentQuery, incidentsQuery } from "../alerts/queries";
 import type { IncidentOut, OutputExcerptOut } from "../api/schema";
 import { ClockTime, RelTime } from "../components/Time";
 import { explainNoNotification, failingDeliveries, firstToEachChannel } from "../incident/notified";
+import { useAlertText } from "../incident/useAlertText";
 import type { Tone } from "../lib/labels";
 import { count } from "../lib/text";
 import "./subject.css";
+
+/** A warning has no `id`. */
+type Entry = { id?: string; since: string };
 
 interface Props {
   tone: Tone;
@@ -16,8 +20,8 @@ interface Props {
   cause?: ReactNode;
   output?: OutputExcerptOut | null;
   incident?: IncidentOut;
-  /** When the problem began. It may have joined an incident whose notifications are older. */
-  since?: string;
+  /** The job's or monitor's entry there. The incident's notifications may be older than that. */
+  entry?: Entry;
   /** The id of a job or monitor that is down, and since when. Its incident may have been closed. */
   down?: { id: string; since: string };
   /** The action that ends the problem. Without one, the main action is to acknowledge it. */
@@ -28,7 +32,7 @@ interface Props {
 
 /** The one panel that says what is wrong with a job or monitor, who was told, and what to do. */
 export function ProblemPanel(props: Props) {
-  const { tone, headline, cause, output, incident, since, down, remedy, otherActions, children } =
+  const { tone, headline, cause, output, incident, entry, down, remedy, otherActions, children } =
     props;
   const closed = useClosedIncident(incident ? undefined : down);
   const told = incident ?? closed;
@@ -56,7 +60,7 @@ export function ProblemPanel(props: Props) {
         </section>
       )}
       {children}
-      {told && <Notified incident={told} since={since} />}
+      {told && <Notified incident={told} entry={entry} />}
       {(remedy || otherActions || incident) && (
         <div className="problem-actions">
           {remedy}
@@ -79,7 +83,11 @@ function useClosedIncident(down: Props["down"]): IncidentOut | undefined {
 }
 
 /** When each channel was told. The incident's page has every delivery. */
-function Notified({ incident, since }: { incident: IncidentOut; since?: string }) {
+function Notified({ incident, entry }: { incident: IncidentOut; entry?: Entry }) {
+  const since = entry?.since;
+  // Lists of incidents do not say when a subject's alert is due.
+  const query = { ...incidentQuery(String(incident.number)), enabled: entry?.id !== undefined };
+  const alert = useAlertText(useQuery(query).data?.subjects.find(({ id }) => id === entry?.id));
   const items = useQuery(incidentDeliveriesQuery(String(incident.number))).data?.items;
   const reached = firstToEachChannel(items ?? [], since);
   const failed = failingDeliveries(items ?? []);
@@ -96,7 +104,8 @@ function Notified({ incident, since }: { incident: IncidentOut; since?: string }
       )}
       {items && reached.length === 0 && (
         <span>
-          <strong>Nobody was notified.</strong> {explainNoNotification(incident, items.length > 0)}
+          <strong>Nobody was notified.</strong>{" "}
+          {explainNoNotification(incident, items.length > 0, alert)}
         </span>
       )}
       {reached.length > 0 && (
@@ -116,6 +125,7 @@ function Notified({ incident, since }: { incident: IncidentOut; since?: string }
           )}
         </span>
       )}
+      {reached.length > 0 && alert && <span>{alert}</span>}
       {failed.length > 0 && (
         <span className="tone-bad">
           Not delivered to {failed.map(({ channel }) => channel).join(", ")}

@@ -22,7 +22,7 @@ function LeadingWarning({ warning, warnings }: Props & { warning: WarningOut }) 
       headline={warning.cause ?? warning.title}
       cause={warning.remedy}
       incident={incident}
-      since={warning.since}
+      entry={{ since: warning.since }}
     >
       <WarningLines warnings={warnings} />
     </ProblemPanel>

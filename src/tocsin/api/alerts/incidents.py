@@ -77,7 +77,8 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     async def incident_response(request: Request, incident: IncidentView) -> Response:
         active = await silences(request).list_for_incidents([incident])
         histories = await scoped(request).subject_histories(incident)
-        rendered = incident_json(incident, active[incident.state.id], histories)
+        alerts = await scoped(request).explain_alerts(incident)
+        rendered = incident_json(incident, active[incident.state.id], histories, alerts)
         rendered["unfinished_retries"] = await scoped(request).count_unfinished_retries(incident)
         return await concealed_response(context, request, rendered)
 

@@ -17,7 +17,7 @@ from tocsin.api.http.responses import json_response
 from tocsin.api.http.schemas import Instant
 from tocsin.domain.access.audit import AuditEntry
 from tocsin.domain.access.permissions import Action
-from tocsin.domain.alerts.grouping import pausing_rule
+from tocsin.domain.alerts.policy.rule_pauses import pausing_rule
 from tocsin.domain.instant import format_instant
 
 _Ref = Annotated[str, Path(description="Id or name.", min_length=1, max_length=100)]

@@ -16,17 +16,17 @@ from tocsin.api.http.openapi import request_docs, response_docs
 from tocsin.api.http.responses import items_json, json_response
 from tocsin.api.resources.documents import DocumentRef
 from tocsin.domain.access.permissions import Action
-from tocsin.domain.alerts.incident import Subject
 from tocsin.domain.alerts.subjects import as_subject
 from tocsin.services.alerts.quick_silences import QuickSilenceIn
 from tocsin.services.common.ids import looks_like_uuid
 from tocsin.services.common.scope import CallerScope
+from tocsin.store.port.documents import Document
 
 Ref: TypeAlias = Annotated[
     str, Path(description="Id, name or number.", min_length=1, max_length=100)
 ]
 Ids: TypeAlias = list[Annotated[str, Field(max_length=36)]]
-FindSubjects: TypeAlias = Callable[[CallerScope, str], Awaitable[tuple[str, Sequence[Subject]]]]
+StartSilences: TypeAlias = Callable[[CallerScope, str, object], Awaitable[Sequence[Document]]]
 
 
 class SubjectIds(BaseModel):
@@ -40,20 +40,26 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     """Add the routes that silence one incident, job or monitor, and that list active silences."""
     services = context.services
 
-    async def incident_subjects(scope: CallerScope, ref: str) -> tuple[str, Sequence[Subject]]:
-        state, subjects = await services.incidents.with_scope(scope).get_with_all_subjects(ref)
-        down = [subject for subject in subjects if state.open and subject.recovered_at is None]
-        return f"incident-{state.number}", down
+    async def silence_incident(scope: CallerScope, ref: str, data: object) -> Sequence[Document]:
+        incidents = services.incidents.with_scope(scope)
+        state, subjects = await incidents.get_with_all_subjects(ref)
+        down = [subject for subject in subjects if state.open and subject.is_down]
+        silences = services.quick_silences.with_scope(scope)
+        created = await silences.start(f"incident-{state.number}", down, data)
+        await incidents.record_silence(state)
+        return created
 
-    async def job_subjects(scope: CallerScope, ref: str) -> tuple[str, Sequence[Subject]]:
+    async def silence_job(scope: CallerScope, ref: str, data: object) -> Sequence[Document]:
         job = (await services.jobs.with_scope(scope).get(ref)).job
-        return job.name, [as_subject(job)]
+        silences = services.quick_silences.with_scope(scope)
+        return await silences.start(job.name, [as_subject(job)], data)
 
-    async def monitor_subjects(scope: CallerScope, ref: str) -> tuple[str, Sequence[Subject]]:
+    async def silence_monitor(scope: CallerScope, ref: str, data: object) -> Sequence[Document]:
         monitor = (await services.monitors.with_scope(scope).get(ref)).monitor
-        return monitor.name, [as_subject(monitor)]
+        silences = services.quick_silences.with_scope(scope)
+        return await silences.start(monitor.name, [as_subject(monitor)], data)
 
-    def add_silence_route(kind: str, summary: str, find: FindSubjects) -> None:
+    def add_silence_route(kind: str, summary: str, start: StartSilences) -> None:
         @app.post(
             f"/api/v1/{kind}s/{{ref}}/silence",
             status_code=201,
@@ -66,15 +72,13 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         @requires(Action.ACKNOWLEDGE)
         async def silence(ref: Ref, request: Request) -> Response:
             data = await read_json(request, context.body_limits.body)
-            scope = get_caller_scope(request)
-            label, subjects = await find(scope, ref)
-            created = await services.quick_silences.with_scope(scope).start(label, subjects, data)
+            created = await start(get_caller_scope(request), ref, data)
             items = (silence_json(silence, context.now()) for silence in created)
             return json_response(items_json(items, None), 201)
 
-    add_silence_route("incident", "Silence what is down in an incident", incident_subjects)
-    add_silence_route("job", "Silence a job", job_subjects)
-    add_silence_route("monitor", "Silence a monitor", monitor_subjects)
+    add_silence_route("incident", "Silence what is down in an incident", silence_incident)
+    add_silence_route("job", "Silence a job", silence_job)
+    add_silence_route("monitor", "Silence a monitor", silence_monitor)
 
     @app.post(
         "/api/v1/silences/{name}/end",

@@ -5,7 +5,7 @@ from dataclasses import replace
 from typing import Any
 
 from tocsin.api.resources.documents import document_json
-from tocsin.domain.alerts.codec import silence_definition, silence_from_json
+from tocsin.domain.alerts.announcements.status import SubjectAlert
 from tocsin.domain.alerts.incident import (
     Closing,
     Subject,
@@ -13,14 +13,15 @@ from tocsin.domain.alerts.incident import (
     awaited_json,
     measure_downtime,
 )
-from tocsin.domain.alerts.rules_and_silences import FOREVER
+from tocsin.domain.alerts.policy.codec import silence_definition, silence_from_json
 from tocsin.domain.components.problem import format_title
 from tocsin.domain.components.tracking import OpenProblem
-from tocsin.domain.instant import Millis, format_instant, format_optional
+from tocsin.domain.instant import FOREVER, Millis, format_instant, format_optional
 from tocsin.domain.monitors.proof import find_offer
 from tocsin.domain.old_text import read_parents
 from tocsin.domain.secrets.credential_patterns import mask_credentials
 from tocsin.domain.wording.alert_types import CLOSING_WORDS, NO_LONGER_CHECKED
+from tocsin.domain.wording.announcements import describe_alert
 from tocsin.domain.wording.phrases import phrase_json
 from tocsin.domain.wording.subjects import describe_subject, get_subject_words
 from tocsin.services.alerts.active_silences import ActiveSilence
@@ -35,8 +36,9 @@ def incident_json(
     view: IncidentView,
     silences: Sequence[ActiveSilence],
     histories: Mapping[str, SubjectHistory] | None = None,
+    alerts: Mapping[str, SubjectAlert] | None = None,
 ) -> dict[str, Any]:
-    """Render an incident as JSON; ``histories`` adds details on its jobs and monitors."""
+    """Render an incident as JSON; ``histories`` and ``alerts`` add details on its subjects."""
     state = view.state
     return {
         "id": state.id,
@@ -59,7 +61,10 @@ def incident_json(
         "told_at": format_optional(state.notified_at),
         "subject_count": state.subjects,
         "down_count": state.down,
-        "subjects": [_subject_json(subject, histories) for subject in view.subjects],
+        "subjects": [
+            _subject_json(subject, histories, (alerts or {}).get(subject.id))
+            for subject in view.subjects
+        ],
     }
 
 
@@ -80,7 +85,7 @@ def _downtime(view: IncidentView) -> Millis | None:
 
 
 def _subject_json(
-    subject: Subject, histories: Mapping[str, SubjectHistory] | None
+    subject: Subject, histories: Mapping[str, SubjectHistory] | None, alert: SubjectAlert | None
 ) -> dict[str, Any]:
     with_output, history = histories is not None, (histories or {}).get(subject.id)
     return {
@@ -92,6 +97,7 @@ def _subject_json(
         "label": get_subject_words(subject).label,
         "phrase": phrase_json(describe_subject(subject)),
         "waits_for_parent": _waits_for_parent(subject),
+        "alert": alert and _alert_json(alert, subject, history),
         "since": format_instant(subject.since),
         "last_at": format_instant(subject.last_at),
         "missed_since": format_optional(subject.missed_since),
@@ -118,10 +124,17 @@ def _subject_json(
     }
 
 
+def _alert_json(
+    alert: SubjectAlert, subject: Subject, history: SubjectHistory | None
+) -> dict[str, Any]:
+    phrase = describe_alert(alert, subject, None if history is None else history.next_run_at)
+    return {"status": alert.status, "at": format_optional(alert.at), "phrase": phrase_json(phrase)}
+
+
 def _waits_for_parent(subject: Subject) -> bool:
     """A job that has waited keeps its ``caused_by``, even if it then fails by itself."""
-    is_held_up = subject.kind is SubjectKind.JOB and bool(subject.caused_by)
-    return is_held_up and bool(subject.awaited or read_parents(subject.error or "", is_wait=True))
+    has_parent = subject.kind is SubjectKind.JOB and bool(subject.caused_by)
+    return has_parent and bool(subject.awaited or read_parents(subject.error or "", is_wait=True))
 
 
 def timeline_json(timeline: IncidentTimeline) -> dict[str, Any]:

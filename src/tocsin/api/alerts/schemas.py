@@ -8,11 +8,27 @@ from typing_extensions import TypedDict
 from tocsin.api.http.schemas import DurationText, Instant, NamesParents, PhraseOut, page_schema
 from tocsin.api.jobs.schemas import ScheduleOut
 from tocsin.api.resources.documents import DocumentOut
+from tocsin.domain.alerts.announcements.status import AlertStatus
 from tocsin.domain.alerts.incident import AlertType, Closing, Severity, SubjectKind
 from tocsin.domain.alerts.notification import NotificationType
 from tocsin.domain.alerts.timeline import IncidentEventKind
 from tocsin.domain.monitors.proof import Waiver
 from tocsin.services.alerts.schemas import AlertTypeName
+
+
+class SubjectAlertOut(TypedDict):
+    """Whether and when people are notified of a subject. Webhooks do not wait."""
+
+    status: Annotated[
+        AlertStatus,
+        Field(
+            description="`sent`: a message has named it. `due`: one is queued. `second_chance`, "
+            "`if_blocked`, `silenced`: one follows at `at` if the problem lasts. `covered`: the "
+            "alert about its cause stands for it. `forgiven`, `none`: none is sent."
+        ),
+    ]
+    at: Annotated[Instant | None, Field(description="When it is due, or the wait ends.")]
+    phrase: PhraseOut
 
 
 class SubjectOut(NamesParents):
@@ -26,6 +42,7 @@ class SubjectOut(NamesParents):
     label: Annotated[str, Field(description="`trouble` in words.")]
     phrase: PhraseOut
     waits_for_parent: Annotated[bool, Field(description="Whether `error` names what it waits for.")]
+    alert: Annotated[SubjectAlertOut | None, Field(description="Null in lists.")]
     since: Instant
     last_at: Instant
     missed_since: Annotated[
@@ -68,7 +85,7 @@ class SubjectOut(NamesParents):
     paused_by_rule: bool
     caused_by: Annotated[
         list[str],
-        Field(description="Ids of what holds up a job, or of a monitor's parent; listed earlier."),
+        Field(description="Ids of what a job waits for, or of a monitor's parent; listed earlier."),
     ]
 
 
@@ -130,7 +147,10 @@ class IncidentOut(TypedDict):
     ]
     told_at: Annotated[
         Instant | None,
-        Field(description="When the last notification was sent; null: never."),
+        Field(
+            description="When the first message, or the last reminder or escalation, became due "
+            "for webhooks; null: never. Other channels may still wait: see `subjects[].alert`."
+        ),
     ]
     subject_count: int
     down_count: int

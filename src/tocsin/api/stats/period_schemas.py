@@ -7,7 +7,7 @@ from typing_extensions import TypedDict
 
 from tocsin.api.alerts.schemas import ScopeOut
 from tocsin.api.http.schemas import Instant, page_schema
-from tocsin.domain.alerts.codec import scope_to_json
+from tocsin.domain.alerts.policy.codec import scope_to_json
 from tocsin.domain.instant import format_instant, format_optional
 from tocsin.domain.stats.timeline_periods import BandKind, TimelinePeriod
 

@@ -4,7 +4,7 @@ from collections.abc import Callable, Mapping, Sequence
 
 from rich.text import Text
 
-from tocsin.cli.common.times import format_relative_time, now_ms
+from tocsin.cli.common.times import format_relative_time, format_short_time, now_ms
 from tocsin.cli.display.health import label_problem
 from tocsin.cli.display.output import (
     Cells,
@@ -78,6 +78,12 @@ def _format_seconds(instant: str) -> str:
     return f"{instant[:19]}Z"
 
 
+def _format_phrase(parts: Sequence[str | Item], now: int) -> str:
+    return "".join(
+        part if isinstance(part, str) else format_short_time(part["at"], now) for part in parts
+    )
+
+
 def _print_affected_resource(subject: Item, now: int) -> None:
     streak = f", {subject['count']:,} in a row" if subject["count"] > 1 else ""
     table = DetailView()
@@ -88,6 +94,8 @@ def _print_affected_resource(subject: Item, now: int) -> None:
     problem = subject["title"] if is_component else label_problem(subject, "trouble") + streak
     table.add("Before that" if missed_since else "Problem", single_line(problem))
     table.add("Since", format_timestamp(subject["since"], now))
+    if (alert := subject.get("alert")) and alert["status"] not in {"sent", "none"}:
+        table.add("Alert", Text(_format_phrase(alert["phrase"], now), style="yellow"))
     if at := subject["recovered_at"]:
         when = format_timestamp(at, now)
         if by := subject.get("marked_by"):

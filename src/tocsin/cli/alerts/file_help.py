@@ -122,7 +122,8 @@ def _describe_setting(setting: Setting) -> str:
 
 
 def _format_row(name: str, text: str, *, required: bool) -> str:
-    label = f"  {name + '*' * required:<{_NAME_WIDTH - 1}} "
+    marked = f"{name}*" if required else name
+    label = f"  {marked:<{_NAME_WIDTH - 1}} "
     filled = textwrap.fill(
         text.strip(),
         min(max(shutil.get_terminal_size().columns, 60), _MAX_WIDTH),

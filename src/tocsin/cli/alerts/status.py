@@ -87,7 +87,7 @@ def print_attention(attention: Mapping[str, Any]) -> None:
     now = now_ms()
     for item in filter(lambda item: item["kind"] != "paused", items):
         others = len(item["names"]) + item["more"] - 1
-        name = "channel " * (item["kind"] == "channel") + "".join(item["names"][:1])
+        name = ("channel " if item["kind"] == "channel" else "") + "".join(item["names"][:1])
         problem = label_problem(item, "problem")
         if item["kind"] == "undone":
             problem += f" ({item.get('undone') or item['count']:,})"
@@ -102,7 +102,7 @@ def print_attention(attention: Mapping[str, Any]) -> None:
             handled.append(terminal_word("alerts off", piped="muted"))
         style = "dim" if handled else LEVEL_STYLES.get(item["severity"], "")
         table.add(
-            single_line(name + f" and {others:,} more" * (others > 0)),
+            single_line(f"{name} and {others:,} more" if others > 0 else name),
             Text(", ".join([problem, *handled[:1]]), style=style),
             # A channel's time is that of its last attempt, which would make an outage look new.
             "" if item["kind"] == "channel" else format_relative_time(item["since"], now),

@@ -17,6 +17,8 @@ What must stay true:
 
 - Messages are derived from state: every write of an incident queues what each channel has not yet
   received. If events triggered messages, each overlooked event would be a lost alert.
+- Who must hear of a subject is derived too, by ``decide_announcement``. An incident only caches
+  the result.
 - Open incidents are reviewed hourly, and after a change of rules, silences or channels.
 - One function decides which of a job's runs are overdue, so opening and closing an incident cannot
   disagree. It derives deadlines from the executions, because storing them would cost a write per
@@ -32,18 +34,16 @@ What must stay true:
 - Rules and silences are indexed by a literal part of each pattern (``selectors``), because a
   transaction cannot try 200,000 patterns.
 
-The main modules are:
+The parts are, in the order in which a failure passes them:
 
-- ``job_signals``, ``monitor_signals``: build signals
-- ``job_deadlines``, ``overdue_jobs``: by when a job must succeed, and what is overdue
-- ``safety_net``, ``unproven_jobs``: warnings about what has raised no alert, but has no proof
-- ``kinds``: how each type of alert joins an incident, closes and is summarized
+- ``detection``: builds signals from runs, deadlines and the safety net
+- ``policy``: rules, silences and routing
 - ``grouping``: opens, extends and closes incidents in response to signals
-- ``second_chance``: which subjects wait before people are notified
-- ``subject_order``: which subject gives an incident its title
-- ``rules_and_silences``: rules, silences and routing
-- ``incident_lifecycle``: reminders, escalation, acknowledgement and expiry
-- ``due_notifications``: compares an incident with the last message that each channel received
-- ``channel_rate_limit``, ``combined_notification``: rate limits, and summary messages for a backlog
-- ``incident``, ``notification``: the data that channels render
+- ``announcements``: whether and when people hear of each subject
+- ``incident_review``: reminders, escalation and expiry
+- ``outbox``: compares an incident with the last message that each channel received
+- ``summaries``: status boards and the daily summary
+
+They share ``incident`` and ``notification``, which channels render, and ``kinds``, which declares
+how each type of alert joins an incident, closes and is summarized.
 """

@@ -3,9 +3,15 @@
 from collections.abc import Sequence
 from dataclasses import dataclass
 from enum import StrEnum
-from typing import Any, NamedTuple, TypedDict
+from typing import Any, NamedTuple, TypeAlias, TypedDict
 
 from tocsin.domain.instant import Millis
+
+Position: TypeAlias = tuple[Millis, int]
+"""A point in the growth of an incident: when a subject joined, and how many it then had."""
+
+FIRST_POSITION: Position = (0, 0)
+"""The position of the subject that has opened an incident."""
 
 
 class SubjectKind(StrEnum):
@@ -45,6 +51,9 @@ class Severity(StrEnum):
     INFO = "info"
     WARNING = "warning"
     CRITICAL = "critical"
+
+
+SEVERITY_RANK = {severity: weight for weight, severity in enumerate(Severity)}
 
 
 class Closing(StrEnum):
@@ -146,10 +155,12 @@ class Subject:
     """Whether the alert ended by a pause, an edit or a deletion instead of a recovery."""
     marked_by: str | None = None
     """Who ended the alert by marking a period as done, although no run has succeeded."""
-    joined: tuple[Millis, int] = (0, 0)
-    """When this subject joined the incident, and how many subjects the incident then had."""
+    joined: Position = FIRST_POSITION
+    """Where its present stretch of bad runs began. A message from before then has not named it."""
     caused_by: tuple[str, ...] = ()
-    """The ids of the jobs and monitors that hold up a job's run, or of a monitor's parent."""
+    """The ids of the jobs and monitors that a job's run waits for, or of a monitor's parent."""
+    offline_runners: tuple[str, ...] = ()
+    """The ids of the problems of the offline runners that a job's run lacks."""
     open_periods: int = 0
     """In a message about a job's recovery: its undone periods that no run or repair is doing."""
     last_success_at: Millis | None = None
@@ -179,11 +190,31 @@ class Subject:
     failure_key: str | None = None
     """Equal for jobs that have failed on the same host with the same status or error."""
     waits_until: Millis | None = None
-    """When people hear of it, if it has a second chance until then. See ``second_chance``."""
+    """When its second chance ends, or has ended. See ``second_chance``."""
+    never_repeats: bool = False
+    """Whether it is a job that must never repeat a call."""
 
     def waits_at(self, now: Millis) -> bool:
         """Whether its second chance still keeps it from being announced."""
         return self.waits_until is not None and now < self.waits_until
+
+    @property
+    def only_waits_for_parent(self) -> bool:
+        """Whether its only problem is a run that waits for its parents."""
+        is_late_job = self.kind is SubjectKind.JOB and self.trouble is AlertType.LATE
+        return is_late_job and bool(self.caused_by)
+
+    @property
+    def awaited_causes(self) -> tuple[str, ...]:
+        """The ids of the parents or runners for which its run waits, and may still take place."""
+        if self.only_waits_for_parent:
+            return self.caused_by
+        return self.offline_runners if self.trouble is AlertType.MISSED else ()
+
+    @property
+    def causes(self) -> tuple[str, ...]:
+        """The ids of the subjects that may explain its problem."""
+        return self.caused_by + self.offline_runners
 
     @property
     def is_down(self) -> bool:

@@ -5,7 +5,14 @@ from dataclasses import dataclass
 
 from msgspec import field
 
-from tocsin.domain.alerts.incident import Closing, Incident, Severity, Subject
+from tocsin.domain.alerts.incident import (
+    FIRST_POSITION,
+    Closing,
+    Incident,
+    Position,
+    Severity,
+    Subject,
+)
 from tocsin.domain.alerts.notification import NotificationType
 from tocsin.domain.instant import MINUTE, Millis
 from tocsin.domain.value import Value
@@ -64,19 +71,28 @@ class IncidentState(Value, frozen=True, kw_only=True, omit_defaults=True):
     """The ids of the jobs and monitors that joined last. Messages always list these."""
     worst: tuple[tuple[str, tuple[int, ...]], ...] = ()
     """The ids and ranks of its worst subjects, which are listed however many others it has."""
-    last_join_down: tuple[Millis, int] | None = None
-    """The ``joined`` value of the last subject to join among those that are still down.
+    reopened_at: Millis = 0
+    silenced_by_hand: Position | None = None
+    """When a person silenced the incident itself, and how many subjects it then had."""
 
-    Set only if channels must not be alerted that a subject joined, as after it was paused.
-    """
-    last_loud_join: tuple[Millis, int] | None = None
-    """The ``joined`` value before the subjects that are no news to people, if those joined last."""
-    urgent_join: tuple[Millis, int] = (0, 0)
-    """The ``joined`` value of the last job that must never repeat a call."""
-    is_held: bool = False
-    """Whether all of its subjects have waited so far, so that people have not been notified."""
-    release_at: Millis | None = None
-    """When the next wait of a subject ends."""
+    # The summary of the subjects' announcements, which only `announcements.cache` sets. The stored
+    # names are those that version 0.8 reads. `None` stands for `joined`, except in `newest_owed`.
+    is_unannounced: bool = field(default=False, name="is_held")
+    """Whether people are to hear of none of its subjects, since it opened or reopened."""
+    all_wait: bool = False
+    """Whether people are to hear of none of the subjects that are still down."""
+    has_covered: bool = False
+    newest_listed: Position | None = field(default=None, name="last_join_down")
+    """The position of the newest subject that was not paused or deleted. Webhooks get that one."""
+    newest_announced: Position | None = field(default=None, name="last_loud_join")
+    """The position of the newest subject that people are to hear of."""
+    newest_urgent: Position = field(default=FIRST_POSITION, name="urgent_join")
+    newest_owed: Position | None = None
+    """The position of the newest subject that is named although a person has silenced or closed."""
+    last_recovery: Millis | None = None
+    """When an announced subject last recovered: 0 if none has, ``None`` in an older summary."""
+    wait_ends_at: Millis | None = field(default=None, name="release_at")
+    """When the summary changes by itself, because the wait of a subject ends."""
 
     route: tuple[str, ...] | None = None
     """The channels configured for its jobs and monitors; ``None`` if written by version 0.1."""
@@ -126,22 +142,23 @@ class IncidentState(Value, frozen=True, kw_only=True, omit_defaults=True):
         return self.closed_at is None
 
     @property
-    def joined(self) -> tuple[Millis, int]:
+    def joined(self) -> Position:
         """When the last job or monitor joined, and how many there were. Each join changes it."""
         return self.joined_at, self.subjects
 
-    def has_grown(self, since: tuple[Millis, int]) -> bool:
-        """Whether a subject has joined, and has not been paused or deleted afterwards.
+    def has_grown(self, since: Position) -> bool:
+        """Whether a subject has joined after a position, and has not been paused or deleted."""
+        return self.joined != since if self.newest_listed is None else self.newest_listed > since
 
-        ``since`` is the earlier value of ``joined`` to compare with.
-        """
-        return self.joined != since if self.last_join_down is None else self.last_join_down > since
+    def was_silenced_with(self, subject: Subject) -> bool:
+        """Whether a person has silenced the incident after this subject had joined it."""
+        return self.silenced_by_hand is not None and subject.joined <= self.silenced_by_hand
 
     @property
     def hides_lost_calls(self) -> bool:
         """Whether it is only about one-off calls that are not to be announced."""
         was_one_off = self.expires_at is not None or self.closing is Closing.EXPIRED
-        return self.is_held and was_one_off
+        return self.is_unannounced and was_one_off
 
     @property
     def silenced(self) -> bool:

@@ -1,10 +1,10 @@
 """Notifications sent to channels."""
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from enum import StrEnum
 from typing import Any
 
-from tocsin.domain.alerts.incident import Incident, Severity
+from tocsin.domain.alerts.incident import Incident, Severity, Subject
 from tocsin.domain.instant import Millis
 from tocsin.domain.value import Value
 
@@ -90,6 +90,13 @@ class Notification:
     """Whether this reminder is sent because the severity rose."""
     has_grown: bool = False
     """Whether a subject has joined or failed again since the channel's last alert."""
+    only_lists: bool = False
+    """Whether it adds only the consequences of an announced cause, and so pages nobody."""
+    recovered: tuple[Subject, ...] | None = None
+    """If the news of an open incident is only about subjects that have recovered, the listed ones.
+
+    In an update, these were announced before. In an alert, they failed and healed during a gap.
+    """
     combined: tuple[Incident, ...] = ()
     """The incidents that this message summarizes; ``incident`` is then their merged summary."""
     ends_combined: bool = False
@@ -115,14 +122,20 @@ class Notification:
         return not (self.incident.open or self.incident.subject_count or self.ends_combined)
 
     @property
+    def is_recovery(self) -> bool:
+        """Whether this announces recoveries, while other subjects stay down."""
+        return self.recovered is not None and self.notification_type is NotificationType.CHANGED
+
+    @property
     def quiet(self) -> bool:
         """Whether the channel should only edit its existing message, without notifying anyone."""
         dismissed = self.incident.closing is not None and not self.incident.announces_closing
-        return (
-            dismissed
-            or self.superseded
-            or (self.notified and self.notification_type is NotificationType.CHANGED)
-        )
+        is_update = self.notified and self.notification_type is NotificationType.CHANGED
+        return dismissed or self.superseded or (is_update and not self.is_recovery)
+
+    def as_card(self, notification_type: NotificationType) -> "Notification":
+        """Return the notification for the incident's first message, which shows all of it."""
+        return replace(self, notification_type=notification_type, recovered=None)
 
 
 def make_test_notification(namespace: str, at: Millis, key: str, *, timezone: str) -> Notification:

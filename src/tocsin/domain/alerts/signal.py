@@ -52,7 +52,7 @@ class Signal:
     may_have_worked: bool = False
     """Whether a call of that execution may have done its work."""
     waits_until: Millis | None = None
-    """When a component's problem is announced, if not at once."""
+    """When the second chance of a component ends."""
     is_forgiven: bool = False
     """Whether a monitor's latest results include a lost run that raised no alert."""
     late: Millis | None = None
@@ -67,10 +67,13 @@ class Signal:
     paused_by: str | None = None
     """The name of the alert rule that has just paused the job."""
     blocked_by: tuple[str, ...] = ()
-    """The ids of the jobs and monitors that hold up the run, direct parents first.
+    """The ids of the jobs and monitors that the run waits for, direct parents first.
 
     The run's job joins the incident of one of them if it can.
     """
+    lacks_worker: bool = False
+    """Whether no worker has taken the run, or its worker has stopped reporting."""
+    offline_runners: tuple[str, ...] = ()
     awaited: tuple[Awaited, ...] = ()
     is_estimate: bool = False
     """See ``Subject``."""

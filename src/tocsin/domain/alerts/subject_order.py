@@ -2,9 +2,8 @@
 
 from collections.abc import Iterable
 
-from tocsin.domain.alerts.incident import Subject
+from tocsin.domain.alerts.incident import SEVERITY_RANK, Subject
 from tocsin.domain.alerts.kinds import kind_of
-from tocsin.domain.alerts.rules_and_silences import SEVERITY_RANK
 
 MAX_WORST = 10
 
@@ -17,7 +16,7 @@ def rank_subject(subject: Subject) -> Rank:
     kind = kind_of(subject)
     return (
         -SEVERITY_RANK[subject.severity or kind.severity],
-        -subject.paused_by_rule,
+        -1 if subject.paused_by_rule else 0,
         -SEVERITY_RANK[kind.severity],
         int(kind.is_doubtful),
     )
@@ -35,7 +34,7 @@ def worst_first(subjects: Iterable[Subject]) -> list[Subject]:
         waiting = {
             subject.id
             for subject in remaining
-            if any((cause, subject.is_down) in ids for cause in subject.caused_by)
+            if any((cause, subject.is_down) in ids for cause in subject.causes)
         }
         causes = [subject for subject in remaining if subject.id not in waiting]
         if not causes:

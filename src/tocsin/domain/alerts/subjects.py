@@ -1,8 +1,9 @@
 """The properties of jobs and monitors that alerts use."""
 
 from dataclasses import dataclass, replace
+from operator import attrgetter
 
-from tocsin.domain.alerts.common_causes import failure_key, list_origins
+from tocsin.domain.alerts.grouping.common_causes import failure_key, list_origins
 from tocsin.domain.alerts.incident import AlertType, Link, Subject, SubjectKind
 from tocsin.domain.alerts.incident_state import REOPEN_QUIET, REOPEN_WITHIN
 from tocsin.domain.alerts.kinds import find_kind
@@ -19,6 +20,10 @@ from tocsin.domain.targets.description import OUTPUT_CAUSE, STATUS_CAUSE
 
 MAX_DETAIL = 500
 """How many characters of a description and of a job's target an incident keeps."""
+
+_COPIED = ("name", "title", "description", "owner", "mention", "links", "tags", "timezone")
+"""The fields of a definition that its entry in an incident follows."""
+_get_copied = attrgetter(*_COPIED)
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -102,7 +107,7 @@ class SubjectInfo:
 
     def grouping_key(self, signal: Signal) -> str | None:
         """Return the key that groups jobs or monitors that fail for the same reason."""
-        any_host = find_kind(self.kind, signal.trouble).joins_any_host
+        any_host = find_kind(self.kind, signal.trouble).joins_any_host or signal.offline_runners
         host = (signal.host or self.host) if self.kind is SubjectKind.JOB else None
         cause = signal.cause
         if not (cause and host) or any_host or cause.startswith((OUTPUT_CAUSE, STATUS_CAUSE)):
@@ -144,7 +149,9 @@ class SubjectInfo:
             awaited=signal.awaited,
             needs_check=signal.may_have_worked and (self.never_repeats or self.is_tracked),
             is_estimate=signal.is_estimate,
+            never_repeats=self.never_repeats,
             caused_by=signal.blocked_by if self.parent is None else (self.parent,),
+            offline_runners=signal.offline_runners,
         )
         return self.refresh_subject(subject)
 
@@ -161,20 +168,12 @@ class SubjectInfo:
 
     def refresh_subject(self, subject: Subject) -> Subject:
         """Update a job's or monitor's entry in an incident with its name, tags and contacts."""
-        resumed = subject.paused_by_rule and self.stopped_at is None
-        return replace(
-            subject,
-            changed=self.changed if resumed else subject.changed,
-            is_paused=subject.is_paused and not resumed,
-            name=self.name,
-            title=self.title,
-            description=self.description,
-            owner=self.owner,
-            mention=self.mention,
-            links=self.links,
-            tags=self.tags,
-            timezone=self.timezone,
-        )
+        if subject.paused_by_rule and self.stopped_at is None:
+            subject = replace(subject, changed=self.changed, is_paused=False)
+        copied = _get_copied(self)
+        if copied == _get_copied(subject):  # A review does this for up to 10,000 subjects.
+            return subject
+        return replace(subject, **dict(zip(_COPIED, copied, strict=True)))
 
 
 def job_info(job: Job) -> SubjectInfo | None:

@@ -9,12 +9,12 @@ from enum import StrEnum
 from itertools import groupby
 
 from tocsin.domain.access.audit import AuditEntry
-from tocsin.domain.alerts.codec import silence_from_json
 from tocsin.domain.alerts.incident import Closing, Subject
 from tocsin.domain.alerts.incident_state import IncidentState
-from tocsin.domain.alerts.rules_and_silences import FOREVER, Silence
+from tocsin.domain.alerts.policy.codec import silence_from_json
+from tocsin.domain.alerts.policy.silences import Silence
 from tocsin.domain.executions.model import fire_time_from_id
-from tocsin.domain.instant import MINUTE, SECOND, Millis, parse_instant
+from tocsin.domain.instant import FOREVER, MINUTE, SECOND, Millis, parse_instant
 from tocsin.domain.jobs.model import Json
 from tocsin.domain.schedule.open_days import OpenDays
 from tocsin.domain.wording.alert_types import CLOSING_WORDS

@@ -6,11 +6,18 @@ from typing import NamedTuple
 
 from msgspec.structs import replace
 
-from tocsin.domain.alerts.incident import AlertType, Awaited, Severity, Subject, SubjectKind
-from tocsin.domain.alerts.incident_lifecycle import ACKNOWLEDGED_FOR
+from tocsin.domain.alerts.incident import (
+    SEVERITY_RANK,
+    AlertType,
+    Awaited,
+    Severity,
+    Subject,
+    SubjectKind,
+)
+from tocsin.domain.alerts.incident_review import ACKNOWLEDGED_FOR
 from tocsin.domain.alerts.incident_state import IncidentState
 from tocsin.domain.alerts.kinds import ALERT_KINDS, AlertKind, kind_of
-from tocsin.domain.alerts.rules_and_silences import SEVERITY_RANK, Alert, AlertPolicy
+from tocsin.domain.alerts.policy.routing import Alert, AlertPolicy
 from tocsin.domain.alerts.subjects import as_subject, own_timezone
 from tocsin.domain.components.problem import find_problem_kind, format_title
 from tocsin.domain.dependencies.model import as_awaited

@@ -6,7 +6,7 @@ from typing import TypeAlias
 
 from msgspec.structs import replace
 
-from tocsin.domain.alerts.rules_and_silences import SEVERITY_RANK
+from tocsin.domain.alerts.incident import SEVERITY_RANK
 from tocsin.domain.attention.items import AttentionItem, AttentionKind, sort_by_urgency
 
 _Key: TypeAlias = tuple[AttentionKind, str]

@@ -4,7 +4,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 
 from tocsin.domain.alerts.incident import Severity
-from tocsin.domain.alerts.rules_and_silences import Silence
+from tocsin.domain.alerts.policy.silences import Silence
 from tocsin.domain.attention.items import MAX_NAMES, AttentionItem, AttentionKind, Named, as_named
 from tocsin.domain.instant import DAY, Millis
 from tocsin.domain.monitors.model import Monitor

@@ -6,7 +6,7 @@ from typing import NamedTuple
 
 from msgspec.structs import replace
 
-from tocsin.domain.alerts.job_deadlines import TimeBudget
+from tocsin.domain.alerts.detection.job_deadlines import TimeBudget
 from tocsin.domain.backfills.model import Backfill, BackfillState, Wait, cancel
 from tocsin.domain.backfills.next_run import Turn, take_turn
 from tocsin.domain.executions.model import Execution, TriggerKind

@@ -13,6 +13,9 @@ from tocsin.domain.value import Value
 INSTALLATION = "installation"
 """The name of a component of the installation in a namespace that may not see its details."""
 
+OFFLINE_HOST_KEY = f"{SubjectKind.COMPONENT}:runner_offline"
+"""The grouping key of a host's runner and watcher, and of the commands that wait for the host."""
+
 _MAX_NAME_IN_TITLE = 80
 _ID_SPACE = UUID("6f0c6f0e-7c1b-4f57-9d5e-3b0a5c1d8e42")
 
@@ -62,6 +65,8 @@ class Problem(Value, frozen=True, kw_only=True, omit_defaults=True):
     def grouping_key(self) -> str:
         """The key that is equal for the problems that may share an incident."""
         kind, key = PROBLEM_KINDS.get(self.kind), f"{SubjectKind.COMPONENT}:{self.kind}"
+        if kind is SOURCE_OFFLINE and self.host:
+            return OFFLINE_HOST_KEY
         if kind is not None and kind.alone:
             return f"{key}@{self.id}"
         return f"{key}@{self.host}" if kind is not None and kind.by_host and self.host else key
@@ -69,7 +74,11 @@ class Problem(Value, frozen=True, kw_only=True, omit_defaults=True):
     @property
     def id(self) -> str:
         """The id of the problem in incidents, which is the same on every node."""
-        return str(uuid5(_ID_SPACE, f"{self.kind}/{self.namespace or ''}/{self.name}"))
+        return _derive_id(self.kind, self.namespace, self.name)
+
+
+def _derive_id(kind: str, namespace: str | None, name: str) -> str:
+    return str(uuid5(_ID_SPACE, f"{kind}/{namespace or ''}/{name}"))
 
 
 class ProblemKind(Value, frozen=True, kw_only=True):
@@ -95,6 +104,10 @@ class ProblemKind(Value, frozen=True, kw_only=True):
     """Whether further problems join its incident at any time, and only edit its messages."""
     owner: SubjectKind | None = None
     """The kind of subject after which its components are named, if they belong to one."""
+
+    def id_of(self, namespace: str, name: str) -> str:
+        """Return the id that this problem of a component has, whether or not it is open."""
+        return _derive_id(self.name, namespace, name)
 
     def problem(
         self,

@@ -49,11 +49,13 @@ def _source_problems(source: Source, now: Millis) -> Iterator[Problem]:
         offline = SOURCE_OFFLINE.problem(
             name,
             namespace=source.namespace,
+            host=name if source.is_host else None,
             since=source.confirmed_at,
             cause=f"The {source.kind} scheduler has stopped reporting, so its jobs may not be "
             "running, and missed runs are not detected" + (f": {error}" if error else ""),
             remedy="Check that the scheduler or its watcher is running and can reach Tocsin. If "
-            f"it is retired, run `tocsin sources delete {name}`." + _RETIRE * source.is_host,
+            f"it is retired, run `tocsin sources delete {name}`."
+            + (_RETIRE if source.is_host else ""),
         )
         # Only a machine needs the time of a reboot.
         yield replace(offline, is_urgent=not source.is_host)

@@ -7,11 +7,11 @@ from msgspec.structs import replace
 
 from tocsin.domain.access.permissions import DEFAULT_NAMESPACE
 from tocsin.domain.alerts.incident import AlertType, SubjectKind
-from tocsin.domain.alerts.rules_and_silences import FOREVER, AlertPolicy
+from tocsin.domain.alerts.policy.routing import AlertPolicy
 from tocsin.domain.alerts.signal import Signal, SignalKind
 from tocsin.domain.alerts.subjects import SubjectInfo
 from tocsin.domain.components.problem import INSTALLATION, PROBLEM_KINDS, Problem
-from tocsin.domain.instant import DAY, MINUTE, SECOND, Millis
+from tocsin.domain.instant import DAY, FOREVER, MINUTE, SECOND, Millis
 from tocsin.domain.value import Value
 
 CHECK_INTERVAL: Millis = 15 * SECOND

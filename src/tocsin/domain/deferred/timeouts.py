@@ -2,8 +2,8 @@
 
 from msgspec.structs import replace
 
-from tocsin.domain.alerts.job_signals import overrun_signal
-from tocsin.domain.alerts.rules_and_silences import AlertPolicy
+from tocsin.domain.alerts.detection.job_signals import overrun_signal
+from tocsin.domain.alerts.policy.routing import AlertPolicy
 from tocsin.domain.deferred.attempts import (
     REVIEW_INTERVAL,
     DeferredAttempt,

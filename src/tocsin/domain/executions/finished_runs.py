@@ -3,9 +3,9 @@
 from collections.abc import Callable, Mapping, Sequence
 from collections.abc import Set as AbstractSet
 
-from tocsin.domain.alerts.job_deadlines import needs_deadline
-from tocsin.domain.alerts.job_signals import is_miss
-from tocsin.domain.alerts.unproven_jobs import is_chosen_skip, lacks_proof
+from tocsin.domain.alerts.detection.job_deadlines import needs_deadline
+from tocsin.domain.alerts.detection.job_signals import is_miss
+from tocsin.domain.alerts.detection.unproven_jobs import is_chosen_skip, lacks_proof
 from tocsin.domain.backfills.model import is_failed_repair
 from tocsin.domain.executions.missed_runs import is_excused
 from tocsin.domain.executions.model import Execution, Reason, State, TriggerKind

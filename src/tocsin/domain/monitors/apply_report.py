@@ -2,8 +2,8 @@
 
 from msgspec.structs import replace
 
+from tocsin.domain.alerts.detection.safety_net import Outcome
 from tocsin.domain.alerts.incident import AlertType
-from tocsin.domain.alerts.safety_net import Outcome
 from tocsin.domain.alerts.signal import SignalKind
 from tocsin.domain.instant import MINUTE, Millis
 from tocsin.domain.monitors.check_ins import is_overtaken_start, takes_check_ins

@@ -4,8 +4,8 @@ from collections.abc import Collection, Sequence
 
 from msgspec.structs import replace
 
+from tocsin.domain.alerts.detection.safety_net import Outcome
 from tocsin.domain.alerts.incident import AlertType
-from tocsin.domain.alerts.safety_net import Outcome
 from tocsin.domain.alerts.signal import SignalKind
 from tocsin.domain.duration import format_duration
 from tocsin.domain.instant import HOUR, MINUTE, Millis

@@ -4,8 +4,8 @@ import dataclasses
 
 from msgspec.structs import replace
 
+from tocsin.domain.alerts.detection.safety_net import Outcome, proof_signal
 from tocsin.domain.alerts.incident import AlertType, Closing, SubjectKind
-from tocsin.domain.alerts.safety_net import Outcome, proof_signal
 from tocsin.domain.alerts.signal import Signal, SignalKind
 from tocsin.domain.instant import Millis
 from tocsin.domain.monitors.due_times import (

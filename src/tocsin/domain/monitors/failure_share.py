@@ -4,8 +4,8 @@ import dataclasses
 
 from msgspec.structs import replace
 
+from tocsin.domain.alerts.detection.failure_share import SHARE_WINDOW, share_signal
 from tocsin.domain.alerts.incident import AlertType
-from tocsin.domain.alerts.safety_net import SHARE_WINDOW, share_signal
 from tocsin.domain.alerts.signal import Signal, SignalKind
 from tocsin.domain.instant import Millis
 from tocsin.domain.monitors.model import Monitor

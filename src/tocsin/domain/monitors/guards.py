@@ -6,7 +6,7 @@ knows which it was, so the first such run is a warning that they can accept.
 
 from msgspec.structs import replace
 
-from tocsin.domain.alerts.safety_net import UNPROVEN_TIMES, Outcome
+from tocsin.domain.alerts.detection.safety_net import UNPROVEN_TIMES, Outcome
 from tocsin.domain.instant import HOUR, Millis
 from tocsin.domain.monitors.diagnosis import describe_failure
 from tocsin.domain.monitors.model import MonitorSpec

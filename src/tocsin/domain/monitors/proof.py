@@ -9,14 +9,14 @@ from typing import Literal
 
 from msgspec.structs import replace
 
-from tocsin.domain.alerts.incident import Closing, SubjectKind
-from tocsin.domain.alerts.safety_net import (
+from tocsin.domain.alerts.detection.safety_net import (
     Outcome,
     count_allowed_times,
     is_guard_cause,
     proof_signal,
     unproven_signal,
 )
+from tocsin.domain.alerts.incident import Closing, SubjectKind
 from tocsin.domain.instant import Millis
 from tocsin.domain.monitors.diagnosis import describe_failure
 from tocsin.domain.monitors.due_times import (

@@ -6,8 +6,8 @@ from typing import Any
 
 from msgspec import field
 
+from tocsin.domain.alerts.detection.safety_net import Outcome
 from tocsin.domain.alerts.incident import AlertType
-from tocsin.domain.alerts.safety_net import Outcome
 from tocsin.domain.alerts.signal import Signal
 from tocsin.domain.instant import Millis
 from tocsin.domain.monitors.model import OUTAGE_AFTER, Health, MonitorSpec

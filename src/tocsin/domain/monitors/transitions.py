@@ -4,7 +4,7 @@ import dataclasses
 
 from msgspec.structs import replace
 
-from tocsin.domain.alerts.common_causes import reported_failure_key
+from tocsin.domain.alerts.grouping.common_causes import reported_failure_key
 from tocsin.domain.alerts.incident import AlertType, SubjectKind
 from tocsin.domain.alerts.signal import Signal, SignalKind
 from tocsin.domain.instant import HOUR, MINUTE, Millis

@@ -5,9 +5,9 @@ from dataclasses import dataclass
 from enum import StrEnum
 
 from tocsin.domain.access.audit import AuditEntry
-from tocsin.domain.alerts.rules_and_silences import FOREVER, Silence
-from tocsin.domain.alerts.selectors import SubjectSelector
-from tocsin.domain.instant import Millis
+from tocsin.domain.alerts.policy.selectors import SubjectSelector
+from tocsin.domain.alerts.policy.silences import Silence
+from tocsin.domain.instant import FOREVER, Millis
 from tocsin.domain.jobs.model import Job
 from tocsin.domain.monitors.model import Health
 from tocsin.domain.monitors.state import Transition

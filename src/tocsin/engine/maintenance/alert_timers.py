@@ -3,8 +3,8 @@
 from collections.abc import Awaitable, Callable, Mapping
 from typing import TypeAlias
 
-from tocsin.domain.alerts.grouping import JobPauseRequest
-from tocsin.domain.alerts.rules_and_silences import AlertPolicy
+from tocsin.domain.alerts.policy.routing import AlertPolicy
+from tocsin.domain.alerts.policy.rule_pauses import JobPauseRequest
 from tocsin.domain.instant import HOUR, SECOND, Millis
 from tocsin.engine.clock import Clock
 from tocsin.store.port import AlertStore

@@ -7,7 +7,6 @@ from typing import Protocol, TypeAlias
 import msgspec
 import structlog
 
-from tocsin.domain.alerts.rules_and_silences import FOREVER
 from tocsin.domain.alerts.signal import SignalKind
 from tocsin.domain.components.problem import Problem
 from tocsin.domain.components.tracking import (
@@ -17,7 +16,7 @@ from tocsin.domain.components.tracking import (
     home_namespace,
 )
 from tocsin.domain.errors import StoreError, StoreUnavailable
-from tocsin.domain.instant import SECOND, Millis
+from tocsin.domain.instant import FOREVER, SECOND, Millis
 from tocsin.domain.value import Json
 from tocsin.engine.clock import Clock
 from tocsin.engine.loop import MaintenanceTask

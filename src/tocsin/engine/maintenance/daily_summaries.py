@@ -6,10 +6,8 @@ from typing import Protocol
 
 import structlog
 
-from tocsin.domain.alerts.daily_summary import (
+from tocsin.domain.alerts.summaries.daily_summary import (
     KeptOut,
-    build_daily_summary,
-    build_proof,
     delay_quiet_items,
     gets_daily_summary,
     is_summarized,
@@ -18,6 +16,7 @@ from tocsin.domain.alerts.daily_summary import (
     starts_week,
     summary_time,
 )
+from tocsin.domain.alerts.summaries.daily_summary_text import build_daily_summary, build_proof
 from tocsin.domain.attention.items import AttentionKind
 from tocsin.domain.attention.pauses import paused_item
 from tocsin.domain.errors import StoreUnavailable

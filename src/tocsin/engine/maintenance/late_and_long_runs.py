@@ -3,8 +3,9 @@
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import replace
 
-from tocsin.domain.alerts.job_signals import late_start_signal, overrun_signal
-from tocsin.domain.alerts.rules_and_silences import AlertPolicy, RunLimits
+from tocsin.domain.alerts.detection.job_signals import late_start_signal, overrun_signal
+from tocsin.domain.alerts.policy.routing import AlertPolicy
+from tocsin.domain.alerts.policy.rules import RunLimits
 from tocsin.domain.alerts.signal import Signal
 from tocsin.domain.alerts.subjects import as_subject
 from tocsin.domain.instant import SECOND, Millis

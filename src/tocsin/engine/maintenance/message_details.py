@@ -6,8 +6,8 @@ from typing import Protocol
 
 import structlog
 
+from tocsin.domain.alerts.announcements.second_chance import lacks_declaration
 from tocsin.domain.alerts.incident import AlertType, Incident, Subject, SubjectKind
-from tocsin.domain.alerts.second_chance import lacks_declaration
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.model import Track
 from tocsin.domain.periods.tracking import count_unattended_entries, find_track

@@ -8,16 +8,16 @@ from typing import Protocol
 
 import structlog
 
-from tocsin.domain.alerts.combined_notification import sort_rarest_first, summarize_incidents
-from tocsin.domain.alerts.due_notifications import (
-    MessagePriority,
-    has_severity_risen,
-    has_unannounced_failure,
-    retry_delay,
-)
 from tocsin.domain.alerts.incident import Incident
 from tocsin.domain.alerts.incident_state import build_incident
 from tocsin.domain.alerts.notification import Notification, NotificationType, make_test_notification
+from tocsin.domain.alerts.outbox.combined_notification import sort_rarest_first, summarize_incidents
+from tocsin.domain.alerts.outbox.due_notifications import (
+    adds_only_consequences,
+    has_severity_risen,
+    has_unannounced_failure,
+)
+from tocsin.domain.alerts.outbox.entry import MessagePriority, list_recovered, retry_delay
 from tocsin.domain.errors import StoreError
 from tocsin.domain.instant import SECOND, Millis
 from tocsin.domain.ui_links import page_url
@@ -142,6 +142,7 @@ class Outbox:
             incident_number=notification.incident.number if single else None,
             combined_numbers=tuple(incident.number for incident in notification.combined),
             duration=round(1_000 * (self._clock.monotonic() - started)),
+            is_recovery=notification.is_recovery,
         )
         fields = {"channel": message.channel, "incident": notification.incident.number}
         try:
@@ -213,6 +214,8 @@ class Outbox:
             worsened=receipt.notification_type is NotificationType.REMINDER
             and has_severity_risen(state, entry),
             has_grown=has_unannounced_failure(state, entry),
+            only_lists=adds_only_consequences(state, entry, part.view.subjects),
+            recovered=list_recovered(entry, receipt, part.view.subjects),
         )
 
     def _build_combined(self, message: Message) -> Notification:

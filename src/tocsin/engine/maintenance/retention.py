@@ -8,7 +8,7 @@ from typing import Protocol
 
 from tocsin.domain.access.audit import SYSTEM, AuditEntry, AuditSubject
 from tocsin.domain.access.permissions import ALL_NAMESPACES
-from tocsin.domain.alerts.codec import silence_from_json
+from tocsin.domain.alerts.policy.codec import silence_from_json
 from tocsin.domain.executions.retention import Retention
 from tocsin.domain.instant import DAY, HOUR, Millis, format_instant
 from tocsin.store.port import (

@@ -9,8 +9,8 @@ from uuid import uuid4
 
 from tocsin.channels.port import NotificationError
 from tocsin.domain.access.permissions import DEFAULT_NAMESPACE, namespace_suffix
-from tocsin.domain.alerts.daily_summary import gets_daily_summary
 from tocsin.domain.alerts.notification import make_test_notification
+from tocsin.domain.alerts.summaries.daily_summary import gets_daily_summary
 from tocsin.domain.components.problem import Problem
 from tocsin.domain.credentials.model import Credential
 from tocsin.domain.doctor_findings import CheckResult, Finding

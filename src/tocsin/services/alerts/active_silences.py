@@ -4,9 +4,9 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Protocol
 
-from tocsin.domain.alerts.codec import silence_from_json
 from tocsin.domain.alerts.incident import Subject
-from tocsin.domain.alerts.rules_and_silences import Silence
+from tocsin.domain.alerts.policy.codec import silence_from_json
+from tocsin.domain.alerts.policy.silences import Silence
 from tocsin.domain.alerts.subjects import as_subject
 from tocsin.domain.instant import Millis
 from tocsin.pacing import cooperatively

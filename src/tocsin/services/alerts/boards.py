@@ -5,7 +5,8 @@ from typing import Protocol
 
 from typing_extensions import override
 
-from tocsin.domain.alerts.board import DAYS, Board, DailyWindow
+from tocsin.domain.alerts.summaries.board import Board
+from tocsin.domain.alerts.summaries.daily_window import DAYS, DailyWindow
 from tocsin.domain.duration import format_duration, parse_duration
 from tocsin.domain.errors import InvalidInput
 from tocsin.domain.instant import DAY, MINUTE

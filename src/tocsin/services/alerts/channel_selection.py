@@ -4,9 +4,9 @@ from collections.abc import Collection, Mapping
 from contextlib import suppress
 from typing import TypeAlias
 
-from tocsin.domain.alerts.channel_selection import find_unselected_channels
-from tocsin.domain.alerts.codec import rule_from_json
-from tocsin.domain.alerts.rules_and_silences import AlertPolicy, RoutableChannel
+from tocsin.domain.alerts.policy.channel_selection import find_unselected_channels
+from tocsin.domain.alerts.policy.codec import rule_from_json
+from tocsin.domain.alerts.policy.routing import AlertPolicy, RoutableChannel
 from tocsin.store.port import DocumentStore
 from tocsin.store.port.documents import DocumentKind
 

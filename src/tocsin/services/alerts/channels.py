@@ -305,7 +305,8 @@ class ChannelService(DocumentService[_Store]):
                     context = _encryption_context(channel.namespace, channel.name)
                     sealed = cipher.encrypt(_serialize_credentials(found), context)
                     after = replace(channel, version=channel.version + 1, sealed=sealed)
-                    done += await self._store.put_document(after, if_version=channel.version)
+                    if await self._store.put_document(after, if_version=channel.version):
+                        done += 1
         return done, lost
 
     def _encrypt_credentials(

@@ -6,8 +6,8 @@ from pydantic import Field, with_config
 from typing_extensions import TypedDict
 
 from tocsin.domain.alerts.incident import AlertType, Subject, SubjectKind
-from tocsin.domain.alerts.rules_and_silences import FOREVER
 from tocsin.domain.executions.model import Execution, State
+from tocsin.domain.instant import FOREVER
 from tocsin.domain.jobs.model import Job
 from tocsin.domain.periods.repeats import is_missed_run
 from tocsin.domain.periods.state import has_given_up

@@ -61,10 +61,13 @@ class IncidentTimelineService(ScopedService):
         deliveries = await self._store.incident_deliveries(state, limit=MAX_ENTRIES)
         messages = (
             delivery_event(
-                delivery.at, delivery.channel, delivery.notification_type.value, delivery.error
+                delivery.at,
+                delivery.channel,
+                "recovered" if delivery.is_recovery else delivery.notification_type.value,
+                delivery.error,
             )
             for delivery in reversed(deliveries)
-            if delivery.notification_type is not NotificationType.CHANGED
+            if delivery.is_recovery or delivery.notification_type is not NotificationType.CHANGED
         )
         entries = (entry for found in audited for entry in found)
         calendars = await load_calendars(self._store, state.namespace)

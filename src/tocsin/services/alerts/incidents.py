@@ -6,13 +6,18 @@ from functools import partial
 from typing import Protocol
 
 from tocsin.domain.access.audit import AuditEntry, AuditSubject
+from tocsin.domain.alerts.announcements.status import SubjectAlert
+from tocsin.domain.alerts.detection.job_deadlines import next_fire_time
 from tocsin.domain.alerts.incident import Severity, Subject, SubjectKind
-from tocsin.domain.alerts.incident_lifecycle import acknowledge_incident, close_manually
+from tocsin.domain.alerts.incident_lifecycle import (
+    acknowledge_incident,
+    close_manually,
+    record_silence,
+)
 from tocsin.domain.alerts.incident_state import IncidentState
-from tocsin.domain.alerts.rules_and_silences import FOREVER
 from tocsin.domain.components.tracking import OpenProblem
 from tocsin.domain.errors import Conflict, Forbidden, NotFound
-from tocsin.domain.instant import Millis
+from tocsin.domain.instant import FOREVER, Millis
 from tocsin.services.common.scope import AuditedService, CallerScope
 from tocsin.store.port import (
     AlertStore,
@@ -59,6 +64,8 @@ class SubjectHistory:
 
     last_success_at: Millis | None
     updated_at: Millis
+    next_run_at: Millis | None = None
+    """A job's first scheduled time after its problem began."""
 
 
 async def load_all_subjects(
@@ -138,7 +145,9 @@ class IncidentService(AuditedService[_Store]):
                 query = ExecutionQuery.last_success(namespace, job.id, subject.since)
                 last = (await self._store.list_executions(query)).items
                 found[job.id] = SubjectHistory(
-                    last_success_at=last[0].finished_at if last else None, updated_at=job.updated_at
+                    last_success_at=last[0].finished_at if last else None,
+                    updated_at=job.updated_at,
+                    next_run_at=next_fire_time(job.spec.schedule, subject.since),
                 )
             elif monitor := await self._store.find_monitor(namespace, subject.id):
                 found[subject.id] = SubjectHistory(
@@ -146,6 +155,10 @@ class IncidentService(AuditedService[_Store]):
                     updated_at=monitor.monitor.updated_at,
                 )
         return found
+
+    async def explain_alerts(self, incident: IncidentView) -> Mapping[str, SubjectAlert]:
+        """Return whether and when people hear of each listed subject, by its id."""
+        return await self._store.explain_alerts(incident, now=self._now())
 
     async def count_open(self) -> int:
         """Count all open incidents of the namespace, regardless of the caller's tags."""
@@ -196,6 +209,17 @@ class IncidentService(AuditedService[_Store]):
         """Acknowledge an incident, which suspends reminders and escalations for a day."""
         change = partial(acknowledge_incident, by=self._scope.actor.name, note=self._scope.note)
         return await self._apply_change(await self.get(ref), change, "incident.acknowledge")
+
+    async def record_silence(self, before: IncidentState) -> None:
+        """Have the subjects that no message has named announced once, in spite of a new silence.
+
+        ``before`` is the incident before that silence. If another covered it, it stays quiet.
+        """
+        now = self._now()
+        if not before.silenced:
+            await self._store.change_incident(
+                before.id, lambda state: record_silence(state, now) if state.open else state
+            )
 
     async def close(self, ref: str) -> IncidentView:
         """Close an incident manually. The next failure opens a new one.

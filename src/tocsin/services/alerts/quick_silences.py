@@ -8,9 +8,9 @@ from typing import Annotated, Protocol, Required
 from pydantic import Field, with_config
 from typing_extensions import override
 
-from tocsin.domain.alerts.codec import silence_definition, silence_from_json
 from tocsin.domain.alerts.incident import Subject, SubjectKind
-from tocsin.domain.alerts.rules_and_silences import Silence
+from tocsin.domain.alerts.policy.codec import silence_definition, silence_from_json
+from tocsin.domain.alerts.policy.silences import Silence
 from tocsin.domain.alerts.timeline import default_silence_reason
 from tocsin.domain.components.problem import owner_of_component
 from tocsin.domain.errors import Conflict, Forbidden, InvalidInput, NotFound

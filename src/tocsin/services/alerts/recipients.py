@@ -4,7 +4,7 @@ from collections.abc import Callable
 from dataclasses import replace
 from typing import NamedTuple
 
-from tocsin.domain.alerts.rules_and_silences import Alert
+from tocsin.domain.alerts.policy.routing import Alert
 from tocsin.domain.alerts.subjects import as_subject
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.model import Job

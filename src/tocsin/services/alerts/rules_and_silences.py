@@ -6,16 +6,17 @@ from typing import Any
 
 from typing_extensions import override
 
-from tocsin.domain.alerts.codec import (
+from tocsin.domain.alerts.incident import AlertType, Severity, SubjectKind
+from tocsin.domain.alerts.policy.codec import (
     rule_from_json,
     rule_to_json,
     silence_definition,
     silence_from_json,
     silence_to_json,
 )
-from tocsin.domain.alerts.incident import AlertType, Severity, SubjectKind
-from tocsin.domain.alerts.rules_and_silences import Rule, Silence
-from tocsin.domain.alerts.selectors import SubjectSelector
+from tocsin.domain.alerts.policy.rules import Rule
+from tocsin.domain.alerts.policy.selectors import SubjectSelector
+from tocsin.domain.alerts.policy.silences import Silence
 from tocsin.domain.errors import FieldProblem, InvalidInput
 from tocsin.domain.instant import DAY, MINUTE, SECOND, Millis
 from tocsin.domain.resources.references import Reference, calendar_references

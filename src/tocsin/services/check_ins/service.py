@@ -6,7 +6,7 @@ from typing import Any, NamedTuple
 
 import structlog
 
-from tocsin.domain.alerts.safety_net import MAX_HINT
+from tocsin.domain.alerts.detection.safety_net import MAX_HINT
 from tocsin.domain.errors import Conflict, Forbidden, InvalidInput, NotFound, RateLimitExceeded
 from tocsin.domain.instant import Millis
 from tocsin.domain.monitors.check_ins import build_task_id

@@ -8,7 +8,7 @@ from msgspec import structs
 
 from tocsin.cluster.bus import Bus, ExecutionsChanged
 from tocsin.domain.access.audit import AuditEntry
-from tocsin.domain.alerts.grouping import pausing_rule
+from tocsin.domain.alerts.policy.rule_pauses import pausing_rule
 from tocsin.domain.errors import Conflict, FieldProblem, InvalidInput
 from tocsin.domain.executions.model import Reason
 from tocsin.domain.instant import MINUTE, Millis

@@ -7,7 +7,7 @@ from typing import Annotated, Any, Literal, Required
 from pydantic import Field, with_config
 from typing_extensions import TypedDict
 
-from tocsin.domain.alerts.name_patterns import matches_any
+from tocsin.domain.alerts.policy.name_patterns import matches_any
 from tocsin.domain.errors import InvalidInput
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.model import Job

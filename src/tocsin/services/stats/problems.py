@@ -5,7 +5,6 @@ from typing import Protocol
 
 from msgspec.structs import replace
 
-from tocsin.domain.alerts.rules_and_silences import FOREVER
 from tocsin.domain.components import outages
 from tocsin.domain.components.lost_nodes import (
     LostNode,
@@ -15,7 +14,7 @@ from tocsin.domain.components.lost_nodes import (
     silent_member_problem,
 )
 from tocsin.domain.components.problem import NODE_LOST, OUTAGE_SKIPPED_RUNS, Problem
-from tocsin.domain.instant import DAY, Millis
+from tocsin.domain.instant import DAY, FOREVER, Millis
 from tocsin.store.port import ComponentStore, MonitorStore, NodeReader, RestoreStore
 from tocsin.store.port.replication import Membership
 

@@ -3,7 +3,7 @@
 from collections.abc import Callable, Sequence
 from typing import Protocol
 
-from tocsin.domain.alerts.codec import silence_from_json
+from tocsin.domain.alerts.policy.codec import silence_from_json
 from tocsin.domain.alerts.subjects import as_subject
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.model import Job

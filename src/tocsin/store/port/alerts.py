@@ -5,11 +5,12 @@ from dataclasses import dataclass
 from typing import Protocol
 
 from tocsin.domain.access.audit import AuditEntry
-from tocsin.domain.alerts.grouping import JobPauseRequest
+from tocsin.domain.alerts.announcements.status import SubjectAlert
 from tocsin.domain.alerts.incident import Severity, Subject
 from tocsin.domain.alerts.incident_state import IncidentState
 from tocsin.domain.alerts.notification import NotificationType
-from tocsin.domain.alerts.rules_and_silences import AlertPolicy
+from tocsin.domain.alerts.policy.routing import AlertPolicy
+from tocsin.domain.alerts.policy.rule_pauses import JobPauseRequest
 from tocsin.domain.alerts.signal import Signal
 from tocsin.domain.executions.model import Execution
 from tocsin.domain.instant import Millis
@@ -79,6 +80,8 @@ class Delivery(
     """The numbers of the incidents in a combined message."""
     partial: bool = False
     """Whether ``error`` concerns only some recipients, so that the message counts as sent."""
+    is_recovery: bool = False
+    """Whether this update has announced recoveries, while other subjects stay down."""
 
 
 class DeliveryStore(Protocol):
@@ -135,7 +138,7 @@ class AlertStore(DeliveryStore, JobAlertStore, Protocol):
         """
 
     async def reconcile_alerts(self, now: Millis, *, full: bool) -> None:
-        """Raise alerts for overdue jobs, and upgrade alert rows written by version 0.1.
+        """Raise alerts for overdue jobs, and upgrade the alert rows of earlier versions.
 
         With ``full``, or once ``PendingWork.sweep_at`` has passed, also apply the current alert
         rules to jobs and monitors that are down without an incident, and clear ``sweep_at``. Uses
@@ -165,6 +168,11 @@ class AlertStore(DeliveryStore, JobAlertStore, Protocol):
 
     async def incident_subjects(self, incident_id: str) -> Sequence[Subject]:
         """Return all jobs and monitors of an incident; ``IncidentView`` lists only some."""
+
+    async def explain_alerts(
+        self, incident: IncidentView, *, now: Millis
+    ) -> Mapping[str, SubjectAlert]:
+        """Return, by id, whether and when people hear of each subject that a view lists."""
 
     async def list_unsuccessful(
         self, periods: Mapping[str, tuple[Millis, Millis]]

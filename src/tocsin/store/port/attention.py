@@ -4,8 +4,8 @@ from collections.abc import Mapping, Sequence
 from typing import NamedTuple, Protocol
 
 from tocsin.domain.access.audit import AuditEntry
-from tocsin.domain.alerts.daily_summary import KeptOut
 from tocsin.domain.alerts.notification import ReportSummary
+from tocsin.domain.alerts.summaries.daily_summary import KeptOut
 from tocsin.domain.attention.items import AttentionItem, AttentionList, Named
 from tocsin.domain.attention.pauses import Pause
 from tocsin.domain.instant import Millis

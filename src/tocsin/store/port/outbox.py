@@ -4,8 +4,8 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Protocol
 
-from tocsin.domain.alerts.due_notifications import NotifiedState, OutboxEntry
 from tocsin.domain.alerts.notification import ReportSummary, RunOutput
+from tocsin.domain.alerts.outbox.entry import NotifiedState, OutboxEntry
 from tocsin.domain.instant import Millis
 from tocsin.domain.reliability.period import Day
 from tocsin.store.port.alerts import Delivery, IncidentView

@@ -11,17 +11,17 @@ from hypothesis import strategies as st
 from tests.support.build import every
 from tests.support.monitors import Watching
 from tests.support.scale import examples
-from tocsin.domain.alerts.board import (
+from tocsin.domain.alerts.summaries.board import (
     MAX_ROWS,
     Board,
     BoardPlan,
     BoardRow,
     BoardState,
-    DailyWindow,
     RowStatus,
     plan_board_update,
 )
-from tocsin.domain.alerts.board_rows import build_board_row
+from tocsin.domain.alerts.summaries.board_rows import build_board_row
+from tocsin.domain.alerts.summaries.daily_window import DailyWindow
 from tocsin.domain.instant import DAY, HOUR, MINUTE, SECOND, Millis, format_instant, parse_instant
 
 JAKARTA = DailyWindow.parse("00:00-06:00", timezone="Asia/Jakarta")

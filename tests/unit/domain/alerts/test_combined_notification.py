@@ -4,10 +4,10 @@ import pytest
 
 from tests.support.alerts import incident, subject
 from tests.support.build import NOW
-from tocsin.domain.alerts.channel_rate_limit import ChannelState, MessageBatch, next_batch
-from tocsin.domain.alerts.combined_notification import sort_rarest_first, summarize_incidents
-from tocsin.domain.alerts.due_notifications import MessagePriority
 from tocsin.domain.alerts.incident import Closing, Severity
+from tocsin.domain.alerts.outbox.channel_rate_limit import ChannelState, MessageBatch, next_batch
+from tocsin.domain.alerts.outbox.combined_notification import sort_rarest_first, summarize_incidents
+from tocsin.domain.alerts.outbox.entry import MessagePriority
 
 
 def test_a_combined_message_names_each_incident_and_has_the_worst_severity_and_earliest_start():

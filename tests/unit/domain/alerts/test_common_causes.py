@@ -9,9 +9,9 @@ import pytest
 from tests.support import build
 from tests.support.build import NOW
 from tests.support.monitors import Watching, monitor
-from tocsin.domain.alerts.grouping import GroupingInput, apply_signals
-from tocsin.domain.alerts.job_signals import describe_signal, failure_signal
-from tocsin.domain.alerts.rules_and_silences import AlertPolicy, RoutableChannel
+from tocsin.domain.alerts.detection.job_signals import describe_signal, failure_signal
+from tocsin.domain.alerts.grouping.grouper import GroupingInput, apply_signals
+from tocsin.domain.alerts.policy.routing import AlertPolicy, RoutableChannel
 from tocsin.domain.alerts.subjects import job_info, monitor_info
 from tocsin.domain.monitors.model import SourceEntry
 from tocsin.domain.targets.command import CommandTarget

@@ -5,8 +5,8 @@ from dataclasses import replace
 import pytest
 
 from tests.support.alerts import NOW, subject
-from tocsin.domain.alerts.daily_summary import is_summarized, select_items, summary_time
 from tocsin.domain.alerts.incident import AlertType, Severity
+from tocsin.domain.alerts.summaries.daily_summary import is_summarized, select_items, summary_time
 from tocsin.domain.attention.items import AttentionItem, AttentionKind, add_subjects
 from tocsin.domain.instant import DAY, parse_instant
 

@@ -6,26 +6,26 @@ import pytest
 
 from tests.support.alerts import incident
 from tests.support.build import DAY, HOUR, MINUTE, NOW, SECOND
-from tocsin.domain.alerts.channel_rate_limit import (
+from tocsin.domain.alerts.incident import Closing, Severity
+from tocsin.domain.alerts.incident_lifecycle import close_incident
+from tocsin.domain.alerts.incident_state import IncidentState
+from tocsin.domain.alerts.notification import NotificationType
+from tocsin.domain.alerts.outbox.channel_rate_limit import (
     ChannelState,
     MessageBatch,
     next_batch,
     release_channel,
 )
-from tocsin.domain.alerts.combined_notification import summarize_incidents
-from tocsin.domain.alerts.due_notifications import (
+from tocsin.domain.alerts.outbox.combined_notification import summarize_incidents
+from tocsin.domain.alerts.outbox.due_notifications import schedule_notification
+from tocsin.domain.alerts.outbox.entry import (
     MessagePriority,
     OutboxEntry,
     begin_delivery,
     build_notified_state,
     confirm_delivery,
-    schedule_notification,
 )
-from tocsin.domain.alerts.incident import Closing, Severity
-from tocsin.domain.alerts.incident_lifecycle import close_incident
-from tocsin.domain.alerts.incident_state import IncidentState
-from tocsin.domain.alerts.notification import NotificationType
-from tocsin.domain.alerts.rules_and_silences import AlertPolicy
+from tocsin.domain.alerts.policy.routing import AlertPolicy
 
 OPEN = IncidentState(
     id="1",

@@ -12,7 +12,7 @@ from tocsin.channels.alert_body import body_text
 from tocsin.channels.port import NotificationError
 from tocsin.domain.alerts.incident import AlertType, Closing, Severity, SubjectKind
 from tocsin.domain.alerts.incident_lifecycle import close_manually
-from tocsin.domain.alerts.selectors import SubjectSelector
+from tocsin.domain.alerts.policy.selectors import SubjectSelector
 from tocsin.domain.executions.model import ResponseExcerpt
 from tocsin.domain.executions.retry_policy import RetryPolicy
 

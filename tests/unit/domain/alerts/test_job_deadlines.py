@@ -17,7 +17,7 @@ from tests.support.build import (
     spec,
 )
 from tests.support.monitors import outage
-from tocsin.domain.alerts.job_deadlines import (
+from tocsin.domain.alerts.detection.job_deadlines import (
     LostPeriods,
     TimeBudget,
     grace_after_outage,

@@ -6,16 +6,17 @@ import pytest
 
 from tests.support import build
 from tests.support.build import HOUR, MINUTE, NOW, SECOND
-from tocsin.domain.alerts.grouping import GroupingInput, apply_signals
-from tocsin.domain.alerts.incident import AlertType
-from tocsin.domain.alerts.job_signals import (
+from tocsin.domain.alerts.detection.job_signals import (
     failure_signal,
     is_miss,
     late_or_slow_signal,
     miss_signal,
     overrun_signal,
 )
-from tocsin.domain.alerts.rules_and_silences import AlertPolicy, Rule, RunLimits
+from tocsin.domain.alerts.grouping.grouper import GroupingInput, apply_signals
+from tocsin.domain.alerts.incident import AlertType
+from tocsin.domain.alerts.policy.routing import AlertPolicy
+from tocsin.domain.alerts.policy.rules import Rule, RunLimits
 from tocsin.domain.alerts.subjects import job_info
 from tocsin.domain.dependencies.model import ParentWait
 from tocsin.domain.executions.model import Reason, TriggerKind

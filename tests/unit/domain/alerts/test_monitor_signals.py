@@ -3,7 +3,7 @@
 from tests.support import build
 from tests.support.build import DAY, HOUR, MINUTE, NOW, every
 from tests.support.monitors import Watching
-from tocsin.domain.alerts.monitor_signals import rebuild_down_signal
+from tocsin.domain.alerts.detection.monitor_signals import rebuild_down_signal
 
 
 def rebuild(watching, *, left_at=0, now=NOW + DAY):

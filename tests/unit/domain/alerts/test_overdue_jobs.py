@@ -7,11 +7,11 @@ import pytest
 from tests.support import build
 from tests.support.alerts import subject
 from tests.support.build import DAY, HOUR, MINUTE, NOW, SECOND
+from tocsin.domain.alerts.detection.job_deadlines import LostPeriods, TimeBudget
+from tocsin.domain.alerts.detection.overdue_jobs import JobActivity, check_job
+from tocsin.domain.alerts.detection.unproven_jobs import ProofHistory, check_proof
 from tocsin.domain.alerts.incident import AlertType, SubjectKind
-from tocsin.domain.alerts.job_deadlines import LostPeriods, TimeBudget
-from tocsin.domain.alerts.overdue_jobs import JobActivity, check_job
-from tocsin.domain.alerts.rules_and_silences import Rule
-from tocsin.domain.alerts.unproven_jobs import ProofHistory, check_proof
+from tocsin.domain.alerts.policy.rules import Rule
 from tocsin.domain.deferred.attempts import DeferredAttempt, Phase
 from tocsin.domain.deferred.settings import Deferral
 from tocsin.domain.dependencies.model import ParentWait

@@ -10,8 +10,8 @@ from tests.support.build import DAY, HOUR, MINUTE, NOW, cron, every
 from tests.support.stores import InMemory
 from tocsin.domain.alerts.incident import Severity
 from tocsin.domain.alerts.incident_lifecycle import acknowledge_incident
-from tocsin.domain.alerts.rules_and_silences import Silence
-from tocsin.domain.alerts.selectors import SubjectSelector
+from tocsin.domain.alerts.policy.selectors import SubjectSelector
+from tocsin.domain.alerts.policy.silences import Silence
 from tocsin.domain.monitors.state import ReportStatus
 from tocsin.store.port.documents import DocumentKind
 

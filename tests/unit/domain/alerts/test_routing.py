@@ -4,17 +4,13 @@ import pytest
 
 from tests.support.alerts import subject
 from tests.support.build import DAY, HOUR, NOW, cron, every
-from tocsin.domain.alerts.board import DailyWindow
-from tocsin.domain.alerts.channel_selection import find_unselected_channels
 from tocsin.domain.alerts.incident import AlertType, Severity, SubjectKind
-from tocsin.domain.alerts.rules_and_silences import (
-    AlertPolicy,
-    BoardRoute,
-    RoutableChannel,
-    Rule,
-    Silence,
-)
-from tocsin.domain.alerts.selectors import SubjectSelector
+from tocsin.domain.alerts.policy.channel_selection import find_unselected_channels
+from tocsin.domain.alerts.policy.routing import AlertPolicy, BoardRoute, RoutableChannel
+from tocsin.domain.alerts.policy.rules import Rule
+from tocsin.domain.alerts.policy.selectors import SubjectSelector
+from tocsin.domain.alerts.policy.silences import Silence
+from tocsin.domain.alerts.summaries.daily_window import DailyWindow
 
 
 def test_a_subject_is_silenced_until_the_last_of_its_silences_ends():

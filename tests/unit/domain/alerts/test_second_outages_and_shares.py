@@ -2,12 +2,12 @@
 
 import pytest
 
-from tocsin.domain.alerts.common_causes import failure_key
+from tocsin.domain.alerts.announcements.second_chance import follows_alert
+from tocsin.domain.alerts.detection.failure_share import fails_too_often
+from tocsin.domain.alerts.grouping.common_causes import failure_key
+from tocsin.domain.alerts.grouping.incident_choice import is_same_outage
 from tocsin.domain.alerts.incident import AlertType, Severity, Subject, SubjectKind
-from tocsin.domain.alerts.incident_merging import is_same_outage
 from tocsin.domain.alerts.incident_state import IncidentState
-from tocsin.domain.alerts.safety_net import fails_too_often
-from tocsin.domain.alerts.second_chance import follows_alert
 from tocsin.domain.alerts.signal import Signal, SignalKind
 from tocsin.domain.instant import MINUTE
 

@@ -7,7 +7,10 @@ import pytest
 
 from tests.support.alerts import subject
 from tests.support.build import DAY, HOUR, MINUTE, NOW
-from tocsin.domain.alerts.grouping import MAX_SUBJECTS, GroupingInput, apply_signals
+from tocsin.domain.alerts.announcements.decision import IncidentFacts
+from tocsin.domain.alerts.grouping.grouper import GroupingInput, apply_signals
+from tocsin.domain.alerts.grouping.incident_choice import MAX_SUBJECTS
+from tocsin.domain.alerts.grouping.membership import record_relapse
 from tocsin.domain.alerts.incident import (
     AlertType,
     Closing,
@@ -15,15 +18,13 @@ from tocsin.domain.alerts.incident import (
     SubjectKind,
     measure_downtime,
 )
-from tocsin.domain.alerts.incident_lifecycle import (
-    apply_rules,
-    next_review_time,
-    record_relapse,
-    review_incident,
-)
+from tocsin.domain.alerts.incident_lifecycle import apply_rules
+from tocsin.domain.alerts.incident_review import next_review_time, review_incident
 from tocsin.domain.alerts.incident_state import IncidentMembership, IncidentState
-from tocsin.domain.alerts.rules_and_silences import AlertPolicy, RoutableChannel, Rule, Silence
-from tocsin.domain.alerts.selectors import SubjectSelector
+from tocsin.domain.alerts.policy.routing import AlertPolicy, RoutableChannel
+from tocsin.domain.alerts.policy.rules import Rule
+from tocsin.domain.alerts.policy.selectors import SubjectSelector
+from tocsin.domain.alerts.policy.silences import Silence
 from tocsin.domain.alerts.signal import Signal, SignalKind
 from tocsin.domain.alerts.subject_order import worst_first
 from tocsin.domain.alerts.subjects import SubjectInfo
@@ -66,6 +67,14 @@ def group(*signals, rules=(), **of_b):
         policies={"default": AlertPolicy(rules=rules, channels=OPS)},
     )
     return apply_signals(signals, stored, NOW, ids=iter([("1", 1), ("2", 2)]))
+
+
+def review(state, alerts, now):
+    subjects = {own.id: own for own in (subject(), *(alert.subject for alert in alerts))}
+    facts = IncidentFacts(
+        state=state, subjects=subjects, find_block_end={}.get, policy=AlertPolicy(), now=now
+    )
+    return review_incident(facts, alerts)
 
 
 def alert(**changes):
@@ -164,13 +173,13 @@ def test_several_rules_give_the_shortest_delays_and_every_message():
 
 @pytest.mark.parametrize("other", [False, True])
 def test_an_incident_is_muted_only_if_all_its_subjects_are(other):
-    assert review_incident(INCIDENT, [alert(muted=True), alert(muted=other)], NOW).muted is other
+    assert review(INCIDENT, [alert(muted=True), alert(muted=other)], NOW).muted is other
 
 
 @pytest.mark.parametrize("other", [None, NOW + HOUR])
 def test_an_incident_is_silenced_only_while_all_its_subjects_are(other):
     alerts = [alert(silenced_until=NOW + DAY), alert(silenced_until=other)]
-    assert review_incident(INCIDENT, alerts, NOW).silenced_until == other
+    assert review(INCIDENT, alerts, NOW).silenced_until == other
 
 
 @pytest.mark.parametrize(
@@ -186,11 +195,11 @@ def test_a_paused_job_or_a_failing_channel_keeps_an_incident_from_expiring(
     fields, is_paused, is_open
 ):
     alerts = [alert(), alert(subject=subject(is_paused=is_paused))]
-    assert review_incident(replace(INCIDENT, expires_at=NOW, **fields), alerts, NOW).open is is_open
+    assert review(replace(INCIDENT, expires_at=NOW, **fields), alerts, NOW).open is is_open
 
 
 def test_no_reminder_precedes_the_first_message():
-    assert review_incident(INCIDENT, [alert(rule=Rule(remind=HOUR))], NOW + DAY).reminded_at == 0
+    assert review(INCIDENT, [alert(rule=Rule(remind=HOUR))], NOW + DAY).reminded_at == 0
 
 
 @pytest.mark.parametrize(("again", "downtime"), [(30, 90), (5, 110), (-20, 120)])
@@ -250,4 +259,4 @@ def test_an_incident_of_version_0_1_is_reviewed_at_once_and_keeps_its_escalation
         NOW + DAY,
     )
     assert next_review_time(state, AlertPolicy(), now) == now
-    assert (review_incident(state, [], now).escalated_at == now) is escalates
+    assert (review(state, [], now).escalated_at == now) is escalates

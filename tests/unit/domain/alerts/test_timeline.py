@@ -8,10 +8,10 @@ from tests.support import build
 from tests.support.alerts import subject
 from tests.support.build import DAY, HOUR, MINUTE, NOW, SECOND
 from tocsin.domain.access.audit import Actor, AuditEntry, AuditSubject
-from tocsin.domain.alerts.codec import silence_to_json
 from tocsin.domain.alerts.incident import Closing, Severity
 from tocsin.domain.alerts.incident_state import IncidentState
-from tocsin.domain.alerts.rules_and_silences import Silence
+from tocsin.domain.alerts.policy.codec import silence_to_json
+from tocsin.domain.alerts.policy.silences import Silence
 from tocsin.domain.alerts.timeline import build_timeline
 
 CLOSED_AT = NOW + HOUR

@@ -5,7 +5,7 @@ from dataclasses import replace
 import pytest
 
 from tests.support.build import DAY, HOUR, MINUTE, NOW, SECOND
-from tocsin.domain.alerts.rules_and_silences import AlertPolicy, RoutableChannel
+from tocsin.domain.alerts.policy.routing import AlertPolicy, RoutableChannel
 from tocsin.domain.components.problem import LIMIT_NEAR
 from tocsin.domain.components.tracking import (
     Observation,

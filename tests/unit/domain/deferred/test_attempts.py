@@ -17,7 +17,7 @@ from tests.support.build import (
     failed_attempt,
     job,
 )
-from tocsin.domain.alerts.rules_and_silences import AlertPolicy
+from tocsin.domain.alerts.policy.routing import AlertPolicy
 from tocsin.domain.deferred.attempts import (
     DeferredRun,
     WorkerResult,

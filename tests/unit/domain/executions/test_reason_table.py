@@ -15,10 +15,10 @@ from tocsin.domain.executions.model import Reason
 
 COLUMNS = {
     "a": "domain/executions/missed_runs.py _is_user_decision",  # Not a missed run in statistics.
-    "b": "domain/alerts/job_signals.py MISSES",  # Alerts as missed at once.
-    "c": "domain/alerts/job_deadlines.py _EXEMPT",  # The job needs no success by a deadline.
-    "d": "domain/alerts/job_deadlines.py _CHOSEN_SKIPS",  # The same, only for a skip.
-    "e": "domain/alerts/unproven_jobs.py _CHOSEN",  # The safety net asks for no proof.
+    "b": "domain/alerts/detection/job_signals.py MISSES",  # Alerts as missed at once.
+    "c": "domain/alerts/detection/job_deadlines.py _EXEMPT",  # It needs no success by a deadline.
+    "d": "domain/alerts/detection/job_deadlines.py _CHOSEN_SKIPS",  # The same, only for a skip.
+    "e": "domain/alerts/detection/unproven_jobs.py _CHOSEN",  # The safety net asks for no proof.
     "f": "store/sql/jobs/health.py _LEAVES_WORK_UNDONE",  # The job's health is unknown.
     "g": "domain/periods/state.py has_given_up",  # The period is not done.
     "h": "store/sql/executions/period_runs.py _LEFT_OPEN",  # The query that finds those periods.
@@ -30,7 +30,7 @@ COLUMNS = {
     "n": "domain/executions/after_attempt.py rescue_execution",  # A lost call still alerts.
     "o": "domain/backfills/model.py apply_result",  # A backfill checks the period again.
     "p": "api/compat/jobs.py _is_cancelled_by_job_change",  # Hidden from the compatible API.
-    "q": "domain/alerts/job_signals.py EXPLANATIONS",  # An alert has a sentence for it.
+    "q": "domain/alerts/detection/job_signals.py EXPLANATIONS",  # An alert has a sentence for it.
     "r": "domain/periods/descriptions.py _WORDS",  # A period has a fixed sentence for it.
     "s": "domain/wording/runs.py RUN_WORDS",  # A run has words for it.
 }

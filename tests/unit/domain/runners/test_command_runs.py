@@ -6,7 +6,8 @@ import pytest
 
 from tests.support.build import HOUR, MINUTE, NOW, SECOND
 from tests.unit.domain.runners.fleet import TARGET, ask, backup, offered, runner, statuses
-from tocsin.domain.alerts.rules_and_silences import AlertPolicy, Rule
+from tocsin.domain.alerts.policy.routing import AlertPolicy
+from tocsin.domain.alerts.policy.rules import Rule
 from tocsin.domain.deferred.attempts import WorkerResult, cancel
 from tocsin.domain.deferred.timeouts import check_timeouts
 from tocsin.domain.executions.model import Reason

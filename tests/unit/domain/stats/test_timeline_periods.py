@@ -4,7 +4,7 @@ from dataclasses import replace
 
 from tests.support.build import DAY, HOUR, NOW, job
 from tocsin.domain.access.audit import Actor, AuditEntry, AuditSubject
-from tocsin.domain.alerts.rules_and_silences import Silence
+from tocsin.domain.alerts.policy.silences import Silence
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.model import Job, JobStatus
 from tocsin.domain.schedule import parse_schedule

@@ -3,8 +3,8 @@
 from msgspec.structs import replace
 
 from tests.support import build
-from tocsin.domain.alerts.job_signals import overrun_signal
-from tocsin.domain.alerts.rules_and_silences import AlertPolicy
+from tocsin.domain.alerts.detection.job_signals import overrun_signal
+from tocsin.domain.alerts.policy.routing import AlertPolicy
 from tocsin.domain.jobs.model import JobSpec
 from tocsin.domain.schedule import Cron, Schedule
 from tocsin.domain.targets.function import FunctionTarget

@@ -5,10 +5,10 @@ from tests.support.build import DAY, HOUR, NOW, current_node, every, failed_atte
 from tests.support.drive import add, change, claim_all, record, view
 from tests.support.monitors import monitor
 from tests.support.operations import take_steps
-from tocsin.domain.alerts.rules_and_silences import FOREVER
 from tocsin.domain.dependencies.model import Parent
 from tocsin.domain.executions.model import State
 from tocsin.domain.executions.retry_policy import RetryPolicy
+from tocsin.domain.instant import FOREVER
 from tocsin.domain.monitors.pauses_and_edits import initial_state
 from tocsin.domain.periods.identity import PeriodKey
 from tocsin.domain.schedule import Schedule

@@ -1,24 +1,22 @@
 """Re-evaluation of open incidents against the current alert rules, silences and definitions."""
 
-from collections import defaultdict
-
 from msgspec.structs import replace
 from sqlalchemy import Connection, bindparam, select, text, update
 
-from tocsin.domain.alerts.after_silence import await_started_run, extend_silence
-from tocsin.domain.alerts.grouping import MAX_SUBJECTS
-from tocsin.domain.alerts.incident import Subject
-from tocsin.domain.alerts.incident_lifecycle import review_incident
+from tocsin.domain.alerts.grouping.incident_choice import MAX_SUBJECTS
+from tocsin.domain.alerts.incident_review import review_incident
 from tocsin.domain.alerts.incident_state import IncidentMembership, IncidentState
-from tocsin.domain.alerts.rules_and_silences import AlertPolicy
+from tocsin.domain.alerts.policy.after_silence import await_started_run, extend_silence
+from tocsin.domain.alerts.policy.routing import AlertPolicy
 from tocsin.domain.alerts.subjects import refresh_entry
 from tocsin.domain.instant import MINUTE, Millis
 from tocsin.domain.monitors.state import MonitorState
-from tocsin.store.sql.alerts.incidents import save_incidents, save_memberships
+from tocsin.store.sql.alerts.announcements import gather_facts
+from tocsin.store.sql.alerts.incidents import load_members, save_incidents, save_memberships
 from tocsin.store.sql.alerts.inputs import load_subjects
 from tocsin.store.sql.alerts.policies import StoredPolicies
-from tocsin.store.sql.alerts.rows import INCIDENT, SUBJECT
-from tocsin.store.sql.alerts.tables import STILL_DOWN, incident_subjects, incidents
+from tocsin.store.sql.alerts.rows import INCIDENT
+from tocsin.store.sql.alerts.tables import incidents
 from tocsin.store.sql.common.transaction import Transaction
 from tocsin.store.sql.monitors.rows import MONITOR_STATE
 from tocsin.store.sql.monitors.tables import CHECK_SCHEDULED, watches
@@ -32,9 +30,6 @@ _DUE = (
     .order_by(incidents.c.look_at)
     .limit(BATCH)
 )
-_DOWN = select(incident_subjects.c.incident_id, incident_subjects.c.data).where(
-    incident_subjects.c.incident_id.in_(bindparam("ids", expanding=True)), text(STILL_DOWN)
-)
 
 
 def review_due_incidents(tx: Transaction, now: Millis) -> bool:
@@ -43,18 +38,16 @@ def review_due_incidents(tx: Transaction, now: Millis) -> bool:
     states, more = _load_due_incidents(conn, now)
     if not states:
         return more
-    down: dict[str, list[Subject]] = defaultdict(list)
-    for incident_id, data in conn.execute(_DOWN, {"ids": [state.id for state in states]}):
-        down[incident_id] += SUBJECT.load_readable([data])
-    infos = load_subjects(
-        conn, tx.statements, tx.cache, [subject for part in down.values() for subject in part]
-    )
+    members = load_members(conn, [state.id for state in states if state.open])
+    down = [subject for subjects in members.values() for subject in subjects if subject.is_down]
+    infos = load_subjects(conn, tx.statements, tx.cache, down)
     policies = StoredPolicies(conn, tx.cache.policies)
     reviewed, edited = [], []
     for state in states:
         policy = policies.get(state.namespace, AlertPolicy())
+        subjects = {subject.id: subject for subject in members.get(state.id, ())}
         alerts, resumed = [], False
-        for stored in down[state.id]:
+        for stored in [subject for subject in subjects.values() if subject.is_down]:
             info = infos.get(stored.id)
             subject = refresh_entry(stored, info, state.namespace)
             alert = policy.evaluate(subject, None if info is None else info.channels, now)
@@ -65,11 +58,13 @@ def review_due_incidents(tx: Transaction, now: Millis) -> bool:
                 if is_over and (monitor_state := _load_monitor_state(conn, subject.id)):
                     alert = await_started_run(alert, spec, monitor_state, now)
             if subject != stored:
+                subjects[subject.id] = subject
                 edited.append(IncidentMembership(incident_id=state.id, subject=subject))
                 resumed |= stored.paused_by_rule and not subject.paused_by_rule
             alerts.append(alert)
-        after = review_incident(state, alerts, now) if state.open else state
-        reviewed.append(replace(after, revision=after.revision + resumed))
+        facts = gather_facts(conn, state, subjects.values(), policies, now)
+        after = review_incident(facts, alerts) if state.open else state
+        reviewed.append(replace(after, revision=after.revision + 1) if resumed else after)
     save_memberships(conn, edited)
     save_incidents(tx, reviewed, policies, now, reviewed=True)
     return more
@@ -92,7 +87,7 @@ def _load_due_incidents(conn: Connection, now: Millis) -> tuple[list[IncidentSta
         if (state := INCIDENT.try_load(row.data)) is None:
             _postpone(conn, row.id, now + MINUTE)
             continue
-        subjects += state.down
+        subjects += state.subjects
         if states and subjects > MAX_SUBJECTS:
             return states, True
         states.append(state)

@@ -7,10 +7,11 @@ from typing import Any
 from msgspec.structs import replace
 from sqlalchemy import ColumnElement, Connection, Select, bindparam, func, or_, select, text, update
 
-from tocsin.domain.alerts.due_notifications import OutboxEntry, reconcile_outbox
 from tocsin.domain.alerts.incident import Subject
 from tocsin.domain.alerts.incident_state import IncidentMembership, IncidentState
-from tocsin.domain.alerts.rules_and_silences import AlertPolicy
+from tocsin.domain.alerts.outbox.due_notifications import reconcile_outbox
+from tocsin.domain.alerts.outbox.entry import OutboxEntry
+from tocsin.domain.alerts.policy.routing import AlertPolicy
 from tocsin.domain.alerts.subject_order import order_subjects, worst_first
 from tocsin.domain.instant import SECOND, Millis
 from tocsin.store.port.alerts import MAX_LISTED_SUBJECTS, IncidentView
@@ -97,21 +98,32 @@ def load_incident_views(conn: Connection, states: Sequence[IncidentState]) -> li
     for state in states:
         subjects = SUBJECT.load_readable(rows[state.id])
         if state.subjects > MAX_LISTED_SUBJECTS:
-            subjects = _include_causes(conn, state.id, subjects)
+            with_causes = load_causes(conn, state.id, subjects) + subjects
+            subjects = worst_first(with_causes)[:MAX_LISTED_SUBJECTS]
         views.append(IncidentView(state=state, subjects=order_subjects(subjects)))
     return views
 
 
-def _include_causes(conn: Connection, incident_id: str, listed: list[Subject]) -> list[Subject]:
-    """Add the omitted parents of the ``listed`` subjects, dropping other subjects to make room."""
+def load_members(conn: Connection, ids: Collection[str]) -> dict[str, list[Subject]]:
+    """Load all subjects of some incidents, by the id of the incident."""
+    rows = defaultdict(list)
+    for part in sorted_chunks(ids):
+        for incident_id, data in conn.execute(_SUBJECTS, {"ids": part}):
+            rows[incident_id].append(data)
+    return {incident_id: SUBJECT.load_readable(texts) for incident_id, texts in rows.items()}
+
+
+def load_causes(conn: Connection, incident_id: str, listed: Sequence[Subject]) -> list[Subject]:
+    """Load the causes of the ``listed`` subjects that are not among them, the remotest first."""
     causes: list[Subject] = []
-    seen, found = {subject.id for subject in listed}, listed
-    while named := {cause for subject in found for cause in subject.caused_by} - seen:
+    seen, found = {subject.id for subject in listed}, list(listed)
+    while named := {cause for subject in found for cause in subject.causes} - seen:
         seen |= named
-        rows = conn.execute(_NAMED_SUBJECTS, {"ids": [incident_id], "named": sorted(named)})
+        parameters = ({"ids": [incident_id], "named": part} for part in sorted_chunks(named))
+        rows = (row for own in parameters for row in conn.execute(_NAMED_SUBJECTS, own))
         found = SUBJECT.load_readable(row.data for row in rows)
         causes = found + causes
-    return worst_first(causes + listed)[:MAX_LISTED_SUBJECTS]
+    return causes
 
 
 def omit_relapsed_subjects(conn: Connection, views: Sequence[IncidentView]) -> list[IncidentView]:

@@ -6,8 +6,8 @@ from dataclasses import replace
 import structlog
 from sqlalchemy import Connection, bindparam, func, or_, select, text
 
-from tocsin.domain.alerts.blocked_runs import upstream_key
-from tocsin.domain.alerts.grouping import GroupingInput
+from tocsin.domain.alerts.detection.blocked_runs import upstream_key
+from tocsin.domain.alerts.grouping.grouper import GroupingInput
 from tocsin.domain.alerts.incident import AlertType, Subject, SubjectKind
 from tocsin.domain.alerts.incident_state import REOPEN_WITHIN, IncidentMembership, IncidentState
 from tocsin.domain.alerts.signal import Signal
@@ -75,7 +75,8 @@ def load_grouping_input(
         query = select(incidents.c.data).where(text(OPEN), incidents.c.cause.in_(part))
         newest = query.order_by(incidents.c.id.desc()).limit(JOIN_CANDIDATES + len(part))
         joinable.update((state.id, state) for state in query_incidents(conn, newest))
-    states, memberships = _load_memberships(conn, ids | blockers, now - within, joinable)
+    ids.update(blockers, *(signal.offline_runners for signal in signals))
+    states, memberships = _load_memberships(conn, ids, now - within, joinable)
     return GroupingInput(
         subjects=infos,
         memberships=memberships,

@@ -6,10 +6,11 @@ from typing import Any
 
 from sqlalchemy import Connection, Row, bindparam, func, select, text
 
+from tocsin.domain.alerts.detection.job_deadlines import TimeBudget, next_fire_time
+from tocsin.domain.alerts.detection.overdue_jobs import SKIP_WINDOW, JobActivity, prevents_recovery
 from tocsin.domain.alerts.incident import Subject
-from tocsin.domain.alerts.job_deadlines import TimeBudget, next_fire_time
-from tocsin.domain.alerts.overdue_jobs import SKIP_WINDOW, JobActivity, prevents_recovery
-from tocsin.domain.alerts.rules_and_silences import DEFAULT_RULE, AlertPolicy, Rule
+from tocsin.domain.alerts.policy.routing import AlertPolicy
+from tocsin.domain.alerts.policy.rules import DEFAULT_RULE, Rule
 from tocsin.domain.alerts.subjects import as_subject
 from tocsin.domain.claims.misfire_and_overlap import is_for_scheduled_time
 from tocsin.domain.deferred.attempts import Phase

@@ -11,8 +11,8 @@ from sqlalchemy import (
     select,
 )
 
+from tocsin.domain.alerts.detection.job_signals import EXPLANATIONS, MAX_ERROR
 from tocsin.domain.alerts.incident import AlertType, Subject
-from tocsin.domain.alerts.job_signals import EXPLANATIONS, MAX_ERROR
 from tocsin.domain.executions.model import Execution
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.health import UNDONE, UNHEALTHY, JobCondition, JobHealth

@@ -7,28 +7,29 @@ from msgspec.structs import replace
 from sqlalchemy import Connection, bindparam, case, delete, func, select, text, update
 from typing_extensions import override
 
-from tocsin.domain.alerts.channel_rate_limit import (
+from tocsin.domain.alerts.notification import NotificationType
+from tocsin.domain.alerts.outbox.channel_rate_limit import (
     ChannelState,
     MessageBatch,
     acquire_channel,
     next_batch,
     release_channel,
 )
-from tocsin.domain.alerts.combined_notification import MAX_INCIDENTS
-from tocsin.domain.alerts.due_notifications import (
+from tocsin.domain.alerts.outbox.combined_notification import MAX_INCIDENTS
+from tocsin.domain.alerts.outbox.due_notifications import find_recovery_time, schedule_notification
+from tocsin.domain.alerts.outbox.entry import (
     PERMANENT_ERROR_RETRY,
     MessagePriority,
     OutboxEntry,
+    as_reported,
     begin_delivery,
     build_notified_state,
     confirm_delivery,
     retry_delay,
-    schedule_notification,
 )
-from tocsin.domain.alerts.notification import NotificationType
-from tocsin.domain.alerts.rules_and_silences import FOREVER, AlertPolicy
-from tocsin.domain.instant import MINUTE, Millis
-from tocsin.store.port.alerts import Delivery
+from tocsin.domain.alerts.policy.routing import AlertPolicy
+from tocsin.domain.instant import FOREVER, MINUTE, Millis
+from tocsin.store.port.alerts import Delivery, IncidentView
 from tocsin.store.port.outbox import Message, MessagePart, OutboxStore, QueuedOutput
 from tocsin.store.sql.alerts.incident_list import store_delivery
 from tocsin.store.sql.alerts.incidents import (
@@ -176,6 +177,7 @@ class SqlOutbox(StoreBase, OutboxStore):
             delivery.notification_type is NotificationType.CHANGED
             and reference is None
             and error is None
+            and not delivery.is_recovery
         )
         retried = any(part.entry.tries for part in message.parts)
         if not skipped or retried or (channel and channel.combined_end_at and not message.parts):
@@ -315,9 +317,18 @@ class _ChannelQueue:
                     sequence=(entry.unconfirmed or entry).sequence,
                 )
             elif entry.pending is not None and entry.priority is batch.priority:
-                after, receipt = begin_delivery(state, entry, entry.pending, combined_id)
+                recovery_at = find_recovery_time(state, entry, self._policy, self._now)
+                after, receipt = begin_delivery(
+                    as_reported(state, entry),
+                    entry,
+                    entry.pending,
+                    combined_id,
+                    is_recovery=recovery_at == self._now
+                    and entry.pending is NotificationType.CHANGED,
+                )
                 after = replace(after, due_at=until)
-                parts.append(MessagePart(view=view, entry=entry, receipt=receipt))
+                shown = IncidentView(state=as_reported(view.state, entry), subjects=view.subjects)
+                parts.append(MessagePart(view=shown, entry=entry, receipt=receipt))
             entries.append(entry_row(after, self._namespace))
         upsert_rows(conn, notices, entries)
         # The rows that remain belong to incidents that cannot be decoded. Try them again later.

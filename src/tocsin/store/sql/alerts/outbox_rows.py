@@ -7,14 +7,10 @@ from typing import Any
 from msgspec.structs import replace
 from sqlalchemy import Connection, bindparam, func, or_, select, text, update
 
-from tocsin.domain.alerts.channel_rate_limit import ChannelState
-from tocsin.domain.alerts.due_notifications import (
-    MessagePriority,
-    OutboxEntry,
-    build_notified_state,
-)
 from tocsin.domain.alerts.incident_state import IncidentState
 from tocsin.domain.alerts.notification import NotificationType
+from tocsin.domain.alerts.outbox.channel_rate_limit import ChannelState
+from tocsin.domain.alerts.outbox.entry import MessagePriority, OutboxEntry, build_notified_state
 from tocsin.domain.instant import Millis
 from tocsin.store.sql.alerts.tables import (
     HAS_PENDING,
@@ -79,6 +75,12 @@ def lock_outbox_rows(conn: Connection, incident_ids: Collection[str]) -> dict[st
         for row in conn.execute(_ROWS, {"ids": part}):
             found[row.incident_id][row.channel] = row
     return found
+
+
+def load_entries(conn: Connection, state: IncidentState) -> dict[str, OutboxEntry]:
+    """Read the outbox entries of an incident by channel, without locking them."""
+    rows = conn.execute(select(notices).where(notices.c.incident_id == state.id))
+    return {row.channel: entry_from_row(row, state) for row in rows}
 
 
 def entry_from_row(row: Any, stored: IncidentState) -> OutboxEntry:
@@ -173,7 +175,7 @@ def retry_failed_messages(tx: Transaction, namespace: str, name: str, now: Milli
 
 
 def _latest_message_number(entry: OutboxEntry) -> int:
-    return entry.sequence + (entry.pending is not None)
+    return entry.sequence if entry.pending is None else entry.sequence + 1
 
 
 def _decode_legacy_entry(row: Any, stored: IncidentState) -> OutboxEntry:

@@ -9,9 +9,9 @@ from collections.abc import Iterator, Sequence
 from msgspec.structs import replace
 from sqlalchemy import Connection, bindparam, delete, select, update
 
-from tocsin.domain.alerts.due_notifications import retry_delay
 from tocsin.domain.alerts.notification import RunOutput
-from tocsin.domain.alerts.notify_output import build_run_output, choose_replaced
+from tocsin.domain.alerts.outbox.entry import retry_delay
+from tocsin.domain.alerts.outbox.notify_output import build_run_output, choose_replaced
 from tocsin.domain.executions.model import Execution
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.model import Job

@@ -8,15 +8,11 @@ import structlog
 from sqlalchemy import Connection, Text, bindparam, cast, func, select
 from typing_extensions import override
 
-from tocsin.domain.alerts.board import DailyWindow
-from tocsin.domain.alerts.codec import rule_from_json, silence_from_json
-from tocsin.domain.alerts.rules_and_silences import (
-    AlertPolicy,
-    BoardRoute,
-    RoutableChannel,
-    Rule,
-    Silence,
-)
+from tocsin.domain.alerts.policy.codec import rule_from_json, silence_from_json
+from tocsin.domain.alerts.policy.routing import AlertPolicy, BoardRoute, RoutableChannel
+from tocsin.domain.alerts.policy.rules import Rule
+from tocsin.domain.alerts.policy.silences import Silence
+from tocsin.domain.alerts.summaries.daily_window import DailyWindow
 from tocsin.domain.schedule.zones import zone_offsets
 from tocsin.store.port.documents import DocumentKind
 from tocsin.store.sql.common.ids import sorted_chunks
@@ -109,11 +105,14 @@ def _load_policy(conn: Connection, cache: PolicyCache, namespace: str) -> AlertP
     for kind, name, enabled, data in rows:
         if kind == DocumentKind.CHANNEL:
             channel = load_json(data)
-            is_default, is_program = bool(channel.get("default")), channel.get("kind") == "webhook"
             parts[kind, name] = (
                 0,
                 RoutableChannel(
-                    name=name, default=is_default, enabled=bool(enabled), is_program=is_program
+                    name=name,
+                    default=bool(channel.get("default")),
+                    enabled=bool(enabled),
+                    is_program=channel.get("kind") == "webhook",
+                    is_pager=channel.get("kind") in {"pagerduty", "opsgenie"},
                 ),
             )
         elif enabled:

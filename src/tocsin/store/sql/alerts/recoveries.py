@@ -7,9 +7,9 @@ from typing import Any
 
 from sqlalchemy import Connection, bindparam, func, or_, select, text, union
 
+from tocsin.domain.alerts.detection.job_deadlines import START_WITHIN, LostPeriods, list_losses
+from tocsin.domain.alerts.detection.job_signals import recovery_signal
 from tocsin.domain.alerts.incident import AlertType
-from tocsin.domain.alerts.job_deadlines import START_WITHIN, LostPeriods, list_losses
-from tocsin.domain.alerts.job_signals import recovery_signal
 from tocsin.domain.alerts.signal import SignalKind
 from tocsin.domain.executions.model import Execution, Reason, State, TriggerKind
 from tocsin.domain.instant import Millis

@@ -7,10 +7,10 @@ from collections.abc import Mapping
 
 from sqlalchemy import ColumnElement, Connection, bindparam, delete, select, update
 
-from tocsin.domain.alerts.channel_rate_limit import ChannelState
-from tocsin.domain.alerts.daily_summary import KeptOut, is_summarized
-from tocsin.domain.alerts.due_notifications import retry_delay
 from tocsin.domain.alerts.notification import ReportSummary
+from tocsin.domain.alerts.outbox.channel_rate_limit import ChannelState
+from tocsin.domain.alerts.outbox.entry import retry_delay
+from tocsin.domain.alerts.summaries.daily_summary import KeptOut, is_summarized
 from tocsin.domain.instant import Millis
 from tocsin.domain.reliability.period import Day
 from tocsin.store.port.attention import LastSummary

@@ -6,7 +6,7 @@ from dataclasses import replace
 
 from sqlalchemy import Connection, bindparam, func, select, union
 
-from tocsin.domain.alerts.second_chance import RECENT_CALLS
+from tocsin.domain.alerts.announcements.second_chance import RECENT_CALLS
 from tocsin.domain.alerts.signal import Signal, SignalKind
 from tocsin.domain.alerts.subjects import SubjectInfo
 from tocsin.domain.executions.model import State

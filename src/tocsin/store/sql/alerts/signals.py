@@ -10,7 +10,7 @@ from typing import NamedTuple
 
 from sqlalchemy import Connection, bindparam, delete, exists, func, literal_column, select, text
 
-from tocsin.domain.alerts.grouping import JobPauseRequest
+from tocsin.domain.alerts.policy.rule_pauses import JobPauseRequest
 from tocsin.domain.alerts.signal import Signal
 from tocsin.domain.instant import Millis
 from tocsin.store.sql.alerts.rows import SIGNAL

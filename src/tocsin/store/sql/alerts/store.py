@@ -16,13 +16,15 @@ from sqlalchemy import (
 from typing_extensions import override
 
 from tocsin.domain.access.audit import AuditEntry
+from tocsin.domain.alerts.announcements.status import SubjectAlert
 from tocsin.domain.alerts.incident import Subject, SubjectKind
 from tocsin.domain.alerts.incident_state import IncidentState
 from tocsin.domain.alerts.notification import NotificationType
-from tocsin.domain.alerts.rules_and_silences import FOREVER, NO_LIMITS, AlertPolicy, RunLimits
+from tocsin.domain.alerts.policy.routing import AlertPolicy
+from tocsin.domain.alerts.policy.rules import NO_LIMITS, RunLimits
 from tocsin.domain.alerts.signal import Signal, SignalKind
 from tocsin.domain.executions.model import Execution
-from tocsin.domain.instant import Millis
+from tocsin.domain.instant import FOREVER, Millis
 from tocsin.store.port.alerts import (
     AlertProcessingResult,
     AlertStore,
@@ -33,7 +35,8 @@ from tocsin.store.port.alerts import (
 from tocsin.store.port.documents import DocumentKind
 from tocsin.store.port.page import Page
 from tocsin.store.sql.access.audit import write_audit
-from tocsin.store.sql.alerts import held_up_jobs, sweep
+from tocsin.store.sql.alerts import sweep, waiting_jobs
+from tocsin.store.sql.alerts.announcements import explain_alerts, summarize_announcements
 from tocsin.store.sql.alerts.incident_failures import load_incident_subjects, load_unsuccessful
 from tocsin.store.sql.alerts.incident_list import (
     delete_deliveries,
@@ -122,7 +125,8 @@ class SqlAlerts(StoreBase, AlertStore):
             # Retry individually from a varying offset, so that failures block no other subject.
             start, faults = now % len(ids), 0
             for subject_id in ids[start:] + ids[:start]:
-                faults += not process_signals(tx, [subject_id], now)
+                if not process_signals(tx, [subject_id], now):
+                    faults += 1
                 if faults == MAX_FAILED_SUBJECTS:
                     break
         more = review_due_incidents(tx, now) or done
@@ -146,7 +150,7 @@ class SqlAlerts(StoreBase, AlertStore):
         steps += [
             (find_stalled, sweep.check_stalled_jobs),
             (sweep.find_due_deadlines, sweep.check_deadlines),
-            (held_up_jobs.find_held_up_runs, held_up_jobs.report_held_up_runs),
+            (waiting_jobs.find_waiting_runs, waiting_jobs.report_waiting_runs),
             (entries.find_ended_entries, entries.delete_ended_entries),
         ]
         while steps:
@@ -233,6 +237,17 @@ class SqlAlerts(StoreBase, AlertStore):
 
     @override
     @read_transaction
+    def explain_alerts(
+        self, conn: Connection, incident: IncidentView, *, now: Millis
+    ) -> Mapping[str, SubjectAlert]:
+        # The view of a limited key has other counts than the stored incident.
+        for state in load_incidents(conn, [incident.state.id]):
+            policies = StoredPolicies(conn, self._cache.policies)
+            return explain_alerts(conn, state, incident.subjects, policies, now)
+        return {}
+
+    @override
+    @read_transaction
     def list_unsuccessful(
         self, conn: Connection, periods: Mapping[str, tuple[Millis, Millis]]
     ) -> Sequence[Execution]:
@@ -272,9 +287,12 @@ class SqlAlerts(StoreBase, AlertStore):
         if not found:
             return None
         if (after := change(found[0])) != found[0]:
-            save_incidents(tx, [after], StoredPolicies(conn, tx.cache.policies), after.updated_at)
+            policies, now = StoredPolicies(conn, tx.cache.policies), after.updated_at
+            save_incidents(
+                tx, summarize_announcements(conn, [after], (), policies, now), policies, now
+            )
             if not after.open:
-                request_full_sweep(tx, after.updated_at)
+                request_full_sweep(tx, now)
             write_audit(tx, audit, [after.namespace])
         return load_incident_views(conn, load_incidents(conn, [incident_id]))[0]
 

@@ -12,18 +12,21 @@ from typing import Any
 import structlog
 from sqlalchemy import Connection, bindparam, exists, func, or_, select, text, union_all
 
+from tocsin.domain.alerts.detection.job_deadlines import START_WITHIN
+from tocsin.domain.alerts.detection.job_signals import failure_signal
+from tocsin.domain.alerts.detection.monitor_signals import (
+    dismiss_closed_warning,
+    rebuild_down_signal,
+)
+from tocsin.domain.alerts.detection.overdue_jobs import check_job
 from tocsin.domain.alerts.incident import AlertType, Subject, SubjectKind
 from tocsin.domain.alerts.incident_lifecycle import ONE_OFF_EXPIRY
-from tocsin.domain.alerts.job_deadlines import START_WITHIN
-from tocsin.domain.alerts.job_signals import failure_signal
-from tocsin.domain.alerts.monitor_signals import dismiss_closed_warning, rebuild_down_signal
-from tocsin.domain.alerts.overdue_jobs import check_job
-from tocsin.domain.alerts.rules_and_silences import FOREVER, RunLimits
+from tocsin.domain.alerts.policy.rules import RunLimits
 from tocsin.domain.alerts.signal import Signal, SignalKind
 from tocsin.domain.deferred.attempts import missing_worker_signal
 from tocsin.domain.errors import StoreCorrupt
 from tocsin.domain.executions.model import State
-from tocsin.domain.instant import SECOND, Millis
+from tocsin.domain.instant import FOREVER, SECOND, Millis
 from tocsin.domain.jobs.model import JobStatus
 from tocsin.store.sql.alerts.incidents import request_review
 from tocsin.store.sql.alerts.job_activity import load_activities, load_recent_executions
@@ -48,7 +51,7 @@ from tocsin.store.sql.alerts.tables import (
 from tocsin.store.sql.alerts.unproven_jobs import check_for_proof
 from tocsin.store.sql.backfills.tables import NO_BACKFILL
 from tocsin.store.sql.common.ids import sorted_chunks
-from tocsin.store.sql.common.json_fields import json_equals, json_has_array
+from tocsin.store.sql.common.json_fields import json_equals, json_has_field
 from tocsin.store.sql.common.policy_cache import PolicyCache
 from tocsin.store.sql.common.rows import parse_stored_tags
 from tocsin.store.sql.common.transaction import Transaction
@@ -163,7 +166,7 @@ _channel_due = select(channel_states.c.due_at).where(
     channel_states.c.namespace == notices.c.namespace, channel_states.c.channel == notices.c.channel
 )
 _LEGACY = union_all(
-    select(incidents.c.id).where(text(OPEN), ~json_has_array(incidents.c.data, "route")),
+    select(incidents.c.id).where(text(OPEN), ~json_has_field(incidents.c.data, "last_recovery")),
     select(notices.c.incident_id).where(
         text(HAS_PENDING),
         or_(notices.c.priority.is_(None), _channel_due.scalar_subquery().is_(None)),
@@ -368,11 +371,11 @@ def report_down_monitors(tx: Transaction, ids: Sequence[str], now: Millis) -> No
 
 
 def find_legacy_incidents(conn: Connection, _now: Millis) -> Sequence[str]:
-    """Return the ids of incidents whose row or queued messages are in the version 0.1 format."""
+    """Find the incidents that an earlier version has written, or with messages of version 0.1."""
     return conn.scalars(_LEGACY).all()
 
 
 def upgrade_legacy_incidents(tx: Transaction, ids: Sequence[str], _now: Millis) -> None:
-    """Schedule version 0.1 incidents for re-evaluation, which rewrites them in the new format."""
+    """Schedule a review of incidents, which rewrites them in the present format."""
     lock_incidents(tx.conn)
     request_review(tx, incidents.c.id.in_(ids))

@@ -7,13 +7,14 @@ from itertools import count
 import structlog
 from sqlalchemy.exc import SQLAlchemyError
 
-from tocsin.domain.alerts.grouping import apply_signals
-from tocsin.domain.alerts.rules_and_silences import FOREVER
+from tocsin.domain.alerts.grouping.grouper import apply_signals
 from tocsin.domain.alerts.signal import Signal
-from tocsin.domain.instant import Millis
+from tocsin.domain.instant import FOREVER, Millis
+from tocsin.store.sql.alerts.announcements import summarize_announcements
 from tocsin.store.sql.alerts.incidents import request_review, save_incidents, save_memberships
 from tocsin.store.sql.alerts.inputs import load_grouping_input, load_subjects
 from tocsin.store.sql.alerts.job_activity import find_unrecovered
+from tocsin.store.sql.alerts.offline_hosts import add_offline_runners
 from tocsin.store.sql.alerts.policies import StoredPolicies
 from tocsin.store.sql.alerts.second_chances import add_histories
 from tocsin.store.sql.alerts.signals import (
@@ -78,6 +79,7 @@ def process_signals(
             signal for signal in signals if not (signal.unless_overdue and signal.id in overdue)
         ]
         if found := describe_signals(conn, tx.cache, signals):
+            found = add_offline_runners(conn, found, infos, now)
             stored = load_grouping_input(
                 conn, found, add_histories(conn, tx.cache, infos, found), policies
             )
@@ -87,9 +89,11 @@ def process_signals(
             newest = max((incident.number for incident in result.incidents.values()), default=0)
             if newest > last:
                 set_metadata(conn, LAST_INCIDENT, str(newest), if_value=str(last))
-            save_memberships(conn, result.memberships.values())
+            saved = result.memberships.values()
+            save_memberships(conn, saved)
             store_pause_requests(tx, result.pauses.values())
-            save_incidents(tx, result.incidents.values(), policies, now, last_open=result.last_open)
+            states = summarize_announcements(conn, result.incidents.values(), saved, policies, now)
+            save_incidents(tx, states, policies, now, last_open=result.last_open)
             for part in sorted_chunks(result.reviews):
                 request_review(tx, incidents.c.id.in_(part))
     except Exception as error:

@@ -2,12 +2,12 @@
 
 from sqlalchemy import Connection, bindparam, func, or_, select, text
 
+from tocsin.domain.alerts.detection.failure_share import SHARE_WINDOW
+from tocsin.domain.alerts.detection.job_signals import MISSES
+from tocsin.domain.alerts.detection.overdue_jobs import JobActivity
+from tocsin.domain.alerts.detection.unproven_jobs import ProofHistory, check_proof
 from tocsin.domain.alerts.incident import AlertType
-from tocsin.domain.alerts.job_signals import MISSES
-from tocsin.domain.alerts.overdue_jobs import JobActivity
-from tocsin.domain.alerts.safety_net import SHARE_WINDOW
 from tocsin.domain.alerts.signal import Signal
-from tocsin.domain.alerts.unproven_jobs import ProofHistory, check_proof
 from tocsin.domain.executions.model import State, TriggerKind
 from tocsin.domain.instant import Millis
 from tocsin.domain.periods.marks import MarkKind

@@ -10,7 +10,7 @@ from sqlalchemy import Connection, Select, select, text
 
 from tocsin.domain.alerts.incident import AlertType, Subject, SubjectKind
 from tocsin.domain.alerts.incident_state import IncidentState
-from tocsin.domain.alerts.rules_and_silences import AlertPolicy
+from tocsin.domain.alerts.policy.routing import AlertPolicy
 from tocsin.domain.alerts.subject_order import order_subjects
 from tocsin.domain.alerts.subjects import SubjectInfo, refresh_entry
 from tocsin.domain.attention.items import (

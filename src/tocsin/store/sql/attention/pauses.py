@@ -6,7 +6,8 @@ from typing import Any
 from sqlalchemy import Connection, delete, func, select, text
 
 from tocsin.domain.alerts.incident import Subject, SubjectKind
-from tocsin.domain.alerts.rules_and_silences import FOREVER, AlertPolicy, Silence
+from tocsin.domain.alerts.policy.routing import AlertPolicy
+from tocsin.domain.alerts.policy.silences import Silence
 from tocsin.domain.alerts.subjects import named_subject
 from tocsin.domain.attention.items import Named
 from tocsin.domain.attention.pauses import (
@@ -16,7 +17,7 @@ from tocsin.domain.attention.pauses import (
     find_monitor_pause,
     find_silence_pause,
 )
-from tocsin.domain.instant import Millis
+from tocsin.domain.instant import FOREVER, Millis
 from tocsin.domain.jobs.model import JobStatus
 from tocsin.domain.monitors.model import Health
 from tocsin.store.port import JobQuery

@@ -6,7 +6,7 @@ from sqlalchemy import Connection
 from typing_extensions import override
 
 from tocsin.domain.access.audit import AuditEntry
-from tocsin.domain.alerts.rules_and_silences import AlertPolicy
+from tocsin.domain.alerts.policy.routing import AlertPolicy
 from tocsin.domain.attention.items import AttentionList
 from tocsin.domain.attention.merging import merge_items
 from tocsin.domain.attention.pauses import Pause

@@ -5,7 +5,7 @@ from collections.abc import Collection
 from msgspec.structs import replace
 from sqlalchemy import Connection
 
-from tocsin.domain.alerts.rules_and_silences import AlertPolicy
+from tocsin.domain.alerts.policy.routing import AlertPolicy
 from tocsin.domain.attention.items import (
     AttentionItem,
     add_latest_period,

@@ -7,11 +7,10 @@ from typing import Any, NamedTuple
 
 from sqlalchemy import Connection, Select, select, text
 
+from tocsin.domain.alerts.detection.monitor_signals import find_failure
 from tocsin.domain.alerts.incident import AlertType, Closing, SubjectKind
-from tocsin.domain.alerts.monitor_signals import find_failure
-from tocsin.domain.alerts.rules_and_silences import FOREVER
 from tocsin.domain.alerts.signal import Signal, SignalKind
-from tocsin.domain.instant import Millis
+from tocsin.domain.instant import FOREVER, Millis
 from tocsin.domain.jobs.health import UNHEALTHY, JobHealth
 from tocsin.domain.monitors.model import Health
 from tocsin.store.port import JobQuery

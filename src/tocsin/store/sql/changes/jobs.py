@@ -8,8 +8,8 @@ from msgspec.structs import replace
 from sqlalchemy import Connection, bindparam, delete, select, update
 
 from tocsin.domain.access.audit import AuditEntry
-from tocsin.domain.alerts.grouping import pausing_rule
 from tocsin.domain.alerts.incident import SubjectKind
+from tocsin.domain.alerts.policy.rule_pauses import pausing_rule
 from tocsin.domain.alerts.signal import Signal, SignalKind
 from tocsin.domain.claims.misfire_and_overlap import Timer
 from tocsin.domain.errors import InvalidInput

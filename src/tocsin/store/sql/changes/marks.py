@@ -5,8 +5,8 @@ from collections.abc import Mapping, Sequence
 from msgspec.structs import replace
 
 from tocsin.domain.access.audit import AuditEntry
-from tocsin.domain.alerts.job_signals import attribute_to_mark
-from tocsin.domain.alerts.rules_and_silences import NO_LIMITS
+from tocsin.domain.alerts.detection.job_signals import attribute_to_mark
+from tocsin.domain.alerts.policy.rules import NO_LIMITS
 from tocsin.domain.claims.misfire_and_overlap import skipped_execution
 from tocsin.domain.dependencies.pairing import ParentResult
 from tocsin.domain.errors import NotFound

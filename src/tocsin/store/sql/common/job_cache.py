@@ -6,7 +6,7 @@ from threading import Lock
 import structlog
 from sqlalchemy import Connection, column, select, table
 
-from tocsin.domain.alerts.rules_and_silences import NO_LIMITS
+from tocsin.domain.alerts.policy.rules import NO_LIMITS
 from tocsin.domain.errors import StoreCorrupt
 from tocsin.domain.jobs.model import Job
 from tocsin.domain.jobs.sizes import LARGE_SIZE, decoded_size

@@ -29,11 +29,6 @@ def json_has_field(column: ColumnElement[str], key: str) -> ColumnElement[bool]:
     return _field(column, key, "") != ""
 
 
-def json_has_array(column: ColumnElement[str], key: str) -> ColumnElement[bool]:
-    """Build the condition that a field is an array."""
-    return _field(column, key, "[").startswith("[")
-
-
 def json_includes(column: ColumnElement[str], key: str, number: int) -> ColumnElement[bool]:
     """Build the condition that an array of integers includes a number."""
     numbers = func.rtrim(func.ltrim(_field(column, key, "["), "["), "]")

@@ -11,12 +11,11 @@ from typing import NamedTuple
 
 from sqlalchemy import Connection
 
-from tocsin.domain.alerts.rules_and_silences import FOREVER
 from tocsin.domain.alerts.signal import Signal
 from tocsin.domain.components.problem import Problem
 from tocsin.domain.dependencies.pairing import ParentResult
 from tocsin.domain.executions.model import Execution
-from tocsin.domain.instant import Millis
+from tocsin.domain.instant import FOREVER, Millis
 from tocsin.domain.jobs.model import Job
 from tocsin.domain.monitors.model import Monitor
 from tocsin.domain.periods.identity import PeriodKey

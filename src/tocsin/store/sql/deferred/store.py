@@ -8,7 +8,7 @@ from msgspec.structs import replace
 from sqlalchemy import Connection, bindparam, delete, exists, func, select, text, tuple_, update
 from typing_extensions import override
 
-from tocsin.domain.alerts.rules_and_silences import AlertPolicy
+from tocsin.domain.alerts.policy.routing import AlertPolicy
 from tocsin.domain.deferred import attempts as deferred
 from tocsin.domain.deferred.attempts import REVIEW_INTERVAL, DeferredAttempt, DeferredRun, Phase
 from tocsin.domain.deferred.timeouts import check_timeouts

@@ -6,7 +6,7 @@ from collections.abc import Iterable, Sequence
 from msgspec.structs import replace
 from sqlalchemy import Connection, bindparam, select
 
-from tocsin.domain.alerts.job_signals import describe_signal
+from tocsin.domain.alerts.detection.job_signals import describe_signal
 from tocsin.domain.alerts.signal import Signal
 from tocsin.domain.deferred.attempts import Phase, attempt_so_far
 from tocsin.domain.executions.deploy_retries import advise_longer_retries

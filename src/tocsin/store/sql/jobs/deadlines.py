@@ -8,7 +8,11 @@ from typing import Any
 from sqlalchemy import Connection, Row, bindparam, case, delete, func, select, update
 from sqlalchemy.dialects import postgresql, sqlite
 
-from tocsin.domain.alerts.job_deadlines import GRACE, LostPeriods, was_replaced_by_newer_run
+from tocsin.domain.alerts.detection.job_deadlines import (
+    GRACE,
+    LostPeriods,
+    was_replaced_by_newer_run,
+)
 from tocsin.domain.executions.model import Execution
 from tocsin.domain.instant import Millis
 from tocsin.store.sql.alerts.tables import job_deadlines

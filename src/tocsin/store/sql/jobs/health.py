@@ -19,9 +19,9 @@ from sqlalchemy import (
     text,
 )
 
+from tocsin.domain.alerts.detection.job_deadlines import GRACE
 from tocsin.domain.alerts.incident import AlertType
 from tocsin.domain.alerts.incident_lifecycle import ONE_OFF_EXPIRY
-from tocsin.domain.alerts.job_deadlines import GRACE
 from tocsin.domain.executions.model import Reason, State, TriggerKind
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.health import JobHealth

@@ -2,7 +2,7 @@
 
 from sqlalchemy import ColumnElement, Connection, Executable, func, select
 
-from tocsin.domain.alerts.job_deadlines import grace_after_outage
+from tocsin.domain.alerts.detection.job_deadlines import grace_after_outage
 from tocsin.domain.instant import Millis
 from tocsin.domain.monitors.model import SHORTEST_OUTAGE
 from tocsin.domain.monitors.state import Outage

@@ -6,7 +6,7 @@ from sqlalchemy import Connection, delete
 from typing_extensions import override
 
 from tocsin.domain.access.audit import AuditEntry
-from tocsin.domain.alerts.daily_summary import SETTING, gets_daily_summary
+from tocsin.domain.alerts.summaries.daily_summary import SETTING, gets_daily_summary
 from tocsin.domain.schedule import schedule_from_json
 from tocsin.store.port.documents import (
     Document,

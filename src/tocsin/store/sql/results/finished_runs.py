@@ -8,7 +8,7 @@ from collections.abc import Callable, Sequence
 from collections.abc import Set as AbstractSet
 from functools import partial
 
-from tocsin.domain.alerts.rules_and_silences import NO_LIMITS, RunLimits
+from tocsin.domain.alerts.policy.rules import NO_LIMITS, RunLimits
 from tocsin.domain.executions.finished_runs import Outcomes
 from tocsin.domain.executions.model import Execution
 from tocsin.domain.instant import Millis

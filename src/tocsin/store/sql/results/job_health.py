@@ -6,13 +6,13 @@ from functools import partial
 
 from sqlalchemy import Connection, select
 
-from tocsin.domain.alerts.job_signals import (
+from tocsin.domain.alerts.detection.job_signals import (
     failure_signal,
     late_or_slow_signal,
     miss_signal,
     recovery_signal,
 )
-from tocsin.domain.alerts.rules_and_silences import NO_LIMITS, RunLimits
+from tocsin.domain.alerts.policy.rules import NO_LIMITS, RunLimits
 from tocsin.domain.alerts.signal import Signal
 from tocsin.domain.executions.finished_runs import Outcomes, Streaks
 from tocsin.domain.executions.model import Execution, State

@@ -11,7 +11,7 @@ from typing import Any
 from msgspec.structs import replace
 from sqlalchemy import Connection, bindparam, delete, func, select, text
 
-from tocsin.domain.alerts.blocked_runs import blocked_signal
+from tocsin.domain.alerts.detection.blocked_runs import blocked_signal
 from tocsin.domain.claims.misfire_and_overlap import (
     LiveCounts,
     apply_overlap_policy,

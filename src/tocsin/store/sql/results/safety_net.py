@@ -4,12 +4,13 @@ from collections import Counter
 from collections.abc import Collection, Sequence
 from dataclasses import replace
 
+from tocsin.domain.alerts.announcements.second_chance import follows_alert
+from tocsin.domain.alerts.detection.failure_share import share_signal
+from tocsin.domain.alerts.detection.job_deadlines import GRACE
+from tocsin.domain.alerts.detection.safety_net import proof_signal
 from tocsin.domain.alerts.incident import AlertType, Closing, SubjectKind
-from tocsin.domain.alerts.job_deadlines import GRACE
 from tocsin.domain.alerts.kinds import ALERT_KINDS
-from tocsin.domain.alerts.rules_and_silences import Rule
-from tocsin.domain.alerts.safety_net import proof_signal, share_signal
-from tocsin.domain.alerts.second_chance import follows_alert
+from tocsin.domain.alerts.policy.rules import Rule
 from tocsin.domain.alerts.signal import Signal, SignalKind
 from tocsin.domain.alerts.subjects import as_subject
 from tocsin.domain.executions.finished_runs import Outcomes

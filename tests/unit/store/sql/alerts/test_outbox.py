@@ -7,7 +7,7 @@ import pytest
 
 from tests.support.alert_desk import AlertDesk, delivered
 from tests.support.build import HOUR, MINUTE, NOW
-from tocsin.domain.alerts.due_notifications import FIRST_RETRY, PERMANENT_ERROR_RETRY
+from tocsin.domain.alerts.outbox.entry import FIRST_RETRY, PERMANENT_ERROR_RETRY
 
 START = NOW + MINUTE
 

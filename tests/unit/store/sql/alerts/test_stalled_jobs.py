@@ -7,7 +7,7 @@ from tests.support.build import DAY, MINUTE, NOW, SECOND, at, every, fail, trigg
 from tests.support.drive import add, claim_all, trigger
 from tests.unit.store.sql.scenarios import finish, hourly, start
 from tocsin.domain.alerts.incident import AlertType
-from tocsin.domain.alerts.rules_and_silences import SubjectSelector
+from tocsin.domain.alerts.policy.routing import SubjectSelector
 from tocsin.domain.jobs.model import JobStatus, Overlap
 
 

@@ -1,0 +1,1 @@
+"""Announcements: whether and when people hear of each subject of an incident."""

@@ -1,0 +1,1 @@
+"""Detection: the signals that runs, deadlines and the safety net raise."""

@@ -1,0 +1,1 @@
+"""Grouping: how signals open, extend and close incidents."""

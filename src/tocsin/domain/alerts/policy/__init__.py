@@ -1,0 +1,1 @@
+"""Policy: a namespace's rules, silences and channels, and what they ask for."""

@@ -1,0 +1,1 @@
+"""Summaries: the status boards and daily summaries that repeat what is known."""
