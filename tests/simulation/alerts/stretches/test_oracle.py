@@ -1,0 +1,130 @@
+"""The oracle accepts a record that keeps the promise, and finds the damage in one that does not."""
+
+from dataclasses import replace
+
+import pytest
+
+from tests.simulation.alerts.clock import DAY, HOUR, MINUTE
+from tests.simulation.alerts.stretches.messages import read_email
+from tests.simulation.alerts.stretches.oracle import Oracle
+from tests.simulation.alerts.stretches.record import (
+    PAGER,
+    Action,
+    Kind,
+    Message,
+    Record,
+    Result,
+    Run,
+    Subject,
+)
+
+RESULTS = {".": Result.SUCCEEDED, "F": Result.FAILED, "M": Result.MISSED, "x": Result.LOST}
+
+JOB = Subject(name="job-1", kind="job", first=HOUR, every=HOUR)
+OTHER = replace(JOB, name="job-2")
+POLL = replace(JOB, is_latest=True)
+PAGED = replace(JOB, channels=(PAGER,))
+MONITOR = replace(JOB, kind="monitor")
+CALL = Subject(name="job-1", kind="call", first=HOUR, is_latest=True)
+CHILD = Subject(name="job-2", kind="job", first=2 * HOUR, every=DAY, parent="job-1")
+
+
+def list_found(results, messages, actions=()):
+    """``results`` has a character for each run of a subject, and the rest succeed."""
+    subjects = {subject.name: subject for subject in results}
+    record = Record(subjects=subjects, end=9 * HOUR, messages=messages, actions=list(actions))
+    for subject, characters in results.items():
+        times = subject.list_times(record.end)
+        for at, character in zip(times, characters.ljust(9, "."), strict=False):
+            if result := RESULTS.get(character):
+                record.runs.append(Run(name=subject.name, at=at, scheduled=at, result=result))
+    return list(Oracle(record).violations)
+
+
+def alert(minute, *names, **fields):
+    fields = {"channel": "team", "kind": Kind.ALERT, "title": "Failed", "incident": 1} | fields
+    return Message(at=minute * MINUTE, down=frozenset(names), **fields)
+
+
+def page(minute, *names, key="a", **fields):
+    return alert(minute, *names, channel=PAGER, key=key, **fields)
+
+
+FIRST = alert(120, "job-1")
+
+
+@pytest.mark.parametrize(
+    ("results", "earlier", "needed", "kind"),
+    [
+        ({JOB: ".F"}, [], FIRST, "job"),
+        ({JOB: ".FFFFF", OTHER: "..F"}, [FIRST], alert(300, "job-2"), "job"),
+        ({POLL: "F"}, [], alert(60, "job-1"), "job"),
+        ({POLL: ".FF"}, [], alert(181, "job-1"), "second-chance"),
+        ({MONITOR: ".M"}, [], alert(124, "job-1"), "monitor"),
+        ({MONITOR: ".x.x"}, [], alert(304, "job-1"), "lost-run"),
+        ({CALL: "F"}, [], alert(60, "job-1"), "one-off"),
+        ({JOB: ".F", CHILD: " "}, [FIRST], alert(305, "job-2"), "child-waits"),
+        ({POLL: ".F", CHILD: " "}, [], alert(185, "job-2"), "chain-unheard"),
+    ],
+)
+def test_a_message_that_is_missing_late_or_a_summary_is_found(results, earlier, needed, kind):
+    assert list_found(results, [*earlier, needed]) == []
+    for damaged in (
+        [],
+        [replace(needed, at=needed.at + 3 * MINUTE)],
+        [replace(needed, kind=Kind.SUMMARY)],
+        [replace(needed, kind=Kind.ACTION)],
+    ):
+        assert list_found(results, earlier + damaged) == [kind]
+
+
+@pytest.mark.parametrize(
+    ("results", "messages"),
+    [({POLL: ".F"}, []), ({MONITOR: ".x"}, []), ({JOB: ".FFFFFFF", CHILD: " "}, [FIRST])],
+    ids=["second-chance", "single-lost-run", "covered"],
+)
+def test_what_is_forgiven_or_covered_needs_no_message(results, messages):
+    assert list_found(results, messages) == []
+
+
+@pytest.mark.parametrize(("minute", "found"), [(191, []), (200, ["dismissed"])])
+def test_an_action_ends_the_gap(minute, found):
+    close = Action(at=190 * MINUTE, verb="close", incident=1)
+    messages = [FIRST, alert(minute, "job-2")]
+    assert list_found({JOB: ".FFF", OTHER: "..FF"}, messages, [close]) == found
+
+
+def test_an_action_ends_a_second_chance():
+    close = Action(at=130 * MINUTE, verb="close", incident=1)
+    assert list_found({POLL: ".F"}, [alert(131, "job-1")], [close]) == []
+    assert list_found({POLL: ".F"}, [], [close]) == ["dismissed-unannounced"]
+
+
+@pytest.mark.parametrize(("key", "found"), [("b", []), ("a", ["no-page"])])
+def test_a_relapse_needs_a_new_page(key, found):
+    messages = [page(60, "job-1"), page(180, "job-1", key=key)]
+    assert list_found({PAGED: "F.FFFF"}, messages) == found
+
+
+@pytest.mark.parametrize(("minute", "found"), [(240, []), (180, ["early-resolve"])])
+def test_a_page_lasts_until_the_recovery(minute, found):
+    messages = [page(120, "job-1"), page(minute, kind=Kind.RESOLVE)]
+    assert list_found({PAGED: ".FF"}, messages) == found
+
+
+def test_a_healthy_job_may_not_be_called_down():
+    assert list_found({JOB: ""}, [FIRST]) == ["false-name"]
+
+
+@pytest.mark.parametrize(
+    ("title", "text", "down", "recovered"),
+    [
+        ("Late: job-2", "Late since Tue 02:15. waiting for job-1", {"job-2"}, set()),
+        ("Failed: job-1 and 1 more", "job-1, job-2: failed Tue 02:15", {"job-1", "job-2"}, set()),
+        ("Recovered: job-1; 1 still down", "job-2: failed Tue 02:15", {"job-2"}, {"job-1"}),
+        ("Failed and recovered: job-1; 1 still down", "", set(), {"job-1"}),
+    ],
+)
+def test_an_email_names_its_subjects(title, text, down, recovered):
+    message = read_email("team", 0, title, text)
+    assert (message.down, message.recovered) == (down, recovered)
