@@ -9,7 +9,10 @@ import pytest
 
 from tests.support.alerts import NOW, notice, subject
 from tocsin.channels.email_message import build_email
-from tocsin.domain.alerts.incident import AlertType, Closing, SubjectKind
+from tocsin.channels.email_outline import outline_email
+from tocsin.channels.links import collect_links
+from tocsin.channels.texts import format_headline
+from tocsin.domain.alerts.incident import AlertType, Closing, Link, SubjectKind
 from tocsin.domain.alerts.notification import NotificationType
 from tocsin.domain.instant import HOUR, MINUTE
 
@@ -94,3 +97,21 @@ def test_the_email_counts_the_jobs_that_it_does_not_list(read):
 def test_the_email_names_a_retry_only_where_it_is_safe(read, both, second, changes, command):
     text = read(job(0, **both), job(1, **both, **second), **changes)
     assert re.findall("`tocsin .*?`", text) == ([command] if command else [])
+
+
+def test_a_shared_outage_names_its_host_and_the_job_of_each_response_and_link():
+    failed = {"kind": SubjectKind.JOB, "links": (), "host": "app.example.com", "error": "HTTP 500"}
+    runbook = (Link(title="Runbook", url="https://wiki.example/billing"),)
+    jobs = [
+        subject("extract", output="No space left", execution_id="1", since=NOW - 2, **failed),
+        subject("copy", output="No space left", execution_id="2", since=NOW - 1, **failed),
+        subject(
+            "billing", output="locked", execution_id="3", since=NOW, **failed | {"links": runbook}
+        ),
+    ]
+    message = notice(NotificationType.GREW, *jobs, public_url="https://tocsin.example")
+    assert format_headline(message) == "Failed: billing and 2 more on app.example.com"
+    responses = [("Response of billing", "locked"), ("Response of copy", "No space left")]
+    assert outline_email(message).causes[1:] == responses
+    titles = [link.title for link in collect_links(message)[1:]]
+    assert titles == ["Run of billing", "Runbook of billing"]

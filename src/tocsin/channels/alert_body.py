@@ -24,9 +24,11 @@ from tocsin.channels.texts import (
     truncate_start,
 )
 from tocsin.domain.alerts.incident import AlertType, Closing, Subject, SubjectKind
+from tocsin.domain.alerts.incident_title import MAX_NAMES
 from tocsin.domain.alerts.notification import Notification, NotificationType, RunOutput
 from tocsin.domain.instant import parse_instant
 from tocsin.domain.sentences import capitalize
+from tocsin.domain.targets.description import fingerprint
 from tocsin.domain.wording.phrases import format_namespace_option
 from tocsin.domain.wording.subjects import describe_failure, get_subject_words
 
@@ -57,21 +59,33 @@ _RUN_ENDS = {"succeeded": "succeeded", "failed": "failed", "cancelled": "was can
 
 
 def get_output_excerpt(notice: Notification, length: int) -> tuple[str, str] | None:
-    """Return a label and an output excerpt for the first failing job or monitor that has output.
+    """Return a label and an output excerpt for the first failing job or monitor that has output."""
+    subjects = list_subjects_with_output(notice)
+    return format_output_excerpt(subjects[0], notice, length) if subjects else None
 
-    The excerpt is the start of an HTTP response or the end of a program's output, where the cause
-    of a failure usually appears.
-    """
+
+def list_subjects_with_output(notice: Notification) -> list[Subject]:
+    """Return the first failing subjects whose output differs, and says more than their error."""
+    found: dict[str, Subject] = {}
     for subject in list_failing_subjects(notice):
-        text = clean_lines(mask_credentials_cached(subject.output))
-        if one_line(text) in truncate(one_line(error_text(subject, notice)), 100):
-            continue
-        lines = [line for line in text.splitlines() if line]
-        of = format_of_subject(subject, notice)
-        if subject.kind is SubjectKind.JOB and not subject.from_worker and TRACEBACK not in text:
-            return f"Response{of}", truncate("\n".join(lines[:_OUTPUT_LINES]), length)
-        return f"Output{of}", truncate_start("\n".join(lines[-_OUTPUT_LINES:]), length)
-    return None
+        text = one_line(mask_credentials_cached(subject.output))
+        if text not in truncate(one_line(error_text(subject, notice)), 100):
+            found.setdefault(fingerprint(text), subject)
+        if len(found) == MAX_NAMES:
+            break
+    return [*found.values()]
+
+
+def format_output_excerpt(subject: Subject, notice: Notification, length: int) -> tuple[str, str]:
+    """Return a label, and the start of a response or the end of a program's output.
+
+    That is where the cause of a failure usually appears.
+    """
+    text = clean_lines(mask_credentials_cached(subject.output))
+    lines, of = [line for line in text.splitlines() if line], format_of_subject(subject, notice)
+    if subject.kind is SubjectKind.JOB and not subject.from_worker and TRACEBACK not in text:
+        return f"Response{of}", truncate("\n".join(lines[:_OUTPUT_LINES]), length)
+    return f"Output{of}", truncate_start("\n".join(lines[-_OUTPUT_LINES:]), length)
 
 
 def run_output_end(notice: Notification) -> str:

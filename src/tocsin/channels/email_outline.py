@@ -33,8 +33,10 @@ def outline_email(notice: Notification) -> EmailOutline:
     if errors and errors[0]:
         label = "Error" if is_shared else f"Error{texts.format_of_subject(down[0], notice)}"
         causes.append((label, texts.truncate(errors[0], MAX_ERROR)))
-    if excerpt := alert_body.get_output_excerpt(notice, MAX_OUTPUT):
-        causes.append(excerpt)
+    shown = alert_body.list_subjects_with_output(notice)
+    causes += (
+        alert_body.format_output_excerpt(own, notice, MAX_OUTPUT // len(shown)) for own in shown
+    )
     subjects, omitted = texts.subjects_to_list(notice, MAX_SUBJECTS)
     error = 0 if is_shared else MAX_ERROR
     return EmailOutline(

@@ -3,7 +3,14 @@
 import re
 from collections.abc import Sequence
 
-from tocsin.channels.texts import MAX_NAME, format_of_subject, one_line, truncate
+from tocsin.channels.alert_body import list_subjects_with_output
+from tocsin.channels.texts import (
+    MAX_NAME,
+    format_of_subject,
+    list_failing_subjects,
+    one_line,
+    truncate,
+)
 from tocsin.domain.alerts.incident import Link, Subject
 from tocsin.domain.alerts.notification import Notification
 from tocsin.domain.ui_links import page_url
@@ -24,7 +31,8 @@ def collect_links(notice: Notification, limit: int = 5, *, budget: int = 10_000)
     incident = notice.incident
     if notice.url is not None:
         found[notice.url] = Link(title="Open in Tocsin", url=notice.url)
-    for subject in incident.down if incident.open else ():
+    # The run is that of the first output or error that the message shows.
+    for subject in (*list_subjects_with_output(notice), *list_failing_subjects(notice)):
         if url := execution_url(subject, notice):
             title = "Run" + format_of_subject(subject, notice)
             found[url] = Link(title=truncate(title, MAX_NAME), url=url)
@@ -33,6 +41,8 @@ def collect_links(notice: Notification, limit: int = 5, *, budget: int = 10_000)
         for link in subject.links:
             if re.fullmatch(r"https?://[^\s\x00-\x1f\x7f]{1,2000}", link.url, re.IGNORECASE):
                 title = truncate(one_line(link.title), MAX_NAME) or truncate(link.url, MAX_NAME)
+                if sum(link in other.links for other in incident.subjects) == 1:
+                    title += format_of_subject(subject, notice)
                 found.setdefault(link.url, Link(title=title, url=link.url))
     fitting: list[Link] = []
     for link in found.values():

@@ -17,6 +17,7 @@ from tocsin.domain.alerts.incident import (
     SubjectKind,
     measure_downtime,
 )
+from tocsin.domain.alerts.incident_title import find_shared_host
 from tocsin.domain.alerts.notification import Notification, NotificationType
 from tocsin.domain.alerts.subject_order import worst_first
 from tocsin.domain.components.problem import format_title
@@ -34,7 +35,12 @@ from tocsin.domain.wording.phrases import (
     join_names,
     localize_times,
 )
-from tocsin.domain.wording.subjects import describe_subject, get_subject_words, is_undone_work
+from tocsin.domain.wording.subjects import (
+    add_host,
+    describe_subject,
+    get_subject_words,
+    is_undone_work,
+)
 
 MAX_NAME: Final = 80
 """Maximum length of a job's or monitor's name within a line."""
@@ -339,6 +345,8 @@ def _summarize_incident(notice: Notification) -> str:
         if count > 1:
             comma = "," if _is_about_components(notice) else ""
             text += f"{comma} and {count - 1:,} more"
+    if incident.open and (host := find_shared_host(down)) and not notice.combined:
+        text = add_host(text, _clean_name(host))
     if incident.open and 0 < (paused := _count_paused(notice)) < count:
         text += f", {paused:,} paused by a rule"
     if notice.combined or notice.superseded:

@@ -100,7 +100,7 @@ async def test_a_script_warns_if_it_goes_on_after_an_error_or_gets_another_shell
 
 @pytest.mark.parametrize(("method", "status"), [("POST", 201), ("PUT", 200)])
 async def test_a_batch_names_the_jobs_among_its_first_shell_texts(api, monkeypatch, method, status):
-    monkeypatch.setattr(responses, "MAX_READ_COMMANDS", 3)
+    monkeypatch.setattr(responses, "MAX_CHECKED_JOBS", 3)
     jobs = [job("named", "backup", None), job("fine", "work"), *map(job, "abc")]
     text = await warning(api, method, ":batch", {"jobs": jobs}, status)
     assert text.startswith(f"a: {HIDES}")

@@ -389,7 +389,12 @@ def unknown_result(summary, **expected):
     return story("warning", headline, rows=[], labels=labels, **ONE_UNKNOWN | expected)
 
 
-@unknown_result("Ran, result unknown", badge="up")
+def accepted_result():
+    labels = {"monitors/backup": ("unknown", "Unknown", "Ran, result unknown")}
+    return story("ok", GREEN, labels=labels, badge="up")
+
+
+@accepted_result()
 async def a_monitor_that_missed_a_run_is_resumed_and_runs_without_a_result(site):
     await miss_a_run(site, accept_unproven=True)
     await pause_and_resume(site, "/monitors/backup")
@@ -425,7 +430,7 @@ async def a_resumed_monitors_new_schedule_also_expects_the_missed_run(site):
     await site.api("PATCH", "/monitors/backup", {"schedule": {"cron": "0 2 11,12,13 * *"}})
 
 
-@unknown_result("Ran, result unknown", badge="up")
+@accepted_result()
 async def a_monitors_unknown_results_are_accepted(site):
     await run_monitor(site, "ended", accept_unproven=True)
 

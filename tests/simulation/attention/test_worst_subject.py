@@ -15,7 +15,7 @@ async def get_leaders(site):
     """Return whom the incident and the overview name first."""
     (incident,) = (await site.api("GET", "/incidents"))["items"]
     (item,) = (await site.api("GET", "/attention:summary"))["items"]
-    return {incident["subjects"][0]["name"], item["title"].split()[0]}
+    return {incident["subjects"][0]["name"], item["title"].split()[0].rstrip(",")}
 
 
 async def add_rules(site):

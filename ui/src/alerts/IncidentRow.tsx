@@ -1,20 +1,23 @@
 import { Button } from "@mantine/core";
 import { Link } from "react-router";
-import type { IncidentOut } from "../api/schema";
+import type { IncidentOut, SubjectOut } from "../api/schema";
 import { useSession } from "../api/session";
 import { describeSelection } from "../components/applyToEach";
 import { Guarded } from "../components/Guarded";
 import { usePageShortcuts } from "../components/shortcuts";
 import { RelTime, useTicking } from "../components/Time";
+import { failedThemselves } from "../incident/causes";
 import { serverTime } from "../lib/clock";
 import { useZone } from "../lib/prefs";
 import { capitalize } from "../lib/text";
 import { WorkButton } from "../work/WorkButton";
-import { describeCondition, formatDowntime, incidentTitle, jobsToRepair } from "./format";
+import { describeCondition, displayName, formatDowntime, jobsToRepair } from "./format";
 import { Links } from "./Links";
 import { IncidentMark } from "./Severity";
 import { SilenceMark } from "./Silenced";
 import { useIncident } from "./useIncident";
+
+const MAX_NAMED = 3;
 
 /** A row of an incident list, with its title, condition, error and actions. */
 export function IncidentRow({ incident, current }: { incident: IncidentOut; current?: boolean }) {
@@ -29,7 +32,7 @@ export function IncidentRow({ incident, current }: { incident: IncidentOut; curr
       <IncidentMark incident={incident} />
       <div className="entry-text">
         <Link className="name entry-name" to={`/incidents/${incident.number}`}>
-          {incidentTitle(incident)}
+          {incident.title}
         </Link>{" "}
         <SilenceMark silence={incident.silences[0]} />
         <IncidentCondition incident={incident} />
@@ -39,12 +42,10 @@ export function IncidentRow({ incident, current }: { incident: IncidentOut; curr
   );
 }
 
+/** What is wrong with the first subjects that have failed themselves. */
 export function IncidentCondition({ incident }: { incident: IncidentOut }) {
-  const zone = useZone();
   const first = incident.subjects[0];
-  const condition = useTicking(() =>
-    first ? describeCondition(first, zone, serverTime.now()) : "",
-  );
+  const failed = failedThemselves(incident).slice(0, MAX_NAMED);
   if (incident.closed_at) {
     return (
       <div className="dim">
@@ -54,11 +55,32 @@ export function IncidentCondition({ incident }: { incident: IncidentOut }) {
   }
   return (
     <>
-      <div>{condition}</div>
-      {first?.error && !first.waits_for_parent && <div className="dim cut">{first.error}</div>}
+      {failed.map((subject) => (
+        <SubjectCondition key={subject.id} subject={subject} isNamed={failed.length > 1} />
+      ))}
       {incident.undeliverable && <div className="tone-warn">No working channel</div>}
       {incident.muted && <MutedNote />}
       {first && <Links links={first.links} />}
+    </>
+  );
+}
+
+function SubjectCondition({ subject, isNamed }: { subject: SubjectOut; isNamed: boolean }) {
+  const zone = useZone();
+  const condition = useTicking(() => describeCondition(subject, zone, serverTime.now()));
+  const error = !subject.waits_for_parent && subject.error;
+  if (isNamed) {
+    return (
+      <div className="wrap">
+        {displayName(subject)}: {condition}
+        {error && <span className="dim"> · {error}</span>}
+      </div>
+    );
+  }
+  return (
+    <>
+      <div>{condition}</div>
+      {error && <div className="dim cut">{error}</div>}
     </>
   );
 }
@@ -102,7 +124,7 @@ export function Acknowledge({ incident, primary }: { incident: IncidentOut; prim
           variant={primary ? "filled" : "default"}
           disabled={disabled}
           loading={acknowledge.isPending}
-          aria-label={`Acknowledge ${incidentTitle(incident)}`}
+          aria-label={`Acknowledge ${incident.title}`}
           onClick={() => acknowledge.mutate()}
         >
           Acknowledge

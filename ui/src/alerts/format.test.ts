@@ -4,7 +4,6 @@ import {
   byUrgency,
   describeCondition,
   formatDowntime,
-  incidentTitle,
   jobsToRepair,
   subjectsToMark,
 } from "./format";
@@ -49,6 +48,7 @@ const subject = (overrides: Partial<SubjectOut>): SubjectOut => ({
 const incident = (overrides: Partial<IncidentOut>): IncidentOut => ({
   id: "id",
   number: 1,
+  title: "import",
   severity: "critical",
   opened_at: "2026-12-24T00:30:00Z",
   updated_at: "2026-12-24T00:30:00Z",
@@ -79,15 +79,6 @@ it("shows the server's words for a subject, with times in the reader's zone", ()
   const wait = { phrase, waits_for_parent: true, error: "waiting for load" };
   expect(condition(wait)).toBe("Waiting for load");
   expect(condition({ ...wait, recovered_at: at })).toBe("Recovered 03:00, after 1h 30m");
-});
-
-it("titles an incident after the subjects that are down", () => {
-  expect(incidentTitle(incident({}))).toBe("import");
-  expect(incidentTitle(incident({ subjects: [subject({ title: "Nightly import" })] }))).toBe(
-    "Nightly import",
-  );
-  expect(incidentTitle(incident({ subject_count: 5, down_count: 3 }))).toBe("import and 2 others");
-  expect(incidentTitle(incident({ subject_count: 5, down_count: 0 }))).toBe("import and 4 others");
 });
 
 it("sorts severe and unacknowledged incidents first", () => {

@@ -1,7 +1,7 @@
 import type { IncidentOut, NotificationType, Severity, SubjectOut } from "../api/schema";
 import type { Tone } from "../lib/labels";
 import { formatPhrase } from "../lib/phrase";
-import { capitalize, count } from "../lib/text";
+import { capitalize } from "../lib/text";
 import { formatDuration } from "../lib/time";
 import type { Named, Subject } from "../work/requests";
 
@@ -24,16 +24,6 @@ export function describeCondition(subject: SubjectOut, zone: string, now: number
 
 export function displayName(subject: Pick<SubjectOut, "title" | "name">): string {
   return subject.title || subject.name;
-}
-
-/**
- * A title such as `import and 3 others`. It counts the subjects that are down, or all if none is.
- */
-export function incidentTitle(incident: IncidentOut): string {
-  const first = incident.subjects[0];
-  if (!first) return `Incident ${incident.number}`;
-  const many = incident.down_count || incident.subject_count;
-  return many > 1 ? `${displayName(first)} and ${count(many - 1, "other")}` : displayName(first);
 }
 
 export function notificationTypeLabel(notificationType: string): string {

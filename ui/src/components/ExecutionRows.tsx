@@ -18,6 +18,7 @@ import { Bands, BandsAbove, BandsBelow } from "./Bands";
 import { ErrorNote } from "./ErrorNote";
 import { LoadMore, UpdatesPaused } from "./LoadMore";
 import { NameLink } from "./NameLink";
+import { NextAttempt } from "./NextAttempt";
 import { StateBadge } from "./State";
 import { ClockTime } from "./Time";
 import { useRowKeys } from "./useRowKeys";
@@ -347,6 +348,11 @@ export function ExecutionDetails({ execution }: { execution: ExecutionOut }) {
     <>
       {params && <span className="run-params">{params}</span>}
       {params && result && " · "}
+      {execution.next_attempt && (
+        <>
+          <NextAttempt run={execution} /> after{" "}
+        </>
+      )}
       {result}
       {execution.original_fire_time && (
         <>
@@ -368,9 +374,8 @@ function detailsText(execution: ExecutionOut): string {
         : "";
     return range + (execution.reason_text ?? "");
   }
-  if (execution.state === "pending" && execution.available_at === null)
+  if (execution.state === "pending" && execution.available_at === null && !execution.next_attempt)
     return "waiting for its pool";
-  if (execution.state === "pending" && execution.attempt_count > 0) return "waiting to retry";
   if (execution.queued) return "waiting for the previous run";
   const latest = execution.latest_attempt;
   if (latest?.waiting_for) return `waiting for ${latest.waiting_for}`;

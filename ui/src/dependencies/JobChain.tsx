@@ -2,6 +2,7 @@ import { useQuery } from "@tanstack/react-query";
 import { Fragment } from "react";
 import { Link } from "react-router";
 import type { JobOut, ParentOut } from "../api/schema";
+import { formatPeriod } from "../periods/states";
 import { groupEntries } from "../work/entries";
 import { choicesQuery } from "../work/requests";
 import { Chain } from "./Chain";
@@ -17,6 +18,7 @@ export function JobChain({ job }: { job: JobOut }) {
     parents = [],
     children = [],
     more_children,
+    fire_time,
   } = useQuery(dependenciesQuery(job)).data ?? {};
   const drawn = useQuery(chainQuery("job", job.id)).data?.members;
   const enabled = children.length > 0;
@@ -32,6 +34,9 @@ export function JobChain({ job }: { job: JobOut }) {
             <Names relatives={parents} />
             {job.wait && <span className="dim">, for up to {job.wait}</span>}
           </dd>
+          {fire_time && parents.length > 1 && (
+            <Pairing job={job} time={fire_time} parents={parents} />
+          )}
         </>
       )}
       {children.length > 0 && (
@@ -52,6 +57,32 @@ export function JobChain({ job }: { job: JobOut }) {
       undone={new Map(groupEntries(undone).map((group) => [group[0].job_id, group.length]))}
       footer={footer}
     />
+  );
+}
+
+/** Which run of each parent one of the job's coming runs waits for. */
+function Pairing({
+  job,
+  time,
+  parents,
+}: {
+  job: JobOut;
+  time: string;
+  parents: readonly ParentOut[];
+}) {
+  const zone = (job.inherited_schedule ?? job.schedule).timezone;
+  const format = (at: string) => formatPeriod(at, zone);
+  const paired = parents.flatMap(({ name, fire_time }) =>
+    fire_time ? `${name} of ${format(fire_time)}` : [],
+  );
+  if (paired.length === 0) return null;
+  return (
+    <>
+      <dt>Uses</dt>
+      <dd data-testid="pairing">
+        The run of {format(time)} {zone} waits for {paired.join(", ")}.
+      </dd>
+    </>
   );
 }
 

@@ -60,8 +60,8 @@ export function ParentFields({ editor }: { editor: Editor<JobForm, JobOut> }) {
       />
       {follows && (
         <p className="dim" style={{ gridColumn: "1 / -1", margin: 0 }}>
-          The job has the schedule and time zone of {first ?? "the first job above"}. Each run
-          starts when the jobs above have succeeded for the same scheduled time.
+          The job has the schedule and time zone of {first ?? "the first job above"}. Each run waits
+          for the last run that each job above had scheduled by then, so put the latest first.
         </p>
       )}
       {!follows && first && (

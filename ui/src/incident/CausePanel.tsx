@@ -14,7 +14,7 @@ export function CausePanel({ incident }: { incident: IncidentOut }) {
     <Panel title={causes.length > 1 ? "Causes" : "Cause"} flush>
       <ul className="subjects">
         {causes.map((cause) => (
-          <CauseView key={cause.subjects[0]?.id} cause={cause} named={causes.length > 1} />
+          <CauseView key={cause.subjects[0]?.id} cause={cause} named={incident.subject_count > 1} />
         ))}
       </ul>
     </Panel>
@@ -37,6 +37,9 @@ function CauseView({ cause: { example, subjects }, named }: { cause: Cause; name
         <div className="cause wrap">{error ?? headline(example)}</div>
         {named && <div className="dim wrap">{abbreviateList(subjects.map(displayName))}</div>}
       </div>
+      {output && !error?.includes(output) && subjects.length > 1 && (
+        <div className="dim wrap">From {displayName(example)}:</div>
+      )}
       {output && !error?.includes(output) && (
         // biome-ignore lint/a11y/noNoninteractiveTabindex: it scrolls
         <pre className="code wrap cause-output" tabIndex={0}>
@@ -70,7 +73,7 @@ function CauseView({ cause: { example, subjects }, named }: { cause: Cause; name
             <>
               {" · "}
               <Link className="link" to={`/executions/${example.execution_id}`}>
-                View run
+                View run{named && ` of ${displayName(example)}`}
               </Link>
             </>
           )}

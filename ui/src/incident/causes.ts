@@ -7,21 +7,24 @@ export interface Cause {
   subjects: readonly SubjectOut[];
 }
 
-/**
- * Groups the subjects that are down (or all, if none is) by cause, in the server's order. A job that
- * waits for another of them is no cause.
- */
-export function causesOf(incident: Pick<IncidentOut, "subjects">): Cause[] {
+/** The subjects that are down (or all, if none is), without the jobs that wait for one of them. */
+export function failedThemselves(incident: Pick<IncidentOut, "subjects">): SubjectOut[] {
   const down = incident.subjects.filter((subject) => subject.recovered_at === null);
-  const groups = new Map<string, SubjectOut[]>();
   const subjects = down.length > 0 ? down : incident.subjects;
   const ids = new Set(subjects.map(({ id }) => id));
-  for (const subject of subjects) {
-    if (subject.waits_for_parent && subject.caused_by.some((id) => ids.has(id))) continue;
-    // Group jobs by host, because response bodies often differ by a request id. Group monitors by
-    // output, because an error such as "exit status 1" does not identify the cause.
-    const detail = subject.kind === "job" ? subject.host : subject.output;
-    const key = JSON.stringify([subject.kind, subject.trouble, subject.error, detail]);
+  return subjects.filter(
+    (subject) => !(subject.waits_for_parent && subject.caused_by.some((id) => ids.has(id))),
+  );
+}
+
+/** Groups the subjects that have failed themselves by their error and output. */
+export function causesOf(incident: Pick<IncidentOut, "subjects">): Cause[] {
+  const groups = new Map<string, SubjectOut[]>();
+  for (const subject of failedThemselves(incident)) {
+    // Responses with the same meaning often differ by a request id or a time.
+    const output = subject.output?.split(/\W+/).filter((word) => !/\d/.test(word));
+    const host = subject.kind === "job" && subject.host;
+    const key = JSON.stringify([subject.kind, subject.trouble, subject.error, host, output]);
     groups.set(key, [...(groups.get(key) ?? []), subject]);
   }
   return [...groups.values()].map((group) => ({

@@ -5,6 +5,7 @@ import { abbreviateList } from "../alerts/scope";
 import { messageOf } from "../api/problem";
 import { executionQuery } from "../api/queries";
 import type { JobOut, UndoneOut, WarningOut } from "../api/schema";
+import { lastError, NextAttempt } from "../components/NextAttempt";
 import { useTicking } from "../components/Time";
 import { ParentResults, WaitDeadline } from "../dependencies/ParentWait";
 import { unmetNames } from "../dependencies/parents";
@@ -32,7 +33,7 @@ export function JobProblemPanel({
   warnings,
 }: Props & { warnings: readonly WarningOut[] }) {
   const zone = useZone();
-  const { condition, entry, waiting, onlyWaits, undone } = problem;
+  const { condition, entry, waiting, onlyWaits, retrying, undone } = problem;
   const runId = onlyWaits ? null : problem.run;
   const run = useQuery({ ...executionQuery(runId ?? ""), enabled: runId !== null }).data;
   const described = useTicking(() =>
@@ -43,7 +44,10 @@ export function JobProblemPanel({
   const [tone, headline] = summarize(job, problem, described);
   // The entry of an incident may be about an earlier run, and only a failure is told by its run.
   const attempt = condition?.trouble === "failed" ? run?.latest_attempt : undefined;
-  const error = (job.failing_since && (attempt?.cause ?? run?.error)) || problem.error;
+  const error =
+    (job.failing_since && (attempt?.cause ?? run?.error)) ||
+    problem.error ||
+    (retrying && lastError(retrying));
   const cause = error && capitalize(error) === headline ? null : error;
   const stored = entry?.output ? { text: entry.output, is_end: false } : null;
   const subject = { kind: "job", id: job.id, name: job.name } as const;
@@ -81,7 +85,14 @@ export function JobProblemPanel({
         )
       }
     >
+      {retrying && (
+        <div data-testid="next-attempt">
+          {condition && `Another run has failed with ${lastError(retrying)}. `}
+          Next is <NextAttempt run={retrying} />.
+        </div>
+      )}
       {job.warning && <div data-testid="job-warning">{job.warning}</div>}
+      {problem.order && <div>{capitalize(problem.order)}.</div>}
       {attempt?.warning && <div>{capitalize(attempt.warning)}</div>}
       {waiting && onlyWaits && (
         <section aria-label="Waiting run">
@@ -100,7 +111,9 @@ function summarize(job: JobOut, problem: JobProblem, condition: string): [Tone, 
     return [condition || repairable ? "warn" : "quiet", `Waiting for ${unmetNames(waiting)}`];
   if (condition)
     return [job.failing_since || job.health?.state === "down" ? "bad" : "warn", condition];
+  if (problem.retrying) return ["warn", `Attempt ${problem.retrying.attempt_count} failed`];
   if (job.warning) return ["warn", "Check the runner"];
+  if (problem.order) return ["warn", "Check the order of its parents"];
   if (problem.undoneError) return ["warn", "Work may be undone"];
   const isOwn =
     undone?.total || undone?.expired || toRepair.some(({ job_id }) => job_id === job.id);

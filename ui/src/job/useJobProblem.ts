@@ -2,6 +2,7 @@ import { useQuery } from "@tanstack/react-query";
 import { executionPageQuery } from "../api/queries";
 import type { JobOut } from "../api/schema";
 import { awaitsParents } from "../dependencies/parents";
+import { dependenciesQuery } from "../dependencies/query";
 import { canTrigger } from "../jobs/query";
 import { PERIODS, POLL_INTERVAL_MS } from "../periods/queries";
 import { useOpenIncident } from "../subject/useOpenIncident";
@@ -18,9 +19,9 @@ export type JobProblem = NonNullable<ReturnType<typeof useJobProblem>>;
 /** Everything that is wrong with a job or holds it up, or `null` if nothing does. */
 export function useJobProblem(job: JobOut) {
   const { incident, entry } = useOpenIncident(job.id);
-  // Only a job with parents can have a run that waits for one.
-  const hasParents = Boolean(job.after);
-  const runs = useQuery({ ...recentRunsQuery(job.id), enabled: hasParents }).data?.items;
+  const runs = useQuery(recentRunsQuery(job.id)).data?.items;
+  const order = useQuery({ ...dependenciesQuery(job), enabled: (job.after?.length ?? 0) > 1 }).data
+    ?.warning;
   const undone = useQuery({
     queryKey: [PERIODS, "first undone", job.id],
     queryFn: () => listUndone({ job: job.id, ranges: true, limit: UNDONE_SHOWN }),
@@ -36,10 +37,14 @@ export function useJobProblem(job: JobOut) {
   // A large incident lists only some of its jobs, but their health says the same.
   const alert =
     entry ?? (reason && reason !== "undone" && since ? { trouble: reason, phrase } : null);
-  const waiting = hasParents ? runs?.find(awaitsParents) : undefined;
+  const waiting = runs?.find(awaitsParents);
+  const retrying = runs?.find((run) => run.next_attempt);
   const { total = 0, expired = 0 } = undone.data ?? {};
   const lacksWork = total + expired + toRepair.length > 0;
-  if (!(failure || alert || waiting || job.warning || lacksWork || undone.error)) return null;
+  if (
+    !(failure || alert || waiting || retrying || order || job.warning || lacksWork || undone.error)
+  )
+    return null;
   const failed = job.last_execution?.state === "failed" ? job.last_execution : null;
   return {
     incident: failure || alert || waiting ? incident : undefined,
@@ -51,9 +56,13 @@ export function useJobProblem(job: JobOut) {
       (failure && failed?.id) ??
       entry?.execution_id ??
       (failure || alert ? execution_id : null) ??
+      retrying?.id ??
       null,
     waiting,
-    onlyWaits: waiting !== undefined && !failure,
+    retrying,
+    /** Set if another order of its parents would give it fresher results. */
+    order,
+    onlyWaits: waiting !== undefined && !(failure || retrying),
     undone: undone.data,
     undoneError: undone.error,
     toRepair,

@@ -11,6 +11,7 @@ import { AttemptView, RequestView } from "../components/AttemptView";
 import { askForNote } from "../components/askForNote";
 import { ErrorNote } from "../components/ErrorNote";
 import { Guarded } from "../components/Guarded";
+import { NextAttempt } from "../components/NextAttempt";
 import { Panel, SkeletonLines } from "../components/Panel";
 import { StateBadge } from "../components/State";
 import { ClockTime, RelTime } from "../components/Time";
@@ -173,7 +174,7 @@ function ExecutionView({ execution }: { execution: ExecutionOut }) {
               execution.attempts.length > 0 &&
               execution.available_at && (
                 <div className="blank">
-                  Next attempt <RelTime at={execution.available_at} />.
+                  Next is <NextAttempt run={execution} />.
                 </div>
               )}
           </Panel>

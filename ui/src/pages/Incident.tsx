@@ -3,13 +3,7 @@ import { IconCheck, IconChecks, IconRefresh } from "@tabler/icons-react";
 import { useQuery } from "@tanstack/react-query";
 import { Link, useParams } from "react-router";
 import { DeliveryWarning } from "../alerts/DeliveryWarning";
-import {
-  formatDowntime,
-  incidentTitle,
-  isAboutUndoneWork,
-  jobsToRepair,
-  severityDisplay,
-} from "../alerts/format";
+import { formatDowntime, isAboutUndoneWork, jobsToRepair, severityDisplay } from "../alerts/format";
 import { incidentMutations, incidentQuery } from "../alerts/queries";
 import { SeverityBadge } from "../alerts/Severity";
 import { SilenceNote } from "../alerts/Silenced";
@@ -41,7 +35,7 @@ import { NotFound } from "./NotFound";
 export default function Incident() {
   const { ref = "" } = useParams();
   const incident = useQuery(incidentQuery(ref));
-  useTitle(incident.data ? `${incidentTitle(incident.data)} · Incident` : "Incident");
+  useTitle(incident.data ? `${incident.data.title} · Incident` : "Incident");
   if (incident.error && !incident.data) {
     return isMissing(incident.error) ? (
       <NotFound what="incident" why="It may have been deleted, or you may not have access." />
@@ -104,7 +98,7 @@ function IncidentHeader({ incident }: { incident: IncidentOut }) {
     <div className="page-head">
       <div className="grow" style={{ minWidth: 240 }}>
         <h1 style={{ display: "flex", gap: "4px 10px", alignItems: "center", flexWrap: "wrap" }}>
-          {incidentTitle(incident)}
+          {incident.title}
           <span style={{ fontSize: "0.875rem" }} role="status">
             {open ? (
               <SeverityBadge severity={incident.severity} />

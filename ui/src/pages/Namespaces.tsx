@@ -1,6 +1,6 @@
 import { useQuery } from "@tanstack/react-query";
 import { NewNamespace } from "../access/NewNamespace";
-import { byUrgency, describeCondition, incidentTitle } from "../alerts/format";
+import { byUrgency, describeCondition } from "../alerts/format";
 import { IncidentMark } from "../alerts/Severity";
 import { SilenceMark } from "../alerts/Silenced";
 import type { NamespaceSummaryOut, SubjectOut } from "../api/schema";
@@ -109,7 +109,7 @@ function Summary({ summary }: { summary: NamespaceSummaryOut }) {
               <IncidentMark incident={incident} />
               <div className="entry-text">
                 <a className="name entry-name" href={hrefOf(`/incidents/${incident.number}`, name)}>
-                  {incidentTitle(incident)}
+                  {incident.title}
                 </a>{" "}
                 <SilenceMark silence={incident.silences[0]} />
                 <Cause subject={incident.subjects[0]} />

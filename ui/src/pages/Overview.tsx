@@ -13,6 +13,7 @@ import { NextRuns } from "../overview/NextRuns";
 import { NextSteps } from "../overview/NextSteps";
 import { OtherNamespaces } from "../overview/OtherNamespaces";
 import { attentionQuery, FIRST_ROWS, undoneTotalsQuery } from "../overview/queries";
+import { Retries } from "../overview/Retries";
 import { ShowMore } from "../overview/ShowMore";
 import { StatusIcon } from "../overview/StatusIcon";
 import { summarizeStatus } from "../overview/statusSummary";
@@ -77,6 +78,7 @@ export default function Overview() {
         {undone.data && <UndoneLink list={undone.data} counted={counted} />}
       </section>
       {!headline.isAboutCluster && <ClusterProblems problems={replication?.problems} />}
+      <Retries />
       <OtherNamespaces isEmpty={Boolean(empty)} />
       {empty && (
         <Suspense fallback={null}>

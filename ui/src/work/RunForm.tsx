@@ -21,6 +21,7 @@ import RepairForm from "./RepairForm";
 import { READ_ONCE } from "./requests";
 import { defaultMode, type RunMode } from "./runModes";
 import { SingleRun } from "./SingleRun";
+import { WaitingRun } from "./WaitingRun";
 import { WorkButton } from "./WorkButton";
 
 interface Props {
@@ -85,6 +86,7 @@ function Modes({ job, summary, hasChildren, request: { time, repeat }, onClose }
   };
   return (
     <div className="grid">
+      <WaitingRun job={job} onLeave={onClose} />
       {latest && (isOwed || summary.track === "every") && (
         <div className={`note work-head${isOwed ? " warn" : ""}`}>
           <div className="grow">

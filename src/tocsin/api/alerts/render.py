@@ -23,7 +23,11 @@ from tocsin.domain.secrets.credential_patterns import mask_credentials
 from tocsin.domain.wording.alert_types import CLOSING_WORDS, NO_LONGER_CHECKED
 from tocsin.domain.wording.announcements import describe_alert
 from tocsin.domain.wording.phrases import phrase_json
-from tocsin.domain.wording.subjects import describe_subject, get_subject_words
+from tocsin.domain.wording.subjects import (
+    describe_subject,
+    format_incident_title,
+    get_subject_words,
+)
 from tocsin.services.alerts.active_silences import ActiveSilence
 from tocsin.services.alerts.channels import ChannelState
 from tocsin.services.alerts.incident_timeline import IncidentTimeline
@@ -43,6 +47,7 @@ def incident_json(
     return {
         "id": state.id,
         "number": state.number,
+        "title": _format_incident_title(view),
         "severity": state.severity,
         "opened_at": format_instant(state.opened_at),
         "updated_at": format_instant(state.updated_at),
@@ -66,6 +71,13 @@ def incident_json(
             for subject in view.subjects
         ],
     }
+
+
+def _format_incident_title(view: IncidentView) -> str:
+    state, down = view.state, [subject for subject in view.subjects if subject.is_down]
+    if not view.subjects:
+        return f"Incident {state.number}"
+    return format_incident_title(down or view.subjects, state.down if down else state.subjects)
 
 
 def _label_closing(view: IncidentView) -> str | None:

@@ -110,6 +110,7 @@ class IncidentOut(TypedDict):
 
     id: str
     number: int
+    title: Annotated[str, Field(description="The first subjects that have failed themselves.")]
     severity: Severity
     opened_at: Instant
     updated_at: Instant

@@ -13,12 +13,12 @@ from tocsin.api.executions.schemas import (
 )
 from tocsin.domain.deferred.attempts import DeferredAttempt, Phase
 from tocsin.domain.dependencies.model import Need
-from tocsin.domain.executions.model import Execution
+from tocsin.domain.executions.model import Execution, State
 from tocsin.domain.instant import format_instant, format_optional
 from tocsin.domain.jobs.codec import attempts_to_json
 from tocsin.domain.stats.counters import lateness
 from tocsin.domain.targets.description import AttemptDescription
-from tocsin.domain.wording.runs import RUN_WORDS
+from tocsin.domain.wording.runs import RUN_WORDS, describe_next_attempt
 from tocsin.services.executions.service import OutputPage
 
 
@@ -98,6 +98,13 @@ def execution_json(execution: Execution, latest: AttemptDescription | None = Non
             "result": latest.result,
             "cause": latest.cause,
             "warning": latest.warning,
+        }
+    if execution.state is State.PENDING and execution.attempts:
+        number = len(execution.attempts) + 1
+        rendered["next_attempt"] = {
+            "number": number,
+            "at": format_optional(execution.available_at),
+            "label": describe_next_attempt(number, None if latest is None else latest.max_attempts),
         }
     return rendered
 

@@ -162,6 +162,14 @@ class AttemptDescriptionOut(TypedDict):
     warning: Annotated[str | None, Field(description="What to know even after a success.")]
 
 
+class NextAttemptOut(TypedDict):
+    """The retry that a run waits for."""
+
+    number: int
+    at: Annotated[Instant | None, Field(description="Null while it waits for its pool.")]
+    label: Annotated[str, Field(examples=["attempt 3 of 6"])]
+
+
 class OutputExcerptOut(TypedDict):
     """Up to 2,000 characters of the latest attempt's output or response, as in alerts."""
 
@@ -208,6 +216,7 @@ class ExecutionOut(ExecutionSummary):
     original_fire_time: NotRequired[
         Annotated[Instant, Field(description="The past scheduled time that it runs, if any.")]
     ]
+    next_attempt: NotRequired[NextAttemptOut]
     latest_attempt: NotRequired[AttemptDescriptionOut]
     output_excerpt: NotRequired[OutputExcerptOut]
     open_attempt: NotRequired[OpenAttemptOut]

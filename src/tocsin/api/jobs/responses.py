@@ -1,7 +1,7 @@
 """HTTP responses for jobs."""
 
 import asyncio
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from itertools import islice
 
 import orjson
@@ -17,6 +17,7 @@ from tocsin.api.jobs.hidden_parents import concealed_response
 from tocsin.api.jobs.render import health_json, job_json
 from tocsin.api.jobs.schemas import JobOut
 from tocsin.domain.attention.items import as_named
+from tocsin.domain.dependencies.parent_order import may_have_better_order
 from tocsin.domain.jobs.health import JobCondition, JobHealth
 from tocsin.domain.jobs.model import Job
 from tocsin.domain.wording.reasons import explain_job
@@ -28,8 +29,8 @@ from tocsin.store.port import JobView
 BATCH_SLICE = 20
 """Jobs serialized at once. So few stay in the CPU's cache."""
 
-MAX_READ_COMMANDS = 100
-"""The shell texts of a batch that are read. Reading one costs more than creating its job."""
+MAX_CHECKED_JOBS = 100
+"""The jobs of a batch that each warning examines, which costs more than creating them."""
 
 _ENDED = JobCondition(health=JobHealth.ENDED)
 
@@ -93,15 +94,22 @@ async def batch_response(
     return Response(b"".join(parts), status, replay_headers(again is not None), JSON)
 
 
-async def warn_of_hidden_failures(request: Request, jobs: Iterable[Job]) -> None:
-    """Warn of the first job of a batch whose shell text hides failures, and name further ones."""
-    found = {}
-    for job in islice(filter(has_shell_text, jobs), MAX_READ_COMMANDS):
-        if warning := describe_hidden_failures(job):
-            found[job.name] = warning
+async def warn_of_definitions(context: ApiContext, request: Request, jobs: Sequence[Job]) -> None:
+    """Warn of a batch's jobs whose shell text hides failures, or whose parents are out of order."""
+    hiding, unordered = {}, {}
+    for job in islice(filter(has_shell_text, jobs), MAX_CHECKED_JOBS):
+        hiding[job.name] = describe_hidden_failures(job)
         await asyncio.sleep(0)
-    if found:
-        first, *others = found
-        warn(request, f"{first}: {found[first]}")
-        if others:
-            warn(request, f"failures are also hidden in {quote_names(others)}")
+    service = context.services.jobs.with_scope(get_caller_scope(request))
+    for job in islice(filter(may_have_better_order, jobs), MAX_CHECKED_JOBS):
+        unordered[job.name] = await service.check_parent_order(job)
+    _warn_of_first(request, hiding, "failures are also hidden in")
+    _warn_of_first(request, unordered, "another order would also be better for")
+
+
+def _warn_of_first(request: Request, warnings: Mapping[str, str | None], others_text: str) -> None:
+    """Give the first job's warning, and name the further jobs that have one."""
+    if names := [name for name, warning in warnings.items() if warning]:
+        warn(request, f"{names[0]}: {warnings[names[0]]}")
+    if names[1:]:
+        warn(request, f"{others_text} {quote_names(names[1:])}")

@@ -34,7 +34,7 @@ from tocsin.api.jobs.responses import (
     batch_response,
     job_response,
     render_jobs,
-    warn_of_hidden_failures,
+    warn_of_definitions,
 )
 from tocsin.api.jobs.schemas import JobBatchOut, JobCountOut, JobOut, JobPage
 from tocsin.api.jobs.stream import MAX_STREAMS, MAX_STREAMS_PER_KEY, JobStreamResponse
@@ -92,6 +92,8 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         request: Request, view: JobView, status: int = 200, headers: dict[str, str] | None = None
     ) -> Response:
         if warning := describe_hidden_failures(view.job):
+            warn(request, warning)
+        if warning := await scoped(request).check_parent_order(view.job):
             warn(request, warning)
         return await checked_response(request, view, status, headers)
 
@@ -170,7 +172,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         key = request.headers.get("idempotency-key")
         _warn_of_echoed_fields(request, data.get("jobs") if isinstance(data, dict) else None)
         saved = await scoped(request).create_batch(data, key=key)
-        await warn_of_hidden_failures(request, (new.job for new in saved.fresh))
+        await warn_of_definitions(context, request, [new.job for new in saved.fresh])
         return await batch_response(context, request, saved, 201)
 
     @app.get(

@@ -196,7 +196,9 @@ def _post_action(server: str, ref: str, action: str, body: Any = None) -> Any:
 
 
 def incident_title(incident: Mapping[str, Any]) -> str:
-    """Return an incident's title: its first affected job or monitor, plus "and N more"."""
+    """Return an incident's title: the server's, or from an older one its first subject."""
+    if title := incident.get("title"):
+        return str(title)
     subjects = incident["subjects"]
     if not subjects:
         return "(deleted)"

@@ -18,7 +18,7 @@ from tocsin.cli.display.output import (
     terminal_word,
 )
 from tocsin.domain.components.problem import owner_of_component
-from tocsin.domain.wording.phrases import count_noun
+from tocsin.domain.wording.phrases import count_noun, list_names
 from tocsin.domain.wording.subjects import describe_waiting
 
 LISTED_PER_KIND = 3
@@ -87,7 +87,9 @@ def print_attention(attention: Mapping[str, Any]) -> None:
     now = now_ms()
     for item in filter(lambda item: item["kind"] != "paused", items):
         others = len(item["names"]) + item["more"] - 1
-        name = ("channel " if item["kind"] == "channel" else "") + "".join(item["names"][:1])
+        name = list_names(item["names"] or [""], item["more"])
+        if item["kind"] == "channel":
+            name = f"channel {name}"
         problem = label_problem(item, "problem")
         if item["kind"] == "undone":
             problem += f" ({item.get('undone') or item['count']:,})"
@@ -96,18 +98,18 @@ def print_attention(attention: Mapping[str, Any]) -> None:
         if item.get("missed_since"):
             problem = f"missed, before that {problem}"
         if item["kind"] == "incident" and (titles := item.get("titles")):
-            name, problem = titles[0], item["severity"]
+            name, problem = list_names(titles[:1], others), item["severity"]
         handled = [state for state in ("acknowledged", "silenced") if item[state]]
         if item["muted"]:
             handled.append(terminal_word("alerts off", piped="muted"))
         style = "dim" if handled else LEVEL_STYLES.get(item["severity"], "")
         table.add(
-            single_line(f"{name} and {others:,} more" if others > 0 else name),
+            single_line(name),
             Text(", ".join([problem, *handled[:1]]), style=style),
             # A channel's time is that of its last attempt, which would make an outage look new.
             "" if item["kind"] == "channel" else format_relative_time(item["since"], now),
             str(item["incident"] or ""),
-            single_line("; ".join(filter(None, [*_describe_effects(item), item["error"]]))),
+            single_line("; ".join(filter(None, [*_describe_effects(item), *_list_errors(item)]))),
         )
     console().print()
     if items[0]["kind"] != "paused":
@@ -118,6 +120,15 @@ def print_attention(attention: Mapping[str, Any]) -> None:
         print_note(f"and {more:,} more; see `tocsin incidents list` and `tocsin undone`")
     elif any(item.get("undone") for item in items):
         print_line("`tocsin undone` lists the undone work.")
+
+
+def _list_errors(item: Mapping[str, Any]) -> list[str]:
+    """Return an item's error, or that of each named subject if they differ."""
+    subjects = (item.get("details") or {}).get("subjects", ())
+    errors = {own["name"]: own["error"] for own in subjects if own["name"] in item["names"]}
+    if len(set(errors.values())) > 1:
+        return [f"{name}: {error}" for name, error in errors.items() if error]
+    return [item["error"]]
 
 
 def _describe_effects(item: Mapping[str, Any]) -> list[str]:

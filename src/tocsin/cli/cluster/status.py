@@ -7,6 +7,7 @@ from rich.text import Text
 
 from tocsin.cli.alerts.status import (
     LISTED_ITEMS,
+    LISTED_PER_KIND,
     add_headline_rows,
     add_problem_rows,
     describe_delivery_problems,
@@ -24,6 +25,7 @@ from tocsin.cli.display.output import (
     print_json,
     single_line,
 )
+from tocsin.cli.executions.retries import describe_retry
 from tocsin.cli.remote.api import connect
 from tocsin.cli.remote.errors import ApiError
 
@@ -55,6 +57,7 @@ def status(server: Server = DEFAULT_SERVER, as_json: AsJson = False) -> None:
         if as_json or not report["summary"]:
             report |= _fetch_plain_list(client)
         if not as_json:
+            report["retries"] = _list_retries(client)
             client.note_other_namespaces()
     if as_json:
         print_json(report)
@@ -64,14 +67,20 @@ def status(server: Server = DEFAULT_SERVER, as_json: AsJson = False) -> None:
         raise typer.Exit(int(ExitCode.FAILED))
 
 
-def _get_if_allowed(client: "Client", path: str) -> Item:
+def _get_if_allowed(client: "Client", path: str, **params: str | int) -> Item:
     """Return nothing if the server is too old for a route, or the key is limited to tags."""
     try:
-        return client.get_optional(path) or {}
+        return client.get_optional(path, **params) or {}
     except ApiError as error:
         if error.status != 403:
             raise
         return {}
+
+
+def _list_retries(client: "Client") -> list[Item]:
+    """Return the newest runs that wait for a retry, which are in no incident yet."""
+    waiting = _get_if_allowed(client, "/executions", state="pending", limit=LISTED_ITEMS)
+    return [run for run in waiting.get("items", ()) if "next_attempt" in run][:LISTED_PER_KIND]
 
 
 def _fetch_plain_list(client: "Client") -> Item:
@@ -112,6 +121,9 @@ def _print_status(report: Item) -> None:
     for index, problem in enumerate(describe_delivery_problems(alerting) if alerting else ()):
         table.add("" if index else "Alerts", Text(single_line(problem), style="red"))
     add_problem_rows(table, alerting)
+    for index, run in enumerate(report["retries"]):
+        line = Text(f"{run['job_name']}: {describe_retry(run)}", style="yellow")
+        table.add("" if index else "Retrying", line)
     if stats:
         _add_figure_rows(table, stats)
     table.print()

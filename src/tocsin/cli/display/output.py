@@ -301,6 +301,8 @@ def format_outcome(execution: Item, now: Millis) -> Text:
         extra = "to retry"
         if at := execution.get("available_at"):
             extra += f" {format_relative_time(at, now)}"
+        if retry := execution.get("next_attempt"):
+            extra += f" ({retry['label']}) after {latest.get('result') or failure_cause(execution)}"
     return text.append(f" {extra}") if extra else text
 
 

@@ -38,6 +38,7 @@ from tocsin.cli.display.output import (
     print_line,
     print_note,
 )
+from tocsin.cli.executions.retries import print_failed_attempts
 from tocsin.cli.jobs.backfill import backfill
 from tocsin.cli.jobs.create import create
 from tocsin.cli.jobs.definition import (
@@ -338,12 +339,14 @@ def print_new_execution(
 
 
 def wait_for_execution(client: "Client", execution: dict[str, Any]) -> dict[str, Any]:
-    """Poll an execution until it ends, and return it."""
-    pause_s = 0.05
+    """Poll an execution until it ends, and return it. Failed attempts go to standard error."""
+    pause_s, printed = 0.05, 0
     while execution.get("finished_at") is None:
         time.sleep(pause_s)
         pause_s = min(pause_s * 1.5, 1.0)
         execution = client.get(resource_path("executions", execution["id"]))
+        print_failed_attempts(execution, printed)
+        printed = len(execution.get("attempts") or ())
     return execution
 
 

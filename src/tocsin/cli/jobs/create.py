@@ -36,6 +36,7 @@ from tocsin.cli.common.parameters import (
 from tocsin.cli.display.output import Item, print_line, print_note, terminal_word
 from tocsin.cli.jobs.definition import OPTIONS, build_job_definition
 from tocsin.cli.jobs.details import describe_repeats, print_confirmation
+from tocsin.cli.jobs.parents import print_pairing
 from tocsin.cli.jobs.policy_words import TRACKING, explain_retries
 from tocsin.cli.jobs.presets import PRESETS, apply_preset, parse_preset
 from tocsin.cli.remote.api import call_api, resource_path
@@ -410,6 +411,7 @@ def create(
         job = call_api(server, "POST", "/jobs", body=definition, headers=headers)
     print_confirmation("created", job, as_json=as_json)
     if not as_json:
+        print_pairing(server, job)
         print_line(terminal_word(explain_retries(job), piped=describe_repeats(job)))
         print_line(_describe_tracking(server, job))
         if preset is None and sys.stdout.isatty():

@@ -1,12 +1,21 @@
 """A job's parents on the command line: ``load``, ``monitor:feed`` and ``missed:nightly``."""
 
 from collections.abc import Sequence
+from contextlib import suppress
 from typing import Any
 
 from rich.text import Text
 
-from tocsin.cli.common.failure import usage_error
-from tocsin.cli.display.output import DetailView, Item, format_schedule, format_timestamp
+from tocsin.cli.common.failure import CommandFailed, usage_error
+from tocsin.cli.common.times import format_in_zone, load_zone
+from tocsin.cli.display.output import (
+    DetailView,
+    Item,
+    format_schedule,
+    format_timestamp,
+    print_line,
+)
+from tocsin.cli.remote.api import call_api, resource_path
 from tocsin.domain.instant import Millis
 
 _CONDITIONS = {"monitor": "succeeded", "missed": "missed"}
@@ -41,10 +50,40 @@ def add_parent_rows(table: DetailView, job: Item) -> None:
             verb = "misses a run" if parent["on"] == "missed" else "succeeds"
             parent = f"the monitor {parent['monitor']} {verb}"  # noqa: PLW2901
         table.add("" if index else "After", Text(parent))
+    pairing = job.get("pairing") or {}
+    for line in describe_pairing(job, pairing):
+        table.add("", Text(line, style="dim"))
+    if warning := pairing.get("warning"):
+        table.add("Warning", Text(warning, style="yellow"))
     if wait := job.get("wait"):
         table.add("Waits", f"up to {wait}")
     if children := job.get("children"):
         table.add("Parent of", Text(", ".join(children)))
+
+
+def fetch_pairing(server: str, job: Item) -> Item:
+    """Read which run of each parent a job waits for, if it has several and the server can say."""
+    # The job may have been saved already, so a key that may not read it must not fail the command.
+    with suppress(CommandFailed):
+        if len(job.get("after") or ()) > 1:
+            return dict(call_api(server, "GET", resource_path("jobs", job["name"], "dependencies")))
+    return {}
+
+
+def describe_pairing(job: Item, pairing: Item) -> list[str]:
+    """Say which run of each parent a coming run waits for, in the job's time zone."""
+    zone = load_zone((job.get("inherited_schedule") or job["schedule"]).get("timezone"))
+    paired = [parent for parent in pairing.get("parents", ()) if parent.get("fire_time")]
+    if not paired:
+        return []
+    lines = [f"  {own['name']} of {format_in_zone(own['fire_time'], zone)}" for own in paired]
+    return [f"the run of {format_in_zone(pairing['fire_time'], zone)} waits for", *lines]
+
+
+def print_pairing(server: str, job: Item) -> None:
+    """Print which run of each parent a job that was just saved waits for."""
+    for line in describe_pairing(job, fetch_pairing(server, job)):
+        print_line(line)
 
 
 def add_wait_rows(table: DetailView, execution: Item, now: Millis) -> None:

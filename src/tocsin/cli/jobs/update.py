@@ -12,6 +12,7 @@ from tocsin.cli.jobs.definition import build_job_definition
 from tocsin.cli.jobs.details import print_confirmation
 from tocsin.cli.jobs.moved_time import offer_to_skip_repeats
 from tocsin.cli.jobs.parameters import OptionalJobRef
+from tocsin.cli.jobs.parents import print_pairing
 from tocsin.cli.jobs.patch import patch_job
 from tocsin.cli.jobs.presets import apply_preset, parse_preset
 from tocsin.cli.jobs.update_many import update_tagged_jobs
@@ -56,6 +57,8 @@ def _update(
             change = apply_preset(preset, change, client.get(path))
         saved = patch_job(client, path, change, asks=not (yes or as_json))
         print_confirmation("updated", saved, as_json=as_json)
+        if change.keys() & {"after", "schedule"} and not as_json:
+            print_pairing(server, saved)
         if "schedule" in change and not (yes or as_json):
             offer_to_skip_repeats(client, [saved["name"]])
 

@@ -84,9 +84,9 @@ def show_with_pause(
                 item["lost_runs"] = full.get("condition", {}).get("lost_runs")
         if is_job and not as_json:
             with suppress(ApiError):
-                item["children"] = [
-                    child["name"] for child in client.get(f"{path}/dependencies")["children"]
-                ]
+                relatives = client.get(f"{path}/dependencies")
+                item["children"] = [child["name"] for child in relatives["children"]]
+                item["pairing"] = relatives if len(relatives["parents"]) > 1 else {}
                 item["work"] = client.get(f"{path}/periods:summary")
     (print_json if as_json else display)(item)
 

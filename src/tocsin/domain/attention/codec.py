@@ -3,8 +3,9 @@
 from typing import Any
 
 from tocsin.domain.alerts.incident import awaited_json
+from tocsin.domain.alerts.incident_title import MAX_NAMES
 from tocsin.domain.attention.headline import format_item_title
-from tocsin.domain.attention.items import MAX_NAMES, AttentionItem, AttentionKind
+from tocsin.domain.attention.items import AttentionItem, AttentionKind
 from tocsin.domain.instant import format_instant, format_optional
 from tocsin.domain.wording.alert_types import describe_problem
 from tocsin.domain.wording.phrases import phrase_json

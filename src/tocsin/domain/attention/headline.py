@@ -8,8 +8,9 @@ from typing import NamedTuple, assert_never
 from tocsin.domain.alerts.incident import Severity, SubjectKind
 from tocsin.domain.attention.items import AttentionItem, AttentionKind
 from tocsin.domain.attention.pauses import SILENCE
-from tocsin.domain.wording.phrases import count_noun, join_names
+from tocsin.domain.wording.phrases import count_noun, join_names, list_names
 from tocsin.domain.wording.reasons import UNLISTED_WORDS
+from tocsin.domain.wording.subjects import add_host
 
 
 class Level(StrEnum):
@@ -67,7 +68,8 @@ def format_item_title(item: AttentionItem) -> str:
             if item.subjects[0].kind == SubjectKind.COMPONENT:
                 return f"{name}, and {others:,} more" if others else name
             predicate = "{have} stopped running" if item.missed_since else item.words.predicate
-            return _say(name, others, predicate)
+            names = [named.title or named.name for named in item.subjects]
+            return add_host(_say(names, item.more, predicate), item.host)
         case AttentionKind.UNDONE:
             return f"{name} has {count_noun(item.count, 'run')} undone"
         case AttentionKind.PAUSED:
@@ -97,7 +99,7 @@ def build_headline(overview: Overview) -> Headline:
     elif unlisted:
         health, names = unlisted.pop(0)
         predicate, detail = UNLISTED_WORDS[health]
-        level, title = Level.WARNING, _say(names[0], len(names) - 1, predicate)
+        level, title = Level.WARNING, _say(names[:1], len(names) - 1, predicate)
     else:
         return _describe_healthy(overview)
     if unlisted:
@@ -106,9 +108,9 @@ def build_headline(overview: Overview) -> Headline:
     return Headline(level, title, detail)
 
 
-def _say(name: str, others: int, predicate: str) -> str:
-    verbs = {"be": "are", "have": "have"} if others else {"be": "is", "have": "has"}
-    return f"{join_names([name], others)} {predicate.format_map(verbs)}"
+def _say(names: Sequence[str], more: int, predicate: str) -> str:
+    verbs = {"be": "are", "have": "have"} if more or names[1:] else {"be": "is", "have": "has"}
+    return f"{list_names(names, more)} {predicate.format_map(verbs)}"
 
 
 def _describe_acknowledgements(troubles: Sequence[AttentionItem]) -> str:

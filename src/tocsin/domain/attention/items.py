@@ -16,6 +16,12 @@ from tocsin.domain.alerts.incident import (
 )
 from tocsin.domain.alerts.incident_review import ACKNOWLEDGED_FOR
 from tocsin.domain.alerts.incident_state import IncidentState
+from tocsin.domain.alerts.incident_title import (
+    MAX_NAMES,
+    find_awaited,
+    find_shared_host,
+    split_waiting,
+)
 from tocsin.domain.alerts.kinds import ALERT_KINDS, AlertKind, kind_of
 from tocsin.domain.alerts.policy.routing import Alert, AlertPolicy
 from tocsin.domain.alerts.subjects import as_subject, own_timezone
@@ -32,8 +38,6 @@ from tocsin.domain.targets.description import one_line_cause
 from tocsin.domain.value import Value
 from tocsin.domain.wording.alert_types import AlertWords, get_alert_words
 from tocsin.domain.wording.phrases import choose_timezone
-
-MAX_NAMES = 3
 
 
 class AttentionKind(StrEnum):
@@ -80,6 +84,8 @@ class AttentionItem(Value, frozen=True, kw_only=True):
     """How many others it concerns."""
     waiting: tuple[Named, ...] = ()
     """The jobs that wait for it."""
+    host: str | None = None
+    """The host on which its subjects fail, if they are several jobs."""
     undone: int = 0
     """The undone runs that it stands for."""
     problem: str = ""
@@ -224,10 +230,8 @@ def add_subjects(
     if not listed:
         return item
     subjects = [subject for subject in listed if subject.id not in quiet] or listed
-    ids, first = {subject.id for subject in subjects}, subjects[0]
-    waiting = [subject for subject in subjects[1:] if ids & _find_awaited(subject)]
-    causes = [subject for subject in subjects if subject not in waiting]
-    awaited = [_find_awaited(subject) for subject in causes]
+    first, (causes, waiting) = subjects[0], split_waiting(subjects)
+    awaited = [find_awaited(subject) for subject in causes]
     named = causes[:MAX_NAMES]
     changes = (
         subject.missed_at or subject.last_at
@@ -239,6 +243,7 @@ def add_subjects(
         subjects=tuple(map(_name, named)),
         more=max(0, down - (len(listed) - len(subjects)) - len(named) - len(waiting)),
         waiting=(*item.waiting, *map(_name, waiting)),
+        host=find_shared_host(subjects),
         problem=first.trouble.value,
         is_longer_than_usual=first.is_longer_than_usual,
         count=first.count,
@@ -274,10 +279,6 @@ def is_at_rest(subjects: Iterable[Subject], sources: Container[str]) -> bool:
 def _may_rest(subject: Subject) -> bool:
     kind = find_problem_kind(subject)
     return kind is not None and kind.may_rest
-
-
-def _find_awaited(subject: Subject) -> set[str]:
-    return set(subject.caused_by) if subject.kind is SubjectKind.JOB else set()
 
 
 def _name(subject: Subject) -> Named:

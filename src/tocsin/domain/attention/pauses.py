@@ -4,8 +4,9 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 
 from tocsin.domain.alerts.incident import Severity
+from tocsin.domain.alerts.incident_title import MAX_NAMES
 from tocsin.domain.alerts.policy.silences import Silence
-from tocsin.domain.attention.items import MAX_NAMES, AttentionItem, AttentionKind, Named, as_named
+from tocsin.domain.attention.items import AttentionItem, AttentionKind, Named, as_named
 from tocsin.domain.instant import DAY, Millis
 from tocsin.domain.monitors.model import Monitor
 from tocsin.domain.monitors.state import MonitorState

@@ -36,23 +36,23 @@ def publish_health(spec: MonitorSpec, state: MonitorState, now: Millis) -> Publi
     health, earlier = state.health_at(now), state.unresolved
     if state.alerting:
         return PublicHealth(Health.DOWN if health is Health.NEW else health, Health.DOWN)
-    if health is Health.UNKNOWN and _is_accepted(spec, state, now):
+    is_overdue = state.due_at is not None and state.due_at < now
+    if health is Health.UNKNOWN and is_accepted(spec, state) and not is_overdue:
         return PublicHealth(health, Health.UP)
     trouble = earlier.trouble if health is Health.PAUSED and earlier else None
     has_failed = find_kind(SubjectKind.MONITOR, trouble).is_failure
     return PublicHealth.of(health)._replace(has_failed=has_failed)
 
 
-def _is_accepted(spec: MonitorSpec, state: MonitorState, now: Millis) -> bool:
+def is_accepted(spec: MonitorSpec, state: MonitorState) -> bool:
     """Whether an accepted result is the only reason why a monitor is unknown."""
-    is_overdue = state.misses or (state.due_at is not None and state.due_at < now)
     has_other_reason = (
         state.trouble or state.unproven or state.unresolved or state.source_silent_since
     )
     return (
         any(spec.waivers.values())
         and bool(state.no_result)
-        and not (is_overdue or has_other_reason)
+        and not (state.misses or has_other_reason)
     )
 
 
@@ -60,7 +60,11 @@ def format_status_headline(counted: Counter[PublicHealth]) -> str:
     """Sum up monitors by the worst that is true of any of them."""
     states = {
         "down": sum(count for own, count in counted.items() if own.health is Health.DOWN),
-        "unknown": sum(count for own, count in counted.items() if own.health is Health.UNKNOWN),
+        "unknown": sum(
+            count
+            for own, count in counted.items()
+            if own.health is Health.UNKNOWN and own.status is not Health.UP
+        ),
         "paused after a failure": sum(count for own, count in counted.items() if own.has_failed),
     }
     for state, count in states.items():

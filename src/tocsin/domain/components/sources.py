@@ -46,6 +46,9 @@ def _source_problems(source: Source, now: Millis) -> Iterator[Problem]:
     name, error = source.name, source.current_error(now)
     has_never_worked = error is not None and source.confirmed_at is None
     if source.status(now) is SourceStatus.OFFLINE and not has_never_worked:
+        check = "the scheduler or its watcher is"
+        if source.is_host:
+            check = "the host is on, and that its watcher is"
         offline = SOURCE_OFFLINE.problem(
             name,
             namespace=source.namespace,
@@ -53,7 +56,7 @@ def _source_problems(source: Source, now: Millis) -> Iterator[Problem]:
             since=source.confirmed_at,
             cause=f"The {source.kind} scheduler has stopped reporting, so its jobs may not be "
             "running, and missed runs are not detected" + (f": {error}" if error else ""),
-            remedy="Check that the scheduler or its watcher is running and can reach Tocsin. If "
+            remedy=f"Check that {check} running and can reach Tocsin. If "
             f"it is retired, run `tocsin sources delete {name}`."
             + (_RETIRE if source.is_host else ""),
         )

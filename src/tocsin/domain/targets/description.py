@@ -53,6 +53,9 @@ class AttemptDescription(Value, frozen=True, kw_only=True):
     grouping_key: str | None = None
     """Equal for attempts that fail or wait for the same reason. Incidents may add the host."""
 
+    max_attempts: int | None = None
+    """How many attempts the job allows a run now. The store adds that."""
+
     def excerpt(self, length: int = MAX_EXCERPT) -> str | None:
         """Return the part of the output that explains the result, as masked plain text."""
         text = cut_masked(plain_text(self.output), length, end=self.output_is_end)

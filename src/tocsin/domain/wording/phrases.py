@@ -73,6 +73,12 @@ def join_names(names: Sequence[str], more: int) -> str:
     return f"{', '.join(names)} and {more:,} more" if more else ", ".join(names)
 
 
+def list_names(names: Sequence[str], more: int = 0) -> str:
+    """List names as in a sentence: ``a, b and c``, or ``a, b, c and 2 more``."""
+    *first, last = [*names, f"{more:,} more"] if more else names
+    return f"{', '.join(first)} and {last}" if first else last
+
+
 def choose_timezone(own_zones: Iterable[str | None]) -> str | None:
     """Return the zone of an incident's times: that of its subjects, unless they have several."""
     zones = set(filter(None, own_zones))

@@ -1,4 +1,4 @@
-"""The words for why a run did not take place, or ended without a result."""
+"""The words for why a run did not take place, ended without a result, or waits for a retry."""
 
 from collections.abc import Mapping
 from typing import Final, NamedTuple
@@ -35,3 +35,8 @@ RUN_WORDS: Final[Mapping[str, RunWords]] = {
         "lost in a restore", "Tocsin was restored from a backup, after which this may have run"
     ),
 }
+
+
+def describe_next_attempt(number: int, limit: int | None) -> str:
+    """Name a retry. After a crash or an edit of the job, its number can exceed the limit."""
+    return f"attempt {number} of {limit}" if limit and number <= limit else f"attempt {number}"

@@ -3,9 +3,10 @@
 from collections.abc import Callable, Sequence
 
 from tocsin.domain.alerts.incident import AlertType, Subject, SubjectKind
-from tocsin.domain.components.problem import WORK_DROPPED, find_problem_kind
+from tocsin.domain.alerts.incident_title import MAX_NAMES, find_shared_host, split_waiting
+from tocsin.domain.components.problem import WORK_DROPPED, find_problem_kind, format_title
 from tocsin.domain.wording.alert_types import AlertWords, describe_problem, get_alert_words
-from tocsin.domain.wording.phrases import At, Elapsed, Phrase, join_names
+from tocsin.domain.wording.phrases import At, Elapsed, Phrase, join_names, list_names
 
 _MAX_WAITING = 3
 
@@ -53,3 +54,17 @@ def describe_waiting(names: Sequence[str], more: int = 0) -> str:
     verb = "wait" if more or len(names) > 1 else "waits"
     shown = join_names(names[:_MAX_WAITING], more + len(names[_MAX_WAITING:]))
     return f"{shown} {verb} for it" if names else ""
+
+
+def format_incident_title(subjects: Sequence[Subject], total: int) -> str:
+    """Name the first of ``total`` subjects, without the jobs that only wait for them."""
+    failed, waiting = split_waiting(subjects)
+    named = failed[:1] if failed[0].kind is SubjectKind.COMPONENT else failed[:MAX_NAMES]
+    names = [format_title(subject) or subject.name for subject in named]
+    more = max(0, total - len(waiting) - len(named))
+    return add_host(list_names(names, more), find_shared_host(subjects))
+
+
+def add_host(title: str, host: str | None) -> str:
+    """Add the host of a shared outage to its title."""
+    return f"{title} on {host}" if host else title

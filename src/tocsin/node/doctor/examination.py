@@ -17,6 +17,7 @@ from tocsin.domain.restores.model import HELD
 from tocsin.node.checks.registry import CheckStore, list_checks
 from tocsin.node.components import check_secrets
 from tocsin.node.doctor import addresses, database, integrations
+from tocsin.node.doctor.chains import check_chains
 from tocsin.node.doctor.namespaces import NamespaceCheckStore, check_namespaces
 from tocsin.node.doctor.workers import check_worker
 from tocsin.node.options import worker_limits
@@ -25,6 +26,7 @@ from tocsin.node.settings import Settings
 from tocsin.node.watchdog_reasons import WatchdogReasons, WatchdogStore
 from tocsin.services.secrets.external import ExternalSecrets
 from tocsin.store.port import ComponentStore
+from tocsin.store.port.dependencies import DependencyStore
 
 if TYPE_CHECKING:
     from tocsin.services.access.sso import SingleSignOn
@@ -47,6 +49,7 @@ _HEADINGS = (
     "watchdog",
     "integrations",
     "components",
+    "chains",
     "namespaces",
 )
 _INTEGRATION_KINDS = frozenset(
@@ -61,7 +64,9 @@ _INTEGRATION_KINDS = frozenset(
 _NEEDS_DATABASE = CheckResult(skipped=True, detail="needs the database")
 
 
-class _Store(CheckStore, NamespaceCheckStore, WatchdogStore, ComponentStore, Protocol): ...
+class _Store(
+    CheckStore, NamespaceCheckStore, WatchdogStore, ComponentStore, DependencyStore, Protocol
+): ...
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -90,6 +95,7 @@ class Examination:
             ("public URL", asyncio.to_thread(addresses.check_public_url, settings)),
             ("channels", self._check_channels(send_test=send_test)),
             ("watchdog", self._check_watchdog()),
+            ("chains", self._check_chains()),
             ("namespaces", self._check_namespaces()),
             ("integrations", self._check_integrations()),
         ]
@@ -131,6 +137,9 @@ class Examination:
         return await integrations.check_channels(
             self.settings, self.store, self.out, self.now(), send_test=send_test
         )
+
+    async def _check_chains(self) -> CheckResult:
+        return _NEEDS_DATABASE if self.store is None else await check_chains(self.store, self.now())
 
     async def _check_namespaces(self) -> CheckResult:
         return _NEEDS_DATABASE if self.store is None else await check_namespaces(self.store)

@@ -31,6 +31,13 @@ from tocsin.domain.dependencies.model import (
     ON_SUCCESS,
     Parent,
 )
+from tocsin.domain.dependencies.parent_order import (
+    BetterOrder,
+    Pairing,
+    Parents,
+    find_better_order,
+    pair_next_run,
+)
 from tocsin.domain.errors import InvalidInput
 from tocsin.domain.instant import SECOND, Millis
 from tocsin.domain.jobs.model import Job, JobSpec, JobStatus
@@ -116,6 +123,8 @@ class Relatives:
     """The outlines of the parents and children of a job that a caller can see."""
 
     parents: Sequence[tuple[Parent, Job | Monitor | None]]
+    pairing: Pairing | None
+    better_order: BetterOrder | None
     children: Sequence[Job]
     more_children: bool
 
@@ -186,16 +195,20 @@ class ParentFinder:
             await self._check_new_links(added, resolved, previous)
         return resolved
 
-    async def list_relatives(self, job: Job) -> Relatives:
+    async def list_parents(self, job: Job) -> Parents:
+        """Return a job's parents, as far as the caller can see them."""
+        parents = [await self._find(entry) for entry in job.spec.after]
+        return [parent if parent and self._can_see(parent) else None for parent in parents]
+
+    async def list_relatives(self, job: Job, now: Millis) -> Relatives:
         """Return a job's parents and children."""
-        parents = [(entry, await self._find(entry)) for entry in job.spec.after]
+        parents = await self.list_parents(job)
         children = await self._store.list_children(job.id, limit=MAX_LISTED_CHILDREN + 1)
         visible = [child for child in children[:MAX_LISTED_CHILDREN] if self._can_see(child)]
         return Relatives(
-            parents=[
-                (entry, parent if parent and self._can_see(parent) else None)
-                for entry, parent in parents
-            ],
+            parents=list(zip(job.spec.after, parents, strict=True)),
+            pairing=pair_next_run(job.spec, parents, now) if parents else None,
+            better_order=find_better_order(job.spec, parents, now),
             children=sorted(visible, key=lambda child: child.name),
             more_children=len(children) > MAX_LISTED_CHILDREN,
         )

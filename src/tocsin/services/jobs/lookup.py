@@ -6,10 +6,12 @@ from typing import Protocol, TypeVar
 
 from tocsin.domain.access.audit import AuditEntry
 from tocsin.domain.dependencies.graph import parent_job_names
+from tocsin.domain.dependencies.parent_order import find_better_order, may_have_better_order
 from tocsin.domain.errors import NotFound
 from tocsin.domain.jobs.health import JobCondition, JobHealth
 from tocsin.domain.jobs.model import Job, JobStatus
 from tocsin.domain.runners.warnings import describe_retirement, runner_warning, wanted_command
+from tocsin.domain.wording.parents import describe_order
 from tocsin.services.common.ids import looks_like_uuid, parse_id_or_name
 from tocsin.services.common.scope import AuditedService
 from tocsin.services.jobs.dependencies import ParentFinder, Relatives
@@ -71,7 +73,15 @@ class JobLookup(AuditedService[_StoreT_co]):
     async def list_relatives(self, ref: str) -> Relatives:
         """Return a job's parents and children."""
         job = (await self.get(ref)).job
-        return await ParentFinder(self._store, self._scope).list_relatives(job)
+        return await ParentFinder(self._store, self._scope).list_relatives(job, self._now())
+
+    async def check_parent_order(self, job: Job) -> str | None:
+        """Return a warning if another first parent would give a job fresher results."""
+        if not may_have_better_order(job):
+            return None
+        parents = await ParentFinder(self._store, self._scope).list_parents(job)
+        order = find_better_order(job.spec, parents, self._now())
+        return order and describe_order(order)
 
     async def resolve_id(self, ref: str) -> str:
         """Resolve a job's id or name to its id; raises ``NotFound`` if it is unknown.

@@ -214,9 +214,12 @@ class JobHandler(Handler[Job]):
         return masked_definition(job_fields(stored))
 
     @override
-    def advice(self, step: Step[Job]) -> str | None:
-        is_saved = step.action in {StepAction.CREATE, StepAction.UPDATE}
-        return describe_hidden_failures(step.after.stored) if is_saved and step.after else None
+    async def advice(self, step: Step[Job]) -> str | None:
+        if step.action not in {StepAction.CREATE, StepAction.UPDATE} or step.after is None:
+            return None
+        job = step.after.stored
+        warnings = describe_hidden_failures(job), await self._jobs.check_parent_order(job)
+        return "; ".join(filter(None, warnings)) or None
 
     @override
     def warning(self, step: Step[Job]) -> str | None:

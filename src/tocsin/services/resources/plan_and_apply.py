@@ -194,7 +194,7 @@ class Planner:
             # Otherwise a viewer could test guesses of a credential.
             if step.differences or self._scope.grant.allows(Action.DEFINE):
                 step.action = StepAction.UPDATE
-        warnings = step.warning or handler.warning(step), handler.advice(step)
+        warnings = step.warning or handler.warning(step), await handler.advice(step)
         step.warning = "; ".join(filter(None, warnings)) or None
 
     async def _find_unconfirmed(self, steps: Sequence[Step[Any]]) -> dict[Step[Any], Conflict]:

@@ -188,7 +188,7 @@ class Handler(ABC, Generic[T]):
     def masked(self, stored: T) -> dict[str, Any]:
         """Return a resource's fields as the audit log shows them."""
 
-    def advice(self, step: Step[T]) -> str | None:  # noqa: ARG002
+    async def advice(self, step: Step[T]) -> str | None:  # noqa: ARG002
         """Return a warning about the new definition itself, which is shown beside any other."""
         return None
 

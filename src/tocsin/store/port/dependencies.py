@@ -18,6 +18,7 @@ from dataclasses import dataclass, field
 from typing import NamedTuple, Protocol
 
 from tocsin.domain.dependencies.graph import Follower
+from tocsin.domain.dependencies.parent_order import Parents
 from tocsin.domain.executions.model import Execution
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.lifecycle import JobChange
@@ -87,6 +88,9 @@ class DependencyStore(ChildReader, Protocol):
 
     def add_dependency_listener(self, listener: Callable[[DependencyChanges], None]) -> None:
         """Add a function to call after each commit that has affected children."""
+
+    async def list_jobs_with_several_parents(self, limit: int) -> Sequence[tuple[Job, Parents]]:
+        """List such jobs of all namespaces, oldest first, each with its parents."""
 
     async def check_dependencies(self, *, now: Millis) -> bool:
         """Handle a batch of due waits, and of children that an edit has yet to reach.

@@ -10,6 +10,7 @@ from sqlalchemy import Connection, Select, select, text
 from tocsin.domain.alerts.detection.monitor_signals import find_failure
 from tocsin.domain.alerts.incident import AlertType, Closing, SubjectKind
 from tocsin.domain.alerts.signal import Signal, SignalKind
+from tocsin.domain.attention.public_health import is_accepted
 from tocsin.domain.instant import FOREVER, Millis
 from tocsin.domain.jobs.health import UNHEALTHY, JobHealth
 from tocsin.domain.monitors.model import Health
@@ -129,13 +130,20 @@ def _find_monitors(
         query = select_with_health(conn, namespace, state, any_tags=tags)
         return query.where(_MONITOR_IS_ALONE)
 
-    was_resumed = json_has_field(watches.c.data, "unresolved")
+    # Other unknown monitors need not be decoded. A silent source may have thousands of them.
+    has_details = json_has_field(watches.c.data, "unresolved") | json_has_field(
+        watches.c.data, "no_result"
+    )
     unknown = select_alone(Health.UNKNOWN)
-    rows = [*conn.execute(select_alone(Health.DOWN)), *conn.execute(unknown.where(was_resumed))]
+    rows = [*conn.execute(select_alone(Health.DOWN)), *conn.execute(unknown.where(has_details))]
     for current in map(try_decode_monitor, rows):
-        if isinstance(current, MonitorWithState):
-            monitor, state = current.monitor, current.state
+        if not isinstance(current, MonitorWithState):
+            continue
+        monitor, state = current.monitor, current.state
+        if state.health is Health.DOWN or state.unresolved:
             yield Unhealthy(monitor.id, monitor.name, state.health, find_failure(monitor, state))
-    names = unknown.with_only_columns(monitors.c.id, monitors.c.name).where(~was_resumed)
+        elif not is_accepted(monitor.spec, state):
+            yield Unhealthy(monitor.id, monitor.name, state.health)
+    names = unknown.with_only_columns(monitors.c.id, monitors.c.name).where(~has_details)
     for monitor_id, name in conn.execute(names).all():
         yield Unhealthy(monitor_id, name, Health.UNKNOWN)

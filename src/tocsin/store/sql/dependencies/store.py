@@ -5,10 +5,11 @@ from collections.abc import Collection, Iterator, Sequence
 from functools import partial
 from itertools import count
 
-from sqlalchemy import Connection
+from sqlalchemy import Connection, select
 from typing_extensions import override
 
 from tocsin.domain.dependencies.graph import Follower, plan_follow, used_parent_error
+from tocsin.domain.dependencies.parent_order import Parents
 from tocsin.domain.errors import Conflict
 from tocsin.domain.executions.model import Execution
 from tocsin.domain.instant import MINUTE, Millis
@@ -37,6 +38,7 @@ from tocsin.store.sql.dependencies.parent_links import (
     list_stale_children,
 )
 from tocsin.store.sql.dependencies.parent_results import load_earlier_results, save_results
+from tocsin.store.sql.dependencies.tables import job_parents
 from tocsin.store.sql.dependencies.work import (
     has_children,
     lock_dependencies,
@@ -79,6 +81,21 @@ class SqlDependencies(SqlLargeWrites, DependencyStore):
     @read_transaction
     def count_generations_below(self, conn: Connection, job_id: str, *, limit: int) -> int:
         return count_generations_below(conn, job_id, limit=limit)
+
+    @override
+    @read_transaction
+    def list_jobs_with_several_parents(
+        self, conn: Connection, limit: int
+    ) -> Sequence[tuple[Job, Parents]]:
+        second = select(job_parents.c.job_id).where(job_parents.c.position == 1)
+        ids = conn.scalars(second.order_by(job_parents.c.job_id).limit(limit)).all()
+        links = ParentLinks(conn, self._cache)
+        jobs, parents = links.load_jobs(ids), links.load(ids)
+        return [
+            (jobs[key], [parent.subject for parent in parents[key]])
+            for key in ids
+            if key in jobs and len(parents.get(key, ())) == len(jobs[key].spec.after)
+        ]
 
     list_waiting_children = read_method(list_waiting_children)
 

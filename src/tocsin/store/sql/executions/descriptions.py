@@ -90,6 +90,8 @@ class AttemptDescriber:
             return None
         described = self.describe(execution, attempt, with_output=with_output)
         job = self._jobs.get(execution.job_id)
+        if job is not None and execution.state is State.PENDING:
+            described = replace(described, max_attempts=job.spec.retry.max_attempts)
         # An attempt does not record the host that it called.
         if job is None or (job.spec.target.host and _may_be_edited(job, execution.job_version)):
             return replace(described, host=None)

@@ -1,0 +1,31 @@
+"""The advice on the order of a job's parents."""
+
+from tocsin.domain.alerts.incident import SubjectKind
+from tocsin.domain.dependencies.model import Parent
+from tocsin.domain.dependencies.parent_order import BetterOrder
+from tocsin.domain.duration import format_duration
+
+
+def describe_order(order: BetterOrder) -> str:
+    """Return the warning about a job that is saved, or shown."""
+    return f"{describe_stale_result(order)}; {advise_order(order)}"
+
+
+def describe_stale_result(order: BetterOrder) -> str:
+    """Say which result of a child is older than it need be."""
+    return (
+        f"it follows the schedule of its first parent, and so uses a result of "
+        f"{order.stalest.name} that is {format_duration(order.age)} old"
+    )
+
+
+def advise_order(order: BetterOrder) -> str:
+    """Name the better order."""
+    names, age = ", ".join(map(_format_parent, order.after)), format_duration(order.better_age)
+    return f"for results that are at most {age} old, run it after {names}"
+
+
+def _format_parent(parent: Parent) -> str:
+    if parent.kind is SubjectKind.JOB:
+        return parent.name
+    return f"{'missed' if parent.standby else 'monitor'}:{parent.name}"

@@ -1,0 +1,40 @@
+import { useQuery } from "@tanstack/react-query";
+import { Link } from "react-router";
+import { api, unwrap } from "../api/client";
+import { lastError, NextAttempt } from "../components/NextAttempt";
+import { Panel } from "../components/Panel";
+import { jobPath } from "../jobs/title";
+
+const MAX_RUNS = 3;
+const SEARCHED_RUNS = 20;
+const POLL_INTERVAL_MS = 5_000;
+
+/** The newest runs that have failed an attempt. They have no incident until the last one fails. */
+export function Retries() {
+  const query = { state: ["pending" as const], limit: SEARCHED_RUNS };
+  const waiting = useQuery({
+    queryKey: ["retries"],
+    queryFn: ({ signal }) => unwrap(api.GET("/api/v1/executions", { params: { query }, signal })),
+    refetchInterval: POLL_INTERVAL_MS,
+  });
+  const runs = waiting.data?.items.filter((run) => run.next_attempt).slice(0, MAX_RUNS) ?? [];
+  if (runs.length === 0) return null;
+  return (
+    <Panel title="Waiting to retry" flush>
+      <ul className="entries">
+        {runs.map((run) => (
+          <li key={run.id} className="entry">
+            <div className="entry-text wrap">
+              <Link className="name entry-name" to={jobPath({ name: run.job_name })}>
+                {run.job_name}
+              </Link>
+              <div className="dim">
+                {lastError(run)}; <NextAttempt run={run} />
+              </div>
+            </div>
+          </li>
+        ))}
+      </ul>
+    </Panel>
+  );
+}
