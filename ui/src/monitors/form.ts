@@ -53,7 +53,8 @@ const PLAIN_FIELDS = plainFields({
   failures: { ...NUMBER, blank: "1" },
   misses: { ...NUMBER, blank: "1" },
   mention: TEXT,
-  parent: TEXT,
+  // Leaving it out would keep a parent that the user cannot see.
+  parent: { ...TEXT, write: (input: string) => TEXT.write(input) ?? null },
   failure_keywords: LIST,
   success_keywords: LIST,
   start_keywords: LIST,

@@ -107,16 +107,30 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
             return None
         return context.base_url(request)
 
-    def monitor_response(record: MonitorWithState, request: Request, status: int = 200) -> Response:
+    async def render(records: Sequence[MonitorWithState], request: Request) -> list[dict[str, Any]]:
+        now, base = context.now(), ping_base_url(request)
+        hidden = context.services.hidden_parents.with_scope(get_caller_scope(request))
+        rendered = [monitor_json(record, now, ping_base=base) for record in records]
+        return list(await hidden.conceal_monitors(rendered))
+
+    async def monitor_response(
+        record: MonitorWithState, request: Request, status: int = 200
+    ) -> Response:
         headers = {"Location": f"{PREFIX}/{record.monitor.id}"} if status == 201 else None
-        rendered = monitor_json(record, context.now(), ping_base=ping_base_url(request))
+        (rendered,) = await render([record], request)
         return json_response(rendered, status, headers)
+
+    async def saved_response(
+        record: MonitorWithState, request: Request, status: int = 200
+    ) -> Response:
+        if warning := await scoped(request).find_warning(record.monitor):
+            warn(request, warning)
+        return await monitor_response(record, request, status)
 
     async def render_all(
         records: Sequence[MonitorWithState], extras: MonitorExtras, request: Request
     ) -> list[dict[str, Any]]:
-        now, base = context.now(), ping_base_url(request)
-        rendered = [monitor_json(record, now, ping_base=base) for record in records]
+        now, rendered = context.now(), await render(records, request)
         if extras.include:
             attention = context.services.attention.with_scope(get_caller_scope(request))
             named = [as_named(record.monitor) for record in records]
@@ -135,7 +149,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     @requires(Action.DEFINE)
     async def create_monitor(request: Request) -> Response:
         data = await read_json(request, limits.body)
-        return monitor_response(await scoped(request).create(data), request, 201)
+        return await saved_response(await scoped(request).create(data), request, 201)
 
     @app.get(
         PREFIX,
@@ -205,7 +219,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         saved = await services.monitors.with_scope(scope).put(
             ref, data, match=parse_if_match(request)
         )
-        return monitor_response(saved.view, request, 201 if saved.created else 200)
+        return await saved_response(saved.view, request, 201 if saved.created else 200)
 
     @app.patch(
         _ONE,
@@ -222,7 +236,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     @requires(Action.DEFINE)
     async def patch_monitor(ref: MonitorRef, request: Request) -> Response:
         data = await read_json(request, limits.body)
-        return monitor_response(
+        return await saved_response(
             await scoped(request).patch(ref, data, match=parse_if_match(request)), request
         )
 
@@ -252,7 +266,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         paused = await scoped(request).with_note(fields.get("note")).pause(ref, until=until)
         if before.health is Health.PAUSED:
             warn(request, *warn_of_lost_end(paused.monitor.name, before.wait_until, until))
-        return monitor_response(paused, request)
+        return await monitor_response(paused, request)
 
     @app.post(
         f"{_ONE}/resume",
@@ -261,7 +275,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     )
     @requires(Action.RESUME)
     async def resume_monitor(ref: MonitorRef, request: Request) -> Response:
-        return monitor_response(await scoped(request).resume(ref), request)
+        return await monitor_response(await scoped(request).resume(ref), request)
 
     @app.post(
         f"{_ONE}/cancel",
@@ -276,7 +290,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         ref: MonitorRef, request: Request, run: RunQuery = None
     ) -> Response:
         monitors = scoped(request).with_note(await read_note(request))
-        return monitor_response(await monitors.cancel(ref, run=run), request)
+        return await monitor_response(await monitors.cancel(ref, run=run), request)
 
     @app.post(
         f"{_ONE}/reports",
@@ -294,7 +308,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         recorded = await reports.record_report(ref, data, sender=identify_sender(request))
         record, ignored = recorded.record, recorded.ignored_fields
         if get_caller(request).grant.allows(Action.READ):
-            rendered = monitor_json(record, context.now(), ping_base=ping_base_url(request))
+            (rendered,) = await render([record], request)
         else:
             rendered = redacted_monitor_json(record, context.now())
         if recorded.warning:

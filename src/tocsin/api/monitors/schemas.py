@@ -88,7 +88,13 @@ class MonitorOut(TypedDict):
     mention: str | None
     links: list[LinkOut]
     channels: list[str] | None
-    parent: str | None
+    parent: Annotated[
+        str | None,
+        Field(
+            description="A name. A key with tags gets the id of a parent that it cannot see, and "
+            "`a parent` for one that does not exist. Sending either back keeps the parent."
+        ),
+    ]
     tags: list[str]
     metadata: dict[str, Any]
     slug: str

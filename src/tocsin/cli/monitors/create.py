@@ -239,7 +239,7 @@ def create(
     definition = build_monitor_definition(locals())
 
     with connect(server) as client, errors_with_option_names(JOB_OPTIONS | OPTIONS):
-        _warn_unknown_references(client, definition)
+        _warn_unknown_channels(client, definition)
         monitor = client.call("POST", "/monitors", body=definition)
     print_confirmation("created", monitor, as_json=as_json)
     if "schedule" not in definition:
@@ -289,22 +289,21 @@ def _update(*, monitor: str, server: str, as_json: bool, **options: Any) -> None
         if schedule:
             before = client.get(resource_path("monitors", monitor))["schedule"]
             change["schedule"] = changed_schedule(before, schedule)
-        _warn_unknown_references(client, change)
+        _warn_unknown_channels(client, change)
         saved = client.call("PATCH", resource_path("monitors", monitor), body=change)
     print_confirmation("updated", saved, as_json=as_json)
 
 
-def _warn_unknown_references(client: "Client", definition: Mapping[str, Any]) -> None:
-    """Warn if a monitor definition names a channel or parent monitor that does not exist."""
-    named = [("--channel", "channel", name) for name in definition.get("channels", ())]
-    if parent := definition.get("parent"):
-        named.append(("--parent", "monitor", parent))
-    for option, kind, name in named:
+def _warn_unknown_channels(client: "Client", definition: Mapping[str, Any]) -> None:
+    """Warn if a monitor definition names a channel that does not exist."""
+    for name in definition.get("channels", ()):
         try:
-            client.get(resource_path(f"{kind}s", name))
+            client.get(resource_path("channels", name))
         except ApiError as error:
             if error.status == 404:
-                print_note(f"{option}: there is no {kind} {name!r} yet; see `tocsin {kind}s list`")
+                print_note(
+                    f"--channel: there is no channel {name!r} yet; see `tocsin channels list`"
+                )
 
 
 def _build_update_parameters() -> list[inspect.Parameter]:

@@ -1,6 +1,8 @@
 """``tocsin monitors import``: create monitors from NDJSON."""
 
 import json
+from collections.abc import Mapping
+from contextlib import suppress
 from typing import TYPE_CHECKING, Annotated, Any
 
 import typer
@@ -13,6 +15,7 @@ from tocsin.cli.files.text_input import input_name, read_input
 from tocsin.cli.remote.api import connect, resource_path
 from tocsin.cli.remote.errors import ApiError
 from tocsin.domain.json_errors import RepeatedKey, reject_repeated_keys
+from tocsin.domain.monitors.saving_order import order_by_parent
 
 if TYPE_CHECKING:
     from tocsin.cli.remote.client import Client
@@ -50,19 +53,30 @@ def import_monitors(
             f"{input_name(file)} is one document, and not a monitor on each line: "
             f"use 'tocsin monitors apply -f {file}'"
         )
-    results = []
+    results: dict[int, ApplyResult] = {}
     with connect(server) as client, progress_bar(len(lines), quiet=as_json) as advance:
-        for number, line in lines.items():
+        for number in _order_lines(lines):
             try:
-                results.append(
-                    _create_monitor(client, _parse_line(line), keep_address=keep_addresses)
-                )
+                item = _parse_line(lines[number])
+                results[number] = _create_monitor(client, item, keep_address=keep_addresses)
             except CommandFailed as failure:
                 if failure.exit_code in {ExitCode.UNREACHABLE, ExitCode.DENIED}:
                     raise
-                results.append(ApplyResult.rejected(f"line {number}", "monitor", failure))
+                results[number] = ApplyResult.rejected(f"line {number}", "monitor", failure)
             advance()
-    report_results(results, dry_run=False, as_json=as_json)
+    report_results([results[number] for number in lines], dry_run=False, as_json=as_json)
+
+
+def _order_lines(lines: Mapping[int, str]) -> list[int]:
+    """Return the numbers of the lines, each after the one that defines its monitor's parent."""
+    numbers: dict[str, int] = {}
+    parents: dict[int, str] = {}
+    for number, line in lines.items():
+        with suppress(CommandFailed):  # It is reported when the line has its turn.
+            if isinstance(item := _parse_line(line), dict):
+                numbers.setdefault(str(item.get("name")), number)
+                parents[number] = str(item.get("parent") or "")
+    return order_by_parent({number: numbers.get(parents.get(number, "")) for number in lines})
 
 
 def _parse_line(line: str) -> Any:

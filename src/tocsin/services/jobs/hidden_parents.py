@@ -5,7 +5,7 @@ whose texts name parents lists those in ``awaited``.
 """
 
 import re
-from collections.abc import Collection, Iterable, Mapping
+from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from typing import Any, Protocol, TypeVar, cast
 
 from tocsin.domain.alerts.incident import Awaited
@@ -48,7 +48,7 @@ class _Parents:
         return self.hidden_ids.get((kind, ref))
 
     def conceal_name(self, kind: str, name: str) -> str:
-        """Return an entry of ``after``. A child keeps a former name until it follows the edit."""
+        """Return what stands for a parent. A child keeps a former name until it follows an edit."""
         if hidden_id := self.find_hidden_id(kind, name):
             return hidden_id
         return name if self._is_planned or self.is_visible(kind, name) else FORMER
@@ -67,7 +67,7 @@ class _Parents:
 
 
 class HiddenParents(ScopedService):
-    """Conceals parents in rendered jobs, executions, periods, backfills and incidents."""
+    """Conceals parents in rendered jobs, monitors, executions, periods, backfills and incidents."""
 
     def __init__(self, store: _Store) -> None:
         self._store = store
@@ -77,10 +77,21 @@ class HiddenParents(ScopedService):
 
         If it ``is_planned``, it may name parents that do not exist yet.
         """
+        return await self._apply(_conceal, document, is_planned=is_planned)
+
+    async def conceal_monitors(
+        self, monitors: Sequence[dict[str, Any]], *, is_planned: bool = False
+    ) -> Sequence[dict[str, Any]]:
+        """Like ``conceal``, for monitors. Their texts are a program's own, and name no parent."""
+        return await self._apply(_conceal_monitors, monitors, is_planned=is_planned)
+
+    async def _apply(
+        self, conceal: Callable[[Any, _Parents], Any], document: T, *, is_planned: bool
+    ) -> T:
         if self._scope.sees_all_jobs:
             return document
         parents = _Parents(is_planned=is_planned)
-        _conceal(document, parents)  # This collects the names.
+        conceal(document, parents)  # This collects the names.
         for kind, refs in parents.asked.items():
             for ref, parent in (await self._find(kind, refs)).items():
                 if self._scope.grant.allows_tags(parent.spec.tags):
@@ -89,7 +100,7 @@ class HiddenParents(ScopedService):
                     parents.hidden_ids[kind, ref] = parent.id
         if sum(map(len, parents.asked.values())) == len(parents.visible):
             return document
-        return cast("T", _conceal(document, parents))
+        return cast("T", conceal(document, parents))
 
     async def _find(self, kind: str, refs: Collection[str]) -> Mapping[str, Job | Monitor]:
         namespace = self._scope.namespace
@@ -97,6 +108,15 @@ class HiddenParents(ScopedService):
             found = {ref: await self._store.find_monitor(namespace, ref) for ref in refs}
             return {ref: current.monitor for ref, current in found.items() if current}
         return await self._store.resolve_jobs(namespace, sorted(refs)) if refs else {}
+
+
+def _conceal_monitors(monitors: Sequence[dict[str, Any]], parents: _Parents) -> object:
+    return [
+        monitor | {"parent": parents.conceal_name(MONITOR, monitor["parent"])}
+        if monitor.get("parent")
+        else monitor
+        for monitor in monitors
+    ]
 
 
 def _conceal(value: Any, parents: _Parents) -> Any:

@@ -1,6 +1,7 @@
 """The checks and the audit entry that every change of a monitor gets."""
 
 from collections.abc import Callable, Sequence
+from dataclasses import replace
 from typing import Any, TypeAlias
 
 from tocsin.domain.access.audit import AuditEntry, AuditSubject
@@ -18,7 +19,7 @@ from tocsin.services.common.upgrade_guard import UpgradeGuard
 from tocsin.services.jobs.indirect_changes import IndirectChanges
 from tocsin.services.jobs.namespace_limits import LimitCache
 from tocsin.services.monitors.queries import MonitorQueries, MonitorServiceStore, monitor_not_found
-from tocsin.store.port.monitors import MonitorEdit, MonitorWithState
+from tocsin.store.port.monitors import MonitorEdit, MonitorEditor, MonitorQuery, MonitorWithState
 
 Decision: TypeAlias = Callable[[MonitorWithState, Millis], tuple[Monitor, MonitorUpdate] | None]
 
@@ -89,10 +90,62 @@ class MonitorChanges(MonitorQueries):
             reviewed, edited = unreviewed[-1]
             unreviewed.clear()
             indirect = await self._review_children(reviewed, edited, synced=synced)
-            after = await self._store.change_monitor(found.monitor.id, change)
+            if edited.name == reviewed.name:
+                after = await self._store.change_monitor(found.monitor.id, change)
+            else:
+                after = await self._rename(reviewed, change)
         if after is None:
             raise monitor_not_found(ref)
         return after
+
+    async def _rename(self, parent: Monitor, change: MonitorEditor) -> MonitorWithState | None:
+        """Make a change that renames a monitor, and rename it in the monitors below it too.
+
+        This needs no permission for those: they keep the same parent, and nothing else changes.
+        """
+        renamed = parent
+
+        def change_each(before: MonitorWithState) -> MonitorEdit | None:
+            nonlocal renamed
+            if before.monitor.id != parent.id:
+                return self._follow_rename(before, parent.name, renamed)
+            edit = change(before)
+            renamed = parent if edit is None else edit.monitor
+            if edit is None or renamed.spec.parent != parent.name:
+                return edit
+            own_parent = replace(renamed.spec, parent=renamed.name)
+            return replace(edit, monitor=replace(renamed, spec=own_parent))
+
+        ids = [parent.id, *await self._list_child_ids(parent)]
+        changed = await self._store.change_monitors(ids, change_each)
+        return next((current for current in changed if current.monitor.id == parent.id), None)
+
+    def _follow_rename(
+        self, before: MonitorWithState, former_name: str, parent: Monitor
+    ) -> MonitorEdit | None:
+        child = before.monitor
+        if parent.name == former_name or child.spec.parent != former_name:
+            return None
+        after = replace(
+            child,
+            spec=replace(child.spec, parent=parent.name),
+            version=child.version + 1,
+            updated_at=parent.updated_at,
+        )
+        fields = {"parent": parent.name, "via": f"monitor {parent.name}"}
+        entry = self._audit_entry("monitor.update", child, {"parent": former_name}, fields)
+        return MonitorEdit(monitor=after, step=MonitorUpdate(state=before.state), audit=[entry])
+
+    async def _list_child_ids(self, parent: Monitor) -> list[str]:
+        """List the other monitors that name a parent, also those that the caller cannot see."""
+        query = MonitorQuery(namespace=parent.namespace, parent=parent.name, limit=1_000)
+        ids: list[str] = []
+        while True:
+            page = await self._store.list_monitors(query)
+            ids += [child.monitor.id for child in page.items if child.monitor.id != parent.id]
+            if page.next is None:
+                return ids
+            query = replace(query, cursor=page.next)
 
     async def _review_children(
         self, before: Monitor, after: Monitor, *, synced: bool

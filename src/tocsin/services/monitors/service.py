@@ -26,6 +26,7 @@ from tocsin.services.jobs.namespace_limits import LimitCache
 from tocsin.services.monitors.changes import audit_fields, entry_error
 from tocsin.services.monitors.controls import MonitorControls
 from tocsin.services.monitors.definitions import MonitorDefinition, apply_patch, read_monitor
+from tocsin.services.monitors.parents import MonitorParents
 from tocsin.services.monitors.queries import MonitorServiceStore, monitor_not_found
 from tocsin.services.monitors.source_fields import add_source_fields, require_source_fields
 from tocsin.store.port.monitors import MonitorWithState
@@ -66,6 +67,9 @@ class MonitorService(MonitorControls):
         Raises ``InvalidInput`` for invalid data or a taken name, and ``CapacityExceeded`` at the
         monitor limit.
         """
+        if isinstance(data, dict) and data.get("parent"):
+            # If an import is repeated, the error must be the taken name, and not a hidden parent.
+            data = await self._with_parent(data, await self.find(str(data.get("name"))))
         now = self._now()
         return await self._add_monitor(read_monitor(data, now=now), now, origin, scheduler_id)
 
@@ -82,6 +86,7 @@ class MonitorService(MonitorControls):
         require_version(match, ref, None if found is None else found.monitor.version)
         if isinstance(data, dict) and "name" not in data:
             data = {"name": ref if found is None else found.monitor.name, **data}
+        data = await self._with_parent(data, found)
         if found is None:
             now = self._now()
             definition = read_monitor(data, now=now)
@@ -100,6 +105,9 @@ class MonitorService(MonitorControls):
         report and another key created the monitor. If that key is revoked or expired, the caller's
         key becomes the creator instead.
         """
+        # Many reports repeat their definition, so save the read where it cannot matter.
+        if require_object(data).get("parent") or not self._scope.sees_all_jobs:
+            data = await self._with_parent(data, await self.get(ref))
         try:
             return await self._store_synced_definition(ref, data)
         except Conflict:
@@ -140,6 +148,8 @@ class MonitorService(MonitorControls):
     ) -> MonitorWithState:
         """Change a part of a definition by a JSON merge patch."""
         patch, calendars = require_object(data), await self._calendars_for(data)
+        if patch.get("parent"):
+            patch = require_object(await self._with_parent(patch, await self.get(ref)))
 
         def decide(current: MonitorWithState, now: Millis) -> tuple[Monitor, MonitorUpdate] | None:
             monitor = current.monitor
@@ -164,6 +174,15 @@ class MonitorService(MonitorControls):
         )
         if not await self._store.delete_monitor(found.monitor.id, now=now, audit=[entry]):
             raise monitor_not_found(ref)
+
+    async def find_warning(self, monitor: Monitor) -> str | None:
+        """Return what does not work yet in a saved monitor's definition."""
+        return await MonitorParents(self._store, self._scope).find_warning(monitor)
+
+    async def _with_parent(self, data: object, before: MonitorWithState | None) -> object:
+        """Resolve a request's parent ahead of the transaction, which cannot read the store."""
+        parents = MonitorParents(self._store, self._scope)
+        return await parents.complete(data, None if before is None else before.monitor)
 
     async def _calendars_for(self, data: object) -> Mapping[str, OpenDays]:
         """Load the calendars ahead of the transaction, if a request may need them."""

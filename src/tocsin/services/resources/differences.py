@@ -6,7 +6,7 @@ from typing import Any
 import orjson
 
 from tocsin.domain.jobs.model import same_json
-from tocsin.domain.resources.kinds import JOB
+from tocsin.domain.resources.kinds import JOB, MONITOR
 from tocsin.domain.secrets import credential_patterns, redaction
 from tocsin.services.jobs.hidden_parents import HiddenParents
 from tocsin.services.resources.steps import Difference, Handler
@@ -22,6 +22,9 @@ async def find_differences(
     old, new = handler.masked(before), handler.masked(after)
     if handler.kind == JOB:
         old, new = await hidden.conceal(old), await hidden.conceal(new, is_planned=True)
+    elif handler.kind == MONITOR:
+        (old,) = await hidden.conceal_monitors([old])
+        (new,) = await hidden.conceal_monitors([new], is_planned=True)
     return list(_compare("", (handler.compared(before), handler.compared(after)), (old, new)))
 
 

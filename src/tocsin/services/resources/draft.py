@@ -357,6 +357,13 @@ class DraftStore(StoreProxy):
         await self._write_monitor(after, before.monitor)
         return after
 
+    async def change_monitors(
+        self, monitor_ids: Sequence[str], change: MonitorEditor
+    ) -> Sequence[MonitorWithState]:
+        """Apply a change to several monitors."""
+        changed = [await self.change_monitor(monitor_id, change) for monitor_id in monitor_ids]
+        return [current for current in changed if current is not None]
+
     async def delete_monitor(self, monitor_id: str, **_: object) -> bool:
         """Delete a monitor."""
         self._monitors[monitor_id] = None

@@ -9,7 +9,7 @@ from tocsin.domain.dependencies.model import Parent
 from tocsin.domain.errors import Forbidden
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.model import Job, JobStatus
-from tocsin.domain.resources.kinds import JOB, SECRET, plural
+from tocsin.domain.resources.kinds import JOB, MONITOR, SECRET, plural
 from tocsin.services.common.scope import CallerScope
 from tocsin.services.jobs.hidden_parents import HiddenParents
 from tocsin.services.resource_services import ResourceServices
@@ -66,9 +66,12 @@ async def export_resources(
                 if reference.kind == SECRET
             )
     await _detach_children(handlers[JOB], children, ended)
+    hidden = services.hidden_parents.with_scope(scope)
     if children:
-        jobs, hidden = export.resources[plural(JOB)], services.hidden_parents.with_scope(scope)
+        jobs = export.resources[plural(JOB)]
         jobs[:] = await hidden.conceal(jobs)
+    if monitors := export.resources.get(plural(MONITOR)):
+        monitors[:] = await hidden.conceal_monitors(monitors)
     exported = {secret["name"] for secret in export.resources.get(plural(SECRET), ())}
     export.secrets = sorted(secrets - exported)
     export.owners = sorted(filter(None, owners))

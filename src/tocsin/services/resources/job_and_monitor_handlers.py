@@ -15,6 +15,7 @@ from tocsin.domain.jobs.codec import INHERITED_SCHEDULE, spec_to_json
 from tocsin.domain.jobs.model import Job, JobStatus
 from tocsin.domain.monitors.codec import monitor_spec_to_json
 from tocsin.domain.monitors.model import Health
+from tocsin.domain.monitors.saving_order import order_by_parent
 from tocsin.domain.resources.kinds import MONITOR, SECRET, DocumentKind
 from tocsin.domain.resources.references import (
     CAN_RUN,
@@ -306,20 +307,43 @@ class MonitorHandler(Handler[MonitorWithState]):
     @override
     async def save(self, steps: Sequence[Step[MonitorWithState]]) -> None:
         released = await self._release_ping_ids(steps)
-        async for step, definition in cooperatively(to_save(steps)):
+        async for step, definition in cooperatively(to_save(_sort_by_parent(steps))):
             with step.catching():
-                match = None if step.name in released else step.planned_version
+                match = None if step.name in released else await self._expected_version(step)
                 saved = await self._monitors.put(
                     step.ref, definition, match=match, creation=step.creation
                 )
                 step.after = _monitor_resource(saved.view)
+        async for step in cooperatively(steps):
+            if step.after and not step.error:
+                warning = await self._monitors.find_warning(step.after.stored.monitor)
+                step.warning = step.warning or warning
+
+    async def _expected_version(self, step: Step[MonitorWithState]) -> VersionCondition | None:
+        """Return the version that an update requires.
+
+        The rename of its parent in an earlier step gives a monitor a new version.
+        """
+        planned = step.before.stored.monitor if step.before and step.planned_version else None
+        if planned is None or not (former := planned.spec.parent):
+            return step.planned_version
+        found = await self._monitors.find(planned.id)
+        has_followed = (
+            found is not None
+            and found.monitor.spec.parent not in {former, None}
+            and replace(found.monitor.spec, parent=former) == planned.spec
+            and await self._monitors.find(former) is None
+        )
+        if has_followed:
+            return VersionCondition(versions=frozenset({planned.version + 1}))
+        return step.planned_version
 
     @override
     def saving_order(
         self, steps: Sequence[Step[MonitorWithState]]
     ) -> Iterator[Sequence[Step[MonitorWithState]]]:
         passes_ids = any(step.takes_ping_id for step in steps)
-        return iter([steps]) if passes_ids else super().saving_order(steps)
+        return iter([steps]) if passes_ids else super().saving_order(_sort_by_parent(steps))
 
     async def _release_ping_ids(self, steps: Sequence[Step[MonitorWithState]]) -> set[str]:
         """Give a random ping id to each monitor whose own passes to another; return their names."""
@@ -382,6 +406,14 @@ class MonitorHandler(Handler[MonitorWithState]):
 def _monitor_resource(current: MonitorWithState) -> Resource[MonitorWithState]:
     monitor = current.monitor
     return Resource(name=monitor.name, id=monitor.id, version=monitor.version, stored=current)
+
+
+def _sort_by_parent(steps: Sequence[Step[MonitorWithState]]) -> list[Step[MonitorWithState]]:
+    """Put each step after that of its parent, which it may call by the former name."""
+    by_name = {step.stored_name: step for step in steps} | {step.name: step for step in steps}
+    return order_by_parent(
+        {step: by_name.get(str((step.definition or {}).get("parent") or "")) for step in steps}
+    )
 
 
 def _given_ping_id(step: Step[MonitorWithState]) -> str | None:

@@ -145,6 +145,7 @@ class StoreProxy(ABC):
     cancel_executions = _write(ResourceStore.cancel_executions)
     change_job = _write(ResourceStore.change_job)
     change_monitor = _write(ResourceStore.change_monitor)
+    change_monitors = _write(ResourceStore.change_monitors)
     continue_change = _write(ResourceStore.continue_change)
     create_job_batches = _write(ResourceStore.create_job_batches)
     create_jobs = _write(ResourceStore.create_jobs)

@@ -3,7 +3,7 @@
 from collections import Counter
 from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass
-from typing import Protocol
+from typing import Protocol, cast
 from uuid import uuid4
 
 from msgspec.structs import replace
@@ -29,6 +29,7 @@ from tocsin.services.common.scope import AuditedService, CallerScope
 from tocsin.services.jobs.indirect_changes import IndirectChanges, IndirectChangeStore
 from tocsin.services.jobs.namespace_limits import LimitCache
 from tocsin.services.monitors.changes import audit_fields
+from tocsin.services.monitors.parents import MonitorParents
 from tocsin.services.sources.entries import (
     MAX_KEY,
     EntryDefinition,
@@ -201,13 +202,14 @@ class InventoryWriter(AuditedService[InventoryStore]):
             remedy = f"give it the tag {source_tag(self._source.name)}, or rename it"
             self._warn(key, f"another monitor is named {current.monitor.name}; {remedy}")
             return
+        allowed = await self._with_parent(sent, before)
         try:
-            definition = read_entry(self._source.name, sent, before, calendars, self._now())
+            definition = read_entry(self._source.name, allowed, before, calendars, self._now())
         except InvalidInput as error:
             self._warn(key, str(error))
             return
         if definition.ignored_fields:
-            self.ignored_fields[key] = definition.ignored_fields
+            self.ignored_fields.setdefault(key, []).extend(definition.ignored_fields)
         if (problem := sent.get("problem")) and not (
             current and is_settled_by_user(current.monitor, current.state)
         ):
@@ -219,6 +221,20 @@ class InventoryWriter(AuditedService[InventoryStore]):
         else:
             await self._update(current.monitor, definition)
             self._note_last_run(last, replace(current.monitor, spec=definition.spec), current.state)
+
+    async def _with_parent(self, sent: EntryIn, before: Monitor | None) -> EntryIn:
+        """Return an entry without a parent that the key may not name, and warn of that."""
+        ref = sent.get("parent")
+        if self._scope.sees_all_jobs or not (ref and isinstance(ref, str)):
+            return sent
+        parents = MonitorParents(self._store, self._scope)
+        try:
+            name = await parents.resolve(ref, before, planned=self.names.values())
+        except InvalidInput as error:
+            self._warn(sent["key"], str(error))
+            self.ignored_fields[sent["key"]] = ["parent"]
+            name = None
+        return cast("EntryIn", {**sent, "parent": name})
 
     def _read_last_run(self, sent: EntryIn) -> LastRun | None:
         try:

@@ -70,6 +70,8 @@ class MonitorQuery:
     """Filter by whether the monitor was registered with a scheduler id."""
     has_source: bool | None = None
     """Filter by whether the monitor has the tag of a source."""
+    parent: str | None = None
+    """Only the monitors whose ``parent`` is this name."""
     in_doubt: bool = False
     """Only the unknown monitors, and the new or paused ones that have an alert or a problem."""
     sort: MonitorSort = MonitorSort.NAME
@@ -160,6 +162,14 @@ class MonitorDefinitionStore(Protocol):
         ``None`` if it does not exist. Raises the same errors as ``add_monitor``.
         """
 
+    async def change_monitors(
+        self, monitor_ids: Sequence[str], change: MonitorEditor
+    ) -> Sequence[MonitorWithState]:
+        """Do what ``change_monitor`` does to several monitors, and return those that exist.
+
+        They are changed in the given order, so a change may depend on an earlier one.
+        """
+
     async def delete_monitor(
         self, monitor_id: str, *, now: Millis, audit: Sequence[AuditEntry] = ()
     ) -> bool:
@@ -189,11 +199,6 @@ class MonitorDefinitionStore(Protocol):
 
 class MonitorStore(MonitorDefinitionStore, Protocol):
     """Storage for monitors and their reports."""
-
-    async def change_monitors(
-        self, monitor_ids: Sequence[str], change: MonitorEditor
-    ) -> Sequence[MonitorWithState]:
-        """Do what ``change_monitor`` does to several monitors, and return those that exist."""
 
     async def ingest_reports(
         self, reports: Sequence[tuple[str, Report]], ingest: ReportHandler

@@ -128,6 +128,8 @@ def _page_query(conn: Connection, query: MonitorQuery) -> Select[Any]:
         page = page.where(
             _tag_condition(monitor_tags.c.tag.in_([sanitize_text(tag) for tag in query.any_tags]))
         )
+    if query.parent is not None:
+        page = page.where(json_equals(monitors.c.spec, "parent", query.parent))
     if query.in_doubt:
         page = page.where(*_IN_DOUBT)
     if query.text:

@@ -373,8 +373,10 @@ class SqlMonitors(StoreBase, MonitorStore):
 def _edit_monitors(
     tx: Transaction, monitor_ids: Sequence[str], change: MonitorEditor
 ) -> list[MonitorWithState]:
+    positions = {monitor_id: position for position, monitor_id in enumerate(monitor_ids)}
     chosen = monitors.c.id.in_([monitor_id for monitor_id in monitor_ids if is_id(monitor_id)])
     rows = tx.conn.execute(LOCK_MONITORS.where(chosen).order_by(monitors.c.id)).all()
+    rows = sorted(rows, key=lambda row: positions[row.id])
     return [edit_locked_monitor(tx, row, change) for row in rows]
 
 
