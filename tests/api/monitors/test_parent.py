@@ -99,6 +99,18 @@ async def test_no_response_names_a_parent_that_the_key_cannot_see(unseen):
         assert "vault" not in f"{response.text} {response.headers}", response.request
 
 
+async def test_a_shared_incident_does_not_name_a_hidden_parent(teams):
+    for name in ("vault-host", "backup"):
+        await teams.admin.post(f"{MONITORS}/{name}/reports", json={"status": "failed"})
+    (whole,) = (await teams.admin.get(f"{API}/incidents")).json()["items"]
+    assert whole["subject_count"] == 2
+    incident = f"incidents/{whole['id']}"
+    for path in ("incidents", incident, f"{incident}/timeline", "attention"):
+        response = await teams.editor.get(f"{API}/{path}")
+        assert (response.status_code, "vault" in response.text) == (200, False), response.text
+    assert (await teams.editor.get(f"{API}/audit")).status_code == 403
+
+
 async def test_a_key_gets_the_id_of_a_hidden_parent_and_the_name_of_a_visible_one(teams):
     await teams.put("restore", parent="backup", **OURS)
     listed = (await teams.editor.get(MONITORS)).json()["items"]

@@ -44,6 +44,8 @@ export interface Resource<F, Out> {
   toBody: (form: F, errors: FieldError[]) => object;
   /** The top-level fields that an edit replaces as a whole, such as a target of another kind. */
   replaces?: (initial: F, form: F) => string[];
+  /** The top-level fields that an edit sends as `null` if they were emptied. */
+  removedByNull?: string[];
   /** The fields besides the name in which a duplicate differs from the original. */
   duplicate?: (original: Out, name: string) => Partial<Out>;
   /** The name of a new resource for which the user enters none. */
@@ -91,6 +93,7 @@ export function applyEdits<F, Out>(
   const after = bodyOf(resource, form, errors);
   const definition = { ...applyDifference(base, bodyOf(resource, initial), after) };
   for (const field of resource.replaces?.(initial, form) ?? []) definition[field] = after[field];
+  for (const field of resource.removedByNull ?? []) if (base[field]) definition[field] ??= null;
   return definition;
 }
 

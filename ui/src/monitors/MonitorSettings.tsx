@@ -8,6 +8,9 @@ import { formatDuration } from "../lib/time";
 import { ADVANCED_FIELDS, ADVANCED_SETTINGS } from "./advancedSettings";
 import { KEYWORDS, UNMATCHED } from "./successCriteria";
 
+/** What the server sends instead of a name that the user may not know. */
+const UNSEEN_PARENT = /^(a parent|[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12})$/;
+
 /** A summary of a monitor's settings. */
 export function MonitorSettings({ monitor }: { monitor: MonitorOut }) {
   const { failures, misses } = monitor;
@@ -55,9 +58,13 @@ export function MonitorSettings({ monitor }: { monitor: MonitorOut }) {
           <>
             <dt>Depends on</dt>
             <dd>
-              <Link className="link" to={`/monitors/${encodeURIComponent(monitor.parent)}`}>
-                {monitor.parent}
-              </Link>
+              {UNSEEN_PARENT.test(monitor.parent) ? (
+                "A monitor that you cannot see"
+              ) : (
+                <Link className="link" to={`/monitors/${encodeURIComponent(monitor.parent)}`}>
+                  {monitor.parent}
+                </Link>
+              )}
             </dd>
           </>
         )}

@@ -21,6 +21,12 @@ it("changes only the edited fields, and removes those that were emptied", () => 
   expect(applyEdits(RESOURCE, stored, form, typed)).toEqual({ failures: 3, later: true });
 });
 
+it("removes a parent with null, which also removes a hidden one", () => {
+  const form = monitorToForm(MONITOR);
+  const edited = applyEdits(RESOURCE, { parent: form.parent }, form, { ...form, parent: "" });
+  expect(edited).toEqual({ parent: null });
+});
+
 it("omits empty link rows", () => {
   const links = [linkRow(), linkRow("", "https://example.com")];
   expect(definitionOf({ ...NEW_MONITOR, links }).links).toEqual([

@@ -53,8 +53,7 @@ const PLAIN_FIELDS = plainFields({
   failures: { ...NUMBER, blank: "1" },
   misses: { ...NUMBER, blank: "1" },
   mention: TEXT,
-  // Leaving it out would keep a parent that the user cannot see.
-  parent: { ...TEXT, write: (input: string) => TEXT.write(input) ?? null },
+  parent: TEXT,
   failure_keywords: LIST,
   success_keywords: LIST,
   start_keywords: LIST,
@@ -142,6 +141,8 @@ export const MONITOR: Resource<MonitorForm, MonitorOut> = {
   readOnly: Object.keys(MONITOR_READ_ONLY),
   toForm: monitorToForm,
   toBody: definitionOf,
+  // Leaving it out would keep a parent that the user cannot see.
+  removedByNull: ["parent"],
   page: monitorPath,
   // Pings by slug must not reach the duplicate, and lists show the title instead of the name.
   duplicate: ({ title }, name) => ({ slug: name, title: title && `${title.slice(0, 90)} (copy)` }),
