@@ -60,7 +60,7 @@ async def test_mails_reach_private_servers_only_where_that_is_allowed(
     box: MailBox, host: str
 ) -> None:
     forbidden = Email().make(settings(box, host), transports("").for_namespace("default"))
-    with pytest.raises(NotificationError, match=r"is blocked: .*TOCSIN_EGRESS_ALLOW") as blocked:
+    with pytest.raises(NotificationError, match=r"(?s)is blocked: .*--egress-allow") as blocked:
         await forbidden.notify(notice())
     assert blocked.value.permanent
     assert box.mails == []

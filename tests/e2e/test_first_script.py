@@ -96,7 +96,7 @@ def test_the_editor_says_what_helps_if_nothing_can_run_a_script(visit, node):
     expect(note).to_contain_text("Nothing can run this script yet.")
     expect(note.get_by_role("region")).to_have_text(
         [
-            'tocsin serve --run-commands YOUR-OTHER-OPTIONS # or: make run ARGS="--run-commands"',
+            re.compile(r"^--egress-allow \S+ --run-commands$"),
             "sudo tocsin runner setup --allow-any-command",
         ]
     )

@@ -38,6 +38,8 @@ class Terminals(Sandbox):
         (folder / "data").mkdir()
 
     def rewrite(self, text):
+        # The server under test may reach only the receiver, and not the machine's networks.
+        text = re.sub(r"--egress-allow 127\.0\.0\.1,\S+", "--egress-allow localhost:3000", text)
         return super().rewrite(text.replace("localhost:3000", f"127.0.0.1:{self.receiver.port}"))
 
     def _with_prerequisites(self, command):

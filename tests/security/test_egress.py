@@ -21,7 +21,7 @@ def test_by_default_nothing_private_is_called(node: NodeFactory, receiver: Recei
         assert answer.status_code == 422
         [problem] = answer.json()["errors"]
         assert (problem["field"], problem["code"]) == ("target.url", "blocked")
-        assert "TOCSIN_EGRESS_ALLOW" in problem["message"]
+        assert ("TOCSIN_EGRESS_ALLOW" in problem["message"]) == ("169.254" not in url)
     assert tocsin.get("/jobs")["items"] == []
     assert receiver.count() == 0
     # The node's own API is as private as everything else.
@@ -41,7 +41,7 @@ def test_a_job_from_before_the_rule_ends_as_blocked_and_is_not_retried(
     tocsin = node(database=open_node.database, env=DEFAULT).start()
     plain, stubborn = ended(tocsin, "plain"), ended(tocsin, "stubborn")
     assert (plain["state"], plain["error_kind"], plain["attempt_count"]) == ("failed", "blocked", 1)
-    assert "127.0.0.0/8 is loopback (RFC 1122)" in plain["error"]
+    assert "it is on the server's own machine" in plain["error"]
     assert (stubborn["error_kind"], stubborn["attempt_count"]) == ("blocked", 3)
     assert receiver.count() == 0
 

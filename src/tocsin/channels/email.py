@@ -117,6 +117,15 @@ class Email(ChannelKind):
             found.append(FieldProblem(field="security", message=message))
         return found
 
+    def list_endpoints(self, settings: Mapping[str, Json]) -> list[tuple[str, int]]:
+        """Return the mail server, and the server that issues its tokens."""
+        values = SettingValues(self.settings, settings)
+        endpoints = super().list_endpoints(settings)
+        port = values.number("port") or PORTS.get(values.text("security"))
+        if port is None:  # A secret has the setting.
+            return endpoints
+        return [(values.text("host").strip("[]").lower(), port), *endpoints]
+
     async def probe(
         self, settings: Mapping[str, Json], transport: Transport, _connect: ConnectionProbe
     ) -> None:

@@ -1,9 +1,10 @@
 """The interface that every channel kind implements."""
 
 from collections.abc import Awaitable, Callable, Mapping
-from contextlib import AbstractAsyncContextManager, nullcontext
+from contextlib import AbstractAsyncContextManager, nullcontext, suppress
 from dataclasses import dataclass
 from typing import Protocol, TypeAlias
+from urllib.parse import urlsplit
 
 from tocsin.channels.settings import Setting, SettingType, SettingValues, validate_settings
 from tocsin.delivery.http.message import HttpOutcome, HttpRequest
@@ -78,6 +79,19 @@ class ChannelKind:
             for setting in self.settings
             if setting.address or setting.form is SettingType.URL
         }
+
+    def list_endpoints(self, settings: Mapping[str, Json]) -> list[tuple[str, int]]:
+        """Return the hosts and ports that settings name, as far as they need no secret."""
+        values = SettingValues(self.settings, settings)
+        endpoints = []
+        for setting in self.settings:
+            if setting.form is SettingType.URL:
+                with suppress(ValueError):
+                    url = urlsplit(values.text(setting.name))
+                    if url.hostname:
+                        default = 443 if url.scheme == "https" else 80
+                        endpoints.append((url.hostname, url.port or default))
+        return endpoints
 
     def validate(self, settings: Mapping[str, Json]) -> list[FieldProblem]:
         """Return an error for each channel setting that is unknown, missing or invalid."""

@@ -101,8 +101,8 @@ class DeferredAttemptStarter:
             log.error(
                 "command.no_runner",
                 job=job.name,
-                remedy="start the server with --run-commands, or set TOCSIN_RUN_COMMANDS=true, "
-                "unless another node runs the commands",
+                remedy="start a runner on the server, unless another node runs the commands."
+                + self._options.script_advice,
             )
 
     async def _store_attempts(

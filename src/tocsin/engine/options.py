@@ -29,6 +29,8 @@ class EngineOptions:
     monitor_retention: Millis = 30 * 86_400_000
     has_runner: bool = True
     """Whether the node starts a runner of its own."""
+    script_advice: str = ""
+    """The lines that say how this node could run scripts; empty if it does, or cannot."""
     public_url: str = ""
     """The web UI's URL; empty if unknown."""
     timezone: str = "UTC"

@@ -55,7 +55,7 @@ async def run_local_runner(
     # Without a file of its own, the runner would read that of the host's ordinary runner.
     config = settings.runner_file or state_dir / "no-commands.toml"
     command += ["--config", str(config), "--state-dir", str(state_dir)]
-    if settings.run_commands or settings.runner_allow_any_command:
+    if settings.runs_scripts:
         command.append("--allow-any-command")
         _warn_about_scripts(settings)
     if sys.platform == "linux":

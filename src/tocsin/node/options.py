@@ -1,5 +1,6 @@
 """Options for a node's components, derived from its settings."""
 
+import sys
 from functools import lru_cache
 from typing import Any
 from urllib.parse import urlsplit
@@ -25,6 +26,7 @@ def egress_rules(settings: Settings, url: str, *, own: bool) -> EgressRules:
         deny=settings.egress_deny,
         ports=settings.egress_ports,
         own=urlsplit(url).netloc if own else "",
+        lacks_scripts=sys.platform == "linux" and not settings.runs_scripts,
     )
 
 
@@ -52,6 +54,7 @@ def job_defaults(settings: Settings, egress: EgressRules) -> JobDefaults:
     """Build the defaults for job definitions."""
     return JobDefaults(
         check_host=_CachedHostCheck(egress),
+        script_advice=egress.find_missing_options().advise_on_script(),
         require_extras=True,
         min_interval=settings.min_interval,
         timeout=settings.default_timeout,
@@ -82,6 +85,7 @@ def http_client(settings: Settings, egress: EgressRules, version: str) -> HttpCl
 
 def engine_options(settings: Settings, url: str, version: str) -> EngineOptions:
     """Build the engine's limits and intervals."""
+    egress = egress_rules(settings, url, own=settings.demo)
     return EngineOptions(
         node_name=settings.node_name,
         address=advertised_url(settings, url),
@@ -102,6 +106,7 @@ def engine_options(settings: Settings, url: str, version: str) -> EngineOptions:
         audit_retention=settings.audit_retention,
         monitor_retention=settings.monitor_retention,
         has_runner=settings.has_runner,
+        script_advice=egress.find_missing_options().advise_on_script(),
         public_url=link_base(settings, url),
         timezone=settings.alert_timezone,
         retention_interval=settings.retention_interval,

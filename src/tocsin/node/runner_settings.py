@@ -38,3 +38,8 @@ class RunnerSettings(BaseModel):
     def has_runner(self) -> bool:
         """Whether the node starts a runner."""
         return self.run_commands or self.runner_file is not None
+
+    @property
+    def runs_scripts(self) -> bool:
+        """Whether the node starts a runner that takes the scripts of jobs."""
+        return self.run_commands or (self.has_runner and self.runner_allow_any_command)

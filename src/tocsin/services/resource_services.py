@@ -153,6 +153,7 @@ class ResourceFactory:
                 vault=vault,
                 test=self.send_test,
                 timezone=options.alert_timezone,
+                check_host=options.defaults.check_host,
             ),
             rules=RuleService(store=store, now=now, new_id=new_id),
             silences=SilenceService(store=store, now=now, new_id=new_id),

@@ -6,6 +6,7 @@ import type { DeliveryOut } from "../api/schema";
 import { ErrorNote } from "../components/ErrorNote";
 import { Panel, SkeletonLines } from "../components/Panel";
 import { ClockTime } from "../components/Time";
+import { withoutAdvice } from "../lib/advice";
 import { notificationTypeLabel } from "./format";
 import { deliveriesQuery } from "./queries";
 
@@ -57,7 +58,7 @@ function DeliveryRow({ delivery }: { delivery: DeliveryOut }) {
             </Link>
           </>
         )}
-        {delivery.error && <div className="dim wrap">{delivery.error}</div>}
+        {delivery.error && <div className="dim wrap">{withoutAdvice(delivery.error)}</div>}
       </div>
       <span className="end">
         <ClockTime at={delivery.at} />

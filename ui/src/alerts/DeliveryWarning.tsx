@@ -2,6 +2,7 @@ import { IconBellOff } from "@tabler/icons-react";
 import { useQuery } from "@tanstack/react-query";
 import { Link } from "react-router";
 import type { AlertingOut, IncidentOut } from "../api/schema";
+import { withoutAdvice } from "../lib/advice";
 import { count } from "../lib/text";
 import { alertingQuery } from "./queries";
 
@@ -23,7 +24,7 @@ export function DeliveryWarning({ incident }: { incident?: IncidentOut }) {
         </Link>
         {status.failing_channels.slice(0, MAX_CHANNELS).map(({ name, error }) => (
           <div key={name} className="wrap">
-            {name}: {error}
+            {name}: {withoutAdvice(error)}
           </div>
         ))}
       </div>

@@ -5,6 +5,7 @@ import { useMutation, useQueryClient } from "@tanstack/react-query";
 import { messageOf } from "../api/problem";
 import { useSession } from "../api/session";
 import { Guarded } from "../components/Guarded";
+import { splitRefusal } from "../lib/advice";
 import { ALL_TAGS } from "../lib/permissions";
 import { testChannel } from "./queries";
 
@@ -14,11 +15,14 @@ function showResult(name: string, error: string | null, unselected?: string | nu
     notifications.show({ color: "green", title, message: "Check that it arrived." });
     return;
   }
+  // A toast is too small for the advice.
+  const refusal = splitRefusal(error);
+  const cause = refusal ? `${refusal.sentence} The channel's page says how to allow it.` : error;
   notifications.show({
     color: error === null ? "yellow" : "red",
     autoClose: 20_000,
     title,
-    message: error ?? `But the channel receives no alerts: ${unselected}.`,
+    message: cause ?? `But the channel receives no alerts: ${unselected}.`,
   });
 }
 

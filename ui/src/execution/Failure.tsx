@@ -1,6 +1,8 @@
 import type { ExecutionOut } from "../api/schema";
 import { ErrorExplanation } from "../components/AttemptView";
+import { splitRefusal } from "../lib/advice";
 import { describeRetry } from "../lib/labels";
+import { RestartAdvice } from "../runners/RestartAdvice";
 
 const LINES = 5;
 
@@ -23,7 +25,8 @@ export function Failure({ execution }: { execution: ExecutionOut }) {
       >
         {latest?.host && <span className="wrap"> on {latest.host}</span>}
         {latest?.cause && <div className="failure-cause wrap">{latest.cause}</div>}
-        {shown && shown !== latest?.cause && (
+        <RestartAdvice message={last.error} />
+        {shown && shown !== latest?.cause && !splitRefusal(last.error) && (
           <pre className="code wrap failure-lines" data-end={excerpt?.is_end || undefined}>
             <span>{shown}</span>
           </pre>

@@ -2,9 +2,11 @@ import { Button } from "@mantine/core";
 import { stringify } from "lossless-json";
 import { type RefObject, useEffect, useRef, useState } from "react";
 import { messageOf } from "../api/problem";
+import { splitRefusal, withoutAdvice } from "../lib/advice";
 import { isObject } from "../lib/definition";
 import type { FieldError } from "../lib/fields";
 import { capitalize } from "../lib/text";
+import { RestartAdvice } from "../runners/RestartAdvice";
 import { EditConflict } from "./merge";
 import type { Identified } from "./resource";
 import type { Editor } from "./useEditor";
@@ -27,7 +29,9 @@ export function Notices<F, Out extends Identified>({
   useEffect(() => {
     if (!problem || !fields.current) return;
     const shown = fields.current.textContent.toLowerCase();
-    setUnplaced(errors.filter((error) => !shown.includes(error.message.toLowerCase())));
+    const isShown = (message: string) =>
+      shown.includes((splitRefusal(message)?.options ?? message).toLowerCase());
+    setUnplaced(errors.filter((error) => !isShown(error.message)));
     (revealInvalid(fields.current) ?? notice.current)?.focus();
   }, [problem]);
 
@@ -59,7 +63,8 @@ export function Notices<F, Out extends Identified>({
                 {unplaced.map((error) => (
                   <div key={`${error.field} ${error.message}`}>
                     {error.field && `${fieldLabel(error.field)}: `}
-                    {error.message}
+                    {withoutAdvice(error.message)}
+                    <RestartAdvice message={error.message} />
                   </div>
                 ))}
               </div>

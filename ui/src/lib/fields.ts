@@ -1,4 +1,5 @@
 import { parse, stringify } from "lossless-json";
+import { withoutAdvice } from "./advice";
 import type { Definition } from "./definition";
 import { capitalize } from "./text";
 
@@ -33,7 +34,9 @@ export function errorsAt(
   const matching = errors.filter((error) =>
     fields.some((field) => error.field === field || error.field.startsWith(`${field}.`)),
   );
-  return matching.length ? matching.map((error) => toSentence(error.message)).join(" ") : undefined;
+  return matching.length
+    ? matching.map((error) => toSentence(withoutAdvice(error.message))).join(" ")
+    : undefined;
 }
 
 function toSentence(message: string): string {

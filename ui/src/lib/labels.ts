@@ -215,7 +215,7 @@ export function explainError(kind: string, status: number | null, target = ""): 
     blocked: {
       title: "Address not allowed",
       description: "The egress rules block private, loopback and other reserved addresses.",
-      remedy: "An administrator can allow the network with TOCSIN_EGRESS_ALLOW.",
+      remedy: "Use another URL, or ask an administrator whether the server may call this one.",
     },
     exception: {
       title: "Function raised an exception",

@@ -10,7 +10,9 @@ import type { ChannelKindOut, ChannelOut } from "../api/schema";
 import { Loading } from "../components/Loading";
 import { Panel } from "../components/Panel";
 import { DeleteButton, EditResource, InlineForm } from "../forms";
+import { withoutAdvice } from "../lib/advice";
 import { useTitle } from "../lib/useTitle";
+import { RestartAdvice } from "../runners/RestartAdvice";
 import { ChannelState } from "./Channels";
 import { NotFound } from "./NotFound";
 
@@ -110,7 +112,9 @@ function Failure({ channel }: { channel: ChannelOut }) {
   return (
     <div className="note bad">
       <div className="wrap">
-        <strong>{test ? "The last test failed." : "Delivery failed."}</strong> {channel.error}
+        <strong>{test ? "The last test failed." : "Delivery failed."}</strong>{" "}
+        {withoutAdvice(channel.error ?? "")}
+        <RestartAdvice message={channel.error} />
         <div className="dim">
           {test
             ? "Tests are not retried."

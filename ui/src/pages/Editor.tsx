@@ -36,6 +36,7 @@ import { type JobForm, NEW_JOB, newChildForm, scheduleFrom } from "../lib/form";
 import { describeRetention } from "../lib/retention";
 import { NumberFields } from "../numbers/NumberFields";
 import { JobRehearsal } from "../rehearsal/JobRehearsal";
+import { RestartAdvice } from "../runners/RestartAdvice";
 import { TARGETS } from "../targets";
 import { ParameterNames } from "../targets/WithPlaceholders";
 
@@ -269,7 +270,9 @@ function TestResult({ testCall }: { testCall: Awaited<ReturnType<typeof tryJob>>
       <Panel title="Test call" flush>
         {attempt.error_kind && (
           <div style={{ padding: "0 14px 10px" }}>
-            <ErrorExplanation kind={attempt.error_kind} status={attempt.http_status} />
+            <ErrorExplanation kind={attempt.error_kind} status={attempt.http_status}>
+              <RestartAdvice message={attempt.error} />
+            </ErrorExplanation>
           </div>
         )}
         <AttemptView attempt={attempt} />

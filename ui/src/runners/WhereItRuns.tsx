@@ -3,25 +3,23 @@ import type { RunnerOut } from "../api/schema";
 import { Code } from "../components/Code";
 import { listOf } from "../start/starts";
 import { matchingRunners, SERVER_LABEL } from "./query";
+import { RestartAdvice } from "./RestartAdvice";
 
 const ROW = { gridColumn: "1 / -1" };
-
-/** Each keeps the rest of its line, without which the server would open another database. */
-const SERVER_COMMANDS =
-  'tocsin serve --run-commands YOUR-OTHER-OPTIONS\n# or: make run ARGS="--run-commands"';
 
 /** Says which runners could run a command now, or else what would help. */
 export function WhereItRuns({
   runners,
   labels,
   name,
-  mayUseServer,
+  serverRefusal,
 }: {
   runners: RunnerOut[];
   labels: string[];
   /** The name of a command in the runner's file; `null` for a script. */
   name: string | null;
-  mayUseServer: boolean;
+  /** Why the server runs no scripts, if a restart could change that for this user. */
+  serverRefusal: string | null;
 }) {
   if (name === "") return null;
   const able = runners.filter(
@@ -63,16 +61,11 @@ export function WhereItRuns({
             </>
           )}
         </div>
-        {name === null && mayUseServer && (
-          <>
-            <div>
-              To run scripts on the Tocsin server, as the runner <code>{SERVER_LABEL}</code>, add
-              this option to the command that starts it, and restart it. In Docker, set{" "}
-              <code>TOCSIN_RUN_COMMANDS=true</code>. Whoever may define command jobs can then read
-              all of its data and secrets.
-            </div>
-            <Code text={SERVER_COMMANDS} wrap label="Command for the server" />
-          </>
+        {name === null && serverRefusal && (
+          <div>
+            The Tocsin server can run scripts itself, as the runner <code>{SERVER_LABEL}</code>.
+            <RestartAdvice message={serverRefusal} />
+          </div>
         )}
         {name === null && (
           <>

@@ -38,7 +38,8 @@ export interface CommandForm extends KeywordForm {
 /** What runs and where. All other inputs are folded. */
 export function CommandFields(form: FieldsProps<CommandForm>) {
   const { value, onChange, errors } = form;
-  const runners = useQuery(runnersQuery).data?.items;
+  const { items: runners, server_refusal: serverRefusal = null } =
+    useQuery(runnersQuery).data ?? {};
   const { namespace, refusal } = useSession();
   const mayUseServer = namespace === "default";
   const mayNotSave = refusal("command") !== null;
@@ -157,7 +158,7 @@ export function CommandFields(form: FieldsProps<CommandForm>) {
           runners={runners}
           labels={value.runner}
           name={value.freeForm ? null : value.command.trim()}
-          mayUseServer={mayUseServer}
+          serverRefusal={serverRefusal}
         />
       )}
       <Advanced title="Arguments and environment" summary={inputSummary(value)}>

@@ -2,6 +2,7 @@ import { NativeSelect, TextInput } from "@mantine/core";
 import { withCurrentValue } from "../editor/choices";
 import { Advanced } from "../forms/inputs";
 import { errorsAt, omitUndefined, optionalNumber, optionalText } from "../lib/fields";
+import { RestartAdvice } from "../runners/RestartAdvice";
 import { AccessFields, type AccessForm, accessSummary } from "./AccessFields";
 import { DeferredFields, type DeferredForm, deferredForm, deferredOf } from "./DeferredFields";
 import { KeywordFields, type KeywordForm, keywordForm, keywordsOf } from "./KeywordFields";
@@ -87,6 +88,7 @@ function Fields({ value, onChange, errors }: FieldsProps<HttpForm>) {
           error={errorsAt(errors, "target.url")}
         />
       </WithPlaceholders>
+      <RestartAdvice message={errors.find((error) => error.field === "target.url")?.message} />
       <HeaderFields value={value} onChange={onChange} errors={errors} />
       <BodyFields value={value} onChange={onChange} errors={errors} />
       <Advanced title="Authentication and signing" summary={accessSummary(value)}>

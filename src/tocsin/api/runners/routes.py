@@ -14,7 +14,7 @@ from tocsin.api.http.conditional_requests import parse_if_match
 from tocsin.api.http.notes import note_docs, read_note
 from tocsin.api.http.openapi import IF_MATCH, request_docs, response_docs
 from tocsin.api.http.responses import items_json, json_response
-from tocsin.api.http.schemas import Instant, page_schema
+from tocsin.api.http.schemas import Instant
 from tocsin.domain.access.permissions import Action
 from tocsin.domain.instant import format_instant
 from tocsin.domain.runners.instances import clone_hosts
@@ -75,7 +75,18 @@ class RunnerKeyOut(RunnerOut):
     key: str
 
 
-RunnerList = page_schema("RunnerList", RunnerOut, "All runners, by name.")
+class RunnerList(TypedDict):
+    """All runners, by name."""
+
+    items: list[RunnerOut]
+    next_cursor: Annotated[str | None, Field(description="Always null.")]
+    server_refusal: Annotated[
+        str | None,
+        Field(
+            description="If the server runs no scripts: the options that would let it, and their "
+            "risks. Only for callers who may define command jobs in the namespace `default`."
+        ),
+    ]
 
 
 def add_routes(app: FastAPI, context: ApiContext) -> None:
@@ -120,9 +131,10 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     )
     @requires(Action.READ)
     async def list_runners(request: Request) -> Response:
-        return json_response(
-            items_json(await render_runners(request, *await scoped(request).all()), None)
-        )
+        runners = await render_runners(request, *await scoped(request).all())
+        jobs = context.services.jobs.with_scope(get_caller_scope(request))
+        refusal = jobs.explain_server_refusal()
+        return json_response(items_json(runners, None) | {"server_refusal": refusal})
 
     @app.post(
         PREFIX,

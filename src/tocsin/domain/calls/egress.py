@@ -17,16 +17,23 @@ from tocsin.domain.calls.private_addresses import (
     Address,
     Network,
     embedded_ipv4_addresses,
+    exposes_credentials,
     literal_address,
     parse_address,
     requires_network_rule,
     why_not_public,
 )
+from tocsin.domain.missing_options import MissingOptions
 
 _NAME = re.compile(r"(\*\.)?[a-z0-9_]([a-z0-9_.-]*[a-z0-9_])?")
 _PORTS = re.compile(r"(\d{1,5})(?:-(\d{1,5}))?")
 _ONLY_ALLOWED = "only addresses on the allow list may be called (TOCSIN_EGRESS_DENY has *)"
 _LOOPBACK = (parse_address("127.0.0.1"), parse_address("::1"))
+_LOCAL_NETWORKS = {
+    entry: ip_network(entry)
+    for entry in ("127.0.0.1", "::1", "10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16")
+}
+"""What a refusal offers to allow. ``fc00::/7`` and ``100.64.0.0/10`` have metadata services."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -103,17 +110,22 @@ def _parse_host_rule(text: str) -> HostRule:
     return HostRule(text=text, name=host.removeprefix("*"), port=port)
 
 
-def _allow_list_hint(host: str, port: int, address: Address | None) -> str:
-    """Suggest the narrowest setting that would allow a destination."""
-    if address is not None and requires_network_rule(address):
-        return "only its network in TOCSIN_EGRESS_ALLOW can allow it"
-    literal = literal_address(host)
-    name = host if literal is None else str(literal)
-    rule = f"[{name}]:{port}" if ":" in name else f"{name}:{port}"
-    return (
-        f"to allow it, start the server with --egress-allow {rule}, or add {rule} to "
-        "TOCSIN_EGRESS_ALLOW"
-    )
+def _say_where(address: Address, special: str) -> str:
+    """Say plainly where a refused address is. ``special`` is the exact reason, for rare ones."""
+    if address.is_loopback:
+        return "it is on the server's own machine"
+    if any(address in network for network in _LOCAL_NETWORKS.values()):
+        return "it is in a private network"
+    return f"it is not on the public internet, because {special}"
+
+
+def _narrowest_entry(host: str, port: int, address: Address | None) -> str:
+    """Return the entry of the allow list that permits one destination and nothing else."""
+    name = str(literal_address(host) or host)
+    # A redirect chooses the host, and somebody will paste the entry into a shell.
+    if not _NAME.fullmatch(name):
+        name = str(literal_address(host) or address or "HOST")
+    return f"[{name}]:{port}" if ":" in name else f"{name}:{port}"
 
 
 def _parse_single_port(text: str, whole: str) -> int:
@@ -133,10 +145,20 @@ class EgressRules:
     """Whether only the allow list is reachable."""
     ports: tuple[range, ...] = ()
     """The allowed ports; empty allows all."""
+    has_allow_list: bool = False
+    """Whether ``allow`` has more than the node's own address."""
+    lacks_scripts: bool = False
+    """Whether a refusal also names the option for scripts, to save a second restart."""
 
     @classmethod
     def parse(
-        cls, *, allow: str = "", deny: str = "", ports: str = "", own: str = ""
+        cls,
+        *,
+        allow: str = "",
+        deny: str = "",
+        ports: str = "",
+        own: str = "",
+        lacks_scripts: bool = False,
     ) -> "EgressRules":
         """Parse the egress settings; raises ``ValueError`` for an invalid entry.
 
@@ -148,6 +170,22 @@ class EgressRules:
             deny=parse_host_rules(",".join(entry for entry in denied if entry != "*")),
             only_allowed="*" in denied,
             ports=parse_ports(ports),
+            has_allow_list=bool(parse_host_rules(allow)),
+            lacks_scripts=lacks_scripts,
+        )
+
+    def find_missing_options(self) -> MissingOptions:
+        """Return what a restart could allow. What an operator has denied is not offered."""
+        decided = [rule.network for rule in (*self.allow, *self.deny) if rule.port is None]
+        addresses = tuple(
+            entry
+            for entry, local in _LOCAL_NETWORKS.items()
+            if not any(other and local[0] in other and local[-1] in other for other in decided)
+        )
+        return MissingOptions(
+            addresses=() if self.only_allowed else addresses,
+            has_allow_list=self.has_allow_list,
+            scripts=self.lacks_scripts,
         )
 
     def why_forbidden(self, host: str, port: int, address: str) -> str | None:
@@ -186,7 +224,7 @@ class EgressRules:
             if rule.network is None and rule.matches(host, port, ()):
                 return None if rule.port is not None else self._check_port(port)
         if self.only_allowed:
-            return f"{_ONLY_ALLOWED}; {_allow_list_hint(host, port, None)}"
+            return self._refuse(_ONLY_ALLOWED, host, port, None)
         return self._check_port(port)
 
     def _check_address(self, host: str, port: int, address: Address) -> str | None:
@@ -204,11 +242,26 @@ class EgressRules:
                 rule.network is not None or not (special and requires_network_rule(address))
             ):
                 return None if rule.port is not None else self._check_port(port)
+        if special is not None and exposes_credentials(address):
+            return special
+        if special is not None and requires_network_rule(address):
+            return f"{special}; only its network in TOCSIN_EGRESS_ALLOW can allow it"
         if self.only_allowed:
-            return f"{_ONLY_ALLOWED}; {_allow_list_hint(host, port, address)}"
+            return self._refuse(_ONLY_ALLOWED, host, port, address)
         if special is not None:
-            return f"{special}; {_allow_list_hint(host, port, address)}"
+            return self._refuse(_say_where(address, special), host, port, address)
         return self._check_port(port)
+
+    def _refuse(self, reason: str, host: str, port: int, address: Address | None) -> str:
+        """Word the refusal of a destination that an entry of the allow list would permit."""
+        missing = self.find_missing_options()
+        is_covered = (
+            address is not None
+            and any(address in _LOCAL_NETWORKS[entry] for entry in missing.addresses)
+            and self._check_port(port) is None
+        )
+        entry = _narrowest_entry(host, port, address)
+        return f"{reason}.{missing.advise_on_address(entry, is_covered=is_covered)}"
 
     def _check_port(self, port: int) -> str | None:
         if not self.ports or any(port in ports for ports in self.ports):

@@ -156,10 +156,15 @@ def requires_network_rule(address: Address) -> bool:
     """
     inner = embedded_ipv4_addresses(address)
     return any(map(requires_network_rule, inner)) or (
-        str(address) in _METADATA
-        or address.is_link_local
-        or address.is_multicast
-        or address.is_unspecified
+        exposes_credentials(address) or address.is_multicast or address.is_unspecified
+    )
+
+
+def exposes_credentials(address: Address) -> bool:
+    """Whether an address is link-local or a cloud's metadata service. No message offers those."""
+    inner = embedded_ipv4_addresses(address)
+    return any(map(exposes_credentials, inner)) or (
+        str(address) in _METADATA or address.is_link_local
     )
 
 

@@ -2,6 +2,7 @@
 
 from msgspec.structs import replace
 
+from tocsin.domain.access.permissions import DEFAULT_NAMESPACE
 from tocsin.domain.alerts.detection.job_signals import overrun_signal
 from tocsin.domain.alerts.policy.routing import AlertPolicy
 from tocsin.domain.deferred.attempts import (
@@ -19,7 +20,13 @@ from tocsin.domain.duration import format_duration
 from tocsin.domain.executions.after_attempt import rescue_execution
 from tocsin.domain.executions.model import ErrorKind
 from tocsin.domain.instant import MINUTE, Millis
-from tocsin.domain.runners.command_runs import awaits_runner, progress_by_runner, silent_runners
+from tocsin.domain.runners.command_runs import (
+    awaits_runner,
+    command_target,
+    progress_by_runner,
+    silent_runners,
+)
+from tocsin.domain.runners.model import SERVER_LABEL
 
 OUTAGE_GRACE: Millis = MINUTE
 """The time that a worker without heartbeats has to resend a result after an outage of Tocsin."""
@@ -41,11 +48,16 @@ def next_check(attempt: DeferredAttempt) -> Millis | None:
 
 
 def check_timeouts(
-    run: DeferredRun, policy: AlertPolicy, available_since: Millis, now: Millis
+    run: DeferredRun,
+    policy: AlertPolicy,
+    available_since: Millis,
+    now: Millis,
+    script_advice: str = "",
 ) -> DeferredRun:
     """Apply the timeouts that have passed.
 
     ``available_since`` is the end of Tocsin's last outage, during which no report could arrive.
+    ``script_advice`` ends the error of a script that has waited in vain for the server's runner.
     """
     attempt = run.attempt
     if attempt.phase is Phase.ENDED:
@@ -60,7 +72,7 @@ def check_timeouts(
         retry = False if waits_for_lost_worker(attempt) else None
         return _time_out(run, f"no result within the deadline of {limit}", now, retry=retry)
     if _has_passed(_start_deadline(attempt), now):
-        return _on_start_timeout(run, now)
+        return _on_start_timeout(run, now, script_advice)
     if _has_passed(_heartbeat_deadline(attempt), now):
         return _on_heartbeat_timeout(run, now)
     return _check_duration(run, policy, now)
@@ -101,11 +113,20 @@ def _time_out(run: DeferredRun, error: str, now: Millis, *, retry: bool | None) 
     )
 
 
-def _on_start_timeout(run: DeferredRun, now: Millis) -> DeferredRun:
+def _is_script_for_server(run: DeferredRun) -> bool:
+    target = command_target(run)
+    if target is None or target.shell is None:
+        return False
+    return SERVER_LABEL in target.runner and run.attempt.namespace == DEFAULT_NAMESPACE
+
+
+def _on_start_timeout(run: DeferredRun, now: Millis, script_advice: str) -> DeferredRun:
     attempt, deferral = run.attempt, run.attempt.deferral
     if attempt.phase is Phase.WAITING:
         waited = format_duration(deferral.pickup_timeout or 0)
         error = f"not started: waited {waited} for {deferral.waits_for}"
+        if script_advice and _is_script_for_server(run):
+            error += f".{script_advice}"
         result = WorkerResult(error_kind=ErrorKind.NOT_STARTED, error=error, retry=False)
         return end_attempt(run, result, now)
     # The node stopped during the call, which may have arrived.

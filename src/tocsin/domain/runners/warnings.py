@@ -7,6 +7,8 @@ from tocsin.domain.jobs.model import Job, JobStatus
 from tocsin.domain.runners.model import SERVER_LABEL, Runner
 from tocsin.domain.targets.command import CommandTarget
 
+NO_SCRIPTS = "the server runs no scripts."
+
 _NAMED_RUNNERS = 3
 
 
@@ -25,8 +27,13 @@ def describe_retirement(job: Job) -> str:
     )
 
 
-def runner_warning(target: CommandTarget, registered: Sequence[Runner]) -> str | None:
-    """Say which label or command the runners lack, if they cannot run a target."""
+def runner_warning(
+    target: CommandTarget, registered: Sequence[Runner], script_advice: str = ""
+) -> str | None:
+    """Say which label or command the runners lack, if they cannot run a target.
+
+    ``script_advice`` says how the server could run scripts, if that would help this namespace.
+    """
     matching = [runner for runner in registered if runner.is_selected_by(target)]
     if not matching:
         known = {label for runner in registered for label in (runner.name, *runner.labels)}
@@ -34,7 +41,7 @@ def runner_warning(target: CommandTarget, registered: Sequence[Runner]) -> str |
         if unknown is None:
             return f"no runner has all of the labels {', '.join(target.runner)}"
         if unknown == SERVER_LABEL:
-            return "the server runs no commands; add --run-commands to its 'tocsin serve'"
+            return _describe_missing_server_runner(target, script_advice)
         hint = _suggest(unknown, known) or "; see 'tocsin runners list'"
         return f"no runner has the name or label {unknown}{hint}"
     # The commands of a runner that has never connected are unknown.
@@ -49,10 +56,20 @@ def runner_warning(target: CommandTarget, registered: Sequence[Runner]) -> str |
     if (more := len(lacking) - _NAMED_RUNNERS) > 0:
         names += f" and {more} more"
     if target.shell is not None:
+        if script_advice and all(runner.is_on_server for runner in lacking):
+            return NO_SCRIPTS + script_advice
         return f"a script needs 'sudo tocsin runner setup --allow-any-command' on {names}"
     commands = {command for runner in lacking for command in runner.host.commands}
     hint = _suggest(target.command, commands)
     return f"the runner's file on {names} has no command {target.command}{hint}"
+
+
+def _describe_missing_server_runner(target: CommandTarget, script_advice: str) -> str:
+    if not script_advice:
+        return "the server runs no commands for this namespace; see 'tocsin runners list'"
+    if target.shell is None:
+        return f"the server runs no commands, and a named one needs --runner-file.{script_advice}"
+    return NO_SCRIPTS + script_advice
 
 
 def _suggest(word: str, known: set[str]) -> str:

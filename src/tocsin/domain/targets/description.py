@@ -7,6 +7,7 @@ from typing import Final
 from tocsin.domain.executions.error_line import summary_line
 from tocsin.domain.executions.terminal_output import plain_text
 from tocsin.domain.instant import Millis
+from tocsin.domain.missing_options import without_advice
 from tocsin.domain.secrets.credential_patterns import mask_credentials
 from tocsin.domain.value import Value
 
@@ -71,7 +72,7 @@ def cut_masked(text: str, length: int, *, end: bool) -> str:
 
 def one_line_cause(error: str | None) -> str | None:
     """Reduce an error to one masked line; of a Python traceback, to its exception."""
-    text = plain_text(error or "")
+    text = plain_text(without_advice(error or ""))
     line = summary_line(text if _TRACEBACK in text else " ".join(text.split()))
     return line[:MAX_CAUSE] or None
 

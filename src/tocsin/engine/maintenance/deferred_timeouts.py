@@ -13,10 +13,13 @@ BATCH = 50
 class DeferredTimeouts:
     """Fails deferred attempts, or raises alerts for them, when their timeouts pass."""
 
-    def __init__(self, *, store: DeferredStore, clock: Clock, bus: Bus) -> None:
+    def __init__(
+        self, *, store: DeferredStore, clock: Clock, bus: Bus, script_advice: str = ""
+    ) -> None:
         self._store = store
         self._clock = clock
         self._bus = bus
+        self._script_advice = script_advice
 
     def has_work(self, pending: PendingWork, now: Millis) -> bool:
         """Return whether a deferred attempt may have reached one of its timeouts."""
@@ -25,7 +28,9 @@ class DeferredTimeouts:
     async def step(self, now: Millis) -> None:
         """Apply the timeouts of all deferred attempts that are due for a check."""
         while self._clock.ready:
-            updates = await self._store.check_run_timeouts(now=now, limit=BATCH)
+            updates = await self._store.check_run_timeouts(
+                now=now, limit=BATCH, script_advice=self._script_advice
+            )
             if changed := [execution for update in updates for execution in update.changed]:
                 self._bus.publish(ExecutionsChanged(executions=changed, deferred=True))
             if len(updates) < BATCH:

@@ -80,7 +80,9 @@ class Maintenance:
             calls=core.dispatcher.running_calls,
             policies=lambda: self.alert_timers.policies,
         )
-        deferred_timeouts = DeferredTimeouts(store=store, clock=clock, bus=bus)
+        deferred_timeouts = DeferredTimeouts(
+            store=store, clock=clock, bus=bus, script_advice=options.script_advice
+        )
         backfills = BackfillStarter(store=store, clock=clock, bus=bus)
         dependencies = DependencyChecker(
             store=store, clock=clock, bus=bus, meter=meter, wake=core.poller.wake

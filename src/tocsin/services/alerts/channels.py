@@ -26,6 +26,7 @@ from tocsin.services.common.documents import (
 )
 from tocsin.services.common.nesting import MAX_DEPTH, require_depth
 from tocsin.services.common.validation import add_problem, validate_input
+from tocsin.services.jobs.targets.base import HostCheck
 from tocsin.services.secrets.cache import Vault
 from tocsin.services.secrets.master_key_encryption import Cipher, DecryptionError
 from tocsin.store.port import DeliveryStore
@@ -62,6 +63,9 @@ class ChannelKind(Protocol):
 
     def destination_settings(self, settings: Mapping[str, Json]) -> Mapping[str, str]:
         """Return the settings that determine where credentials are sent."""
+
+    def list_endpoints(self, settings: Mapping[str, Json]) -> Sequence[tuple[str, int]]:
+        """Return the hosts and ports that the settings name."""
 
     def validate(self, settings: Mapping[str, Json]) -> list[FieldProblem]:
         """Validate the settings and return all problems."""
@@ -102,6 +106,7 @@ class ChannelService(DocumentService[_Store]):
         vault: Vault,
         test: SendTest,
         timezone: str,
+        check_host: HostCheck | None,
     ) -> None:
         super().__init__(store=store, now=now, new_id=new_id)
         self._kinds = kinds
@@ -111,6 +116,7 @@ class ChannelService(DocumentService[_Store]):
         self._vault = vault
         self._test = test
         self._timezone = timezone
+        self._check_host = check_host
 
     @override
     async def validate(self, name: str, data: object, before: Document | None) -> DocumentContent:
@@ -216,6 +222,17 @@ class ChannelService(DocumentService[_Store]):
     def references(self, document: Document) -> Iterable[Reference]:
         refs = ChannelSecrets(decrypted_settings(document, self._cipher)).secret_refs()
         return [Reference(f"settings.{field}", SECRET, name) for field, name in refs]
+
+    @override
+    def find_warnings(self, before: Document | None, after: Document) -> Sequence[str]:
+        kind = self._kinds.get(str(after.data["kind"]))
+        # The warning names the host, which may be part of a secret URL.
+        if not (kind and self._check_host and self._scope.grant.allows(Action.DEFINE)):
+            return ()
+        for host, port in kind.list_endpoints(decrypted_settings(after, self._cipher)):
+            if after.enabled and (refusal := self._check_host(host, port)):
+                return [f"its address may not be called: {' '.join(refusal.split())}"]
+        return ()
 
     @override
     def may_break_users(self, before: Document, after: Document) -> bool:

@@ -74,6 +74,8 @@ class JobDefaults(TargetDefaults):
     success: StatusCodeSet = field(default_factory=lambda: StatusCodeSet(("2xx",)))
     min_interval: Millis = LOWEST_MIN_INTERVAL
     """The minimum time between fires."""
+    script_advice: str = ""
+    """The lines that say how this node could run scripts; empty if it does, or cannot."""
 
 
 def read_definition(

@@ -5,12 +5,18 @@ from dataclasses import replace
 from typing import Protocol, TypeVar
 
 from tocsin.domain.access.audit import AuditEntry
+from tocsin.domain.access.permissions import DEFAULT_NAMESPACE, Action
 from tocsin.domain.dependencies.graph import parent_job_names
 from tocsin.domain.dependencies.parent_order import find_better_order, may_have_better_order
 from tocsin.domain.errors import NotFound
 from tocsin.domain.jobs.health import JobCondition, JobHealth
 from tocsin.domain.jobs.model import Job, JobStatus
-from tocsin.domain.runners.warnings import describe_retirement, runner_warning, wanted_command
+from tocsin.domain.runners.warnings import (
+    NO_SCRIPTS,
+    describe_retirement,
+    runner_warning,
+    wanted_command,
+)
 from tocsin.domain.wording.parents import describe_order
 from tocsin.services.common.ids import looks_like_uuid, parse_id_or_name
 from tocsin.services.common.scope import AuditedService
@@ -40,12 +46,24 @@ _StoreT_co = TypeVar("_StoreT_co", bound=LookupStore, covariant=True)
 class JobLookup(AuditedService[_StoreT_co]):
     """The part of ``JobService`` that changes nothing."""
 
+    _script_advice = ""
+
+    def explain_server_refusal(self) -> str | None:
+        """Say that the server runs no scripts and how it could, to a caller who may define one."""
+        advice = self._find_script_advice()
+        return NO_SCRIPTS + advice if advice and self._scope.grant.allows(Action.COMMAND) else None
+
+    def _find_script_advice(self) -> str:
+        """The server's runner works for one namespace, so its options do not concern the others."""
+        return self._script_advice if self._scope.namespace == DEFAULT_NAMESPACE else ""
+
     async def find_warnings(self, jobs: Sequence[Job]) -> dict[str, str]:
         """Return, by job id, why valid jobs cannot run as defined, such as an unknown runner."""
         commands = {job.id: target for job in jobs if (target := wanted_command(job))}
         runners = await self._store.list_runners(self._scope.namespace) if commands else ()
+        advice = self._find_script_advice()
         found = {
-            key: runner_warning(target, runners) or describe_older_runners(target, runners)
+            key: runner_warning(target, runners, advice) or describe_older_runners(target, runners)
             for key, target in commands.items()
         }
         names = sorted({name for job in jobs for name in parent_job_names(job.spec)})

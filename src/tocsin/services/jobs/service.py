@@ -84,6 +84,7 @@ class JobService(JobLookup[_Store]):
     ) -> None:
         super().__init__(store=store, now=now, new_id=new_id)
         self._bus = bus
+        self._script_advice = defaults.script_advice
         self.namespace_limits = LimitCache(store, now, defaults.min_interval)
         self._validator = EditValidator(
             store=store, defaults=defaults, namespace_limits=self.namespace_limits, vault=vault

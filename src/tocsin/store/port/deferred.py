@@ -122,10 +122,13 @@ class DeferredStore(Protocol):
     ) -> Sequence[UpcomingAttempt]:
         """Return the attempts due in a period for one lane (group of targets), earliest first."""
 
-    async def check_run_timeouts(self, *, now: Millis, limit: int) -> Sequence[RunUpdate]:
+    async def check_run_timeouts(
+        self, *, now: Millis, limit: int, script_advice: str = ""
+    ) -> Sequence[RunUpdate]:
         """Check up to ``limit`` deferred attempts for expired timeouts, and store the results.
 
         After Tocsin itself was down, does nothing until that outage has been recorded.
+        ``script_advice`` ends the error of a script that no runner on the server has taken.
         """
 
     async def describe_executions(

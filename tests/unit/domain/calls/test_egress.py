@@ -7,6 +7,7 @@ import pytest
 from tocsin.delivery.http import EgressGuard
 from tocsin.domain.calls.egress import EgressRules
 from tocsin.domain.calls.private_addresses import (
+    exposes_credentials,
     literal_address,
     parse_address,
     requires_network_rule,
@@ -43,8 +44,8 @@ PUBLIC = [
 def test_a_non_public_address_is_forbidden_with_its_reason(address: str) -> None:
     why = EgressRules().why_forbidden("example.com", 443, address)
     assert why is not None
-    assert "TOCSIN_EGRESS_ALLOW" in why
-    assert "(RFC" in why or "is the " in why
+    assert ("TOCSIN_EGRESS_ALLOW" in why) != exposes_credentials(parse_address(address))
+    assert re.search(r"\(RFC|is the |own machine|private network", why)
 
 
 @pytest.mark.parametrize("address", FORBIDDEN)
@@ -52,7 +53,7 @@ def test_a_non_public_address_is_forbidden_with_its_reason(address: str) -> None
 def test_the_reason_suggests_a_rule_for_this_destination_only(address: str, literal: bool) -> None:
     host = address.partition("%")[0] if literal else "app.internal"
     why = EgressRules().why_forbidden(host, 3000, address) or ""
-    named = re.search(r"--egress-allow (\S+),", why)
+    named = re.search(r"needs only (\S+)\.", why)
     if named is None:
         assert requires_network_rule(parse_address(address))
         return
@@ -70,7 +71,7 @@ def test_an_app_on_localhost_is_allowed_as_its_url_names_it() -> None:
         ("::1", "[::1]:3000"),
     ):
         why = EgressRules().why_host_forbidden(host, 3000) or ""
-        assert f"start the server with --egress-allow {place}, or add {place} to" in why
+        assert f"This call needs only {place}." in why
         assert EgressRules.parse(allow=place).why_host_forbidden(host, 3000) is None
 
 
@@ -209,7 +210,7 @@ def test_a_star_denies_everything_that_is_not_allowed_by_name() -> None:
     assert why.startswith(
         "only addresses on the allow list may be called (TOCSIN_EGRESS_DENY has *)"
     )
-    assert "start the server with --egress-allow " in why
+    assert why.endswith("\n--egress-allow www.example.com:443")
 
 
 def test_ports_can_be_limited() -> None:
@@ -296,3 +297,43 @@ def test_a_denied_name_leaves_other_names_alone():
     rules = EgressRules.parse(deny="bad.example")
     assert rules.why_host_forbidden("bad.example", 443)
     assert rules.why_host_forbidden("good.example", 443) is None
+
+
+LOCAL = "127.0.0.1,::1,10.0.0.0/8,172.16.0.0/12,192.168.0.0/16"
+
+
+@pytest.mark.parametrize(
+    ("settings", "address", "entries"),
+    [
+        ({}, "192.168.1.25", LOCAL),
+        ({}, "100.64.0.7", f"relay.lan:25,{LOCAL}"),
+        ({}, "fd12::1", f"relay.lan:25,{LOCAL}"),
+        ({"ports": "443"}, "192.168.1.25", f"relay.lan:25,{LOCAL}"),
+        ({"allow": "127.0.0.0/8,::1,172.0.0.0/8,db:5432"}, "10.0.0.1", "10.0.0.0/8,192.168.0.0/16"),
+        ({"deny": "172.16.0.0/12,::1"}, "10.0.0.1", "127.0.0.1,10.0.0.0/8,192.168.0.0/16"),
+    ],
+)
+def test_the_line_has_the_local_networks_that_are_missing(
+    settings: dict[str, str], address: str, entries: str
+) -> None:
+    why = EgressRules.parse(**settings).why_forbidden("relay.lan", 25, address) or ""
+    assert why.splitlines()[-1] == f"--egress-allow {entries}"
+    assert ("Keep its present entries" in why, "db:5432" in why) == ("allow" in settings, False)
+    rules = EgressRules.parse(**settings | {"allow": entries})
+    assert rules.why_forbidden("relay.lan", 25, address) is None
+
+
+@pytest.mark.parametrize("deny", ["", "*"])
+@pytest.mark.parametrize("address", ["169.254.169.254", "169.254.1.1", "fe80::1", "fd00:ec2::254"])
+def test_nothing_suggests_or_opens_a_metadata_or_link_local_address(
+    address: str, deny: str
+) -> None:
+    why = EgressRules.parse(deny=deny).why_forbidden("app", 80, address) or "allowed"
+    assert "allow" not in why.lower()
+    assert EgressRules.parse(allow=LOCAL).why_forbidden("app", 80, address) is not None
+
+
+@pytest.mark.parametrize("host", ["a,b", "$(id)", "a b"])
+def test_a_host_cannot_add_words_to_the_line(host: str) -> None:
+    why = EgressRules().why_forbidden(host, 80, "fd12::1") or ""
+    assert why.splitlines()[-1] == f"--egress-allow '[fd12::1]:80,{LOCAL}'"

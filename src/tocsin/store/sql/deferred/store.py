@@ -307,7 +307,7 @@ class SqlDeferred(StoreBase, DeferredStore):
     @override
     @engine_transaction
     def check_run_timeouts(
-        self, tx: Transaction, *, now: Millis, limit: int
+        self, tx: Transaction, *, now: Millis, limit: int, script_advice: str = ""
     ) -> Sequence[RunUpdate]:
         conn = tx.conn
         available_at = get_metadata(conn, LAST_AVAILABLE_AT)
@@ -332,7 +332,7 @@ class SqlDeferred(StoreBase, DeferredStore):
             after = end_if_superseded(run)
             if misses_runner(after, now):
                 after = review_runners(after, registered(namespace), now)
-            changes.append((run, check_timeouts(after, policy, since, now)))
+            changes.append((run, check_timeouts(after, policy, since, now, script_advice)))
         return write_runs(tx, changes, now)
 
     @override
