@@ -8,7 +8,7 @@ from tests.api.job_runs import fail as fail_together
 from tests.support.stores import InMemory
 from tocsin.client import AsyncClient
 from tocsin.domain.access.permissions import Grant, Role
-from tocsin.domain.alerts.summaries.daily_summary import item_json
+from tocsin.domain.attention.codec import item_json
 from tocsin.domain.attention.items import channel_item
 from tocsin.services.common.scope import CallerScope
 

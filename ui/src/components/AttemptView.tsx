@@ -1,5 +1,6 @@
 import type { ReactNode } from "react";
 import type { AttemptOut, ShownRequestOut } from "../api/schema";
+import { withoutAdvice } from "../lib/advice";
 import { prettyJson } from "../lib/json";
 import { errorKindLabel, explainError } from "../lib/labels";
 import { capitalize } from "../lib/text";
@@ -42,7 +43,9 @@ export function AttemptView({
         </span>
       </div>
       {attempt.error && (
-        <p style={{ margin: "0 0 8px", overflowWrap: "anywhere" }}>{attempt.error}</p>
+        <p style={{ margin: "0 0 8px", overflowWrap: "anywhere" }}>
+          {withoutAdvice(attempt.error)}
+        </p>
       )}
       {command && <CommandResult details={command} />}
       {Object.entries(attempt.details ?? {}).map(([name, value]) => {

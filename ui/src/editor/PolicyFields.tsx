@@ -65,7 +65,7 @@ export function policySummary(form: JobForm): string {
 const IMPORTANCE: Record<Importance, { label: string; help: string; helpOnce: string }> = {
   latest: {
     label: "Only the latest run matters",
-    help: "The next success makes up for a failure, as for a poll or a backup. Failed runs are not listed as undone work.",
+    help: "The next success makes up for a failure, as for a poll or a backup. Failed runs are not listed as undone work, and if the next run is soon, the alert waits for it.",
     helpOnce: `${POLICY_HELP.trackOnce.dispensable} Choose this for a reminder.`,
   },
   every: {

@@ -9,12 +9,14 @@ import { lastError, NextAttempt } from "../components/NextAttempt";
 import { useTicking } from "../components/Time";
 import { ParentResults, WaitDeadline } from "../dependencies/ParentWait";
 import { unmetNames } from "../dependencies/parents";
+import { withoutAdvice } from "../lib/advice";
 import { serverTime } from "../lib/clock";
 import type { Tone } from "../lib/labels";
 import { formatPhrase } from "../lib/phrase";
 import { useZone } from "../lib/prefs";
 import { capitalize, count } from "../lib/text";
 import { CHECK_HELP } from "../periods/states";
+import { RestartAdvice } from "../runners/RestartAdvice";
 import { ProblemPanel } from "../subject/ProblemPanel";
 import { WarningLines } from "../subject/Warnings";
 import { EntryText } from "../work/EntryText";
@@ -91,7 +93,8 @@ export function JobProblemPanel({
           Next is <NextAttempt run={retrying} />.
         </div>
       )}
-      {job.warning && <div data-testid="job-warning">{job.warning}</div>}
+      {job.warning && <div data-testid="job-warning">{withoutAdvice(job.warning)}</div>}
+      <RestartAdvice message={job.warning} />
       {problem.order && <div>{capitalize(problem.order)}.</div>}
       {attempt?.warning && <div>{capitalize(attempt.warning)}</div>}
       {waiting && onlyWaits && (
