@@ -1,4 +1,4 @@
-"""Fitting names into a table column so that they stay distinguishable."""
+"""Fitting names into a column of a piped table so that they stay distinguishable."""
 
 from collections import Counter
 from collections.abc import Iterable

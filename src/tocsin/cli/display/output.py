@@ -2,7 +2,7 @@
 
 import os
 import sys
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from itertools import zip_longest
 from typing import Any, TypeAlias
 
@@ -13,6 +13,7 @@ from rich.text import Text
 from tocsin.cli.common.times import format_elapsed, format_relative_time, format_time_span
 from tocsin.cli.display.names import fit_names
 from tocsin.cli.display.terminal import SanitizingConsole, discard_output, to_safe_json
+from tocsin.cli.display.widths import GAP, Column, Roles, fit_widths
 from tocsin.domain.instant import Millis, parse_instant
 
 Item: TypeAlias = Mapping[str, Any]
@@ -23,12 +24,16 @@ Cells: TypeAlias = Sequence[str | Text]
 UNLIMITED_WIDTH = 10_000
 """Output width when not on a terminal, so that values are not truncated."""
 
-PREFERRED_MIN_WIDTH = 20
-MIN_WIDTH = 8
-"""A column is shortened to ``PREFERRED_MIN_WIDTH`` first, and to this only as a last resort."""
-
 NAME_COLUMNS = {"NAME", "JOB", "MONITOR", "NAMESPACE", "NODE", "RESOURCE", "SUBJECT"}
-"""The columns whose values must stay distinguishable when they are shortened."""
+"""The columns whose values must stay distinguishable when a pipe has a width."""
+
+WHOLE_COLUMNS = NAME_COLUMNS | {
+    "ACTOR", "CHANNEL", "HEALTH", "HOST", "NEEDS ATTENTION", "PERSON", "RUNNER", "TAG", "USER",
+}  # fmt: skip
+"""The columns that hold names. A health can hold one too: "Waiting for NAME"."""
+
+RESULT_COLUMNS = {"CAUSE", "DETAIL", "ERROR", "LAST MESSAGE", "PROBLEM", "RESULT", "WHY"}
+"""The columns that say what has happened."""
 
 STATE_WORDS = {
     "pending": "waiting",
@@ -123,9 +128,16 @@ def print_note(text: str) -> None:
 class ListTable:
     """A borderless table that fits the terminal's width.
 
-    If the table is too wide, the columns named in ``flexible`` are shortened. If it is still too
-    wide, those named in ``spare`` are hidden. Both lists are processed in order. Before that, the
-    column ``below`` moves to a line under each row. It is omitted if it is empty.
+    If the table is too wide, these steps are taken in order, until it fits:
+
+    1. The column ``below`` moves to a line under each row. It is omitted if it is empty.
+    2. The columns named in ``flexible`` are cut, and those named in ``spare`` are hidden.
+    3. Each cell of the ``RESULT_COLUMNS`` that has no room moves below its row.
+    4. Each cell of the ``WHOLE_COLUMNS`` that has no room gets a line of its own.
+
+    So a terminal never cuts a name or a result, even of a ``flexible`` column, nor any other
+    column, such as an id. A pipe has a width only if ``COLUMNS`` is set. Scripts read it by line,
+    so the last two steps are left out there, and every ``flexible`` column can be cut.
     """
 
     def __init__(
@@ -153,17 +165,64 @@ class ListTable:
             print_note(empty_message)
             return
         out = console()
-        widths = self._fit_column_widths(out.width)
+        roles = self._roles()
+        columns = [
+            Column(heading=cell_len(name), cells=[_cell_width(row[index]) for row in self._rows])
+            for index, name in enumerate(self._columns)
+        ]
+        widths = fit_widths(columns, roles, out.width)
         header = tuple(Text(name, style="bold") for name in self._columns)
         out.print(self._render_row(header, widths), soft_wrap=True)
+        if sys.stdout.isatty():
+            lines = self._lines_for_terminal(widths, roles, out)
+        else:
+            lines = self._lines_for_pipe(widths, out.width)
+        for line in lines:
+            out.print(line, soft_wrap=True)
+
+    def _roles(self) -> Roles:
+        results, names = [], []
+        if sys.stdout.isatty():
+            results = [index for index, name in enumerate(self._columns) if name in RESULT_COLUMNS]
+            names = [index for index, name in enumerate(self._columns) if name in WHOLE_COLUMNS]
+        return Roles(
+            flexible=[index for index in self._flexible if index not in {*results, *names}],
+            spare=self._spare,
+            below=self._below,
+            results=results,
+            names=names,
+        )
+
+    def _lines_for_terminal(
+        self, widths: Sequence[int], roles: Roles, out: Console
+    ) -> Iterator[Text]:
+        """Yield the lines of each row, with what has no room in its column above or below it."""
+        shown_names = [index for index in roles.names if widths[index]]
+        movable = {*shown_names, *roles.results, self._below}
+        for row in self._rows:
+            moved = [
+                index
+                for index, cell in enumerate(row)
+                if index in movable and _cell_width(cell) > widths[index]
+            ]
+            staying = ["" if index in moved else cell for index, cell in enumerate(row)]
+            if 0 in moved:
+                yield from _wrap_cell(row[moved.pop(0)], out, indent=0)
+            if line := self._render_row(staying, widths):
+                yield line
+            for index in moved:
+                style = "dim" if index == self._below else ""
+                yield from _wrap_cell(row[index], out, indent=GAP, style=style)
+
+    def _lines_for_pipe(self, widths: Sequence[int], available: int) -> Iterator[Text]:
         columns = (self._lines_of_cells(index, width) for index, width in enumerate(widths))
         for cells, row in zip(self._rows, zip(*columns, strict=True), strict=True):
             for line in zip_longest(*row, fillvalue=""):
-                out.print(self._render_row(line, widths), soft_wrap=True)
+                yield self._render_row(line, widths)
             if self._below is not None and not widths[self._below] and cells[self._below]:
                 moved = Text(f"  {single_line(str(cells[self._below]))}", style="dim")
-                moved.truncate(out.width, overflow="ellipsis")
-                out.print(moved, soft_wrap=True)
+                moved.truncate(available, overflow="ellipsis")
+                yield moved
 
     def _lines_of_cells(self, column: int, width: int) -> list[Cells]:
         """Return the lines of each cell in a column. Only a name can have more than one."""
@@ -184,41 +243,17 @@ class ListTable:
                 text.pad_left(missing)
             else:
                 text.pad_right(missing)
-            line.append_text(text).append("  ")
+            line.append_text(text).append(" " * GAP)
         line.rstrip()
         return line
 
-    def _fit_column_widths(self, available: int) -> list[int]:
-        """Return column widths that fit the available space; a hidden column gets 0."""
-        widths = [
-            max(map(_cell_width, column)) for column in zip(self._columns, *self._rows, strict=True)
-        ]
-        if (below := self._below) is not None:
-            too_wide = sum(widths) + 2 * (len(widths) - 1) > available
-            if too_wide or not any(row[below] for row in self._rows):
-                widths[below] = 0
-        fitting, excess = self._shrink_columns(widths, available, PREFERRED_MIN_WIDTH)
-        for spare in self._spare:
-            if excess <= 0:
-                break
-            widths[spare] = 0
-            fitting, excess = self._shrink_columns(widths, available, PREFERRED_MIN_WIDTH)
-        return self._shrink_columns(fitting, available, MIN_WIDTH)[0]
 
-    def _shrink_columns(
-        self, widths: Sequence[int], available: int, min_width: int
-    ) -> tuple[list[int], int]:
-        """Narrow the shrinkable columns until the table fits, keeping ``min_width`` each.
-
-        Returns the new widths and the number of characters by which the table is still too wide.
-        """
-        result = list(widths)
-        excess = sum(result) + 2 * (sum(map(bool, result)) - 1) - available
-        for index in self._flexible:
-            reduction = max(0, min(excess, result[index] - min_width))
-            result[index] -= reduction
-            excess -= reduction
-        return result, excess
+def _wrap_cell(cell: str | Text, out: Console, *, indent: int, style: str = "") -> Iterator[Text]:
+    """Yield a cell on lines of its own. A single word stays on one, so that it can be copied."""
+    text = Text(single_line(cell), style=style) if isinstance(cell, str) else cell.copy()
+    for line in text.wrap(out, out.width - indent) if " " in text.plain else [text]:
+        line.rstrip()
+        yield Text(" " * indent).append_text(line)
 
 
 def single_line(text: str) -> str:
