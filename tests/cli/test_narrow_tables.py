@@ -3,6 +3,7 @@
 import pytest
 from rich.cells import cell_len
 
+from tests.cli.terminal import run_at_terminal
 from tocsin.cli.display.output import ListTable
 
 ID = "019a0d6e-c2c0-8abc-9def-0123456789ab"
@@ -67,3 +68,15 @@ def test_a_pipe_keeps_one_line_for_each_row_even_with_a_width(show):
     assert show(runs(), rows, 80, at_terminal=False) == [
         f"{ID}  bill…ices  5m ago     failed exit status 1"
     ]
+
+
+def test_a_moved_result_begins_to_the_right_of_a_column_of_numbers(show):
+    table = ListTable("NO.", "SUBJECT", "CAUSE", flexible=("CAUSE", "SUBJECT"), right=("NO.",))
+    assert show(table, [("3", NAME, ERROR[:50])], 60) == [f"  3  {NAME}", f"     {ERROR[:50]}"]
+
+
+def test_the_list_of_jobs_drops_the_schedule_before_the_next_run(shell):
+    name = f"{NAME}-{NAME}"
+    shell.run("jobs", "create", name, "--cron=0 2 * * *", "--tz=Europe/Berlin", "--log=x")
+    heading, row = run_at_terminal("jobs", "list")[1].splitlines()
+    assert (heading.split(), row.split()[1]) == (["HEALTH", "NAME", "NEXT"], name)

@@ -199,6 +199,8 @@ class ListTable:
         """Yield the lines of each row, with what has no room in its column above or below it."""
         shown_names = [index for index in roles.names if widths[index]]
         movable = {*shown_names, *roles.results, self._below}
+        # Numbers are aligned to the right, so a small indent would not set a line apart from them.
+        indent = widths[0] + GAP if self._columns[0] in self._right else GAP
         for row in self._rows:
             moved = [
                 index
@@ -212,7 +214,7 @@ class ListTable:
                 yield line
             for index in moved:
                 style = "dim" if index == self._below else ""
-                yield from _wrap_cell(row[index], out, indent=GAP, style=style)
+                yield from _wrap_cell(row[index], out, indent=indent, style=style)
 
     def _lines_for_pipe(self, widths: Sequence[int], available: int) -> Iterator[Text]:
         columns = (self._lines_of_cells(index, width) for index, width in enumerate(widths))

@@ -35,6 +35,7 @@ def list_by_health(
 ) -> bool:
     """Print jobs or monitors with their health first, and the unhealthy ones at the top.
 
+    ``columns`` are the schedule, the next run and the last one, in this order.
     Returns ``False``, and prints nothing, for a script or if the server is too old.
     """
     if not sys.stdout.isatty():
@@ -49,9 +50,10 @@ def list_by_health(
         return False
     if not params.get("sort"):
         rows.sort(key=lambda row: not row[1].is_troubled)
+    schedule, upcoming, last = columns
     table = ListTable(
         "HEALTH", "NAME", *columns, "CAUSE",
-        flexible=("SCHEDULE", "HEALTH", "NAME"), spare=tuple(columns)[::-1], below="CAUSE",
+        flexible=("SCHEDULE", "HEALTH", "NAME"), spare=(last, schedule, upcoming), below="CAUSE",
     )  # fmt: skip
     now = now_ms()
     for item, condition in rows:
