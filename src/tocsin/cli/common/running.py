@@ -8,6 +8,7 @@ import typer
 
 from tocsin.cli.common.failure import CommandFailed, ExitCode
 from tocsin.cli.common.suggestions import suggest_option
+from tocsin.standalone.cron_quotes import NEEDS_QUOTES, is_split_cron
 
 
 def run_command(command: Any, args: Sequence[str], *, name: str = "tocsin") -> int:
@@ -36,7 +37,7 @@ def _run(command: Any, args: Sequence[str], name: str) -> int:
         _print_failure(failure)
         return int(failure.exit_code)
     except typer.TyperException as error:
-        return _print_usage_error(error)
+        return _print_usage_error(error, args)
     except (typer.Abort, KeyboardInterrupt):
         print(file=sys.stderr)
         return int(ExitCode.INTERRUPTED)
@@ -61,8 +62,17 @@ def _print_failure(failure: CommandFailed) -> None:
         console.print(failure.hint, markup=False, style="dim")
 
 
-def _print_usage_error(error: typer.TyperException) -> int:
-    message = error.format_message()
+def _has_split_cron(args: Sequence[str]) -> bool:
+    for index, word in enumerate(args):
+        if word.startswith("--cron="):
+            return is_split_cron(word.removeprefix("--cron="), args[index + 1 :])
+        if word == "--cron" and args[index + 1 :]:
+            return is_split_cron(args[index + 1], args[index + 2 :])
+    return False
+
+
+def _print_usage_error(error: typer.TyperException, args: Sequence[str]) -> int:
+    message = NEEDS_QUOTES if _has_split_cron(args) else error.format_message()
     context = getattr(error, "ctx", None)
     if context is not None and hasattr(error, "possibilities"):  # an option that does not exist
         option_names = [

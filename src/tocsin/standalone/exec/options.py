@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from tocsin.standalone.cron_quotes import NEEDS_QUOTES, is_split_cron
 from tocsin.standalone.exec.messages import print_warning
 from tocsin.standalone.repeats import warn_about_repeats
 
@@ -57,6 +58,11 @@ class ExecOptions:
         """The first option that this version does not know."""
         self.error = find_option_error(values, unknown) if command else None
         """Why the run cannot be reported. The command still runs."""
+        if is_split_cron(values.get("--cron", ""), command):
+            # The rest of the expression was taken for the command, which really follows "--".
+            self.error = NEEDS_QUOTES
+            if "--" in command[:-1]:
+                self.command = self.command[self.command.index("--") + 1 :]
 
 
 def parse_args(args: Sequence[str]) -> ExecOptions | None:
