@@ -1,5 +1,6 @@
 """The ``tocsin channels``, ``rules``, ``silences``, ``boards`` and ``credentials`` commands."""
 
+from contextlib import suppress
 from functools import partial
 from typing import Annotated
 
@@ -9,11 +10,19 @@ from tocsin.cli.alerts.channel_options import create_channel
 from tocsin.cli.alerts.display import print_resource_table, warn_if_unselected
 from tocsin.cli.common.failure import CommandFailed, usage_error
 from tocsin.cli.common.groups import create_command_group, with_more_help
-from tocsin.cli.common.parameters import DEFAULT_SERVER, AsJson, Server
+from tocsin.cli.common.parameters import DEFAULT_SERVER, AsJson, Server, Yes
 from tocsin.cli.common.times import now_ms
-from tocsin.cli.display.output import ListTable, print_json, print_json_lines, print_line
+from tocsin.cli.display.output import (
+    ListTable,
+    error_console,
+    print_json,
+    print_json_lines,
+    print_line,
+)
 from tocsin.cli.remote.api import call_api, connect, resource_path
 from tocsin.cli.remote.completion import name_completer
+from tocsin.cli.remote.errors import ApiError
+from tocsin.cli.remote.operations import delete_resources, is_interactive
 from tocsin.domain.duration import parse_duration
 from tocsin.domain.instant import format_instant
 
@@ -75,13 +84,25 @@ def _build_resource_commands(kind: str, description: str) -> typer.Typer:
             print_line(f"{'created' if response.status_code == 201 else 'updated'} {name}")
             warn_if_unselected(name, response.json())
 
-    @app.command("delete", help=f"Delete a {kind}.")
     def delete(name: Name, server: Server = DEFAULT_SERVER) -> None:
+        delete_resources(server, collection, [name], yes=True)
 
-        call_api(server, "DELETE", resource_path(collection, name))
-        print_line(f"deleted {name}")
-
+    if kind == "channel":
+        app.command("delete")(delete_channel)
+    else:
+        app.command("delete", help=f"Delete a {kind}.")(delete)
     return app
+
+
+def delete_channel(name: ChannelName, yes: Yes = False, server: Server = DEFAULT_SERVER) -> None:
+    """Delete a channel. Asks for confirmation on a terminal."""
+    if is_interactive():
+        with suppress(ApiError):  # The deletion reports a key that is refused.
+            channels = call_api(server, "GET", "/channels")["items"]
+            if [channel["name"] for channel in channels] == [name]:
+                warning = f"Warning: {name} is the only channel. Without it, nobody gets alerts."
+                error_console().print(warning, markup=False, style="yellow")
+    delete_resources(server, "channels", [name], yes=yes)
 
 
 GROUPS = {
