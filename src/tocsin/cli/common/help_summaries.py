@@ -81,7 +81,7 @@ SUMMARIES: Mapping[str, Summary] = {
             "tocsin jobs create report --after dump --url https://example.com/report",
         ),
     ),
-    "jobs update": Summary(shown=f"{_JOB_OPTIONS} --tag"),
+    "jobs update": Summary(shown=f"{_JOB_OPTIONS} --tag --name"),
     "jobs preview": Summary(
         shown="--count --cron --every --at --timezone --calendar --business-day",
         examples=("tocsin jobs preview ping",),
@@ -100,7 +100,7 @@ SUMMARIES: Mapping[str, Summary] = {
         shown=_MONITOR_OPTIONS,
         examples=("tocsin monitors create sync --every 15m --grace 5m",),
     ),
-    "monitors update": Summary(shown=_MONITOR_OPTIONS),
+    "monitors update": Summary(shown=f"{_MONITOR_OPTIONS} --name"),
     "calendars set": Summary(shown="--country --region --market --weekend --closed --import"),
     "channels create": Summary(
         shown="--kind --url --set --default",

@@ -56,6 +56,10 @@ ShowAll: TypeAlias = Annotated[bool, typer.Option("--all", "-a", help="Show all 
 TagFilter: TypeAlias = Annotated[
     list[str] | None, typer.Option("--tag", "-t", metavar="TAG", help="Filter by tag.")
 ]
+NewName: TypeAlias = Annotated[
+    str | None,
+    typer.Option("--name", metavar="NEW", help="Rename it. Its id and history are kept."),
+]
 Yes: TypeAlias = Annotated[bool, typer.Option("--yes", "-y", help="Skip confirmation.")]
 ForceEnd: TypeAlias = Annotated[
     bool, typer.Option("--force", help="Do not wait for a deferred target or a runner to confirm.")

@@ -12,6 +12,7 @@ _JOB_COMMANDS = {
     "ps": "jobs list",
     "start": "jobs resume JOB' or 'tocsin jobs trigger JOB",
     "stop kill abort": "jobs stop JOB",
+    "rename mv": "jobs update JOB --name NEW",
 }
 _RUN_COMMANDS = {"stop kill abort": "runs cancel ID' or 'tocsin jobs stop JOB"}
 _COMMANDS = {
@@ -33,6 +34,7 @@ _COMMANDS = {
         "logs": "monitors output MONITOR",
         "history": "monitors reports MONITOR",
         "ping": "monitors trigger MONITOR --status succeeded",
+        "rename mv": "monitors update MONITOR --name NEW",
         "start": "monitors resume MONITOR",
         "stop": "monitors pause MONITOR' or 'tocsin monitors cancel MONITOR",
     },
@@ -52,6 +54,7 @@ _OPTIONS = {
     "--retries --retry --max-retries --attempts": "--max-attempts",
     "--grace-period --grace-time": "--grace",
     "--depends-on": "--after",
+    "--rename --new-name": "--name",
     "--diff": "--dry-run",
 }
 

@@ -27,7 +27,7 @@ def patch_job(client: "Client", path: str, change: dict[str, Any], *, asks: bool
         headers["If-Match"] = before.headers["etag"]
         old = before.json()["target"].get("body")
         change = {**change, "target": {**target, "body": _build_merge_patch(old, target["body"])}}
-    with errors_with_option_names(OPTIONS):
+    with errors_with_option_names(OPTIONS | {"name": "--name"}):
         # A recurring job is saved first, because its repeat can still be skipped then.
         is_one_off = asks and (change.get("schedule") or {}).get("at")
         send = partial(send_after_asking, client) if is_one_off else client.call

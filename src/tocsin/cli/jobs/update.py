@@ -6,6 +6,7 @@ from typing import Annotated, Any
 import typer
 
 from tocsin.cli.common.failure import usage_error
+from tocsin.cli.common.parameters import NewName
 from tocsin.cli.common.signatures import keyword_parameter, with_parameters
 from tocsin.cli.jobs.create import create
 from tocsin.cli.jobs.definition import build_job_definition
@@ -32,8 +33,10 @@ def _update(
     if job is None:
         if not tags:
             raise usage_error("missing job: give a JOB, or --tag to select by tag")
+        if options["name"] is not None:
+            raise usage_error("--name renames one job: give a JOB")
         options["tag"] = None
-    change = build_job_definition({"name": None, **options}, as_patch=True)
+    change = build_job_definition(options, as_patch=True)
     preset = parse_preset(options["preset"])
     if not (change or preset):
         raise usage_error(
@@ -74,6 +77,7 @@ def _build_update_parameters() -> list[inspect.Parameter]:
     )
     own = [
         keyword_parameter("job", OptionalJobRef),
+        keyword_parameter("name", NewName),
         keyword_parameter("yes", Annotated[bool, yes], False),
         keyword_parameter("dry_run", Annotated[bool, dry_run], False),
     ]

@@ -24,6 +24,7 @@ from tocsin.cli.common.parameters import (
     Every,
     Jitter,
     Metadata,
+    NewName,
     OnCalendar,
     Repeat,
     Server,
@@ -285,13 +286,19 @@ def _update(*, monitor: str, server: str, as_json: bool, **options: Any) -> None
             "say what to change: --every 30s, --grace 10m; --help-all lists all options"
         )
     schedule = change.get("schedule", {})
-    with connect(server) as client, errors_with_option_names(JOB_OPTIONS | OPTIONS):
+    option_names = JOB_OPTIONS | OPTIONS | {"name": "--name"}
+    with connect(server) as client, errors_with_option_names(option_names):
         if schedule:
             before = client.get(resource_path("monitors", monitor))["schedule"]
             change["schedule"] = changed_schedule(before, schedule)
         _warn_unknown_channels(client, change)
         saved = client.call("PATCH", resource_path("monitors", monitor), body=change)
     print_confirmation("updated", saved, as_json=as_json)
+    if change.get("name", monitor) != monitor:
+        print_note(
+            f"change what reports to it by name: `tocsin exec --monitor {saved['name']}`, "
+            f"and URLs with a ping key, which end in /{saved['slug']}"
+        )
 
 
 def _warn_unknown_channels(client: "Client", definition: Mapping[str, Any]) -> None:
@@ -310,7 +317,8 @@ def _build_update_parameters() -> list[inspect.Parameter]:
     """Build the ``update`` command's parameters from those of the ``create`` command."""
     monitor = keyword_parameter("monitor", MonitorRef, inspect.Parameter.empty)
     options = inspect.signature(create).parameters.values()
-    return [monitor, *(option for option in options if option.name not in {"name", "ping_id"})]
+    shared = (option for option in options if option.name not in {"name", "ping_id"})
+    return [monitor, keyword_parameter("name", NewName), *shared]
 
 
 update = with_parameters(_update, _build_update_parameters())
