@@ -110,6 +110,14 @@ export function jobCountQuery() {
   });
 }
 
+/** The jobs that are down, with their health. */
+export function downJobsQuery(query: Pick<JobQuery, "text" | "limit">) {
+  return queryOptions({
+    ...jobPageQuery({ ...query, health: ["down"], include: "health" }),
+    refetchInterval: HEALTH_POLL_MS,
+  });
+}
+
 export function jobPageQuery(query: JobQuery) {
   return queryOptions({
     queryKey: [queryKeys.jobs, "some", query],

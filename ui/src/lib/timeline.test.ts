@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import type { AheadSpanOut, PastSpanOut } from "../api/schema";
+import type { AheadSpanOut, LanesOut, PastSpanOut } from "../api/schema";
 import {
   describeLane,
   jobLane,
@@ -10,6 +10,7 @@ import {
   POINT_WIDTH,
   stepOf,
   viewOf,
+  withDownJobs,
   wrapName,
 } from "./timeline";
 
@@ -153,5 +154,23 @@ describe("the name of a lane", () => {
       "export-eu-west-2",
     ]);
     expect(wrapName("x".repeat(100), 20).map((line) => line.length)).toEqual([20, 20]);
+  });
+});
+
+describe("withDownJobs", () => {
+  it("keeps the runs of a job beyond the limit, and counts only a job without runs anew", () => {
+    const lane = (id: string) => ({ job_id: id, job_name: id, past: [], ahead: [span(0, 1, 1)] });
+    const job = (id: string) => ({ id, name: id, updated_at: at(NOW) });
+    const first = { items: [lane("shown"), lane("up")], total: 3 } as unknown as LanesOut;
+    const { items, total } = withDownJobs(first, ["shown", "beyond", "idle"].map(job), [
+      lane("beyond"),
+    ]);
+    expect(items.map((item) => [item.job_id, item.ahead.length, Boolean(item.downSince)])).toEqual([
+      ["shown", 1, true],
+      ["up", 1, false],
+      ["beyond", 1, true],
+      ["idle", 0, true],
+    ]);
+    expect(total).toBe(4);
   });
 });

@@ -1,4 +1,11 @@
-import type { AheadSpanOut, LaneOut, LanesOut, MonitorLaneOut, PastSpanOut } from "../api/schema";
+import type {
+  AheadSpanOut,
+  JobOut,
+  LaneOut,
+  LanesOut,
+  MonitorLaneOut,
+  PastSpanOut,
+} from "../api/schema";
 import { capitalize, count } from "./text";
 import { DAY } from "./time";
 
@@ -43,15 +50,43 @@ export interface Lane {
   name: string;
   past: readonly (PastSpanOut & { unknown?: number })[];
   ahead: readonly AheadSpanOut[];
-  /** When a monitor was down. */
-  down: MonitorLaneOut["down"];
+  /** When it was down. Of a job, only the present time is known, and that has no end. */
+  down: readonly { since: string; until: string | null }[];
   /** Before this time, a job's successes or a monitor's reports may have been deleted. */
   keptSince: string | undefined;
 }
 
-export function jobLane(lane: LaneOut): Lane {
+type JobLaneOut = LaneOut & { downSince?: string };
+
+/** The server's lanes, in which a job that is down has the time since when. */
+export interface Lanes extends LanesOut {
+  items: JobLaneOut[];
+}
+
+export function jobLane(lane: JobLaneOut): Lane {
   const { job_id: id, job_name: name, past, ahead, successes_since: keptSince } = lane;
-  return { kind: "job", id, name, past, ahead, down: [], keptSince };
+  const down = lane.downSince ? [{ since: lane.downSince, until: null }] : [];
+  return { kind: "job", id, name, past, ahead, down, keptSince };
+}
+
+/**
+ * Gives each job that is down a lane, because the server lists only jobs with runs in the range.
+ * `beyondLimit` has lanes that the server counted in its total, but may have left out of `lanes`.
+ */
+export function withDownJobs(
+  lanes: LanesOut,
+  down: readonly Pick<JobOut, "id" | "name" | "health" | "updated_at">[],
+  beyondLimit: readonly LaneOut[],
+): Lanes {
+  const items = new Map<string, JobLaneOut>(lanes.items.map((lane) => [lane.job_id, lane]));
+  let total = lanes.total;
+  for (const job of down) {
+    const counted = items.get(job.id) ?? beyondLimit.find((lane) => lane.job_id === job.id);
+    if (!counted) total += 1;
+    const lane = counted ?? { job_id: job.id, job_name: job.name, past: [], ahead: [] };
+    items.set(job.id, { ...lane, downSince: job.health?.since ?? job.updated_at });
+  }
+  return { ...lanes, items: [...items.values()], total };
 }
 
 export function monitorLane(lane: MonitorLaneOut): Lane {
@@ -66,7 +101,7 @@ export function hasTrouble(lane: Lane): boolean {
 }
 
 /** The lanes of jobs and monitors together: those with trouble first, and then by name. */
-export function lanesOf({ items, monitors }: LanesOut): Lane[] {
+export function lanesOf({ items, monitors }: Lanes): Lane[] {
   return [...items.map(jobLane), ...monitors.map(monitorLane)].sort(
     (a, b) => Number(hasTrouble(b)) - Number(hasTrouble(a)) || a.name.localeCompare(b.name, "en"),
   );

@@ -2,7 +2,7 @@ import { ActionIcon, Button } from "@mantine/core";
 import { IconChevronLeft, IconChevronRight, IconMinus, IconPlus } from "@tabler/icons-react";
 import { useQuery } from "@tanstack/react-query";
 import { useMemo, useState } from "react";
-import { bandsQuery, lanesQuery, statsQuery, timelineQuery } from "../api/queries";
+import { bandsQuery, statsQuery, timelineQuery } from "../api/queries";
 import type { BandOut, LanesOut } from "../api/schema";
 import { asDuration } from "../charts/scale";
 import { BandLabel } from "../components/Bands";
@@ -21,10 +21,9 @@ import { useUrlState } from "../lib/useUrlState";
 import { NamespaceRehearsal } from "../rehearsal/NamespaceRehearsal";
 import { Axis } from "../timeline/Axis";
 import { Footnotes } from "../timeline/Footnotes";
+import { INITIAL_LANES, MAX_LANES, useLanes } from "../timeline/useLanes";
 
 const PRESETS = ["15m", "1h", "6h", "24h", "7d", "28d"];
-const INITIAL_LANES = 60;
-const MAX_LANES = 500;
 const MAX_LISTED_BANDS = 8;
 /** With more active jobs than this, the user has to start the 12-month simulation manually. */
 const MAX_JOBS_TO_AUTO_RUN = 500;
@@ -56,15 +55,7 @@ export default function Timeline() {
   );
   const text = params.get("text") ?? "";
   const [more, setMore] = useState(false);
-  const lanes = useQuery(
-    lanesQuery({
-      since: new Date(view.since).toISOString(),
-      until: new Date(view.until).toISOString(),
-      step: asDuration(view.step),
-      limit: more ? MAX_LANES : INITIAL_LANES,
-      ...(text ? { text } : {}),
-    }),
-  );
+  const lanes = useLanes(view, text, more ? MAX_LANES : INITIAL_LANES);
 
   const active = useQuery(statsQuery("1h", "1m")).data?.jobs.active;
 

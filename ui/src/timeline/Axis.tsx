@@ -1,12 +1,12 @@
 import { Skeleton } from "@mantine/core";
 import { type ReactNode, useMemo } from "react";
-import type { BandOut, LanesOut, TimelineOut } from "../api/schema";
+import type { BandOut, TimelineOut } from "../api/schema";
 import { linear } from "../charts/scale";
 import { timeTicks } from "../charts/TimeBars";
 import { useWidth } from "../charts/useWidth";
 import { useZone } from "../lib/prefs";
 import { formatDuration } from "../lib/time";
-import { lanesOf, type View } from "../lib/timeline";
+import { type Lanes, lanesOf, type View } from "../lib/timeline";
 import { bandExtent, HATCHED, Hatching } from "./bands";
 import { Density, STRIP_HEIGHT } from "./Density";
 import { LaneRow } from "./LaneRow";
@@ -23,7 +23,7 @@ export function Axis({
   onSelect,
 }: {
   data: TimelineOut | undefined;
-  lanes: LanesOut | undefined;
+  lanes: Lanes | undefined;
   bands: readonly BandOut[];
   search: ReactNode;
   /** Shown if there are no lanes. */
@@ -77,6 +77,7 @@ export function Axis({
           stacked={phone}
           width={width}
           x={x}
+          now={now}
         />
       ))}
       <svg

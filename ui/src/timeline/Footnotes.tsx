@@ -31,7 +31,7 @@ export function Footnotes({
           <i className="i-quiet" /> cancelled or unknown
         </span>
         <span>
-          <i className="i-bad" style={{ width: 22, opacity: 0.25 }} /> monitor down
+          <i className="i-bad" style={{ width: 22, opacity: 0.25 }} /> down
         </span>
         <span>
           <i style={{ border: "1px solid var(--quiet)", borderRadius: "50%" }} /> upcoming

@@ -25,6 +25,7 @@ export function LaneRow({
   stacked,
   width,
   x,
+  now,
 }: {
   lane: Lane;
   /** When the job was paused. */
@@ -33,12 +34,16 @@ export function LaneRow({
   stacked: boolean;
   width: number;
   x: (at: number) => number;
+  now: number;
 }) {
   const navigate = useNavigate();
   const zone = useZone();
   const [hover, setHover] = useState<Mark | null>(null);
   const marks = marksOf(lane, x);
   const { name } = lane;
+  const down = lane.down
+    .map(({ since, until }) => ({ since, until: until ?? new Date(now).toISOString() }))
+    .filter(({ since, until }) => x(Date.parse(since)) <= width && x(Date.parse(until)) >= 0);
   const lines = wrapName(name, Math.floor((stacked ? width : left - 24) / CHARACTER_WIDTH));
   const fitsFully = lines.join("") === name;
   return (
@@ -65,7 +70,7 @@ export function LaneRow({
               end={Math.min(width, x(Date.parse(lane.keptSince)))}
             />
           )}
-          {lane.down.map((time) => (
+          {down.map((time) => (
             <rect
               key={time.since}
               data-band="down"
