@@ -12,6 +12,7 @@ import { hrefOf } from "../lib/namespace";
 import { useZone } from "../lib/prefs";
 import { healthTone } from "../monitors/labels";
 import { RecentResults } from "./RecentResults";
+import { withoutOwnZone } from "./schedule";
 import type { Recent } from "./useRecent";
 
 export interface Listed {
@@ -34,6 +35,8 @@ export interface RowContent {
   caveat?: string;
   nextAt: string | null;
   schedule: string;
+  /** The time zone that `schedule` may name. */
+  timezone: string | undefined;
 }
 
 export interface RowHandlers<T> {
@@ -60,6 +63,7 @@ function Row<T extends Listed>(props: Props<T>) {
   const { noun, item, recent, phone, handlers } = props;
   const content = props.describe(item);
   const { title, health, schedule } = content;
+  const zone = useZone();
   return (
     <div
       role="row"
@@ -117,7 +121,7 @@ function Row<T extends Listed>(props: Props<T>) {
           <RelTime at={content.nextAt} none={phone ? "No next run" : "none"} />
           {!phone && (
             <div className="cut dim small" data-tip={schedule}>
-              {schedule}
+              {withoutOwnZone(schedule, content.timezone, zone)}
             </div>
           )}
         </div>

@@ -37,7 +37,7 @@ export default function Jobs() {
   const filtered = usedFilters(query).length > 0;
   const list = useChunks(jobChunks(query as JobQuery));
   const counts = useQuery(jobCountQuery()).data;
-  const retired = useQuery(statsQuery("1h", "1m")).data?.jobs.retired;
+  const retired = useQuery(statsQuery("1h", "1m")).data?.jobs.retired ?? 0;
   const selection = useSelection(list);
   // Jobs for which an action failed stay selected.
   const { confirmAndRun } = useJobActions((_, done) => selection.remove(done));
@@ -52,7 +52,7 @@ export default function Jobs() {
         sort={query.sort}
         counts={counts}
         filtered={filtered}
-        note={retired && <Link to="/jobs?status=retired">{count(retired, "retired job")}</Link>}
+        note={retired > 0 && <Link to="/jobs?status=retired">{count(retired, "retired job")}</Link>}
       >
         <Button variant="default" onClick={() => setDialog(copy)}>
           Copy…
@@ -98,6 +98,7 @@ function describe(job: JobOut): RowContent {
     note: job.description,
     nextAt: job.next_fire_at,
     schedule: job.schedule.description,
+    timezone: job.schedule.timezone,
   };
 }
 

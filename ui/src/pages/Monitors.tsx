@@ -104,6 +104,7 @@ function describe(monitor: MonitorOut): RowContent {
     caveat: monitor.schedule ? undefined : MISSES_UNNOTICED,
     nextAt: monitor.due_at,
     schedule: monitor.schedule?.description ?? "No schedule",
+    timezone: monitor.schedule?.timezone,
   };
 }
 
