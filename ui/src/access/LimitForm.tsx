@@ -1,6 +1,6 @@
 import { TextInput } from "@mantine/core";
 import type { LimitOut } from "../api/schema";
-import { DeleteButton, EditResource, InlineForm, type Resource } from "../forms";
+import { DeleteButton, DurationInput, EditResource, InlineForm, type Resource } from "../forms";
 import { optionalNumber, optionalText } from "../lib/fields";
 
 const NEW_LIMIT = { name: "", max_jobs: "", min_interval: "" };
@@ -47,7 +47,7 @@ export function LimitForm({ name, onDone }: { name: string | undefined; onDone: 
             inputMode="numeric"
             {...editor.input("max_jobs", 12)}
           />
-          <TextInput
+          <DurationInput
             label="Shortest interval"
             description="Between two runs of a job, such as 1m."
             placeholder="No limit"

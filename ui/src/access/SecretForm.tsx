@@ -2,7 +2,7 @@ import { PasswordInput, Switch, TextInput } from "@mantine/core";
 import { api, FOR_DEFINITIONS, RETRY_429, unwrap } from "../api/client";
 import { ApiError } from "../api/problem";
 import type { SecretIn, SecretOut } from "../api/schema";
-import { EditResource, InlineForm, type Resource } from "../forms";
+import { DurationInput, EditResource, InlineForm, type Resource } from "../forms";
 import { optionalText } from "../lib/fields";
 
 const NEW_SECRET = { name: "", external: false, value: "", source: "", overlap: "" };
@@ -89,7 +89,7 @@ export function SecretForm({ name, onDone }: { name: string | undefined; onDone:
             />
           )}
           {editor.stored && !editor.form.external && (
-            <TextInput
+            <DurationInput
               label="Overlap"
               description="Optional. For a signing key: how long the previous value also signs."
               placeholder="0s"

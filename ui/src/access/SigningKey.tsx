@@ -1,4 +1,4 @@
-import { Button, Modal, Text, TextInput } from "@mantine/core";
+import { Button, Modal, Text } from "@mantine/core";
 import { useMutation, useQuery } from "@tanstack/react-query";
 import { useState } from "react";
 import { api, unwrap } from "../api/client";
@@ -8,6 +8,7 @@ import { ErrorNote } from "../components/ErrorNote";
 import { Guarded } from "../components/Guarded";
 import { Panel, SkeletonLines } from "../components/Panel";
 import { RelTime } from "../components/Time";
+import { DurationInput } from "../forms/DurationInput";
 import { errorsAt } from "../lib/fields";
 import { ALL_TAGS } from "../lib/permissions";
 import { OneTimeSecretDialog } from "./OneTimeSecretDialog";
@@ -113,7 +114,7 @@ function RotationForm({ onRotated }: { onRotated: (secret: string) => void }) {
       <Text size="sm">
         During the overlap, calls are signed with both keys. Update your receivers before it ends.
       </Text>
-      <TextInput
+      <DurationInput
         label="Overlap"
         description="Up to 30d. Use 0s if the key has leaked."
         data-autofocus

@@ -2,7 +2,7 @@ import { MultiSelect, type MultiSelectProps, NativeSelect, Switch, TextInput } f
 import { useQuery } from "@tanstack/react-query";
 import type { RuleOut } from "../api/schema";
 import { Segments } from "../components/Segments";
-import { Chips, type Editor, NameInput, Section } from "../forms";
+import { Chips, DurationInput, type Editor, NameInput, Section } from "../forms";
 import { errorsAt } from "../lib/fields";
 import { capitalize } from "../lib/text";
 import { SEVERITIES } from "./format";
@@ -67,13 +67,13 @@ export function RuleFields({ editor }: { editor: Editor<RuleForm, RuleOut> }) {
           inputMode="numeric"
           {...editor.input("failed_percent", 4)}
         />
-        <TextInput
+        <DurationInput
           label="Maximum delay"
           description="Jobs only, such as 5m."
           placeholder="No limit"
           {...editor.input("late", 4)}
         />
-        <TextInput
+        <DurationInput
           label="Maximum duration"
           description="Jobs only, such as 1h."
           placeholder="No limit"
@@ -91,13 +91,13 @@ export function RuleFields({ editor }: { editor: Editor<RuleForm, RuleOut> }) {
         title="Escalation"
         description="Acknowledging an incident stops reminders and escalation for 24 hours."
       >
-        <TextInput
+        <DurationInput
           label="Remind every"
           description="At least 5m."
           placeholder="Never"
           {...editor.input("remind", 4)}
         />
-        <TextInput
+        <DurationInput
           label="Escalate after"
           description="Since the first notification."
           placeholder="Never"

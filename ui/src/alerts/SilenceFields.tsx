@@ -3,7 +3,7 @@ import type { SilenceOut } from "../api/schema";
 import { DayFields } from "../calendars/DayFields";
 import { Segments } from "../components/Segments";
 import { ZoneSelect } from "../editor/ZoneSelect";
-import { Chips, type Editor, NameInput, Section } from "../forms";
+import { Chips, DurationInput, type Editor, NameInput, Section } from "../forms";
 import { WEEKDAYS } from "../lib/cron";
 import { errorsAt } from "../lib/fields";
 import { useZone } from "../lib/prefs";
@@ -168,7 +168,7 @@ function CustomScheduleFields({ form, set, errors }: Props) {
           set(other ? { rest: { ...form.rest, [other]: text } } : { cron: text });
         }}
       />
-      <TextInput
+      <DurationInput
         style={{ gridColumn: "span 4" }}
         label="Duration"
         placeholder="8h"

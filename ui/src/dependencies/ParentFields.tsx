@@ -1,10 +1,11 @@
-import { Button, TagsInput, TextInput } from "@mantine/core";
+import { Button, TagsInput } from "@mantine/core";
 import { useDebouncedValue } from "@mantine/hooks";
 import { keepPreviousData, useQuery } from "@tanstack/react-query";
 import { useState } from "react";
 import { api, unwrap } from "../api/client";
 import type { JobOut } from "../api/schema";
 import type { Editor } from "../forms";
+import { DurationInput } from "../forms/DurationInput";
 import type { JobForm } from "../lib/form";
 
 const SUGGESTIONS = 6;
@@ -77,7 +78,7 @@ export function ParentFields({ editor }: { editor: Editor<JobForm, JobOut> }) {
           </Button>
         </div>
       )}
-      <TextInput
+      <DurationInput
         label="Maximum wait"
         description="The run is then skipped, and reported as missed."
         placeholder="Until the next run"

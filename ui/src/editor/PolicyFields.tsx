@@ -1,6 +1,7 @@
 import { NativeSelect, TagsInput, Textarea, TextInput } from "@mantine/core";
 import { useQuery } from "@tanstack/react-query";
 import type { JobOut } from "../api/schema";
+import { DurationInput } from "../forms/DurationInput";
 import { errorsAt, type JobForm, overlapOf, trackOf, usualRetries } from "../lib/form";
 import { jsonProblem } from "../lib/json";
 import { describeTracking, POLICY_HELP } from "../lib/labels";
@@ -123,7 +124,7 @@ export function RetryFields({ form, set, errors }: Props) {
         error={errorsAt(errors, "retry.max_attempts")}
         onChange={(event) => change({ max_attempts: event.currentTarget.value })}
       />
-      <TextInput
+      <DurationInput
         style={{ gridColumn: "span 4" }}
         label="Initial delay"
         description="Before the second attempt."
@@ -142,7 +143,7 @@ export function RetryFields({ form, set, errors }: Props) {
         error={errorsAt(errors, "retry.factor")}
         onChange={(event) => change({ factor: event.currentTarget.value })}
       />
-      <TextInput
+      <DurationInput
         style={{ gridColumn: "span 4" }}
         label="Maximum delay"
         description="Upper limit for any delay."
@@ -246,7 +247,7 @@ export function PolicyFields({ form, set, errors }: Props) {
         error={errorsAt(errors, "delivery")}
         onChange={(event) => set({ delivery: event.currentTarget.value })}
       />
-      <TextInput
+      <DurationInput
         style={{ gridColumn: "span 6" }}
         label="Misfire threshold"
         description="A run that Tocsin notices later than this, as after an outage, is a misfire."

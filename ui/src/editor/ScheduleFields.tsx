@@ -2,6 +2,7 @@ import { Textarea, TextInput } from "@mantine/core";
 import type { ReactNode } from "react";
 import { BusinessDayCalendar } from "../calendars/BusinessDayCalendar";
 import { DayFields } from "../calendars/DayFields";
+import { DurationInput } from "../forms/DurationInput";
 import { Advanced } from "../forms/inputs";
 import { fromCron, namesDates } from "../lib/cron";
 import { errorsAt, type JobForm, type ScheduleKind } from "../lib/form";
@@ -118,7 +119,7 @@ export function ScheduleFields({
           />
         )}
         {value.kind === "every" && (
-          <TextInput
+          <DurationInput
             style={{ gridColumn: "span 7" }}
             label="Every"
             description={help.every}
@@ -178,7 +179,7 @@ export function ScheduleFields({
         )}
         {!follows && value.kind !== "on_demand" && (
           <Advanced title="Random delay, start and end" open={hasLimits} lazy>
-            <TextInput
+            <DurationInput
               style={{ gridColumn: "span 4" }}
               label="Jitter"
               description={help.jitter}

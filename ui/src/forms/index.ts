@@ -1,3 +1,4 @@
+export { DurationInput } from "./DurationInput";
 export { EditResource } from "./EditResource";
 export { DeleteButton, FormPage, InlineForm } from "./FormPage";
 export { Advanced, Chips, NameInput, Section } from "./inputs";

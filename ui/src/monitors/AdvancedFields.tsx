@@ -1,5 +1,5 @@
 import { Switch, TextInput } from "@mantine/core";
-import { Advanced } from "../forms";
+import { Advanced, DurationInput } from "../forms";
 import { ADVANCED_FIELDS, ADVANCED_SETTINGS } from "./advancedSettings";
 import type { MonitorEditor } from "./form";
 
@@ -10,15 +10,13 @@ export function AdvancedFields({ editor }: { editor: MonitorEditor }) {
     form.post_only || form.resume_on_report || ADVANCED_FIELDS.some((field) => form[field]);
   return (
     <Advanced title="Advanced" open={used || form.slug !== ""}>
-      {ADVANCED_FIELDS.map((field) => (
-        <TextInput
-          key={field}
-          label={ADVANCED_SETTINGS[field].label}
-          description={ADVANCED_SETTINGS[field].description}
-          placeholder={ADVANCED_SETTINGS[field].placeholder}
-          {...editor.input(field)}
-        />
-      ))}
+      {ADVANCED_FIELDS.map((field) => {
+        const { label, description, placeholder, isDuration } = ADVANCED_SETTINGS[field];
+        const Input = isDuration ? DurationInput : TextInput;
+        return (
+          <Input key={field} {...{ label, description, placeholder }} {...editor.input(field)} />
+        );
+      })}
       <TextInput
         label="Slug"
         description="Identifies the monitor in ping URLs that use a ping key."

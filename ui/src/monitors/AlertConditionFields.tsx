@@ -1,5 +1,5 @@
 import { Switch, TextInput } from "@mantine/core";
-import { Advanced } from "../forms";
+import { Advanced, DurationInput } from "../forms";
 import { type MonitorEditor, NEW_MONITOR } from "./form";
 
 const CONDITIONS = [
@@ -18,13 +18,13 @@ export function AlertConditionFields({ editor }: { editor: MonitorEditor }) {
   const used = CONDITIONS.some((field) => editor.form[field] !== NEW_MONITOR[field]);
   return (
     <Advanced title="Alert conditions" summary="Durations and thresholds" open={used}>
-      <TextInput
+      <DurationInput
         label="Maximum duration"
         description="From start to finish."
         placeholder="Until the next run"
         {...editor.input("longest_run")}
       />
-      <TextInput
+      <DurationInput
         label="Heartbeat timeout"
         description="For runs that send heartbeats."
         placeholder="10m"

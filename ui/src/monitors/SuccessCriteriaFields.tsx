@@ -1,5 +1,5 @@
 import { NativeSelect, Switch, TagsInput, TextInput } from "@mantine/core";
-import { Advanced } from "../forms";
+import { Advanced, DurationInput } from "../forms";
 import type { MonitorEditor } from "./form";
 import { KEYWORDS, SUCCESS_CRITERIA, UNMATCHED } from "./successCriteria";
 
@@ -18,7 +18,7 @@ export function SuccessCriteriaFields({ editor }: { editor: MonitorEditor }) {
         description="Exit codes besides 0, such as 1, 24."
         {...editor.input("success_codes")}
       />
-      <TextInput
+      <DurationInput
         label="Minimum duration"
         description="A shorter run is a failure."
         placeholder="None"

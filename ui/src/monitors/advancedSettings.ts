@@ -1,12 +1,14 @@
 import { NUMBER, type PlainField, TEXT } from "../forms/plainFields";
 
+const DURATION = { ...TEXT, isDuration: true };
+
 function setting<Stored>(
   kind: PlainField<string, Stored>,
   label: string,
   description: string,
   placeholder: string,
 ) {
-  return { ...kind, label, description, placeholder };
+  return { isDuration: false, ...kind, label, description, placeholder };
 }
 
 /**
@@ -15,43 +17,48 @@ function setting<Stored>(
  */
 export const ADVANCED_SETTINGS = {
   early: setting(
-    TEXT,
+    DURATION,
     "Early tolerance",
     "How early a success may arrive.",
     "10% of the interval, up to 5m",
   ),
   clock_change_grace: setting(
-    TEXT,
+    DURATION,
     "Daylight saving grace",
     "Extra time when the clocks change.",
     "1h",
   ),
   outage_after: setting(
-    TEXT,
+    DURATION,
     "Outage threshold",
     "Longer Tocsin outages excuse missed pings.",
     "30s",
   ),
   outage_wait: setting(
-    TEXT,
+    DURATION,
     "Wait after outage",
     "If empty, a run due within 1h is awaited.",
     "5m",
   ),
   reopen_within: setting(
-    TEXT,
+    DURATION,
     "Reopen window",
     "A new failure this soon reopens the incident.",
     "10m",
   ),
   reopen_quiet: setting(
-    TEXT,
+    DURATION,
     "Reopen cooldown",
     "Minimum time between reopen notifications.",
     "30m",
   ),
   max_reports: setting(NUMBER, "Maximum reports", "Older reports are deleted.", "1000"),
-  retention: setting(TEXT, "Retention", "For reports and health history.", "Server default (30d)"),
+  retention: setting(
+    DURATION,
+    "Retention",
+    "For reports and health history.",
+    "Server default (30d)",
+  ),
 };
 
 export const ADVANCED_FIELDS = Object.keys(ADVANCED_SETTINGS) as (keyof typeof ADVANCED_SETTINGS)[];

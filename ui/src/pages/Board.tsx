@@ -7,7 +7,7 @@ import { Loading } from "../components/Loading";
 import { Panel } from "../components/Panel";
 import { withCurrentValue } from "../editor/choices";
 import { ZoneSelect } from "../editor/ZoneSelect";
-import { Chips, EditResource, FormPage, NameInput, Section } from "../forms";
+import { Chips, DurationInput, EditResource, FormPage, NameInput, Section } from "../forms";
 import { errorsAt } from "../lib/fields";
 import { useZone } from "../lib/prefs";
 import { capitalize } from "../lib/text";
@@ -71,7 +71,7 @@ export default function Board() {
               error={errorsAt(editor.errors, "timezone")}
               onChange={(timezone) => editor.set({ timezone })}
             />
-            <TextInput
+            <DurationInput
               label="Refresh interval"
               description="At least 5m."
               placeholder="1h"

@@ -1,4 +1,4 @@
-import { Button, TagsInput, Textarea, TextInput } from "@mantine/core";
+import { Button, TagsInput, Textarea } from "@mantine/core";
 import { IconSend } from "@tabler/icons-react";
 import { useMutation, useQuery } from "@tanstack/react-query";
 import { useEffect, useRef } from "react";
@@ -29,7 +29,15 @@ import { SchedulePreview, useSchedulePreview, withPreviewErrors } from "../edito
 import { JOB } from "../editor/resource";
 import { ScheduleFields } from "../editor/ScheduleFields";
 import { TargetFields } from "../editor/TargetFields";
-import { Advanced, type Editor, EditResource, FormPage, NameInput, Section } from "../forms";
+import {
+  Advanced,
+  DurationInput,
+  type Editor,
+  EditResource,
+  FormPage,
+  NameInput,
+  Section,
+} from "../forms";
 import { useDeclaration } from "../job/useDeclaration";
 import { jsonEqual } from "../lib/definition";
 import { type JobForm, NEW_JOB, newChildForm, scheduleFrom } from "../lib/form";
@@ -224,13 +232,13 @@ function JobEditor({ editor, title }: { editor: Editor<JobForm, JobOut>; title?:
           summary={describeRetention(form) || "Server default"}
           open={used.retention}
         >
-          <TextInput
+          <DurationInput
             label="Keep runs for"
             description="From 1d to 10 years. Replaces the server's settings."
             placeholder="Server default"
             {...editor.input("retention")}
           />
-          <TextInput
+          <DurationInput
             label="Keep successes for"
             description="Retries, backfills and the 50 newest runs stay."
             placeholder={form.retention || "Server default"}

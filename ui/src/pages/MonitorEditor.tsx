@@ -4,7 +4,7 @@ import type { MonitorOut } from "../api/schema";
 import { Panel } from "../components/Panel";
 import { SchedulePreview, useSchedulePreview, withPreviewErrors } from "../editor/Preview";
 import { ScheduleFields } from "../editor/ScheduleFields";
-import { Advanced, EditResource, FormPage, NameInput, Section } from "../forms";
+import { Advanced, DurationInput, EditResource, FormPage, NameInput, Section } from "../forms";
 import { scheduleFrom } from "../lib/form";
 import { AdvancedFields } from "../monitors/AdvancedFields";
 import { AlertConditionFields } from "../monitors/AlertConditionFields";
@@ -97,7 +97,7 @@ function MonitorForm({ editor, title }: { editor: MonitorEditor; title?: string 
       </Section>
       {form.scheduled && (
         <Section>
-          <TextInput
+          <DurationInput
             label="Grace period"
             description="How late a run may be before you are alerted."
             placeholder={defaultGrace ? `${defaultGrace} (default)` : "Default"}

@@ -1,7 +1,7 @@
 import { TextInput } from "@mantine/core";
 import { useParams } from "react-router";
 import type { PoolOut } from "../api/schema";
-import { EditResource, FormPage, NameInput, type Resource, Section } from "../forms";
+import { DurationInput, EditResource, FormPage, NameInput, type Resource, Section } from "../forms";
 import { optionalNumber, optionalText } from "../lib/fields";
 import { poolPage } from "../pools/query";
 
@@ -74,13 +74,13 @@ export default function PoolEditor() {
             />
           </Section>
           <Section title="Long waits">
-            <TextInput
+            <DurationInput
               label="Maximum wait"
               description="A longer wait opens an incident."
               placeholder="15m"
               {...editor.input("max_wait", 6)}
             />
-            <TextInput
+            <DurationInput
               label="Expire after"
               description="A longer wait cancels the run."
               placeholder="Never"

@@ -4,6 +4,7 @@ import { useState } from "react";
 import type { StepOut } from "../api/schema";
 import { useSession } from "../api/session";
 import { ErrorNote } from "../components/ErrorNote";
+import { DurationInput } from "../forms/DurationInput";
 import { EDITS, MONITOR_EDITS } from "./edits";
 import { APPLY_MUTATION_KEY, Plan } from "./Plan";
 import { type BulkKind, hasEnded, readNamed } from "./reading";
@@ -56,7 +57,7 @@ export function BulkEdit({ kind, names }: { kind: BulkKind; names: readonly stri
             setValues(["", ""]);
           }}
         />
-        {edit.inputs.map(({ label, example, choices }, index) => {
+        {edit.inputs.map(({ label, example, choices, isDuration }, index) => {
           const shared = {
             label,
             style: { gridColumn: `span ${8 / edit.inputs.length}` },
@@ -64,10 +65,11 @@ export function BulkEdit({ kind, names }: { kind: BulkKind; names: readonly stri
             onChange: (event: { currentTarget: { value: string } }) =>
               setValues(values.with(index, event.currentTarget.value)),
           };
+          const Input = isDuration ? DurationInput : TextInput;
           return choices ? (
             <NativeSelect key={label} {...shared} data={["", ...choices]} />
           ) : (
-            <TextInput key={label} {...shared} placeholder={example} spellCheck={false} />
+            <Input key={label} {...shared} placeholder={example} spellCheck={false} />
           );
         })}
         <div style={{ gridColumn: "span 12" }}>

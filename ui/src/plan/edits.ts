@@ -6,7 +6,12 @@ import { allZones } from "../lib/prefs";
 export interface Edit {
   label: string;
   /** The values that the user enters, each with an example or a list of choices. */
-  inputs: readonly { label: string; example: string; choices?: readonly string[] }[];
+  inputs: readonly {
+    label: string;
+    example: string;
+    choices?: readonly string[];
+    isDuration?: boolean;
+  }[];
   change: (job: Definition, first: string, second: string) => Definition;
 }
 
@@ -32,6 +37,13 @@ function fieldEdit(label: string, path: string, example: string | readonly strin
   };
 }
 
+function durationEdit(label: string, path: string, example: string): Edit {
+  return {
+    ...fieldEdit(label, path, example),
+    inputs: [{ label: "New value", example, isDuration: true }],
+  };
+}
+
 function setHeader(job: Definition, name: string, value?: string): Definition {
   const others = Object.entries(objectAt(objectAt(job, "target"), "headers")).filter(
     ([other]) => other.toLowerCase() !== name.toLowerCase(),
@@ -52,7 +64,7 @@ const SCHEDULE_EDITS: readonly Edit[] = [
   },
   {
     label: "Interval",
-    inputs: [{ label: "New value", example: "15m" }],
+    inputs: [{ label: "New value", example: "15m", isDuration: true }],
     change: (item, every) => mergeInto(item, "schedule", { ...NO_KIND, every }),
   },
   {
@@ -79,7 +91,7 @@ const TAG_EDITS: readonly Edit[] = [
 ];
 
 export const EDITS: readonly [Edit, ...Edit[]] = [
-  fieldEdit("Timeout", "target.timeout", "2m"),
+  durationEdit("Timeout", "target.timeout", "2m"),
   {
     label: "Part of the URL",
     inputs: [
@@ -99,9 +111,9 @@ export const EDITS: readonly [Edit, ...Edit[]] = [
   },
   { label: "Remove a header", inputs: [HEADER], change: (job, name) => setHeader(job, name) },
   ...SCHEDULE_EDITS,
-  fieldEdit("Jitter", "schedule.jitter", "5m"),
+  durationEdit("Jitter", "schedule.jitter", "5m"),
   fieldEdit("Maximum attempts", "retry.max_attempts", "5"),
-  fieldEdit("Initial retry delay", "retry.initial", "30s"),
+  durationEdit("Initial retry delay", "retry.initial", "30s"),
   fieldEdit("Misfire policy", "misfire.policy", ["latest", "all", "skip"]),
   fieldEdit("Overlap", "overlap", ["allow", "skip", "queue", "replace"]),
   fieldEdit("Delivery", "delivery", ["at_least_once", "at_most_once"]),
@@ -111,8 +123,8 @@ export const EDITS: readonly [Edit, ...Edit[]] = [
 const CHANNEL = [{ label: "Channel", example: "ops" }];
 
 export const MONITOR_EDITS: readonly [Edit, ...Edit[]] = [
-  fieldEdit("Grace period", "grace", "15m"),
-  fieldEdit("Maximum duration", "longest_run", "2h"),
+  durationEdit("Grace period", "grace", "15m"),
+  durationEdit("Maximum duration", "longest_run", "2h"),
   fieldEdit("Failure threshold", "failures", "3"),
   fieldEdit("Missed run threshold", "misses", "2"),
   ...SCHEDULE_EDITS,

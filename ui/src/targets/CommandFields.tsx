@@ -205,17 +205,26 @@ export function CommandFields(form: FieldsProps<CommandForm>) {
         <TargetInput
           form={form}
           name="commandTimeout"
+          duration
           span={4}
           label="Timeout"
           placeholder="None"
           error={errorsAt(errors, "target.timeout")}
         />
-        <TargetInput form={form} name="kill_after" span={4} label="Kill after" placeholder="10s" />
+        <TargetInput
+          form={form}
+          name="kill_after"
+          duration
+          span={4}
+          label="Kill after"
+          placeholder="10s"
+        />
         <TargetInput form={form} name="exit_codes" span={4} label="Exit codes" placeholder="0" />
         <KeywordFields {...form} searched="output" />
         <TargetInput
           form={form}
           name="start_timeout"
+          duration
           span={4}
           label="Start timeout"
           placeholder="5m"
@@ -223,6 +232,7 @@ export function CommandFields(form: FieldsProps<CommandForm>) {
         <TargetInput
           form={form}
           name="heartbeat_timeout"
+          duration
           span={4}
           label="Heartbeat timeout"
           placeholder="1m"

@@ -1,5 +1,6 @@
-import { NativeSelect, Switch, TextInput } from "@mantine/core";
+import { NativeSelect, Switch } from "@mantine/core";
 import type { TargetDeferred } from "../api/schema";
+import { DurationInput } from "../forms/DurationInput";
 import { errorsAt, omitUndefined, optionalText } from "../lib/fields";
 import type { FieldsProps } from "./kind";
 
@@ -41,7 +42,7 @@ export function DeferredFields({ value, onChange, errors }: FieldsProps<Deferred
       />
       {value.enabled && (
         <>
-          <TextInput
+          <DurationInput
             style={{ gridColumn: "span 4" }}
             label="Deadline"
             description="From the call to the result."
@@ -50,7 +51,7 @@ export function DeferredFields({ value, onChange, errors }: FieldsProps<Deferred
             error={errorsAt(errors, "target.deferred.deadline")}
             onChange={(event) => onChange({ deadline: event.currentTarget.value })}
           />
-          <TextInput
+          <DurationInput
             style={{ gridColumn: "span 4" }}
             label="Heartbeat timeout"
             description="At least 30s."

@@ -1,4 +1,5 @@
 import { TextInput, type TextInputProps } from "@mantine/core";
+import { DurationInput } from "../forms/DurationInput";
 import { errorsAt } from "../lib/fields";
 import type { FieldsProps } from "./kind";
 import { WithPlaceholders } from "./WithPlaceholders";
@@ -11,6 +12,8 @@ interface Props<F> extends Omit<TextInputProps, "form"> {
   span?: number;
   /** Whether to offer placeholders. */
   placeholders?: boolean;
+  /** Whether the value is a duration. */
+  duration?: boolean;
 }
 
 export function TargetInput<F>({
@@ -19,11 +22,13 @@ export function TargetInput<F>({
   parent = "target",
   span = 6,
   placeholders,
+  duration,
   ...rest
 }: Props<F>) {
   const onChange = (text: string) => form.onChange({ [name]: text } as Partial<F>);
+  const Input = duration ? DurationInput : TextInput;
   const input = (
-    <TextInput
+    <Input
       style={{ gridColumn: `span ${span}` }}
       spellCheck={false}
       autoComplete="off"

@@ -76,7 +76,7 @@ export const amqp: TargetKind<AmqpForm> = {
         />
         <HeaderFields {...form} />
         <BodyFields {...form} />
-        <TargetInput form={form} name="timeout" label="Timeout" placeholder="30s" />
+        <TargetInput form={form} name="timeout" duration label="Timeout" placeholder="30s" />
       </div>
     );
   },

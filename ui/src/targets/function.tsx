@@ -1,4 +1,5 @@
 import { TextInput } from "@mantine/core";
+import { DurationInput } from "../forms/DurationInput";
 import { errorsAt, omitUndefined, optionalText } from "../lib/fields";
 import { KeywordFields, type KeywordForm, keywordForm, keywordsOf } from "./KeywordFields";
 import type { TargetKind } from "./kind";
@@ -31,7 +32,7 @@ export const pythonFunction: TargetKind<{ function: string; timeout: string } & 
         error={errorsAt(errors, "target.function")}
         onChange={(event) => onChange({ function: event.currentTarget.value })}
       />
-      <TextInput
+      <DurationInput
         style={{ gridColumn: "span 4" }}
         label="Timeout"
         description="Per attempt."

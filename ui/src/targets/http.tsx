@@ -1,5 +1,6 @@
 import { NativeSelect, TextInput } from "@mantine/core";
 import { withCurrentValue } from "../editor/choices";
+import { DurationInput } from "../forms/DurationInput";
 import { Advanced } from "../forms/inputs";
 import { errorsAt, omitUndefined, optionalNumber, optionalText } from "../lib/fields";
 import { RestartAdvice } from "../runners/RestartAdvice";
@@ -98,7 +99,7 @@ function Fields({ value, onChange, errors }: FieldsProps<HttpForm>) {
         title="Timeout and response handling"
         summary={`Timeout ${value.timeout || "30s"}${value.deferred.enabled ? ", 202 means running" : ""}${Object.keys(keywordsOf(value)).length ? ", keywords" : ""}`}
       >
-        <TextInput
+        <DurationInput
           style={{ gridColumn: "span 6" }}
           label="Timeout"
           description="Per attempt."

@@ -59,7 +59,7 @@ export const sqs: TargetKind<SqsForm> = {
       />
       <HeaderFields {...form} label="Headers (message attributes)" />
       <BodyFields {...form} value={withBody(form.value)} kinds={["json", "text"]} />
-      <TargetInput form={form} name="timeout" label="Timeout" placeholder="30s" />
+      <TargetInput form={form} name="timeout" duration label="Timeout" placeholder="30s" />
     </div>
   ),
 };
