@@ -78,5 +78,5 @@ def test_a_moved_result_begins_to_the_right_of_a_column_of_numbers(show):
 def test_the_list_of_jobs_drops_the_schedule_before_the_next_run(shell):
     name = f"{NAME}-{NAME}"
     shell.run("jobs", "create", name, "--cron=0 2 * * *", "--tz=Europe/Berlin", "--log=x")
-    heading, row = run_at_terminal("jobs", "list")[1].splitlines()
+    heading, row = run_at_terminal("jobs", "list")[1].strip().splitlines()
     assert (heading.split(), row.split()[1]) == (["HEALTH", "NAME", "NEXT"], name)
