@@ -60,7 +60,10 @@ async def test_only_the_visible_parents_of_a_job_are_described(site, editor):
         (await client.get(f"{JOBS}/child/dependencies")).json()["parents"]
         for client in (editor, site.admin)
     ]
-    assert seen[0] == whole[0]
+    # The run that is shown as an example must not reveal the hidden parent's schedule either.
+    assert whole[0]["fire_time"] == "2026-07-07T07:15:00Z"
+    assert seen[0] == whole[0] | {"fire_time": "2026-01-01T00:15:00Z"}
+    assert seen[1]["fire_time"] is None
     assert (seen[1]["id"], "hidden" in str(seen)) == (None, False)
     child = (await editor.get(f"{JOBS}/child")).json()
     assert child["schedule"]["description"].startswith("After mine")

@@ -138,7 +138,7 @@ async def test_a_pause_by_rule_is_announced_in_an_acknowledged_shared_incident(l
     await lab.run(1, 500)
     await lab.wait(SECOND)
     headline, line, *_ = lab.messages()[-1].splitlines()
-    assert "b and 1 more, 1 paused by a rule" in headline
+    assert "b and 1 more on example.com, 1 paused by a rule" in headline
     assert line.startswith("b: paused by the rule breaker")
 
 

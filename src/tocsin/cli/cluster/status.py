@@ -25,7 +25,7 @@ from tocsin.cli.display.output import (
     print_json,
     single_line,
 )
-from tocsin.cli.executions.retries import describe_retry
+from tocsin.cli.display.retries import describe_retry
 from tocsin.cli.remote.api import connect
 from tocsin.cli.remote.errors import ApiError
 

@@ -38,7 +38,7 @@ from tocsin.cli.display.output import (
     print_line,
     print_note,
 )
-from tocsin.cli.executions.retries import print_failed_attempts
+from tocsin.cli.display.retries import print_failed_attempts
 from tocsin.cli.jobs.backfill import backfill
 from tocsin.cli.jobs.create import create
 from tocsin.cli.jobs.definition import (

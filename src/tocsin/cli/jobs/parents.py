@@ -72,10 +72,10 @@ def fetch_pairing(server: str, job: Item) -> Item:
 
 def describe_pairing(job: Item, pairing: Item) -> list[str]:
     """Say which run of each parent a coming run waits for, in the job's time zone."""
-    zone = load_zone((job.get("inherited_schedule") or job["schedule"]).get("timezone"))
     paired = [parent for parent in pairing.get("parents", ()) if parent.get("fire_time")]
     if not paired:
         return []
+    zone = load_zone((job.get("inherited_schedule") or job["schedule"]).get("timezone"))
     lines = [f"  {own['name']} of {format_in_zone(own['fire_time'], zone)}" for own in paired]
     return [f"the run of {format_in_zone(pairing['fire_time'], zone)} waits for", *lines]
 

@@ -7,7 +7,6 @@ from msgspec.structs import replace
 from tocsin.domain.alerts.grouping.common_causes import add_origins
 from tocsin.domain.alerts.incident import (
     SEVERITY_RANK,
-    AlertType,
     Closing,
     Severity,
     Subject,
@@ -208,7 +207,7 @@ def _note_missed_run(before: Subject, new: Subject) -> Subject:
 
     Otherwise somebody who has fixed the error would wait for a run that does not come.
     """
-    if not kind_of(before).is_failure or new.trouble is not AlertType.MISSED:
+    if not kind_of(before).is_failure or not kind_of(new).is_miss:
         return before
     if before.missed_since is None and new.since <= before.last_at:
         return before
