@@ -83,7 +83,7 @@ async def test_work_that_is_marked_as_done_ahead_of_its_time_counts(site, kind):
     await site.add_job("pay", schedule=before, **ONCE)
     await site.mark("pay", "done", "next")
     assert await ask(site, *move(after))
-    assert bool(await ask(site, *TRIGGER)) == (kind != "monthly")
+    assert await ask(site, *TRIGGER)
 
 
 @story

@@ -23,7 +23,7 @@ from tocsin.domain.periods.descriptions import format_period
 from tocsin.domain.periods.identity import PeriodKey, find_trigger_id
 from tocsin.domain.periods.marks import MarkKind
 from tocsin.domain.periods.reader import PeriodReader
-from tocsin.domain.periods.spans import find_own_day, list_counterparts
+from tocsin.domain.periods.spans import find_own_span, list_counterparts
 from tocsin.domain.periods.starts import was_scheduled
 from tocsin.domain.periods.state import Cause, Doubt, DoubtKind, Period, PeriodState, Status
 from tocsin.domain.periods.tracking import find_track, is_dated, tracks_schedule
@@ -47,15 +47,15 @@ class _History:
     def find_start_of_search(self, period: Period) -> Millis:
         """Return after when a run by hand may do a period's work.
 
-        That is before its time for a one-off job, and for a date that must never be repeated.
+        That is before its time for a one-off job, and for a span that must never be repeated.
         """
         spec, time = self.job.spec, period.key.time
         if spec.schedule.is_once and period.key.is_regular:
             return min(self.job.created_at - 1, time)
         if spec.delivery is DeliveryMode.AT_MOST_ONCE and period.key.is_regular:
             with suppress(ValueError):  # An unknown time zone must not fail the transaction.
-                if day := find_own_day(spec.schedule, time):
-                    return day.find_start(spec.schedule.timezone) - 1
+                if span := find_own_span(spec.schedule, time):
+                    return span.find_start(spec.schedule.timezone) - 1
         return time
 
     def find_end_of_search(self, period: Period) -> Millis:

@@ -13,6 +13,7 @@ from tocsin.domain.jobs.model import Job, JobStatus
 from tocsin.domain.periods.identity import PeriodKey
 from tocsin.domain.periods.listing import find_unsettled
 from tocsin.domain.periods.marking import find_next_time
+from tocsin.domain.periods.marks import MarkKind
 from tocsin.domain.periods.reader import PeriodReader
 from tocsin.domain.periods.same_work import (
     ENDED,
@@ -21,8 +22,7 @@ from tocsin.domain.periods.same_work import (
     list_shared_spans,
     may_hold_repeats,
 )
-from tocsin.domain.periods.spans import Span, find_own_day, list_counterparts
-from tocsin.domain.periods.starts import was_scheduled
+from tocsin.domain.periods.spans import Span, find_date, find_moved_run, find_own_span, find_span
 from tocsin.domain.periods.state import Cause, Period, PeriodState, Status
 from tocsin.domain.periods.tracking import MAX_ENTRIES
 
@@ -42,6 +42,8 @@ class Effect(NamedTuple):
     """The times, already past, to which the new schedule moves runs that had not happened yet."""
     restored: Sequence[Millis] = ()
     """The times that an earlier edit made ``lost``, and whose runs are now in the future again."""
+    skipped: Millis | None = None
+    """The new time of a run that a user has skipped."""
     called: Millis | None = None
     """When a one-off job that is moved, cancelled or deleted may have made its call."""
     entries: int = 0
@@ -67,22 +69,24 @@ def may_have_effect(old: Job, new: Job) -> bool:
 
 def find_effect(reader: PeriodReader, old: Job, new: Job) -> Effect:
     """Return the work that is repeated, lost or left undone if ``new`` replaces ``old`` now."""
-    effect = Effect()
+    effect, skipped = Effect(), None
     if not may_have_effect(old, new):
         return effect
     with suppress(ValueError):  # An unknown time zone must not fail the change.
         if is_moved(old, new):
+            skipped = _follow_skip(reader, old, new)
+            new = replace(new, skipped_fire_at=skipped or new.skipped_fire_at)
             effect = _compare_schedules(reader, old, new)
         if not effect.repeat:
             effect = _check_next_run(reader, old, new) or effect
-    return effect._replace(entries=len(reader.list_entries(old)) if _meets_entries(old, new) else 0)
+    entries = len(reader.list_entries(old)) if _meets_entries(old, new) else 0
+    return effect._replace(skipped=skipped, entries=entries)
 
 
-def skip_first_prevented(job: Job, effect: Effect) -> Job:
-    """Make an edited job skip the first prevented time, unless it already skips another."""
-    if effect.prevented and job.skipped_fire_at is None:
-        return replace(job, skipped_fire_at=effect.prevented[0])
-    return job
+def apply_skip(job: Job, effect: Effect) -> Job:
+    """Make an edited job skip the run that a skip has followed, or else the first prevented one."""
+    skipped = job.skipped_fire_at or effect.skipped or next(iter(effect.prevented), None)
+    return job if skipped == job.skipped_fire_at else replace(job, skipped_fire_at=skipped)
 
 
 def overtakes_schedule(job: Job, run: Execution) -> bool:
@@ -91,27 +95,18 @@ def overtakes_schedule(job: Job, run: Execution) -> bool:
     return is_plain and job.spec.schedule.is_once and may_hold_repeats(job)
 
 
-def find_next_repeat(reader: PeriodReader, job: Job) -> Millis | None:
+def find_repeated_time(reader: PeriodReader, job: Job) -> Millis | None:
     """Return a job's next time if an edit has made it a repeat, and nobody has skipped it."""
-    past = reader.list_past_schedules(job)
-    if not past or (time := find_next_time(reader, job)) is None:
+    if job.spec.schedule.is_once or not reader.list_past_schedules(job):
         return None
-    keys = [PeriodKey(time)]
-    with suppress(ValueError):  # An unknown time zone must not fail the request.
-        keys += (
-            PeriodKey(counterpart)
-            for counterpart in list_counterparts(job, past, time)
-            if counterpart <= reader.now and was_scheduled(job, past, counterpart)
-        )
-    own, *counterparts = reader.load_periods(job, keys).values()
-    has_counterpart = own.is_prevented or any(
-        counterpart.status is not Status.SKIPPED for counterpart in counterparts
-    )
-    return (
-        time
-        if has_counterpart and not own.is_marked and own.state is not PeriodState.WAIVED
-        else None
-    )
+    if (time := find_next_time(reader, job)) is None:
+        return None
+    (own,) = reader.load_periods(job, [PeriodKey(time)]).values()
+    if own.is_marked or own.state is PeriodState.WAIVED:
+        return None
+    # Whoever triggered an extra run was asked then, and has left this time in place.
+    other = find_repeated(reader, job, time, edited=job)
+    return time if own.is_prevented or (other and other.key.is_regular) else None
 
 
 def predict_ended(reader: PeriodReader, old: Job, new: Job) -> list[Execution]:
@@ -127,6 +122,20 @@ def predict_ended(reader: PeriodReader, old: Job, new: Job) -> list[Execution]:
 
 def _meets_entries(old: Job, new: Job) -> bool:
     return new.status is JobStatus.DELETED or (old.is_paused and new.status is JobStatus.ACTIVE)
+
+
+def _follow_skip(reader: PeriodReader, old: Job, new: Job) -> Millis | None:
+    """Return the new time of the run that a user has skipped, if the edit would lose that skip."""
+    time = old.skipped_fire_at
+    if time is None or time <= reader.now or new.skipped_fire_at is not None:
+        return None
+    if old.spec.schedule.is_once or new.spec.schedule.is_once:
+        return None
+    mark = reader.load_marks(old.id, time, time).get(PeriodKey(time))
+    if mark and mark.kind is not MarkKind.SKIPPED:  # Held back or done: judged as a repeat.
+        return None
+    moved = find_moved_run(time, old.spec.schedule, new.spec.schedule)
+    return moved if moved and moved > reader.now else None
 
 
 def _compare_schedules(reader: PeriodReader, old: Job, new: Job) -> Effect:
@@ -145,14 +154,16 @@ def _compare_in_span(
     due = [period.key.time for period in periods if period.status is not Status.SKIPPED]
     past = [time for time in becomes if time <= now]
     coming = [time for time in becomes[len(past) :] if time != new.skipped_fire_at]
-    if coming and (surplus := len(due) + len(coming) - len(becomes)) > 0:
-        if moved := [period.key.time for period in periods if period.reason is Cause.MOVED]:
-            return Effect(span.name, restored=moved[-surplus:])
-        effect = Effect(span.name, repeat=(due[-1], coming[0]))
-        if was == becomes or not may_hold_repeats(new):
-            return effect
-        prevented = [time for time in coming if find_repeated(reader, old, time, edited=new)]
-        return effect._replace(prevented=prevented)
+    moved = [period.key.time for period in periods if period.reason is Cause.MOVED]
+    if moved and coming and (surplus := len(due) + len(coming) - len(becomes)) > 0:
+        return Effect(span.name, restored=moved[-surplus:])
+    others = {time: find_repeated(reader, old, time, edited=new) for time in coming}
+    repeats = [
+        (done.key.time, time) for time, done in others.items() if done and done.key.is_regular
+    ]
+    if repeats:
+        holds = was != becomes and may_hold_repeats(new)
+        return Effect(span.name, repeats[0], prevented=[time for _, time in repeats if holds])
     if len(was) != len(becomes):
         return Effect()
     expected = sum(now < time != old.skipped_fire_at for time in was)
@@ -161,7 +172,7 @@ def _compare_in_span(
 
 
 def _check_next_run(reader: PeriodReader, old: Job, new: Job) -> Effect | None:
-    """Find the repeat that no count of scheduled runs shows: of a one-off call, or an extra run."""
+    """Find a repeat outside the shared spans, or that of a one-off call or an extra run."""
     schedule = new.spec.schedule
     time = schedule.at or schedule.next_after(reader.now)
     will_run = is_moved(old, new) and time != new.skipped_fire_at
@@ -173,7 +184,8 @@ def _check_next_run(reader: PeriodReader, old: Job, new: Job) -> Effect | None:
         return None
     if schedule.is_once:
         return Effect(called=other.key.time)
-    day, pending = find_own_day(schedule, time), find_pending_time(reader, old)
-    # If the day's run was still to come, somebody has chosen that repeat before this edit.
-    was_chosen = day and pending and day.includes(pending, old.spec.schedule.timezone)
-    return Effect("today", repeat=(other.key.time, time), prevented=[] if was_chosen else [time])
+    span = find_own_span(schedule, time) or find_span(find_date(time, schedule.timezone), 0)
+    # If the span's run was still to come, somebody has chosen that repeat before this edit.
+    pending = find_pending_time(reader, old)
+    was_chosen = pending and span.includes(pending, old.spec.schedule.timezone)
+    return Effect(span.name, (other.key.time, time), prevented=[] if was_chosen else [time])

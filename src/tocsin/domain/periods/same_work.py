@@ -22,7 +22,7 @@ from tocsin.domain.periods.spans import (
     MAX_RUNS,
     Span,
     find_date,
-    find_own_day,
+    find_own_span,
     find_span,
 )
 from tocsin.domain.periods.starts import find_schedule_at, find_schedule_of
@@ -155,7 +155,7 @@ def _list_same_work(
     again: Period | None = None,
     edited: Job | None = None,
 ) -> list[Period]:
-    """List the periods of a one-off job, or those of a date for which a job has one run."""
+    """List the periods of a one-off job, or those of a span in which a job has one run."""
     past = reader.list_past_schedules(job)
     schedule = edited.spec.schedule if edited else find_schedule_at(job, past, time)
     coming = None if edited else find_pending_time(reader, job)
@@ -167,20 +167,38 @@ def _list_same_work(
             periods = list(
                 takewhile(lambda p: not p.key.is_regular or p.key.time >= since, periods)
             )
+        else:
+            periods = list(takewhile(lambda p: not _is_former_call(p, job), periods))
         coming = coming if again else None  # A trigger holds that run back.
-    elif (day := find_own_day(schedule, time)) and time > job.created_at - DAY:
-        periods = [
-            period
-            for period in reversed(_list_periods_in(reader, job, day, extras=True))
-            if not edited or len(day.list_times(_find_origin(reader, job, period.key))) <= 1
-        ]
-        coming = coming if coming and day.includes(coming, job.spec.schedule.timezone) else None
+    elif (span := find_own_span(schedule, time)) and time > job.created_at - DAY:
+        day = find_span(find_date(time, schedule.timezone), 0)
+        periods = []
+        for period in reversed(_list_periods_in(reader, job, span, extras=True)):
+            origin = _find_origin(reader, job, period.key)
+            if day.includes(period.key.time, origin.timezone):
+                is_same = not edited or len(day.list_times(origin)) <= 1
+            else:  # Another frequency means other work.
+                is_single = origin.is_on_demand or origin.is_once
+                is_same = is_single or find_own_span(origin, period.key.time) == span
+            if is_same:
+                periods.append(period)
+        coming = coming if coming and span.includes(coming, job.spec.schedule.timezone) else None
     else:
         return []
     if coming and coming != time:
         key = PeriodKey(coming)  # A paused job's history does not show it.
         periods.append(Period(key=key, state=PeriodState.IN_PROGRESS, reason=Cause.EXPECTED))
     return periods
+
+
+def _is_former_call(period: Period, job: Job) -> bool:
+    """Whether a period is work of a one-off job's name that ended before its present call.
+
+    The edit that reused the name was judged by it. A later retry or mark was not, so it counts.
+    """
+    is_earlier = period.key.is_regular and period.key.time < (job.spec.schedule.at or 0)
+    ran_alone = all(run.trigger is TriggerKind.SCHEDULE and not run.live for run in period.runs)
+    return is_earlier and ran_alone and not period.is_marked and _may_do_work(period, job)
 
 
 def _was_one_off(period: Period) -> bool:

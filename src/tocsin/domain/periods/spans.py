@@ -56,10 +56,16 @@ def find_span(day: date, gap: Millis) -> Span:
     return Span("today", day, day)
 
 
-def find_own_day(schedule: Schedule, time: Millis) -> Span | None:
-    """Return a time's day if a schedule runs daily or less often, so that a date names the work."""
-    is_rare = (schedule.shortest_gap() or 0) >= DAY
-    return find_span(find_date(time, schedule.timezone), 0) if is_rare else None
+def find_own_span(schedule: Schedule, time: Millis) -> Span | None:
+    """Return the span whose work a run at a time does, if a schedule runs daily or less often.
+
+    That is its week or month, unless the schedule has several runs there. Those are different work.
+    """
+    if (gap := schedule.shortest_gap() or 0) < DAY:
+        return None
+    day = find_date(time, schedule.timezone)
+    span = find_span(day, gap)
+    return span if len(span.list_times(schedule)) <= 1 else find_span(day, 0)
 
 
 def find_date(time: Millis, timezone: str) -> date:
@@ -83,13 +89,19 @@ def list_counterparts(job: Job, past: Sequence[PastSchedule], time: Millis) -> I
                 yield counterpart
 
 
+def find_moved_run(time: Millis, own: Schedule, other: Schedule) -> Millis | None:
+    """Return the time to which another schedule moves a run, by the order of a span's runs."""
+    gap = min(own.shortest_gap() or 0, other.shortest_gap() or 0)
+    span = find_span(find_date(time, own.timezone), gap)
+    ours, theirs = span.list_times(own), span.list_times(other)
+    is_paired = time in ours and len(ours) == len(theirs) <= MAX_RUNS
+    return theirs[ours.index(time)] if is_paired else None
+
+
 def _pair(job: Job, time: Millis, own: Schedule, other: Schedule) -> list[Millis]:
     """Pair the runs of a span in their order, or else a day's only run with all of its date."""
-    day = find_date(time, own.timezone)
-    span = find_span(day, min(own.shortest_gap() or 0, other.shortest_gap() or 0))
-    ours, theirs = span.list_times(own), span.list_times(other)
-    if time in ours and len(ours) == len(theirs) <= MAX_RUNS:
-        return [theirs[ours.index(time)]]
-    span = find_span(day, 0)
+    if moved := find_moved_run(time, own, other):
+        return [moved]
+    span = find_span(find_date(time, own.timezone), 0)
     sends_date = any(name.startswith(DATE_NAMES) for _, name in job.spec.target.placeholders())
     return span.list_times(other) if sends_date and span.list_times(own) == [time] else []

@@ -88,14 +88,15 @@ def warn_of_trigger(
         return warn_of_repeats(reader, [Entry(job, period)], refuse=refuse_repeat, is_single=True)
     if job.spec.schedule.is_on_demand or job.spec.target.uses_since:
         return []
-    found = []
+    found, extra = [], _warn_of_extra_run(reader, job, run)
     if not run.is_custom and (other := find_repeated(reader, job, run.fire_time)):
         name, risk = format_period(job, other), _describe_risk(job, other)
         warning = f"this run repeats the period {name}, which {risk}"
-        if other.reason is Cause.EXPECTED and not job.is_paused:
+        # If an earlier period is undone, the trigger is probably for that, and not for the next.
+        if other.reason is Cause.EXPECTED and not (job.is_paused or extra):
             warning += f"; to skip that run, use `tocsin jobs mark {job.name} skipped next`"
         found = _warn_or_refuse(warning, refuse=refuse_repeat)
-    return found + _warn_of_extra_run(reader, job, run)
+    return found + extra
 
 
 def _warn_of_extra_run(reader: PeriodReader, job: Job, run: Execution) -> list[str]:
@@ -153,7 +154,7 @@ def warn_of_change(
                 f"use `tocsin jobs cancel {job.name}`"
             )
         skipped, last = job.skipped_fire_at, before.last_execution
-        is_new_skip = skipped != before.job.skipped_fire_at and skipped not in effect.prevented
+        is_new_skip = skipped not in (before.job.skipped_fire_at, effect.skipped, *effect.prevented)
         if skipped and is_new_skip and last is not None and last.live:
             found.append(
                 f"this skips {_name(job, [skipped])}, but not the unfinished run for "

@@ -19,10 +19,10 @@ from tocsin.domain.jobs.lifecycle import JobChange
 from tocsin.domain.jobs.model import Job, JobStatus, Json
 from tocsin.domain.periods.effects import (
     Effect,
+    apply_skip,
     find_effect,
     may_have_effect,
     predict_ended,
-    skip_first_prevented,
 )
 from tocsin.domain.periods.warnings import find_dropped, refuse_repeating_change, warn_of_change
 from tocsin.services.common.masking import masked_definition, masked_diff
@@ -99,7 +99,7 @@ class JobWriter(AuditedService[WriterStore]):
         )
         if ended is None or stored is None:
             return None
-        stored = replace(stored, job=skip_first_prevented(stored.job, effect))  # As the store has.
+        stored = replace(stored, job=apply_skip(stored.job, effect))  # As the store has.
         self._publish_change(stored, ended)
         after = lifecycle.view_after_change(view, stored, ended)
         dropped = find_dropped(ended, now)

@@ -9,7 +9,7 @@ from tocsin.domain.access.audit import AuditSubject
 from tocsin.domain.backfills.choices import lacks_parent
 from tocsin.domain.instant import MAX_INSTANT, Millis
 from tocsin.domain.jobs.model import Job, Track
-from tocsin.domain.periods.effects import find_next_repeat
+from tocsin.domain.periods.effects import find_repeated_time
 from tocsin.domain.periods.grid import Grid, build_grid
 from tocsin.domain.periods.identity import PeriodKey
 from tocsin.domain.periods.listing import PeriodPage, list_periods
@@ -97,7 +97,7 @@ class PeriodService(AuditedService[_Store]):
                 latest=latest,
                 lacks_parent=latest is not None and lacks_parent(reader, job, latest),
                 entries=len(reader.list_entries(job)),
-                repeated_time=find_next_repeat(reader, job),
+                repeated_time=find_repeated_time(reader, job),
             )
 
         return await self._store.read_periods(read, now=self._now())

@@ -18,7 +18,7 @@ from tocsin.domain.executions.model import Execution, Reason
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.codec import spec_from_json
 from tocsin.domain.jobs.model import DeliveryMode, Job, JobSpec, JobStatus
-from tocsin.domain.periods.effects import skip_first_prevented
+from tocsin.domain.periods.effects import apply_skip
 from tocsin.domain.schedule.kinds import OnDemand
 from tocsin.store.port import StorageLimits
 from tocsin.store.port.jobs import Rebase, name_taken_problem
@@ -33,7 +33,7 @@ from tocsin.store.sql.alerts.sweep import is_job_failing, report_pause_by_rule
 from tocsin.store.sql.calendars.stale_copies import require_current_calendar
 from tocsin.store.sql.changes.bookkeeping import SIZE, capacity_error, update_required_capability
 from tocsin.store.sql.changes.job_changes import begin_revision
-from tocsin.store.sql.changes.moved_times import find_prevented_times, hold_times, note_lost_times
+from tocsin.store.sql.changes.moved_times import find_skipped_times, hold_times, note_lost_times
 from tocsin.store.sql.common.ids import is_id
 from tocsin.store.sql.common.rows import (
     UNREADABLE,
@@ -116,8 +116,8 @@ def change_job(
     before = replace(
         job, spec=old_spec or job.spec, status=status, skipped_fire_at=old.skipped_fire_at
     )
-    effect = find_prevented_times(tx, before, job, now)
-    job = skip_first_prevented(job, effect)
+    effect = find_skipped_times(tx, before, job, now)
+    job = apply_skip(job, effect)
     row = job_row(job)
     changes = counters.compute_deltas(
         [(status, old.size, job.namespace)],

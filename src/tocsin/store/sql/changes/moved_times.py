@@ -13,9 +13,9 @@ from tocsin.store.sql.periods.marks import delete_mark, save_marks
 from tocsin.store.sql.periods.reader import read_periods_in
 
 
-def find_prevented_times(tx: Transaction, old: Job, new: Job, now: Millis) -> Effect:
-    """Return the effect of an edit that is not stored yet, if it may hold back runs."""
-    if not (is_moved(old, new) and may_hold_repeats(new)):
+def find_skipped_times(tx: Transaction, old: Job, new: Job, now: Millis) -> Effect:
+    """Return the effect of an edit that is not stored yet, if it may hold back or skip runs."""
+    if not (is_moved(old, new) and (may_hold_repeats(new) or old.skipped_fire_at)):
         return Effect()
     return find_effect(read_periods_in(tx, now), old, new)
 
