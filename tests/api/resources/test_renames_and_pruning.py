@@ -35,9 +35,38 @@ async def test_a_rename_is_suggested_for_a_new_job_with_the_target_of_a_pruned_o
     kept = [job("copy"), job("kept", **other)]
     await send(api.client, "apply", **PRUNE, jobs=[*kept, job("old")])
     plan = await send(api.client, "plan", **PRUNE, jobs=[*kept, job("added", **other), job("new")])
-    (warning,) = [text for text in plan["warnings"] if "renamed_from" in text]
+    (warning,) = [text for text in plan["warnings"] if "starts without" in text]
     assert warning.startswith("new starts without")
     assert "renamed_from: old" in warning
+
+
+@pytest.mark.parametrize("others", [0, 30])
+@pytest.mark.parametrize(
+    ("schedule", "change", "options", "is_twin"),
+    [
+        ({"cron": "0 6 20 * *"}, {}, {}, True),
+        ({"cron": "0 6 20 * *", "jitter": "1h"}, {"tags": ["billing"]}, {"owner": "shop"}, True),
+        ({"every": "30d"}, {}, {}, True),
+        ({"at": "2030-01-01T00:00:00Z"}, {}, {}, True),
+        ({"cron": "0 6 20 * *"}, {}, PRUNE, False),
+        ({"cron": "0 6 20 * *"}, {"renamed_from": "old"}, {}, False),
+        ({"cron": "0 6 20 * *"}, {"schedule": {"cron": "0 6 21 * *"}}, {}, False),
+        ({"cron": "0 6 20 * *"}, {"target": {"log": "x2"}}, {}, False),
+        (None, {}, {}, False),
+    ],
+)
+async def test_a_plan_warns_of_a_new_job_beside_one_with_the_same_calls(
+    api, schedule, change, options, is_twin, others
+):
+    await send(api.client, "apply", **options, jobs=[job("old", schedule=schedule)])
+    jobs = [job(f"other-{n}", target={"log": str(n)}) for n in range(others)]
+    jobs.append(job("new", schedule=schedule) | change)
+    for route in ("plan", "apply"):
+        warnings = (await send(api.client, route, **options, jobs=jobs))["warnings"]
+        twins = [text for text in warnings if "done twice" in text]
+        assert [text.split(",")[0] for text in twins] == (
+            ["new has the same schedule and target as old"] if is_twin else []
+        )
 
 
 async def test_nothing_is_pruned_that_a_job_or_monitor_outside_the_file_uses(api):

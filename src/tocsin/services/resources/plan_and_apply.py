@@ -15,7 +15,11 @@ from tocsin.services.resources.export import keep_ended_parents
 from tocsin.services.resources.handlers import Handlers, make_handlers
 from tocsin.services.resources.import_sources import find_replacing_steps
 from tocsin.services.resources.ownership import Ownership
-from tocsin.services.resources.renames import find_former_names, warn_of_unnamed_renames
+from tocsin.services.resources.renames import (
+    find_former_names,
+    warn_of_twins,
+    warn_of_unnamed_renames,
+)
 from tocsin.services.resources.saving import delete_resource, save_steps
 from tocsin.services.resources.schemas import ApplyIn
 from tocsin.services.resources.steps import Step, StepAction
@@ -214,9 +218,10 @@ class Planner:
     async def _find_warnings(
         self, steps: Sequence[Step[Any]], draft: ResourceServices
     ) -> list[str]:
-        if not self._scope.sees_all_jobs:
-            return []
         warnings = warn_of_unnamed_renames(steps)
+        warnings += await warn_of_twins(steps, self._services.jobs.with_scope(self._scope))
+        if not self._scope.sees_all_jobs:
+            return warnings
         # Only a change of kind or settings can repair a failing channel.
         repaired = {
             step.name

@@ -1,15 +1,22 @@
 """``renamed_from``, with which a file renames a job or monitor and keeps its history."""
 
-from collections.abc import Sequence
+from collections.abc import AsyncIterator, Sequence
+from dataclasses import replace
 from typing import Any
 
 from tocsin.domain.errors import InvalidInput
+from tocsin.domain.jobs.model import Job, JobStatus
 from tocsin.domain.resources.kinds import JOB, MONITOR
+from tocsin.services.jobs.service import JobService
 from tocsin.services.resources.handlers import Handlers
 from tocsin.services.resources.steps import Step, StepAction, to_save
+from tocsin.store.port import JobQuery
 
 FIELD = "renamed_from"
 MAX_WARNINGS = 10
+
+_MAX_SEARCHES = 20
+"""Up to this many targets are searched for one by one; for more, all jobs are read."""
 
 
 async def find_former_names(steps: Sequence[Step[Any]], handlers: Handlers) -> None:
@@ -52,3 +59,42 @@ def warn_of_unnamed_renames(steps: Sequence[Step[Any]]) -> list[str]:
         and step.after
         and (former := deleted.pop(hash(repr(step.after.stored.spec.target)), None))
     ][:MAX_WARNINGS]
+
+
+async def warn_of_twins(steps: Sequence[Step[Any]], jobs: JobService) -> list[str]:
+    """Warn where a plan leaves a new job beside an existing one that makes the same calls."""
+    own = [step for step in steps if step.kind == JOB]
+    created: list[Job] = [s.after.stored for s in own if s.action is StepAction.CREATE and s.after]
+    new = {_identify_calls(job): job for job in created if not job.spec.schedule.is_on_demand}
+    changed = {step.before.id: step.after for step in own if step.before and step.is_change}
+    warnings = []
+    async for stored in _list_possible_twins(list(new.values()), jobs):
+        after = changed.get(stored.id)
+        if stored.id in changed and after is None:
+            continue
+        other = after.stored if after else stored
+        if twin := new.pop(_identify_calls(other), None):
+            warnings.append(
+                f"{twin.name} has the same schedule and target as {other.name}, which stays, so "
+                f"the work is done twice; to rename that job, add `{FIELD}: {other.name}`"
+            )
+    return warnings[:MAX_WARNINGS]
+
+
+def _identify_calls(job: Job) -> tuple[str, int]:
+    # Unlike the schedule itself, its description omits what a job's creation has chosen.
+    return job.spec.schedule.describe(), hash(repr((job.spec.target, job.spec.params)))
+
+
+async def _list_possible_twins(new: Sequence[Job], jobs: JobService) -> AsyncIterator[Job]:
+    searches = {(job.spec.schedule.kind.name, job.spec.target.search_text) for job in new}
+    if len(searches) > _MAX_SEARCHES:
+        searches = {(kind, "") for kind, _ in searches}
+    for kind, text in sorted(searches):
+        statuses = JobStatus.ACTIVE, JobStatus.PAUSED
+        query: JobQuery | None = JobQuery(statuses=statuses, kind=kind, text=text, limit=1_000)
+        while query is not None:
+            page = await jobs.page(query)
+            for view in page.items:
+                yield view.job
+            query = None if page.next is None else replace(query, cursor=page.next)
