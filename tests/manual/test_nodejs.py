@@ -99,6 +99,21 @@ def test_a_created_job_calls_the_application_which_accepts_only_its_signature(re
         assert client.post("/").status_code == 401
 
 
+def test_the_helper_prints_a_warning_and_deletes_a_job(reader):
+    (reader.folder / "renew.mjs").write_text("""
+        import { api } from "./tocsin.mjs";
+        console.warn = console.log;
+        const renewal = { schedule: { at: "2040-01-01T00:00:00Z" }, target: { log: "renew" } };
+        await api("PUT", "/jobs/renewal", renewal);
+        await api("POST", "/jobs/renewal/cancel");
+        await api("PUT", "/jobs/renewal", renewal);
+        console.log(await api("DELETE", "/jobs/renewal"));
+    """)
+    warning, deleted = reader.execute("node renew.mjs").splitlines()
+    assert warning.startswith("PUT /jobs/renewal: the job stays cancelled")
+    assert deleted == "null"
+
+
 def test_runs_are_reported_in_both_ways_and_a_failure_brings_the_monitor_down(reader):
     reader.follow("Report through the schedulers API")
     assert reader.node.get("/monitors/close-day")["health"] == "up"

@@ -19,6 +19,18 @@ def instant(text: str | None) -> datetime | None:
     return None if text is None else parse_instant(text)
 
 
+class WarnedResponse(dict[str, Any]):
+    """A JSON object whose response also had a warning."""
+
+    warning: str
+
+
+def warnings_of(data: Mapping[str, Any]) -> tuple[str, ...]:
+    """Return the warning of a JSON object's response, and the one among its own fields."""
+    of_request = data.warning if isinstance(data, WarnedResponse) else None
+    return tuple(dict.fromkeys(filter(None, (of_request, data.get("warning")))))
+
+
 @dataclass(frozen=True, kw_only=True)
 class Attempt:
     """One attempt to call a job's target; an execution has several if it is retried."""
@@ -75,6 +87,8 @@ class Execution:
     params: Mapping[str, str] = field(default_factory=dict, compare=False)
     since: datetime | None = None
     """The value of ``{{ since }}``, if the job uses it."""
+    warnings: Sequence[str] = field(default=(), compare=False)
+    """The server's warnings about the request that returned this."""
     data: Mapping[str, Any] = field(repr=False, compare=False)
 
     @property
@@ -102,7 +116,8 @@ class Execution:
             parents=tuple(data.get("parents", ())),
             params=data.get("params", {}),
             since=instant(data.get("since")),
-            data=data,
+            warnings=warnings_of(data),
+            data=dict(data),
         )
 
 
@@ -145,6 +160,8 @@ class Backfill:
     """The periods that it left out because they may have succeeded; see ``repeat_uncertain``."""
     children: Sequence[ChildBackfill] = ()
     """The backfills that follow this one. ``state`` does not include them."""
+    warnings: Sequence[str] = field(default=(), compare=False)
+    """The server's warnings about the request that returned this."""
     data: Mapping[str, Any] = field(repr=False, compare=False)
 
     @property
@@ -162,7 +179,8 @@ class Backfill:
             blocked=data.get("blocked", 0),
             uncertain=data.get("uncertain", 0),
             children=tuple(map(ChildBackfill.of, data.get("children", ()))),
-            data=data,
+            warnings=warnings_of(data),
+            data=dict(data),
         )
 
 
@@ -206,6 +224,8 @@ class Job:
     managed_by: str | None = None
     """The runner whose file defines the job, which can then be edited only there."""
     after: Sequence[str | Mapping[str, str]] = ()
+    warnings: Sequence[str] = field(default=(), compare=False)
+    """The server's warnings about the request that returned this."""
     data: Mapping[str, Any] = field(repr=False, compare=False)
 
     @classmethod
@@ -226,7 +246,8 @@ class Job:
             skipped_fire_at=instant(data.get("skipped_fire_at")),
             managed_by=data.get("managed_by"),
             after=tuple(data.get("after", ())),
-            data=data,
+            warnings=warnings_of(data),
+            data=dict(data),
         )
 
 
@@ -244,6 +265,8 @@ class Monitor:
     due_at: datetime | None
     ping_url: str | None
     tags: Sequence[str]
+    warnings: Sequence[str] = field(default=(), compare=False)
+    """The server's warnings about the request that returned this."""
     data: Mapping[str, Any] = field(repr=False, compare=False)
 
     @classmethod
@@ -259,7 +282,8 @@ class Monitor:
             due_at=instant(data.get("due_at")),
             ping_url=data.get("ping_url"),
             tags=tuple(data.get("tags") or ()),
-            data=data,
+            warnings=warnings_of(data),
+            data=dict(data),
         )
 
 

@@ -5,7 +5,7 @@ from dataclasses import dataclass, field
 from datetime import datetime
 from typing import Any
 
-from .models import parse_instant
+from .models import parse_instant, warnings_of
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -169,6 +169,8 @@ class Repair:
     """Whether a limit has left open periods to another repair."""
     other_entries: Sequence[Entry] = ()
     """The chain's further undone work, which runs only if it is selected."""
+    warnings: Sequence[str] = field(default=(), compare=False)
+    """The server's warnings about the request that returned this."""
     data: Mapping[str, Any] = field(repr=False, compare=False)
 
     @classmethod
@@ -181,5 +183,6 @@ class Repair:
             remaining=tuple(map(RemainingPeriod.of, data["remaining"])),
             more=data["more"],
             other_entries=tuple(map(Entry.of, data.get("other_entries", ()))),
-            data=data,
+            warnings=warnings_of(data),
+            data=dict(data),
         )

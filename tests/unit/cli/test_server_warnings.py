@@ -78,12 +78,13 @@ def test_no_warning_in_the_source_names_a_route():
     assert [text for text in texts if ROUTE.search(text)] == []
 
 
-def test_the_client_logs_a_warning_once(api, caplog):
-    api.on("DELETE", "/jobs/old", Answer(status=204, headers={"Tocsin-Warning": WARNING}))
+@pytest.mark.parametrize(("kind", "times"), [("jobs", 2), ("monitors", 1)])
+def test_the_client_logs_each_warning_about_a_job_and_others_once(api, caplog, kind, times):
+    api.on("DELETE", f"/{kind}/old", Answer(status=204, headers={"Tocsin-Warning": WARNING}))
     with Client(api.url, key="tcs_x") as client:
         for _ in range(2):
-            client.jobs.delete("old")
-    assert caplog.messages == [f"DELETE /jobs/old: {WARNING}"]
+            getattr(client, kind).delete("old")
+    assert caplog.messages == [f"DELETE /{kind}/old: {WARNING}"] * times
 
 
 def test_the_command_line_refuses_a_past_end_of_a_pause_which_the_server_would_drop(api, capsys):

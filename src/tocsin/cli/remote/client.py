@@ -81,7 +81,7 @@ class Client(Transport):
             [command, *(unquote(ref.partition(":")[0]) for ref in path.split("/")[2:3])]
         )
 
-    def show_warning(self, message: str) -> None:
+    def show_warning(self, message: str, *, once: bool = True) -> None:  # noqa: ARG002
         """Print the server's warning about a request."""
         print_note(f"warning: {message}")
 

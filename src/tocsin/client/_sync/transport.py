@@ -13,7 +13,8 @@ import httpx
 from ..definitions import given, plain
 from ..errors import Unreachable, refusal
 from ..found import find_key, find_server
-from ..log import quiet_requests, warn_once
+from ..log import log, quiet_requests, warn_once
+from ..models import WarnedResponse
 from ..tls import default_context
 
 if TYPE_CHECKING:
@@ -25,6 +26,7 @@ MAX_RETRY_AFTER = 60.0
 """The longest ``Retry-After`` delay that the client waits for, in seconds."""
 
 _UNAVAILABLE = (502, 503, 504)
+_REPORTED_TO = ("/monitors", "/sources")
 
 
 class Transport:
@@ -79,22 +81,31 @@ class Transport:
             result = None if response.status_code == 204 else response.json()
         except ValueError:
             raise self.response_error(response) from None
+        warning = response.headers.get("tocsin-warning")
+        # A program repeats its reads and reports, but each change of a job is its own event.
+        once = method == "GET" or path.startswith(_REPORTED_TO)
         if method != "GET" and isinstance(result, dict) and result.get("ignored_fields"):
             names = ", ".join(result["ignored_fields"])
             reason = f": {result['warning']}" if result.get("warning") else ""
             request = self.name_request(method, path)
-            self.show_warning(f"the server ignored {names} in {request}{reason}")
-        elif warning := response.headers.get("tocsin-warning"):
-            self.show_warning(f"{self.name_request(method, path)}: {warning}")
+            self.show_warning(f"the server ignored {names} in {request}{reason}", once=once)
+        elif warning:
+            self.show_warning(f"{self.name_request(method, path)}: {warning}", once=once)
+        if warning and isinstance(result, dict):
+            result = WarnedResponse(result)
+            result.warning = warning
         return result
 
     def name_request(self, method: str, path: str) -> str:
         """Return the words by which a warning refers to a request."""
         return f"{method} {path}"
 
-    def show_warning(self, message: str) -> None:
-        """Log the server's warning about a request."""
-        warn_once(self.server, message)
+    def show_warning(self, message: str, *, once: bool = True) -> None:
+        """Log the server's warning about a request, with ``once`` only if it is new."""
+        if once:
+            warn_once(self.server, message)
+        else:
+            log.warning("%s", message)
 
     def exchange(
         self,
