@@ -159,7 +159,7 @@ def verify(request: Any, *keys: str, seen: _Store = None) -> Received | Receivin
     ``TOCSIN_SIGNING_KEY`` and any embedded node. Raises ``BadSignature`` if verification fails, and
     ``Repeated`` if the call's id is already in ``seen``.
     """
-    signing_keys = _decode_signing_keys(keys)
+    signing_keys = decode_signing_keys(keys)
     body = _get_request_body(request)
     if callable(body):
         _require_event_loop()
@@ -186,7 +186,8 @@ def _require_event_loop() -> None:
         raise TypeError("await verify(request) in an `async def` route or dependency") from None
 
 
-def _decode_signing_keys(given: Sequence[str]) -> Sequence[bytes]:
+def decode_signing_keys(given: Sequence[str]) -> Sequence[bytes]:
+    """Decode the given keys, or else the default ones; raises ``ValueError`` if there is none."""
     texts = given or [
         *os.environ.get(KEY_VARIABLE, "").replace(",", " ").split(),
         *(key for get_keys in own_keys for key in get_keys()),
@@ -205,6 +206,12 @@ def _decode_signing_keys(given: Sequence[str]) -> Sequence[bytes]:
     )
 
 
+def compute_signature(key: bytes, call_id: str, timestamp: str, body: bytes) -> str:
+    """Return the Standard Webhooks signature of a call."""
+    digest = hmac.digest(key, f"{call_id}.{timestamp}.".encode() + body, "sha256")
+    return f"v1,{base64.b64encode(digest).decode()}"
+
+
 def _verify_signature(
     body: bytes, headers: Mapping[str, str], keys: Sequence[bytes], seen: _Store
 ) -> Received:
@@ -216,10 +223,7 @@ def _verify_signature(
         raise BadSignature("the call is not signed")
     if abs(time.time() - int(sent)) > TOLERANCE:
         raise BadSignature(f"the time of the call is more than {TOLERANCE} s from this clock")
-    signed = f"{call_id}.{sent}.".encode() + body
-    expected = [
-        f"v1,{base64.b64encode(hmac.digest(key, signed, 'sha256')).decode()}" for key in keys
-    ]
+    expected = [compute_signature(key, call_id, sent, body) for key in keys]
     if not any(
         hmac.compare_digest(signature, part)
         for signature in expected
