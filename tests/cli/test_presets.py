@@ -76,6 +76,12 @@ def test_each_job_gets_what_suits_its_schedule_and_target(shell):
     assert timing(save(shell, "update", "often", "--cron=@daily", "--preset=latest"))[1] == "10s"
 
 
+def test_a_job_that_becomes_on_demand_queues_its_triggers(shell):
+    assert save(shell, "create", "a", "--on-demand", URL, "--preset=latest")["overlap"] == "queue"
+    save(shell, "create", "b", "--every=1d", LATER, URL)
+    assert save(shell, "update", "b", "--on-demand", "--preset=latest")["overlap"] == "queue"
+
+
 def test_an_unknown_preset_is_refused_with_the_choices(shell):
     status, shown = run_at_terminal("jobs", "create", "a", "--every=1d", URL, "--preset=once")
     assert status == 2

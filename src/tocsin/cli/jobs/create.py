@@ -38,10 +38,11 @@ from tocsin.cli.jobs.definition import OPTIONS, build_job_definition
 from tocsin.cli.jobs.details import describe_repeats, print_confirmation
 from tocsin.cli.jobs.parents import print_pairing
 from tocsin.cli.jobs.policy_words import TRACKING, explain_retries
-from tocsin.cli.jobs.presets import PRESETS, apply_preset, parse_preset
+from tocsin.cli.jobs.presets import apply_preset, parse_preset
 from tocsin.cli.remote.api import call_api, resource_path
 from tocsin.cli.remote.completion import complete_runner_labels
 from tocsin.cli.remote.errors import errors_with_option_names
+from tocsin.client.presets import PRESETS
 
 _target = partial(
     typer.Option,

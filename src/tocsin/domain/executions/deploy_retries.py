@@ -1,9 +1,9 @@
-"""Retries that outlast a deploy of the application that a job calls.
+"""The advice to retry for longer, in the alert about a failure that a deploy may have caused.
 
-The default retries end after three seconds. The presets choose these instead, and the alert about
-a short failure suggests them. The web UI's editor has the same rule, and both are tested against
-``ui/src/lib/presets.test.json``.
+The default retries end after three seconds. The alert suggests those that a preset would choose.
 """
+
+from collections.abc import Callable
 
 from tocsin.domain.duration import format_duration
 from tocsin.domain.executions.model import Attempt, ErrorKind, Execution
@@ -11,33 +11,18 @@ from tocsin.domain.executions.retry_policy import RetryPolicy
 from tocsin.domain.instant import SECOND, Millis
 from tocsin.domain.jobs.model import DeliveryMode, JobSpec
 
-_FIVE_MINUTES = RetryPolicy(max_attempts=6, initial=10 * SECOND)
-_PERCENT_OF_GAP = 85
-"""How much of the time between two runs the delays may take. The rest is for their jitter."""
-_SHORTEST_DELAY: Millis = 500
-
 _BRIEF: Millis = 10 * SECOND
 _DEPLOY_STATUSES = frozenset({502, 503})
 
 
-def choose_deploy_retries(gap: Millis | None) -> RetryPolicy:
-    """Return retries that last five minutes, or less than the ``gap`` between two runs."""
-    if gap is None:
-        return _FIVE_MINUTES
+def advise_longer_retries(
+    spec: JobSpec, run: Execution, choose_retries: Callable[[Millis | None], tuple[int, Millis]]
+) -> str | None:
+    """Return the options for longer retries, if a run has failed as it would in a short deploy.
 
-    def find_first_delay(attempts: int) -> Millis:
-        # Each delay is twice the one before, and the first is rounded down to a tenth of a second.
-        return gap * _PERCENT_OF_GAP // 100 // ((1 << (attempts - 1)) - 1) // 100 * 100
-
-    attempts = next(
-        (count for count in (6, 5, 4, 3) if find_first_delay(count) >= _SHORTEST_DELAY), 2
-    )
-    initial = min(find_first_delay(attempts), _FIVE_MINUTES.initial)
-    return RetryPolicy(max_attempts=attempts, initial=initial)
-
-
-def advise_longer_retries(spec: JobSpec, run: Execution) -> str | None:
-    """Return the options for longer retries, if a run has failed as it would in a short deploy."""
+    ``choose_retries`` gives a preset's attempts and first delay for the time between two runs. It
+    is an argument because the presets are in the client, which the domain cannot import.
+    """
     attempts = run.attempts
     if not attempts or not all(_may_be_deploy(spec, attempt) for attempt in attempts):
         return None
@@ -45,7 +30,8 @@ def advise_longer_retries(spec: JobSpec, run: Execution) -> str | None:
         return None
     gap = spec.schedule.shortest_gap()
     # Retries that stay within a very short interval would be no longer than those that failed.
-    longer = choose_deploy_retries(gap if gap and gap >= 3 * _BRIEF else None)
+    count, initial = choose_retries(gap if gap and gap >= 3 * _BRIEF else None)
+    longer = RetryPolicy(max_attempts=count, initial=initial)
     options = (
         f"--max-attempts {longer.max_attempts} --retry-initial {format_duration(longer.initial)}"
     )

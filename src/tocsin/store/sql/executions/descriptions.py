@@ -6,6 +6,7 @@ from collections.abc import Iterable, Sequence
 from msgspec.structs import replace
 from sqlalchemy import Connection, bindparam, select
 
+from tocsin.client.presets import choose_deploy_retries
 from tocsin.domain.alerts.detection.job_signals import describe_signal
 from tocsin.domain.alerts.signal import Signal
 from tocsin.domain.deferred.attempts import Phase, attempt_so_far
@@ -80,7 +81,7 @@ class AttemptDescriber:
         job = self._jobs.get(execution.job_id)
         if job is None or execution.state is not State.FAILED:
             return None
-        return advise_longer_retries(job.spec, execution)
+        return advise_longer_retries(job.spec, execution, choose_deploy_retries)
 
     def describe_latest(
         self, execution: Execution, *, with_output: bool
