@@ -19,6 +19,7 @@ from tocsin.client import Incident as Incident
 from tocsin.client import IncidentEvent as IncidentEvent
 from tocsin.client import Invalid as Invalid
 from tocsin.client import Job as Job
+from tocsin.client import JobsRefused as JobsRefused
 from tocsin.client import Monitor as Monitor
 from tocsin.client import NotFound as NotFound
 from tocsin.client import Period as Period
@@ -34,6 +35,7 @@ from tocsin.client import TocsinError as TocsinError
 from tocsin.client import TryLater as TryLater
 from tocsin.client import Unauthorized as Unauthorized
 from tocsin.client import Unreachable as Unreachable
+from tocsin.client import literal as literal
 from tocsin.client import monitored as monitored
 from tocsin.client import verify as verify
 from tocsin.client import watch as watch

@@ -68,6 +68,36 @@ async def test_a_later_run_gets_its_arguments_with_their_types(database):
         assert await asyncio.wait_for(calls.get(), 60) == ("remind-7", 7, {})
 
 
+async def test_a_later_run_can_replace_its_name_before_and_after_it_has_run(database):
+    calls = asyncio.Queue()
+
+    @scheduled(on_demand=True)
+    async def remind(user_id):
+        calls.put_nowait(user_id)
+
+    async with Node(database=database):
+        first = run_later(remind, timedelta(days=1), args=[5], name="reminder", replace=True)
+        for user_id in (6, 7):
+            job = run_later(remind, timedelta(), args=[user_id], name="reminder", replace=True)
+            assert (job.id, await asyncio.wait_for(calls.get(), 60)) == (first.id, user_id)
+        with pytest.raises(ValueError, match="declared"):
+            run_later(remind, timedelta(), args=[8], name="remind", replace=True)
+
+
+async def test_a_recurring_job_calls_a_function_with_its_arguments(database):
+    calls = asyncio.Queue()
+
+    @scheduled(on_demand=True)
+    async def report(customer):
+        calls.put_nowait(customer)
+
+    async with Node(database=database) as node:
+        await node.client.jobs.put(
+            "report-6", every="1s", function="program/report", arguments={"customer": 6}
+        )
+        assert [await asyncio.wait_for(calls.get(), 60) for _ in range(2)] == [6, 6]
+
+
 def test_a_later_run_that_could_not_work_is_refused_at_once(database):
     def remind(user_id): ...
 

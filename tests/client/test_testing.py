@@ -18,6 +18,7 @@ def receive(body, headers, *keys):
     return verify(SimpleNamespace(body=body, headers=headers), *keys)
 
 
+@pytest.mark.slow
 def test_a_temporary_server_calls_this_machine_and_signs_as_sign_does():
     with listening() as receiver, temporary_server() as client:
         with Client() as application:
@@ -33,6 +34,7 @@ def test_a_temporary_server_calls_this_machine_and_signs_as_sign_does():
                 assert sent[name.lower()] == value, name
 
 
+@pytest.mark.slow
 def test_a_temporary_server_ignores_the_developers_settings_and_leaves_nothing(
     tmp_path, monkeypatch
 ):
@@ -51,6 +53,7 @@ def test_a_temporary_server_ignores_the_developers_settings_and_leaves_nothing(
         application.jobs.pause("a")
 
 
+@pytest.mark.slow
 def test_a_server_that_cannot_start_says_why():
     with pytest.raises(TocsinError, match=r"(?i)rate.limit"), temporary_server(rate_limit="often"):
         pass

@@ -25,6 +25,7 @@ __all__ = [
     "IncidentEvent",
     "Invalid",
     "Job",
+    "JobsRefused",
     "Monitor",
     "NotFound",
     "Period",
@@ -40,6 +41,7 @@ __all__ = [
     "TryLater",
     "Unauthorized",
     "Unreachable",
+    "literal",
     "monitored",
     "verify",
     "watch",
@@ -57,7 +59,7 @@ def __getattr__(name: str) -> object:
     if name == "__version__":
         return import_module("importlib.metadata").version(__name__.partition(".")[0])
     if name in __all__:
-        light = ("errors", "models", "receive", "period_models", "skipped")
+        light = ("errors", "models", "receive", "period_models", "skipped", "definitions")
         heavy = ("deferred", "_sync.client", "reporting", "sources", "_async.client")
         for submodule in (*light, *heavy):
             module = import_module(f".{submodule}", __name__)

@@ -3,11 +3,13 @@
 from ._async.client import AsyncClient as AsyncClient
 from ._sync.client import Client as Client
 from .deferred import DeferredRun as DeferredRun
+from .definitions import literal as literal
 from .errors import BadSignature as BadSignature
 from .errors import Conflict as Conflict
 from .errors import FieldError as FieldError
 from .errors import Forbidden as Forbidden
 from .errors import Invalid as Invalid
+from .errors import JobsRefused as JobsRefused
 from .errors import NotFound as NotFound
 from .errors import Refused as Refused
 from .errors import Repeated as Repeated

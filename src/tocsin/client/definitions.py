@@ -2,8 +2,10 @@
 
 import base64
 from collections.abc import Iterable, Iterator, Mapping, MappingView
-from datetime import date, datetime, timedelta, tzinfo
+from datetime import UTC, date, datetime, timedelta, tzinfo
 from typing import Any, Literal, TypeAlias, TypedDict, cast
+
+from .presets import Preset
 
 Duration: TypeAlias = str | float | timedelta
 """``"1h30m"``, a number of seconds, or a ``timedelta``."""
@@ -29,6 +31,22 @@ def plain(value: Any) -> Any:
             return sorted(map(plain, value))
         case list() | tuple() | Iterator() | MappingView():
             return [plain(part) for part in cast("Iterable[Any]", value)]
+    return value
+
+
+def literal(value: Any) -> Any:
+    """Escape a string, or the strings of a JSON value, so that the target receives them as typed.
+
+    Otherwise ``{{ secret.NAME }}`` in a customer's text would be replaced with that secret. Join
+    strings before you escape them, because two that each have one brace can form ``{{``.
+    """
+    match value := plain(value):
+        case str():
+            return value.replace("{{", "{{{{")
+        case dict():
+            return {key: literal(part) for key, part in value.items()}  # Keys are no templates.
+        case list():
+            return [literal(part) for part in value]
     return value
 
 
@@ -86,6 +104,8 @@ class JobFields(ScheduleFields, total=False):
     log: str
     function: str
     """``PROGRAM/NAME`` of a function that is declared with ``scheduled``."""
+    arguments: Mapping[str, Any]
+    """The function's keyword arguments, as JSON values. They have no placeholders."""
     sqs: str
     message_group: str
     amqp: str
@@ -118,6 +138,18 @@ class JobFields(ScheduleFields, total=False):
     success_retention: Duration | None
     track: Literal["every", "latest"] | None
     metadata: Mapping[str, Any]
+
+
+class JobArguments(JobFields, total=False):
+    """A job's fields, and shorthands that the client turns into fields."""
+
+    preset: Preset | None
+    """Chooses ``track``, ``overlap``, ``delivery`` and ``retry``, unless you give them.
+
+    The retries depend on the schedule, so a recurring job needs a key that may also read.
+    """
+    delay: timedelta | float
+    """Sets ``at`` to this long from now; a number is in seconds."""
 
 
 class MonitorFields(ScheduleFields, total=False):
@@ -191,13 +223,13 @@ _TARGET = (
     *("url", "method", "headers", "body", "body_text", "body_base64"),
     *("sqs", "message_group", "amqp", "exchange", "routing_key"),
     *("timeout", "redirects", "auth", "signing", "credential", "deferred", "log", "function"),
-    *("success_keywords", "failure_keywords"),
+    *("arguments", "success_keywords", "failure_keywords"),
 )
 
 
 def job_of(fields: JobFields) -> dict[str, Any]:
     """Build a full or partial job definition for the API."""
-    definition = _nest_schedule(fields)
+    definition = _nest_schedule(_resolve_delay(fields))
     if isinstance(definition.get("body"), bytes):
         definition["body_base64"] = base64.b64encode(definition.pop("body")).decode()
     return _nest_fields(definition, "target", _TARGET)
@@ -218,6 +250,19 @@ def changed_schedule(before: Mapping[str, Any] | None, part: Mapping[str, Any]) 
     return {name: value for name, value in (before or {}).items() if name not in replaced} | dict(
         part
     )
+
+
+def _resolve_delay(fields: Mapping[str, Any]) -> dict[str, Any]:
+    resolved = dict(fields)
+    if (delay := resolved.pop("delay", None)) is None:
+        return resolved
+    if others := [kind for kind in _KINDS if fields.get(kind) is not None]:
+        raise TypeError(f"give either delay or {others[0]}")
+    if isinstance(delay, int | float):
+        delay = timedelta(seconds=delay)
+    if not isinstance(delay, timedelta):
+        raise TypeError(f"delay is {delay!r}; give a timedelta or a number of seconds")
+    return resolved | {"at": datetime.now(UTC) + delay}
 
 
 def _nest_schedule(fields: Mapping[str, Any]) -> dict[str, Any]:

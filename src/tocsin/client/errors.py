@@ -1,7 +1,8 @@
 """The client's exceptions.
 
 All derive from ``TocsinError``. ``verify`` raises ``BadSignature`` and ``Repeated``. Requests raise
-``Unreachable``, or ``Refused`` and its subclasses for error responses.
+``Unreachable``, or ``Refused`` and its subclasses for error responses. ``jobs.put_many`` also
+raises ``JobsRefused``.
 """
 
 from collections.abc import Mapping, Sequence
@@ -84,6 +85,22 @@ class Invalid(Refused):
 
 class TryLater(Refused):
     """The request was rate limited, or the server is unavailable."""
+
+
+class JobsRefused(TocsinError):
+    """The server refused some jobs of ``put_many``, and saved the others."""
+
+    def __init__(self, refused: Mapping[str, Refused], saved: Mapping[str, str]) -> None:
+        super().__init__(refused, saved)
+        self.refused = refused
+        """The error of each refused job, by name."""
+        self.saved = saved
+        """The result of each other job, by name."""
+
+    def __str__(self) -> str:
+        count = len(self.refused)
+        first = "; ".join(f"{name}: {error}" for name, error in list(self.refused.items())[:3])
+        return f"{count:,} of {count + len(self.saved):,} jobs were refused: {first}"
 
 
 _KINDS: Mapping[int, type[Refused]] = {

@@ -13,16 +13,16 @@ from typing_extensions import Unpack
 from ..definitions import (
     Duration,
     Instant,
-    JobFields,
+    JobArguments,
     MonitorFields,
     changed_schedule,
     given,
-    job_of,
     monitor_of,
     plain,
 )
 from ..errors import NotFound
 from ..models import Execution, Job, Monitor, Pool
+from .saving import AsyncJobWriter
 from .transport import AsyncTransport
 
 
@@ -32,20 +32,29 @@ class AsyncJobs:
     def __init__(self, transport: AsyncTransport) -> None:
         self._transport = transport
 
-    async def create(self, name: str, **fields: Unpack[JobFields]) -> Job:
+    async def create(self, name: str, **fields: Unpack[JobArguments]) -> Job:
         """Create a job; raise ``Invalid`` for bad fields, ``Conflict`` if the name is taken."""
-        definition = {"name": name, **job_of(fields)}
-        return Job.of(await self._transport.call("POST", "/jobs", body=definition, once=True))
+        return await AsyncJobWriter(self._transport).save("POST", "/jobs", fields, name)
 
     async def put(
-        self, name: str, *, refuse_repeat: bool = False, **fields: Unpack[JobFields]
+        self, name: str, *, refuse_repeat: bool = False, **fields: Unpack[JobArguments]
     ) -> Job:
-        """Create a job, or replace the job that has this name; safe to repeat.
+        """Create a job, or replace the job that has this name; safe to repeat, without a ``delay``.
 
         With ``refuse_repeat``, raise ``Conflict`` instead if that may have work done twice.
         """
-        path, query = _path("jobs", name), {"refuse_repeat": refuse_repeat or None}
-        return Job.of(await self._transport.call("PUT", path, params=query, body=job_of(fields)))
+        writer = AsyncJobWriter(self._transport, refuse_repeat=refuse_repeat)
+        return await writer.save("PUT", _path("jobs", name), fields)
+
+    async def put_many(
+        self, jobs: Mapping[str, JobArguments], *, refuse_repeat: bool = False
+    ) -> dict[str, str]:
+        """Put any number of jobs in batches; ``jobs`` has the arguments of ``put`` by name.
+
+        Returns ``created``, ``updated`` or ``unchanged`` for each name. If the server refuses any
+        job, the others are saved, and then ``JobsRefused`` is raised. List parents before children.
+        """
+        return await AsyncJobWriter(self._transport, refuse_repeat=refuse_repeat).put_many(jobs)
 
     async def get(self, ref: str) -> Job:
         """Return a job by id or name; raise ``NotFound`` if it does not exist."""
@@ -64,11 +73,11 @@ class AsyncJobs:
             yield Job.of(item)
 
     async def update(
-        self, ref: str, *, refuse_repeat: bool = False, **fields: Unpack[JobFields]
+        self, ref: str, *, refuse_repeat: bool = False, **fields: Unpack[JobArguments]
     ) -> Job:
         """Update the given fields of a job; nested objects are merged rather than replaced."""
-        path, query = _path("jobs", ref), {"refuse_repeat": refuse_repeat or None}
-        return Job.of(await self._transport.call("PATCH", path, params=query, body=job_of(fields)))
+        writer = AsyncJobWriter(self._transport, refuse_repeat=refuse_repeat)
+        return await writer.save("PATCH", _path("jobs", ref), fields)
 
     async def pause(
         self,

@@ -12,16 +12,16 @@ from typing_extensions import Unpack
 from ..definitions import (
     Duration,
     Instant,
-    JobFields,
+    JobArguments,
     MonitorFields,
     changed_schedule,
     given,
-    job_of,
     monitor_of,
     plain,
 )
 from ..errors import NotFound
 from ..models import Execution, Job, Monitor, Pool
+from .saving import JobWriter
 from .transport import Transport
 
 
@@ -31,18 +31,27 @@ class Jobs:
     def __init__(self, transport: Transport) -> None:
         self._transport = transport
 
-    def create(self, name: str, **fields: Unpack[JobFields]) -> Job:
+    def create(self, name: str, **fields: Unpack[JobArguments]) -> Job:
         """Create a job; raise ``Invalid`` for bad fields, ``Conflict`` if the name is taken."""
-        definition = {"name": name, **job_of(fields)}
-        return Job.of(self._transport.call("POST", "/jobs", body=definition, once=True))
+        return JobWriter(self._transport).save("POST", "/jobs", fields, name)
 
-    def put(self, name: str, *, refuse_repeat: bool = False, **fields: Unpack[JobFields]) -> Job:
-        """Create a job, or replace the job that has this name; safe to repeat.
+    def put(self, name: str, *, refuse_repeat: bool = False, **fields: Unpack[JobArguments]) -> Job:
+        """Create a job, or replace the job that has this name; safe to repeat, without a ``delay``.
 
         With ``refuse_repeat``, raise ``Conflict`` instead if that may have work done twice.
         """
-        path, query = _path("jobs", name), {"refuse_repeat": refuse_repeat or None}
-        return Job.of(self._transport.call("PUT", path, params=query, body=job_of(fields)))
+        writer = JobWriter(self._transport, refuse_repeat=refuse_repeat)
+        return writer.save("PUT", _path("jobs", name), fields)
+
+    def put_many(
+        self, jobs: Mapping[str, JobArguments], *, refuse_repeat: bool = False
+    ) -> dict[str, str]:
+        """Put any number of jobs in batches; ``jobs`` has the arguments of ``put`` by name.
+
+        Returns ``created``, ``updated`` or ``unchanged`` for each name. If the server refuses any
+        job, the others are saved, and then ``JobsRefused`` is raised. List parents before children.
+        """
+        return JobWriter(self._transport, refuse_repeat=refuse_repeat).put_many(jobs)
 
     def get(self, ref: str) -> Job:
         """Return a job by id or name; raise ``NotFound`` if it does not exist."""
@@ -60,10 +69,12 @@ class Jobs:
         for item in self._transport.pages("/jobs", **filters):
             yield Job.of(item)
 
-    def update(self, ref: str, *, refuse_repeat: bool = False, **fields: Unpack[JobFields]) -> Job:
+    def update(
+        self, ref: str, *, refuse_repeat: bool = False, **fields: Unpack[JobArguments]
+    ) -> Job:
         """Update the given fields of a job; nested objects are merged rather than replaced."""
-        path, query = _path("jobs", ref), {"refuse_repeat": refuse_repeat or None}
-        return Job.of(self._transport.call("PATCH", path, params=query, body=job_of(fields)))
+        writer = JobWriter(self._transport, refuse_repeat=refuse_repeat)
+        return writer.save("PATCH", _path("jobs", ref), fields)
 
     def pause(
         self,

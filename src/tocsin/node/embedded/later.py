@@ -28,6 +28,7 @@ def run_later(
     args: Sequence[Any] = (),
     kwargs: Mapping[str, Any] | None = None,
     name: str | None = None,
+    replace: bool = False,
     client: Client | None = None,
 ) -> Job:
     """Run a ``scheduled`` function once, at a time or after a delay, and return the new job.
@@ -37,8 +38,12 @@ def run_later(
         run_later(remind, timedelta(hours=1), args=[6], kwargs={"urgent": False})
 
     Raises ``TypeError`` unless the arguments fit the function and are JSON, and ``Conflict`` if
-    ``name`` is taken. The default ``client`` is that of this process's node, or else ``Client()``.
+    ``name`` is taken. With ``replace``, that job gets the new time and arguments instead, and runs
+    again if it has run. The default ``client`` is that of this process's node, or else
+    ``Client()``.
     """
+    if replace and name in declared:
+        raise ValueError(f"{name} is the job of a declared function; choose another name")
     own_name = _find_job_name(function)
     arguments = _bind_arguments(function, args, kwargs or {})
     at = plain(datetime.now(UTC) + when if isinstance(when, timedelta) else when)
@@ -48,7 +53,8 @@ def run_later(
         if "function" not in own["target"] or own["target"].get("path"):
             raise TypeError(f"{own_name} is a route; run_later needs a plain function")
         params = own.get("params") or {}
-        return api.jobs.create(
+        save = api.jobs.put if replace else api.jobs.create
+        return save(
             name or f"{own_name[:80]}-{uuid.uuid4().hex[-12:]}",
             at=at,
             timezone=own["schedule"]["timezone"],
