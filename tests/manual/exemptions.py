@@ -52,6 +52,7 @@ BLOCKS = {
     ("text", r'\{"(every|cron)": .*\n\d{4}-'): "computed by test_schedules.py",
     ("sql", r"CREATE ROLE "): "PostgreSQL administration",
     ("python", r"# billing\.py"): "run by test_payments.py",
+    ("python", r"# (shop|conftest|test_shop)\.py"): "run by test_reminders.py",
     ("ini", r"OTEL_"): "needs a collector; see tests/chaos/test_tracing.py",
     ("yaml", r"services:\n  tocsin:\n    build:"): "run by tests/containers/test_scripts.py",
     ("yaml", r"sources:"): "Vector configuration",
