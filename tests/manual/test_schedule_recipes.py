@@ -74,6 +74,18 @@ def test_a_recipe_runs_when_its_heading_says(heading):
         assert instant == expected.timestamp() * 1_000, expected
 
 
+@pytest.mark.parametrize("day", [29, 31])
+def test_a_renewal_late_in_the_month_runs_once_in_every_month(day):
+    recipe = json.loads(RECIPES["The 30th, or the last day of February"])["oncalendar"]
+    (last,) = re.findall(r"For the 31st, use only `(.*?)`", (ROOT / PAGE).read_text())
+    text = last if day == 31 else recipe.replace("30", "29")
+    schedule = parse_schedule({"oncalendar": text, "timezone": ZONE}, now=0)
+    instant = int(datetime(2027, 1, 1, tzinfo=ZoneInfo(ZONE)).timestamp()) * 1_000
+    for expected in monthly(3, lambda *month: days_of(*month)[:day][-1]):
+        instant = schedule.next_after(instant)
+        assert instant == expected.replace(tzinfo=ZoneInfo(ZONE)).timestamp() * 1_000, expected
+
+
 @pytest.mark.parametrize(
     "schedule",
     [
