@@ -1,6 +1,7 @@
 """Where a person first looks, each job has its own state, its reason, and what happens next."""
 
 import json
+from contextlib import closing
 
 import pytest
 
@@ -63,6 +64,38 @@ def test_a_run_that_waits_for_a_retry_has_its_error_and_next_attempt(server, ser
     )
 
 
+def test_status_counts_the_retries_also_behind_newer_waiting_runs(server, service, tocsin):
+    server.client.put("/api/v1/pools/closed", json={"concurrency": 1}).raise_for_status()
+    server.post("/pools/closed/pause", expect=200)
+    add(server, "queued", service.url, pool="closed")
+    add(server, "failing", service.url, retry={"max_attempts": 2, "initial": "5m"})
+    for name in ["failing"] * 5 + ["queued"] * 25:
+        server.post(f"/jobs/{name}/trigger", expect=202)
+    wait_until(lambda: len(server.get("/jobs/failing/executions", retrying=True)["items"]) == 5, 5)
+    assert server.get("/jobs/queued/executions", retrying=True)["items"] == []
+    more = len(server.get("/executions", retrying=True)["items"]) - 3
+    status = tocsin("status")[0]
+    assert "Retrying failing: HTTP 500" in status
+    assert f"and {more} more; see `tocsin runs list" in status
+    tocsin("jobs", "delete", "failing", "queued")
+
+
+def test_a_failed_script_has_its_last_line_in_the_lists(tmp_path, monkeypatch, capfd):
+    with closing(Tocsin(tmp_path, env={"TOCSIN_RUN_COMMANDS": "true"})) as node:
+        node.start()
+        monkeypatch.setenv("TOCSIN_SERVER", f"http://127.0.0.1:{node.port}")
+        monkeypatch.setenv("TOCSIN_KEY", KEY)
+        script = "echo starting; echo 'pg_dump: refused' >&2; exit 3"
+        options = ["--on-demand", "--runner", "server", "--shell", "/bin/sh", "--command", script]
+        assert run(["jobs", "create", "dump", *options]) == 0
+        assert run(["jobs", "trigger", "dump", "--wait"]) == 1
+        wait_until(lambda: node.get("/incidents")["items"], "the incident opens")
+        for command in (["status"], ["incidents", "list"]):
+            capfd.readouterr()
+            run(command)
+            assert "status 3 (expected 0): pg_dump: refused" in capfd.readouterr().out
+
+
 def test_all_views_name_the_failed_jobs_of_a_shared_incident_alike(server, service, tocsin):
     names = ["extract", "billing", "mail", "report", "healed"]
     for number, name in enumerate(names, 1):
@@ -85,12 +118,20 @@ def test_a_child_shows_which_runs_it_waits_for_and_the_better_order(server, tocs
     assert all(part in out for part in ("01:00:00 UTC waits for orders of", "stock of", "01:30:00"))
     assert all(part in tocsin("jobs", "show", "facts")[0] for part in ("stock of", advice))
     checks = {check["name"]: check for check in server.post("/doctor", {}, expect=200)["checks"]}
-    (finding,) = checks["chains"]["findings"]
-    assert ("facts" in finding["problem"], advice in finding["remedy"]) == (True, True)
+    assert checks["chains"]["detail"].endswith("results to facts [default] (after stock, orders)")
+    assert checks["chains"]["findings"] == [], "a chain that works must not change the exit code"
 
     other = {"name": "other", "after": ["orders", "stock"], "target": {"url": url}}
     (tmp_path / "jobs.json").write_text(json.dumps({"jobs": [other]}))
     assert advice in " ".join(tocsin("apply", "-f", str(tmp_path / "jobs.json"), "--dry-run"))
+    parents = [
+        {"name": name, "schedule": {"cron": cron}, "target": {"url": url}}
+        for name, cron in {"early": "0 1 * * *", "late": "0 3 * * *"}.items()
+    ]
+    chain = [other | {"after": ["early", "late"]}, *parents]
+    (tmp_path / "jobs.json").write_text(json.dumps({"jobs": chain}))
+    plan = " ".join(tocsin("apply", "-f", str(tmp_path / "jobs.json"), "--dry-run"))
+    assert "run it after late, early, at the times of late" in plan
     response = server.client.put("/api/v1/jobs:batch", json={"jobs": [other]})
     assert advice in response.headers["Tocsin-Warning"]
 

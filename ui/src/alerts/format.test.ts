@@ -40,6 +40,7 @@ const subject = (overrides: Partial<SubjectOut>): SubjectOut => ({
   caused_by: [],
   host: null,
   output: null,
+  last_line: null,
   hint: null,
   execution_id: null,
   ...overrides,

@@ -6,23 +6,23 @@ import { Panel } from "../components/Panel";
 import { jobPath } from "../jobs/title";
 
 const MAX_RUNS = 3;
-const SEARCHED_RUNS = 20;
+const COUNTED_RUNS = 100;
 const POLL_INTERVAL_MS = 5_000;
 
 /** The newest runs that have failed an attempt. They have no incident until the last one fails. */
 export function Retries() {
-  const query = { state: ["pending" as const], limit: SEARCHED_RUNS };
+  const query = { retrying: true, limit: COUNTED_RUNS };
   const waiting = useQuery({
     queryKey: ["retries"],
     queryFn: ({ signal }) => unwrap(api.GET("/api/v1/executions", { params: { query }, signal })),
     refetchInterval: POLL_INTERVAL_MS,
   });
-  const runs = waiting.data?.items.filter((run) => run.next_attempt).slice(0, MAX_RUNS) ?? [];
+  const runs = waiting.data?.items ?? [];
   if (runs.length === 0) return null;
   return (
     <Panel title="Waiting to retry" flush>
       <ul className="entries">
-        {runs.map((run) => (
+        {runs.slice(0, MAX_RUNS).map((run) => (
           <li key={run.id} className="entry">
             <div className="entry-text wrap">
               <Link className="name entry-name" to={jobPath({ name: run.job_name })}>
@@ -34,6 +34,12 @@ export function Retries() {
             </div>
           </li>
         ))}
+        {runs.length > MAX_RUNS && (
+          <li className="entry dim">
+            and {runs.length === COUNTED_RUNS && "at least "}
+            {runs.length - MAX_RUNS} more
+          </li>
+        )}
       </ul>
     </Panel>
   );

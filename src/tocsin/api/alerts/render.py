@@ -25,6 +25,7 @@ from tocsin.domain.wording.announcements import describe_alert
 from tocsin.domain.wording.phrases import phrase_json
 from tocsin.domain.wording.subjects import (
     describe_subject,
+    find_last_line,
     format_incident_title,
     get_subject_words,
 )
@@ -119,6 +120,7 @@ def _subject_json(
         "target": subject.target,
         "description": subject.description,
         "output": mask_credentials(subject.output) if with_output and subject.output else None,
+        "last_line": find_last_line(subject),
         "hint": subject.hint,
         "execution_id": subject.execution_id,
         "owner": subject.owner,

@@ -61,6 +61,9 @@ class SubjectOut(NamesParents):
         str | None,
         Field(description="Excerpt of the response or the reported output; null in lists."),
     ]
+    last_line: Annotated[
+        str | None, Field(description="Of a command's output, unless `error` includes it.")
+    ]
     hint: Annotated[str | None, Field(description="A suggestion of what to check.")]
     execution_id: str | None
     owner: str | None

@@ -69,7 +69,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     ) -> Response:
         ascending = parameters.sort == "fire_time"
         order = "executions+" if ascending else "executions-"
-        states, waiting = _read_states(parameters.state)
+        states, waiting = _read_states(["pending"] if parameters.retrying else parameters.state)
         service = scoped(request)
         page = await service.page(
             ExecutionQuery(
@@ -77,6 +77,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
                 tags=tuple(tags),
                 states=states,
                 waiting_for_worker=waiting,
+                attempted=parameters.retrying,
                 error_kind=parameters.error_kind,
                 since=read_instant(parameters.since, "since"),
                 until=read_instant(parameters.until, "until"),

@@ -141,6 +141,9 @@ class HistoryFilter(BaseModel):
             "a runner; `running` is any other `claimed`.",
         ),
     ] = []
+    retrying: Annotated[
+        bool, Field(description="Only those that wait for a retry. This replaces `state`.")
+    ] = False
     error_kind: Annotated[ErrorKind | None, Field(description="Of the last attempt.")] = None
     since: Annotated[
         InstantText | None, Field(description="Earliest scheduled time, included.")

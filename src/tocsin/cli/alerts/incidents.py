@@ -7,6 +7,7 @@ import typer
 from rich.text import Text
 
 from tocsin.cli.alerts.display import print_incident, print_timeline
+from tocsin.cli.alerts.status import add_last_line
 from tocsin.cli.common.failure import CommandFailed
 from tocsin.cli.common.groups import create_command_group
 from tocsin.cli.common.parameters import (
@@ -74,7 +75,7 @@ def list_incidents(
             else ""
         )
         first = incident["subjects"][0] if incident["subjects"] else {}
-        reason = first.get("error") or label_problem(first, "trouble")
+        reason = add_last_line(first.get("error"), first) or label_problem(first, "trouble")
         if first.get("missed_since"):
             reason = f"missed; before that: {reason}"
         table.add(

@@ -125,10 +125,16 @@ def print_attention(attention: Mapping[str, Any]) -> None:
 def _list_errors(item: Mapping[str, Any]) -> list[str]:
     """Return an item's error, or that of each named subject if they differ."""
     subjects = (item.get("details") or {}).get("subjects", ())
-    errors = {own["name"]: own["error"] for own in subjects if own["name"] in item["names"]}
+    named = [own for own in subjects if own["name"] in item["names"]]
+    errors = {own["name"]: add_last_line(own["error"], own) for own in named}
     if len(set(errors.values())) > 1:
         return [f"{name}: {error}" for name, error in errors.items() if error]
-    return [item["error"]]
+    return [add_last_line(item["error"], named[0] if named else {})]
+
+
+def add_last_line(error: str | None, subject: Mapping[str, Any]) -> str:
+    """Add to an error the end of the output of a subject's command."""
+    return ": ".join(filter(None, (error, subject.get("last_line"))))
 
 
 def _describe_effects(item: Mapping[str, Any]) -> list[str]:

@@ -1,5 +1,7 @@
 """The ``tocsin status`` command, which summarizes a server's readiness, jobs and alerts."""
 
+from collections.abc import Sequence
+from contextlib import suppress
 from typing import TYPE_CHECKING
 
 import typer
@@ -31,6 +33,8 @@ from tocsin.cli.remote.errors import ApiError
 
 if TYPE_CHECKING:
     from tocsin.cli.remote.client import Client
+
+_COUNTED_RETRIES = 100
 
 
 def status(server: Server = DEFAULT_SERVER, as_json: AsJson = False) -> None:
@@ -79,8 +83,9 @@ def _get_if_allowed(client: "Client", path: str, **params: str | int) -> Item:
 
 def _list_retries(client: "Client") -> list[Item]:
     """Return the newest runs that wait for a retry, which are in no incident yet."""
-    waiting = _get_if_allowed(client, "/executions", state="pending", limit=LISTED_ITEMS)
-    return [run for run in waiting.get("items", ()) if "next_attempt" in run][:LISTED_PER_KIND]
+    with suppress(ApiError):  # An older server refuses the filter.
+        return list(client.get("/executions", retrying="true", limit=_COUNTED_RETRIES)["items"])
+    return []
 
 
 def _fetch_plain_list(client: "Client") -> Item:
@@ -121,9 +126,7 @@ def _print_status(report: Item) -> None:
     for index, problem in enumerate(describe_delivery_problems(alerting) if alerting else ()):
         table.add("" if index else "Alerts", Text(single_line(problem), style="red"))
     add_problem_rows(table, alerting)
-    for index, run in enumerate(report["retries"]):
-        line = Text(f"{run['job_name']}: {describe_retry(run)}", style="yellow")
-        table.add("" if index else "Retrying", line)
+    _add_retry_rows(table, report["retries"])
     if stats:
         _add_figure_rows(table, stats)
     table.print()
@@ -136,6 +139,15 @@ def _print_status(report: Item) -> None:
         for fire in fires:
             upcoming.add(format_relative_time(fire.get("due"), now), str(fire.get("job_name")))
         upcoming.print()
+
+
+def _add_retry_rows(table: DetailView, runs: Sequence[Item]) -> None:
+    for index, run in enumerate(runs[:LISTED_PER_KIND]):
+        line = Text(f"{run['job_name']}: {describe_retry(run)}", style="yellow")
+        table.add("" if index else "Retrying", line)
+    if more := len(runs[LISTED_PER_KIND:]):
+        least = "at least " if len(runs) == _COUNTED_RETRIES else ""
+        table.add("", f"and {least}{more} more; see `tocsin runs list --state waiting`")
 
 
 def _is_working(report: Item, leases: Item) -> bool:

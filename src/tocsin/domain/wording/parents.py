@@ -8,21 +8,25 @@ from tocsin.domain.duration import format_duration
 
 def describe_order(order: BetterOrder) -> str:
     """Return the warning about a job that is saved, or shown."""
-    return f"{describe_stale_result(order)}; {advise_order(order)}"
+    return f"{_describe_stale_result(order)}; {_advise_order(order)}"
 
 
-def describe_stale_result(order: BetterOrder) -> str:
-    """Say which result of a child is older than it need be."""
+def _describe_stale_result(order: BetterOrder) -> str:
     return (
         f"it follows the schedule of its first parent, and so uses a result of "
         f"{order.stalest.name} that is {format_duration(order.age)} old"
     )
 
 
-def advise_order(order: BetterOrder) -> str:
-    """Name the better order."""
-    names, age = ", ".join(map(_format_parent, order.after)), format_duration(order.better_age)
-    return f"for results that are at most {age} old, run it after {names}"
+def format_order(order: BetterOrder) -> str:
+    """List the parents in the better order."""
+    return ", ".join(map(_format_parent, order.after))
+
+
+def _advise_order(order: BetterOrder) -> str:
+    names, age = format_order(order), format_duration(order.better_age)
+    first = order.after[0].name
+    return f"for results that are at most {age} old, run it after {names}, at the times of {first}"
 
 
 def _format_parent(parent: Parent) -> str:

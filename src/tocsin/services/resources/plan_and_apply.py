@@ -169,7 +169,7 @@ class Planner:
         refusals: dict[Step[Any], TocsinError] = {}
         take_over = self._request.get("take_over", False)
         for step in steps:
-            await self._describe(step)
+            await self._describe(step, drafted)
             if error := ownership.check(step, take_over=take_over):
                 refusals[step] = error
         if not take_over:
@@ -182,7 +182,7 @@ class Planner:
             }
         return refusals
 
-    async def _describe(self, step: Step[Any]) -> None:
+    async def _describe(self, step: Step[Any], drafted: Handlers) -> None:
         if step.error:
             step.action = StepAction.REFUSE
             return
@@ -198,7 +198,8 @@ class Planner:
             # Otherwise a viewer could test guesses of a credential.
             if step.differences or self._scope.grant.allows(Action.DEFINE):
                 step.action = StepAction.UPDATE
-        warnings = step.warning or handler.warning(step), await handler.advice(step)
+        # Only the draft has the parents that the same plan creates or moves.
+        warnings = step.warning or handler.warning(step), await drafted[step.kind].advice(step)
         step.warning = "; ".join(filter(None, warnings)) or None
 
     async def _find_unconfirmed(self, steps: Sequence[Step[Any]]) -> dict[Step[Any], Conflict]:

@@ -32,6 +32,8 @@ class ExecutionQuery:
     states: tuple[State, ...] = ()
     waiting_for_worker: bool | None = None
     """Limits the claimed executions to those that no worker has taken, or to the others."""
+    attempted: bool = False
+    """Limits the executions to those of which an attempt has ended."""
     error_kind: ErrorKind | None = None
     """The error kind of the last attempt."""
     since: Millis | None = None

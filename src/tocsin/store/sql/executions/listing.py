@@ -213,6 +213,8 @@ def _other_conditions(query: ExecutionQuery, state: State | None) -> list[Column
         conditions.append(_row.state == state.value)
     if state is State.CLAIMED and query.waiting_for_worker is not None:
         conditions.append(_WAITS_FOR_WORKER if query.waiting_for_worker else ~_WAITS_FOR_WORKER)
+    if query.attempted:
+        conditions.append(_row.attempt_count > 0)
     if query.error_kind is not None:
         conditions.append(_row.error_kind == query.error_kind.value)
     return conditions + tag_conditions(required_tag_sets(query), _row.job_id)
