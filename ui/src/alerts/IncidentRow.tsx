@@ -68,7 +68,8 @@ export function IncidentCondition({ incident }: { incident: IncidentOut }) {
 function SubjectCondition({ subject, isNamed }: { subject: SubjectOut; isNamed: boolean }) {
   const zone = useZone();
   const condition = useTicking(() => describeCondition(subject, zone, serverTime.now()));
-  const error = !subject.waits_for_parent && [subject.error, subject.last_line].filter(Boolean).join(": ");
+  const error =
+    !subject.waits_for_parent && [subject.error, subject.last_line].filter(Boolean).join(": ");
   if (isNamed) {
     return (
       <div className="wrap">
