@@ -75,7 +75,7 @@ def test_a_refused_connection_leaves_its_window_to_the_next_run(shell):
         shell.write(json.dumps({"jobs": [job | {"retry": {"max_attempts": 1}}]}))
         shell.apply()
         trigger = ("jobs", "trigger", "pay", "--wait", "--json")
-        first, second = (
-            json.JSONDecoder().raw_decode(shell.run(*trigger, status=1))[0] for _ in range(2)
-        )
+        printed = [shell.run(*trigger, status=1) for _ in range(2)]
+    # The failed attempt comes first, on standard error.
+    first, second = (json.JSONDecoder().raw_decode(text, text.index("{"))[0] for text in printed)
     assert first["since"] == second["since"]

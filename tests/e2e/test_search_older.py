@@ -16,7 +16,7 @@ JOB = {"schedule": {"every": "1d"}, "target": {"log": "x"}}
 @pytest.mark.parametrize(
     ("path", "request_url", "noun", "requests", "result"),
     [
-        ("/jobs/sitemap?tab=history", r"/executions\?", "runs", (28, 30), ".vrow"),
+        ("/jobs/sitemap?tab=history", r"/executions\?(?!.*retrying)", "runs", (28, 30), ".vrow"),
         ("/audit?action=job.create", r"/audit\?", "entries", (30, 32), "tbody tr"),
         ("/incidents?subject=sitemap", r"/incidents\?.*open=false", "incidents", (6, 9), None),
     ],

@@ -7,6 +7,7 @@ from collections import Counter
 import pytest
 
 from tests.simulation.periods.nights import DATED, NIGHTLY, ONCE
+from tests.simulation.periods.payments import TRIGGER, ask, move, once_at
 from tests.simulation.periods.site import story
 from tests.simulation.periods.world import STEP, at, rfc3339
 from tests.support.scale import seeds
@@ -15,23 +16,6 @@ DUE = "01-12T10:00"
 FIVE = {"cron": "0 5 * * *"}
 EVERY = {"track": "every"}
 PATIENT = {"retry": {"max_attempts": 3, "initial": "20m", "max": "20m", "jitter": 0}}
-TRIGGER = "POST", "/jobs/pay/trigger", {}
-
-
-def once_at(time):
-    return {"at": rfc3339(at(time))}
-
-
-def move(schedule):
-    return "PATCH", "/jobs/pay", {"schedule": schedule}
-
-
-async def ask(site, method, path, body, headers=None):
-    """Send a request with ``refuse_repeat``, and return the reason if it is refused."""
-    status, response = await site.send(method, f"{path}?refuse_repeat=true", body, headers)
-    assert status < 300 or response["code"] == "repeats_work", response
-    await asyncio.sleep(STEP)
-    return response["detail"] if status == 409 else None
 
 
 async def pay_refund(site, status=200, **fields):

@@ -3,8 +3,8 @@
 import pytest
 
 from tests.simulation.periods.nights import ONCE
+from tests.simulation.periods.payments import TRIGGER, ask, move, once_at
 from tests.simulation.periods.site import story
-from tests.simulation.periods.test_paying_twice import TRIGGER, ask, move, once_at
 
 MONTHLY = "0 6 13 * *"
 

@@ -8,19 +8,10 @@ import pytest
 from tests.simulation.alerts.clock import HOUR, MINUTE
 from tests.simulation.components.installation import STORES
 from tests.simulation.proof.site import run
+from tests.simulation.quiet.outages import advance, fail_at, refuse
 from tests.simulation.quiet.pager import add_pager
 
 pytestmark = pytest.mark.slow
-
-
-async def refuse():
-    return 500, None
-
-
-async def fail_at(site, name, time, **fields):
-    site.receivers[name] = refuse
-    await site.add_job(name, f"{time // MINUTE % 60} {time // HOUR} * * *", **fields)
-    await site.jump(time, stay=30)
 
 
 @pytest.mark.parametrize("store", STORES)
@@ -65,11 +56,6 @@ def test_that_night_sends_at_most_twelve_emails_if_a_poll_succeeds_hourly(track)
         assert len(site.inbox) <= 12
 
     run(story)
-
-
-async def advance(site, until, step=5 * MINUTE):
-    while site.time + step < until + MINUTE:
-        await site.jump((site.time // step + 1) * step, stay=70)
 
 
 @pytest.mark.parametrize("store", STORES)

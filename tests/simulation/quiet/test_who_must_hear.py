@@ -9,8 +9,8 @@ from tests.simulation.components.installation import STORES
 from tests.simulation.components.runners import add_runner
 from tests.simulation.components.sources import Instance
 from tests.simulation.proof.site import run
+from tests.simulation.quiet.outages import advance, fail_at, refuse
 from tests.simulation.quiet.pager import add_pager
-from tests.simulation.quiet.test_one_outage import advance, fail_at, refuse
 
 pytestmark = pytest.mark.slow
 

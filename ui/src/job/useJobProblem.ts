@@ -19,7 +19,10 @@ export type JobProblem = NonNullable<ReturnType<typeof useJobProblem>>;
 /** Everything that is wrong with a job or holds it up, or `null` if nothing does. */
 export function useJobProblem(job: JobOut) {
   const { incident, entry } = useOpenIncident(job.id);
-  const runs = useQuery(recentRunsQuery(job.id)).data?.items;
+  // Only a job with parents can have a run that waits for one.
+  const hasParents = Boolean(job.after);
+  const runs = useQuery({ ...recentRunsQuery(job.id), enabled: hasParents }).data?.items;
+  const retries = useQuery(executionPageQuery({ job: job.id, retrying: true, limit: 1 }));
   const order = useQuery({ ...dependenciesQuery(job), enabled: (job.after?.length ?? 0) > 1 }).data
     ?.warning;
   const undone = useQuery({
@@ -37,8 +40,8 @@ export function useJobProblem(job: JobOut) {
   // A large incident lists only some of its jobs, but their health says the same.
   const alert =
     entry ?? (reason && reason !== "undone" && since ? { trouble: reason, phrase } : null);
-  const waiting = runs?.find(awaitsParents);
-  const retrying = runs?.find((run) => run.next_attempt);
+  const waiting = hasParents ? runs?.find(awaitsParents) : undefined;
+  const retrying = retries.data?.items.find((run) => run.job_id === job.id);
   const { total = 0, expired = 0 } = undone.data ?? {};
   const lacksWork = total + expired + toRepair.length > 0;
   if (

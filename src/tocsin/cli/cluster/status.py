@@ -126,7 +126,7 @@ def _print_status(report: Item) -> None:
     for index, problem in enumerate(describe_delivery_problems(alerting) if alerting else ()):
         table.add("" if index else "Alerts", Text(single_line(problem), style="red"))
     add_problem_rows(table, alerting)
-    _add_retry_rows(table, report["retries"])
+    _add_retry_rows(table, report.get("retries", ()))
     if stats:
         _add_figure_rows(table, stats)
     table.print()
