@@ -16,6 +16,7 @@ with Client() as client:
     client.jobs.cancel("renewal")
     job = client.jobs.put("renewal", **renewal)
     print(job.warnings[0].split(",")[0], type(job.data).__name__)
+    print("stays cancelled" in client.jobs.put_many({"renewal": renewal}).warnings[0])
     print(client.jobs.get("renewal").warnings)
     client.jobs.delete("renewal")
 """
@@ -31,4 +32,4 @@ def test_a_program_without_a_home_or_logging_gets_the_warning_in_each_run(tmp_pa
             command = [sys.executable, "-W", "error", "-c", PROGRAM]
             done = subprocess.run(command, env=env, capture_output=True, text=True, check=False)
             assert "PUT /jobs/renewal: the job stays cancelled" in done.stderr
-            assert done.stdout.splitlines() == ["()", "the job stays cancelled dict", "()"]
+            assert done.stdout.splitlines() == ["()", "the job stays cancelled dict", "True", "()"]

@@ -25,6 +25,13 @@ class WarnedResponse(dict[str, Any]):
     warning: str
 
 
+class SavedJobs(dict[str, str]):
+    """``created``, ``updated`` or ``unchanged`` for the name of each job of ``put_many``."""
+
+    warnings: Sequence[str] = ()
+    """The server's warnings about the batches."""
+
+
 def warnings_of(data: Mapping[str, Any]) -> tuple[str, ...]:
     """Return the warning of a JSON object's response, and the one among its own fields."""
     of_request = data.warning if isinstance(data, WarnedResponse) else None

@@ -48,18 +48,93 @@ async def test_work_that_is_known_to_have_failed_is_no_repeat(site, request_, st
     assert len(site.days("pay")) == (0 if is_repeat else 1)
 
 
+@pytest.mark.parametrize("is_marked", [False, True])
 @story
-async def test_a_trigger_for_last_months_failure_is_not_advised_to_skip_this_month(site):
-    await site.add_job("pay", "0 6 L * *", **ONCE)
+async def test_a_trigger_for_last_weeks_failure_is_not_this_weeks_work(site, is_marked):
+    await site.add_job("pay", "0 6 * * FRI", **ONCE)
     site.failures["pay"] = 1
-    await site.visit("01-31T06:00", "02-01T09:00")
+    await site.visit("01-15T06:00", "01-18T09:00")
+    assert await ask(site, *TRIGGER) is None
+    assert "does not count for the period 2027-01-15" in site.warning
+    await site.go("01-19T09:00")
+    assert await ask(site, *TRIGGER), "a second trigger repeats the first"
+    if is_marked:
+        await site.mark("pay", "done", "2027-01-15")
+    await site.edit("pay", schedule={"cron": "0 8 * * FRI"})
+    assert site.warning == ""
+    site.failures["pay"] = 1
+    await site.visit("01-22T08:00")
+    await site.repair("pay")
+    assert site.days("pay") == [18, 22]
+
+
+@story
+async def test_a_trigger_asks_if_last_weeks_call_may_have_worked(site):
+    await site.add_job("pay", "0 6 * * FRI", **ONCE)
+    site.failures["pay"], site.error_status = 1, 504
+    await site.visit("01-15T06:00", "01-18T09:00")
+    assert "2027-01-15T06:00:00+00:00, which may be done" in await ask(site, *TRIGGER)
+
+
+@story
+async def test_an_edit_after_a_test_run_does_not_advise_to_skip_the_month(site):
+    await site.add_job("pay", "0 6 25 * *", **ONCE)
     await site.trigger("pay")
-    assert "does not count for the period 2027-01-31" in site.warning
-    assert "skipped next" not in site.warning
-    await site.edit("pay", schedule={"cron": "0 7 L * *"})
+    assert await ask(site, *move({"cron": "0 7 26 * *"})) is None
+    assert site.warning == ""
     assert (await site.require("GET", "/jobs/pay/periods:summary"))["repeated_time"] is None
-    await site.visit("02-28T07:00")
-    assert site.days("pay") == [1, 28]
+    await site.visit("01-26T07:00")
+    assert site.days("pay") == [12, 26]
+
+
+@pytest.mark.parametrize(
+    ("cron", "when_closed", "runs", "time", "repeated"),
+    [
+        ("0 6 30 * *", "next", [], "01-29T10:00", "02-02T06:00:00+00:00, which is still to run"),
+        ("0 6 1 * *", "previous", ["01-29T06:00"], "02-02T10:00", "01-29T06:00:00+00:00, which is"),
+    ],
+)
+@story
+async def test_a_run_that_a_calendar_moves_belongs_to_its_month(
+    site, cron, when_closed, runs, time, repeated
+):
+    await site.add_calendar("bank", "2027-02-01")
+    schedule = {"cron": cron, "calendar": "bank", "when_closed": when_closed}
+    await site.add_job("pay", schedule=schedule, **ONCE)
+    await site.visit(*runs, time)
+    assert repeated in await ask(site, *TRIGGER)
+
+
+@story
+async def test_moving_failed_work_says_not_to_repair_it_too(site):
+    await site.add_job("pay", MONTHLY, **ONCE)
+    site.failures["pay"] = 1
+    await site.visit("01-13T06:00")
+    assert await ask(site, *move({"cron": "0 6 15 * *"})) is None
+    assert "skip it if you repair or mark the earlier run" in site.warning
+
+
+@story
+async def test_a_hold_can_be_released_although_a_later_run_was_skipped(site):
+    await site.add_job("pay", MONTHLY, **ONCE)
+    await site.visit("01-13T06:00")
+    await site.act("/jobs/pay/skip")
+    await site.edit("pay", schedule={"cron": "0 22 13 * *"})
+    assert "forgets the skip of 2027-02-13" in site.warning
+    await site.act("/jobs/pay/unskip")
+    await site.visit("01-13T22:00")
+    assert site.days("pay") == [13, 13]
+
+
+@pytest.mark.parametrize(("cancels", "time"), [(False, "01-13T16:00"), (True, "01-20T16:00")])
+@story
+async def test_a_paid_call_still_counts_after_a_mistaken_move(site, cancels, time):
+    await site.add_job("pay", schedule=once_at("01-13T06:00"), **ONCE)
+    await site.visit("01-13T06:00")
+    await site.edit("pay", schedule=once_at("01-13T15:00"))
+    if cancels:
+        await site.act("/jobs/pay/cancel")
+    assert await ask(site, *move(once_at(time)))
 
 
 @story
@@ -78,7 +153,7 @@ async def test_a_repair_leaves_out_a_month_that_was_paid_early(site):
     [
         (MONTHLY, {"cron": "0 7 13 * *"}, ["01-13T07:00", "02-13T07:00"], ["02-13T07:00"]),
         (MONTHLY, {"timezone": "Asia/Tokyo"}, ["01-12T21:00", "02-12T21:00"], ["02-12T21:00"]),
-        (MONTHLY, {"cron": "0 6 14 * *"}, ["01-14T06:00", "02-14T06:00"], ["02-14T06:00"]),
+        (MONTHLY, {"cron": "0 6 14 * *"}, ["01-14T06:00"], ["01-14T06:00"]),
         ("0 6 * * *", {"cron": "0 7 * * *"}, ["01-12T07:00", "01-13T07:00"], ["01-13T07:00"]),
         (
             "0 6 13,28 * *",
@@ -98,6 +173,7 @@ async def test_a_skip_follows_its_run(site, skip, before, after, times, days):
     else:
         await site.act("/jobs/pay/skip")
     assert await ask(site, *move(after)) is None
+    assert ("forgets the skip" in site.warning) == (after == {"cron": "0 6 14 * *"})
     await site.visit(*times)
     assert site.successes("pay") == site.successes("receipt") == days
     assert [entry for entry in await site.undone() if entry[0] == "pay"] == []

@@ -21,7 +21,7 @@ from ..definitions import (
     plain,
 )
 from ..errors import NotFound
-from ..models import Execution, Job, Monitor, Pool
+from ..models import Execution, Job, Monitor, Pool, SavedJobs
 from .saving import AsyncJobWriter
 from .transport import AsyncTransport
 
@@ -48,7 +48,7 @@ class AsyncJobs:
 
     async def put_many(
         self, jobs: Mapping[str, JobArguments], *, refuse_repeat: bool = False
-    ) -> dict[str, str]:
+    ) -> SavedJobs:
         """Put any number of jobs in batches; ``jobs`` has the arguments of ``put`` by name.
 
         Returns ``created``, ``updated`` or ``unchanged`` for each name. If the server refuses any

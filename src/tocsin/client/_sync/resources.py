@@ -20,7 +20,7 @@ from ..definitions import (
     plain,
 )
 from ..errors import NotFound
-from ..models import Execution, Job, Monitor, Pool
+from ..models import Execution, Job, Monitor, Pool, SavedJobs
 from .saving import JobWriter
 from .transport import Transport
 
@@ -45,7 +45,7 @@ class Jobs:
 
     def put_many(
         self, jobs: Mapping[str, JobArguments], *, refuse_repeat: bool = False
-    ) -> dict[str, str]:
+    ) -> SavedJobs:
         """Put any number of jobs in batches; ``jobs`` has the arguments of ``put`` by name.
 
         Returns ``created``, ``updated`` or ``unchanged`` for each name. If the server refuses any

@@ -7,7 +7,7 @@ from typing import Any
 
 from ..definitions import JobArguments, job_of
 from ..errors import Invalid, JobsRefused, Refused, TryLater, refusal
-from ..models import Job, parse_instant
+from ..models import Job, SavedJobs, parse_instant, warnings_of
 from ..presets import add_preset, get_recurrence
 from .transport import Transport
 
@@ -22,6 +22,7 @@ class JobWriter:
         self._transport = transport
         self._query = {"refuse_repeat": refuse_repeat or None}
         self._gaps: dict[str, int | None] = {}
+        self._warnings: list[str] = []
 
     def save(self, method: str, path: str, fields: JobArguments, name: str | None = None) -> Job:
         """Create, replace or update one job. Only a POST needs the ``name``."""
@@ -43,14 +44,15 @@ class JobWriter:
             raise TryLater(error.status, {**error.problem, "detail": detail}) from None
         return Job.of(saved)
 
-    def put_many(self, jobs: Mapping[str, JobArguments]) -> dict[str, str]:
+    def put_many(self, jobs: Mapping[str, JobArguments]) -> SavedJobs:
         """Put all the jobs, and then raise ``JobsRefused`` if the server has refused any."""
         # All are built first, so that a wrong argument raises before any job is saved.
         definitions = [{**self._define(jobs[name], {}), "name": name} for name in jobs]
         items: list[Mapping[str, Any]] = []
         for start in range(0, len(definitions), BATCH):
             items += self._put_batch(definitions[start : start + BATCH])
-        saved: dict[str, str] = {}
+        saved = SavedJobs()
+        saved.warnings = tuple(self._warnings)
         refused: dict[str, Refused] = {}
         for name, item in zip(jobs, items, strict=True):
             if "problem" in item:
@@ -72,6 +74,7 @@ class JobWriter:
                 return [{"status": error.status, "problem": error.problem}]
             half = len(jobs) // 2
             return self._put_batch(jobs[:half]) + self._put_batch(jobs[half:])
+        self._warnings += warnings_of(response)
         return list(response["items"])
 
     def _define(self, fields: JobArguments, stored: Mapping[str, Any]) -> dict[str, Any]:

@@ -19,11 +19,12 @@ from tocsin.domain.executions.unknown_outcomes import may_have_worked, was_abort
 from tocsin.domain.instant import MAX_INSTANT, Millis
 from tocsin.domain.jobs.model import DeliveryMode, Job, JobStatus, Track
 from tocsin.domain.jobs.parameters import with_defaults
+from tocsin.domain.periods.catching_up import find_carried_over
 from tocsin.domain.periods.descriptions import format_period
 from tocsin.domain.periods.identity import PeriodKey, find_trigger_id
 from tocsin.domain.periods.marks import MarkKind
 from tocsin.domain.periods.reader import PeriodReader
-from tocsin.domain.periods.spans import find_own_span, list_counterparts
+from tocsin.domain.periods.spans import find_date, find_own_span, find_span, list_counterparts
 from tocsin.domain.periods.starts import was_scheduled
 from tocsin.domain.periods.state import Cause, Doubt, DoubtKind, Period, PeriodState, Status
 from tocsin.domain.periods.tracking import find_track, is_dated, tracks_schedule
@@ -55,6 +56,8 @@ class _History:
         if spec.delivery is DeliveryMode.AT_MOST_ONCE and period.key.is_regular:
             with suppress(ValueError):  # An unknown time zone must not fail the transaction.
                 if span := find_own_span(spec.schedule, time):
+                    if find_carried_over(self.reader, self.job, span):
+                        span = find_span(find_date(time, spec.schedule.timezone), 0)
                     return span.find_start(spec.schedule.timezone) - 1
         return time
 

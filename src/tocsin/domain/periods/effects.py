@@ -42,8 +42,12 @@ class Effect(NamedTuple):
     """The times, already past, to which the new schedule moves runs that had not happened yet."""
     restored: Sequence[Millis] = ()
     """The times that an earlier edit made ``lost``, and whose runs are now in the future again."""
+    second: tuple[Period, Millis] | None = None
+    """A period that was due, and a new time in its span that is no repeat of it."""
     skipped: Millis | None = None
     """The new time of a run that a user has skipped."""
+    forgotten: Millis | None = None
+    """The time that a user has skipped, if no run of the new schedule takes over that skip."""
     called: Millis | None = None
     """When a one-off job that is moved, cancelled or deleted may have made its call."""
     entries: int = 0
@@ -69,18 +73,20 @@ def may_have_effect(old: Job, new: Job) -> bool:
 
 def find_effect(reader: PeriodReader, old: Job, new: Job) -> Effect:
     """Return the work that is repeated, lost or left undone if ``new`` replaces ``old`` now."""
-    effect, skipped = Effect(), None
+    effect, skip, skipped = Effect(), None, None
     if not may_have_effect(old, new):
         return effect
     with suppress(ValueError):  # An unknown time zone must not fail the change.
         if is_moved(old, new):
-            skipped = _follow_skip(reader, old, new)
+            skip = _find_lost_skip(reader, old, new)
+            skipped = skip and _follow_skip(skip, old, new, reader.now)
             new = replace(new, skipped_fire_at=skipped or new.skipped_fire_at)
             effect = _compare_schedules(reader, old, new)
         if not effect.repeat:
             effect = _check_next_run(reader, old, new) or effect
     entries = len(reader.list_entries(old)) if _meets_entries(old, new) else 0
-    return effect._replace(skipped=skipped, entries=entries)
+    skipped = None if effect.prevented else skipped  # A job skips one time, and a hold needs it.
+    return effect._replace(skipped=skipped, forgotten=None if skipped else skip, entries=entries)
 
 
 def apply_skip(job: Job, effect: Effect) -> Job:
@@ -124,26 +130,30 @@ def _meets_entries(old: Job, new: Job) -> bool:
     return new.status is JobStatus.DELETED or (old.is_paused and new.status is JobStatus.ACTIVE)
 
 
-def _follow_skip(reader: PeriodReader, old: Job, new: Job) -> Millis | None:
-    """Return the new time of the run that a user has skipped, if the edit would lose that skip."""
+def _find_lost_skip(reader: PeriodReader, old: Job, new: Job) -> Millis | None:
+    """Return the time that a user has skipped, if the new schedule does not have it."""
     time = old.skipped_fire_at
-    if time is None or time <= reader.now or new.skipped_fire_at is not None:
-        return None
-    if old.spec.schedule.is_once or new.spec.schedule.is_once:
+    if time is None or time <= reader.now or new.skipped_fire_at or old.spec.schedule.is_once:
         return None
     mark = reader.load_marks(old.id, time, time).get(PeriodKey(time))
-    if mark and mark.kind is not MarkKind.SKIPPED:  # Held back or done: judged as a repeat.
+    # A run that is held back or marked as done is judged as a repeat instead.
+    return time if mark is None or mark.kind is MarkKind.SKIPPED else None
+
+
+def _follow_skip(time: Millis, old: Job, new: Job, now: Millis) -> Millis | None:
+    """Return the new time of a skipped run, if it keeps its date. People move it to postpone it."""
+    before, after = old.spec.schedule, new.spec.schedule
+    moved = None if after.is_once else find_moved_run(time, before, after)
+    if moved is None or moved <= now:
         return None
-    moved = find_moved_run(time, old.spec.schedule, new.spec.schedule)
-    return moved if moved and moved > reader.now else None
+    return moved if find_date(moved, after.timezone) == find_date(time, before.timezone) else None
 
 
 def _compare_schedules(reader: PeriodReader, old: Job, new: Job) -> Effect:
     shared = list_shared_spans(reader, old, new)
     effects = (_compare_in_span(reader, old, new, span, periods) for span, periods in shared)
-    return next(
-        (found for found in effects if found.repeat or found.lost or found.restored), Effect()
-    )
+    notable = (own for own in effects if own.repeat or own.second or own.lost or own.restored)
+    return next(notable, Effect())
 
 
 def _compare_in_span(
@@ -151,11 +161,12 @@ def _compare_in_span(
 ) -> Effect:
     now, becomes = reader.now, span.list_times(new.spec.schedule)
     was = span.list_times(old.spec.schedule) if old.status in _SCHEDULED else []
-    due = [period.key.time for period in periods if period.status is not Status.SKIPPED]
+    due = [period for period in periods if period.status is not Status.SKIPPED]
     past = [time for time in becomes if time <= now]
     coming = [time for time in becomes[len(past) :] if time != new.skipped_fire_at]
     moved = [period.key.time for period in periods if period.reason is Cause.MOVED]
-    if moved and coming and (surplus := len(due) + len(coming) - len(becomes)) > 0:
+    surplus = len(due) + len(coming) - len(becomes) if coming else 0
+    if moved and surplus > 0:
         return Effect(span.name, restored=moved[-surplus:])
     others = {time: find_repeated(reader, old, time, edited=new) for time in coming}
     repeats = [
@@ -164,6 +175,8 @@ def _compare_in_span(
     if repeats:
         holds = was != becomes and may_hold_repeats(new)
         return Effect(span.name, repeats[0], prevented=[time for _, time in repeats if holds])
+    if surplus > 0:
+        return Effect(span.name, second=(due[-1], coming[0]))
     if len(was) != len(becomes):
         return Effect()
     expected = sum(now < time != old.skipped_fire_at for time in was)
@@ -188,4 +201,6 @@ def _check_next_run(reader: PeriodReader, old: Job, new: Job) -> Effect | None:
     # If the span's run was still to come, somebody has chosen that repeat before this edit.
     pending = find_pending_time(reader, old)
     was_chosen = pending and span.includes(pending, old.spec.schedule.timezone)
+    if was_chosen and len({find_date(at, schedule.timezone) for at in (time, other.key.time)}) > 1:
+        return None  # A test run must not bring advice to skip the month at each later edit.
     return Effect(span.name, (other.key.time, time), prevented=[] if was_chosen else [time])

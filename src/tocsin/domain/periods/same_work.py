@@ -12,6 +12,7 @@ from tocsin.domain.executions.after_attempt import cancellation_reason
 from tocsin.domain.executions.model import State, TriggerKind
 from tocsin.domain.instant import DAY, MAX_INSTANT, Millis
 from tocsin.domain.jobs.model import DeliveryMode, Job, JobStatus, Track
+from tocsin.domain.periods.catching_up import find_carried_over
 from tocsin.domain.periods.doubts import can_have_worked
 from tocsin.domain.periods.identity import PeriodKey
 from tocsin.domain.periods.listing import list_scheduled_keys
@@ -34,6 +35,7 @@ from tocsin.domain.periods.tracking import (
     tracks_schedule,
 )
 from tocsin.domain.schedule import Schedule
+from tocsin.domain.schedule.nominal_times import moved_time, nominal_schedule
 
 ENDED = frozenset({JobStatus.CANCELLED, JobStatus.DELETED})
 
@@ -168,21 +170,27 @@ def _list_same_work(
                 takewhile(lambda p: not p.key.is_regular or p.key.time >= since, periods)
             )
         else:
-            periods = list(takewhile(lambda p: not _is_former_call(p, job), periods))
+            periods = list(takewhile(lambda p: not _is_former_call(p, job, time), periods))
         coming = coming if again else None  # A trigger holds that run back.
     elif (span := find_own_span(schedule, time)) and time > job.created_at - DAY:
-        day = find_span(find_date(time, schedule.timezone), 0)
-        periods = []
-        for period in reversed(_list_periods_in(reader, job, span, extras=True)):
-            origin = _find_origin(reader, job, period.key)
-            if day.includes(period.key.time, origin.timezone):
-                is_same = not edited or len(day.list_times(origin)) <= 1
-            else:  # Another frequency means other work.
-                is_single = origin.is_on_demand or origin.is_once
-                is_same = is_single or find_own_span(origin, period.key.time) == span
-            if is_same:
-                periods.append(period)
-        coming = coming if coming and span.includes(coming, job.spec.schedule.timezone) else None
+        periods = _list_in_own_span(reader, job, schedule, time, span, is_edit=edited is not None)
+        day, zone = find_span(find_date(time, schedule.timezone), 0), job.spec.schedule.timezone
+        is_trigger = not (again or edited)
+        carried = find_carried_over(reader, job, span)
+        first_due = min(
+            (own.key.time for own in periods if own.key.is_regular), default=MAX_INSTANT
+        )
+        if carried and not is_trigger:
+            periods = [
+                own
+                for own in periods
+                if own.key.time >= first_due or day.includes(own.key.time, zone)
+            ]
+        elif carried and carried.is_undone and first_due > time:
+            periods, span = [*periods, *reader.load_periods(job, [carried.key]).values()], day
+        elif is_trigger and (moved := _find_moved_out(schedule, time)):
+            periods += _load_own_work(reader, job, [PeriodKey(moved)])
+        coming = coming if coming and span.includes(coming, zone) else None
     else:
         return []
     if coming and coming != time:
@@ -191,12 +199,40 @@ def _list_same_work(
     return periods
 
 
-def _is_former_call(period: Period, job: Job) -> bool:
-    """Whether a period is work of a one-off job's name that ended before its present call.
+def _list_in_own_span(
+    reader: PeriodReader, job: Job, schedule: Schedule, time: Millis, span: Span, *, is_edit: bool
+) -> list[Period]:
+    """List a span's periods that do the work of a schedule's run at ``time``, newest first."""
+    day, periods = find_span(find_date(time, schedule.timezone), 0), []
+    for period in reversed(_list_periods_in(reader, job, span, extras=True)):
+        origin = _find_origin(reader, job, period.key)
+        if day.includes(period.key.time, origin.timezone):
+            is_same = not is_edit or len(day.list_times(origin)) <= 1
+        else:  # Another frequency means other work.
+            is_single = origin.is_on_demand or origin.is_once
+            is_same = is_single or find_own_span(origin, period.key.time) == span
+        if is_same:
+            periods.append(period)
+    return periods
+
+
+def _find_moved_out(schedule: Schedule, time: Millis) -> Millis | None:
+    """Return the run of a time's week or month, if a calendar has moved it to another day."""
+    nominal = nominal_schedule(schedule)
+    span = find_own_span(nominal, time)
+    times = span.list_times(nominal) if span and span.first != span.last else []
+    moved = moved_time(schedule, times[0]) if times else None
+    return None if moved in times else moved
+
+
+def _is_former_call(period: Period, job: Job, time: Millis) -> bool:
+    """Whether a period is other work than the call that a one-off job moves to ``time``.
 
     The edit that reused the name was judged by it. A later retry or mark was not, so it counts.
     """
-    is_earlier = period.key.is_regular and period.key.time < (job.spec.schedule.at or 0)
+    if job.status is JobStatus.CANCELLED or not period.key.is_regular:
+        return False
+    is_earlier = period.key.time < min(job.spec.schedule.at or 0, time - DAY)
     ran_alone = all(run.trigger is TriggerKind.SCHEDULE and not run.live for run in period.runs)
     return is_earlier and ran_alone and not period.is_marked and _may_do_work(period, job)
 

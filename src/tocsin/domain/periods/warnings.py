@@ -94,7 +94,7 @@ def warn_of_trigger(
         warning = f"this run repeats the period {name}, which {risk}"
         # If an earlier period is undone, the trigger is probably for that, and not for the next.
         if other.reason is Cause.EXPECTED and not (job.is_paused or extra):
-            warning += f"; to skip that run, use `tocsin jobs mark {job.name} skipped next`"
+            warning += f"; if this does its work, use `tocsin jobs mark {job.name} skipped next`"
         found = _warn_or_refuse(warning, refuse=refuse_repeat)
     return found + extra
 
@@ -249,6 +249,19 @@ def _describe_effect(old: Job, job: Job, effect: Effect) -> Iterator[str]:
         yield (
             f"the job was due {effect.span} at {was}, {outcome}; to skip that run after this "
             f"change, use `tocsin jobs mark {job.name} skipped {again} --downstream`{choice}"
+        )
+    if effect.second:
+        period, time = effect.second
+        was, again = _format(old, period.key.time), _format(job, time)
+        risk = "; that does the undone work, so skip it if you repair or mark the earlier run"
+        yield (
+            f"the job was due {effect.span} at {was}, and runs again at {again}"
+            + (risk if period.is_undone else "")
+        )
+    if effect.forgotten:
+        yield (
+            f"this forgets the skip of {_format(old, effect.forgotten)}; to skip a run of the new "
+            f"schedule, use `tocsin jobs skip {job.name}`"
         )
     if effect.called:
         outcome = "this does not undo it" if job.status in ENDED else "will make another"
