@@ -8,6 +8,8 @@ from dataclasses import dataclass, field, fields
 from datetime import date, datetime
 from typing import Any
 
+from .warned import warnings_of
+
 
 def parse_instant(text: str) -> datetime:
     """Parse an API timestamp, whose ``Z`` Python 3.10 does not accept."""
@@ -19,23 +21,11 @@ def instant(text: str | None) -> datetime | None:
     return None if text is None else parse_instant(text)
 
 
-class WarnedResponse(dict[str, Any]):
-    """A JSON object whose response also had a warning."""
-
-    warning: str
-
-
 class SavedJobs(dict[str, str]):
     """``created``, ``updated`` or ``unchanged`` for the name of each job of ``put_many``."""
 
     warnings: Sequence[str] = ()
     """The server's warnings about the batches."""
-
-
-def warnings_of(data: Mapping[str, Any]) -> tuple[str, ...]:
-    """Return the warning of a JSON object's response, and the one among its own fields."""
-    of_request = data.warning if isinstance(data, WarnedResponse) else None
-    return tuple(dict.fromkeys(filter(None, (of_request, data.get("warning")))))
 
 
 @dataclass(frozen=True, kw_only=True)

@@ -5,7 +5,8 @@ from dataclasses import dataclass, field
 from datetime import datetime
 from typing import Any
 
-from .models import parse_instant, warnings_of
+from .models import parse_instant
+from .warned import warnings_of
 
 
 @dataclass(frozen=True, kw_only=True)

@@ -7,8 +7,9 @@ from typing import Any
 
 from ..definitions import JobArguments, job_of
 from ..errors import Invalid, JobsRefused, Refused, TryLater, refusal
-from ..models import Job, SavedJobs, parse_instant, warnings_of
+from ..models import Job, SavedJobs, parse_instant
 from ..presets import add_preset, get_recurrence
+from ..warned import warnings_of
 from .transport import AsyncTransport
 
 BATCH = 500

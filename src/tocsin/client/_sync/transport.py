@@ -14,8 +14,8 @@ from ..definitions import given, plain
 from ..errors import Unreachable, refusal
 from ..found import find_key, find_server
 from ..log import log, quiet_requests, warn_once
-from ..models import WarnedResponse
 from ..tls import default_context
+from ..warned import WarnedResponse
 
 if TYPE_CHECKING:
     from ..models import Event
