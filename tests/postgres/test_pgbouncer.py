@@ -1,5 +1,6 @@
 """A node behind a real PgBouncer, in each mode that the manual allows."""
 
+import subprocess
 from contextlib import closing
 
 import pytest
@@ -7,7 +8,7 @@ import pytest
 from tests.postgres.roles import as_new_role, sql
 from tests.support.pgbouncer import PgBouncer
 from tests.support.postgres import shared_server
-from tests.support.process import Tocsin, wait_until
+from tests.support.process import Tocsin, clean_environment, run_tocsin, wait_until
 from tocsin.domain.errors import StoreError
 from tocsin.node.settings import Settings
 from tocsin.store.postgres import migrate
@@ -95,3 +96,43 @@ def test_the_search_path_of_a_role_reaches_its_schema_through_the_pooler():
     with PgBouncer(shared_server().port, "transaction", user=role) as pooler:
         assert migrate(through(pooler, own))
     assert sql(url, "SELECT count(*) FROM tocsin.jobs") == [(0,)]
+
+
+@pytest.mark.parametrize(
+    "words",
+    [("database", "hold"), ("migrate",), ("doctor",), ("serve",), ("database", "copy")],
+    ids=" ".join,
+)
+def test_after_a_restore_through_the_pooler_each_command_names_the_cause(url, tmp_path, words):
+    server, dump = shared_server(), tmp_path / "tocsin.dump"
+    subprocess.run([server.binaries / "pg_dump", "--format=custom", "-f", dump, url], check=True)
+    with PgBouncer(server.port, "transaction") as pooler:
+        pooled = through(pooler, server.create())
+        subprocess.run([server.binaries / "pg_restore", "-d", pooled, dump], check=True)
+        options = (pooled, "sqlite:///copy.db") if "copy" in words else ("--database", pooled)
+        ran = run_tocsin(*words, *options, env=clean_environment(), cwd=tmp_path)
+    said = " ".join(ran.stdout.split())
+    assert ran.returncode != 0
+    assert said.count("restart the pooler") == 1, said
+    for wrong in ("no tables", "not created", "CREATE SCHEMA", "tocsin migrate"):
+        assert wrong not in said
+
+
+def test_a_second_installation_may_have_its_own_schema(url):
+    sql(url, "CREATE SCHEMA second")
+    assert migrate(f"{url}?options=-csearch_path%3Dsecond")
+
+
+def test_the_copy_from_sqlite_names_the_settings_that_postgresql_refuses(tmp_path):
+    env, url = clean_environment(), shared_server().create()
+    assert run_tocsin("migrate", env=env, cwd=tmp_path).returncode == 0
+    said = run_tocsin("database", "copy", "sqlite:///tocsin.db", url, env=env, cwd=tmp_path).stdout
+    refused = {
+        "backup_dir": "backups",
+        "cluster": "a=10.0.0.1:7400",
+        "etcd": "http://10.0.0.1:2379",
+    }
+    for name, value in refused.items():
+        assert f"TOCSIN_{name.upper()}" in said
+        with pytest.raises(ValueError, match="PostgreSQL"):
+            Settings(database=url, **{name: value})

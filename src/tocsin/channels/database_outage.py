@@ -12,6 +12,7 @@ from tocsin.domain.alerts.incident import (
     Subject,
     SubjectKind,
 )
+from tocsin.domain.components.problem import DISK_FULL
 from tocsin.domain.errors import StoreCorrupt, StoreError, StoreFull, StoreLocked
 from tocsin.domain.instant import SECOND, Millis
 from tocsin.engine.clock import Clock
@@ -25,7 +26,7 @@ PROBE_TIMEOUT = 5.0
 
 # Every namespace reads these, so they omit the database's address and the driver's error.
 _CAUSES: dict[type[Exception], str] = {
-    StoreFull: "The database is out of disk space",
+    StoreFull: DISK_FULL,
     StoreLocked: "Another program has locked the database",
     StoreCorrupt: "The database is corrupt",
 }
@@ -47,6 +48,7 @@ class OutageReporter:
         clock: Clock,
         make_channel: Callable[[Document], Channel],
         failing: Callable[[], str],
+        is_disk_full: Callable[[], bool],
         after: Millis,
         node_name: str,
         timezone: str,
@@ -62,6 +64,7 @@ class OutageReporter:
             cause="database",
         )
         self._failing = failing
+        self._is_disk_full = is_disk_full
         self._after = after / SECOND
         self._node_name = node_name
         self._database = "The majority of the cluster" if replicated else "The database"
@@ -117,6 +120,8 @@ class OutageReporter:
         await self._alerts.send_due()
 
     async def _diagnose_outage(self) -> str:
+        if self._is_disk_full():
+            return _CAUSES[StoreFull]
         try:
             await asyncio.wait_for(self._store.ping(), PROBE_TIMEOUT)
         except (StoreError, TimeoutError) as error:

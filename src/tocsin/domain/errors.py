@@ -137,6 +137,9 @@ class StoreLocked(StoreUnavailable):
     """Another program has the database locked; nothing was changed."""
 
 
+NO_LEADER = "the cluster has no leader; a majority of the nodes must run and reach each other"
+
+
 class NotLeader(StoreUnavailable):
     """A write has not reached the leader of a replicated cluster; nothing was changed."""
 
@@ -165,6 +168,10 @@ class SchemaMismatch(StoreError):
 
 class NoTables(SchemaMismatch):
     """The database has no tables of Tocsin yet."""
+
+
+class TablesNotVisible(SchemaMismatch):
+    """The tables of Tocsin are in a schema that the session's search path does not include."""
 
 
 class LeaseRevoked(StoreError):

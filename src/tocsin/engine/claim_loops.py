@@ -64,6 +64,11 @@ class ClaimLoop:
         return self._backoff.last_error
 
     @property
+    def is_disk_full(self) -> bool:
+        """Whether that error was a lack of space for the database."""
+        return self._backoff.is_disk_full
+
+    @property
     def stalled_for(self) -> float:
         """The seconds since a claim last succeeded or was needless; 0 once the loop is stopped."""
         return 0 if self._stopping else self._clock.monotonic() - self._last_step

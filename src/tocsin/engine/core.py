@@ -169,6 +169,10 @@ class EngineCore:
             return [f"no result has been stored for a minute: {health.reason}"]
         return found
 
+    def is_disk_full(self) -> bool:
+        """Return whether runs or their results fail for lack of space. A small write may work."""
+        return any(loop.is_disk_full for loop in (self.fire, self.fire_exact, self.recorder))
+
     def firing_problems(self) -> list[str]:
         """Return the reasons why this node cannot run jobs."""
         found = []

@@ -7,7 +7,7 @@ from typing import TypeAlias
 
 import structlog
 
-from tocsin.domain.errors import LeaseRevoked, NotLeader, StoreError
+from tocsin.domain.errors import LeaseRevoked, NotLeader, StoreError, StoreFull
 from tocsin.domain.instant import Millis
 from tocsin.engine.metrics import EngineMetrics
 from tocsin.store.port.maintenance import PendingWork
@@ -50,10 +50,13 @@ class LoopBackoff:
         """The latest store error since the last success."""
         self.failure = ""
         """The latest error of any kind since the last success."""
+        self.is_disk_full = False
+        """Whether that error was a lack of space for the database."""
 
     def record_failure(self, error: Exception) -> float:
         """Record a failure, and return the seconds to wait before retrying."""
         self._count += 1
+        self.is_disk_full = isinstance(error, StoreFull)
         known = isinstance(error, StoreError)
         self.failure = (
             str(error) if known else f"{type(error).__name__}; see loop.failed in the log"
@@ -76,6 +79,7 @@ class LoopBackoff:
             log.info("store.recovered", loop=self._loop, failures=self._count)
             self._count = 0
             self.last_error = self.failure = ""
+            self.is_disk_full = False
 
 
 async def run_periodically(

@@ -422,6 +422,7 @@ class NodeParts:
             engine_problems=self.engine.core.problems,
             store=self.store,
             out=self.out,
+            membership=self.participant.members if self.participant else None,
         ).run(send_test=send_test)
 
     def make_private_api(self) -> FastAPI:

@@ -165,9 +165,12 @@ async def _check_batches(
 
 def _check_recorder(core: EngineCore, settings: Settings, _now: Millis) -> Iterator[Problem]:
     if core.recorder_health.stuck:
+        cause = f"Results of runs are not being stored: {core.recorder_health.reason}"
+        if core.is_disk_full():
+            cause = f"{kinds.DISK_FULL}, so results of runs are not being stored"
         yield kinds.RECORDER_STUCK.problem(
             settings.node_name,
-            cause=f"Results of runs are not being stored: {core.recorder_health.reason}",
+            cause=cause,
             remedy="Until they are, these runs look unfinished and their failures are not "
             "reported. Run `tocsin doctor`, and look for the error in the node's log. "
             "Restart the node only as a last resort: that loses the results, and may repeat runs.",

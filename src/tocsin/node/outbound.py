@@ -135,6 +135,7 @@ class OutboundComponents:
         consumers: Sequence[SqsConsumer],
         *,
         outage: Callable[[], str],
+        is_disk_full: Callable[[], bool],
         first: bool,
     ) -> Sequence[MaintenanceTask]:
         """Return the periodic tasks that make outgoing calls.
@@ -166,6 +167,7 @@ class OutboundComponents:
                 clock=self._clock,
                 make_channel=self.notifier.make,
                 failing=outage,
+                is_disk_full=is_disk_full,
                 after=settings.outage_alert_after,
                 node_name=settings.node_name,
                 timezone=settings.alert_timezone,

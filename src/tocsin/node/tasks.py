@@ -69,6 +69,7 @@ def list_tasks(
             core.problems,
             consumers,
             outage=partial(_describe_outage, core, components),
+            is_disk_full=core.is_disk_full,
             first=is_first_process,
         ),
         *hold.maintenance_tasks(),

@@ -100,7 +100,7 @@ class TestReadiness:
     async def test_readiness_responds_although_the_store_fails(
         self, monkeypatch: pytest.MonkeyPatch, hangs: bool
     ) -> None:
-        """Who asks with a key cannot be known then, and is answered as one without."""
+        """Who asks with a key cannot be known then, and gets the cause without the error."""
         monkeypatch.setattr(authenticator, "OPTIONAL_AUTH_TIMEOUT", 0.01)
         broken = False
 
@@ -115,9 +115,10 @@ class TestReadiness:
             broken = True
             answer = await them.api.ask("GET", "/readyz", status=503)
             broken = False
+        cause = "the node cannot use its database, or verify this key; its log has the error"
         assert answer.json() == {
             "ready": False,
-            "checks": [{"name": "store", "ok": False, "detail": ""}],
+            "checks": [{"name": "store", "ok": False, "detail": cause}],
         }
 
 

@@ -211,13 +211,16 @@ class KeyAuthenticator:
         return caller
 
     async def try_authenticate(self, request: Request) -> Caller | None:
-        """Return the caller, or ``None`` if authentication fails or times out."""
+        """Return the caller, or ``None`` if it is unknown. An outage leaves only recent keys."""
         headers = _read_auth_headers(request)
         try:
             async with asyncio.timeout(OPTIONAL_AUTH_TIMEOUT):
                 owner, session, csrf = await self._authenticate(request, headers)
-        except (RequestRejected, StoreError, TimeoutError):
+        except RequestRejected:
             return None
+        except (StoreError, TimeoutError):
+            key = self._sign_in.find_recent_key(_api_key_from(headers) or "")
+            return None if key is None else _build_caller(request, headers, key)
         if isinstance(owner, User) and owner.must_enrol:
             return None
         return _build_caller(request, headers, owner, session, csrf)

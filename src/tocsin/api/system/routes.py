@@ -6,7 +6,7 @@ from fastapi import FastAPI, Request, Response
 
 from tocsin.api.auth.authenticator import get_caller, get_caller_scope
 from tocsin.api.auth.route_requirements import public_route, requires
-from tocsin.api.context import ApiContext
+from tocsin.api.context import ApiContext, ReadinessCheck
 from tocsin.api.http.openapi import response_docs
 from tocsin.api.http.parameters import StatsParameters, read_step, read_window
 from tocsin.api.http.responses import json_response
@@ -17,6 +17,9 @@ from tocsin.domain.access.permissions import Action
 from tocsin.domain.duration import format_duration
 from tocsin.domain.errors import StoreError
 from tocsin.services.stats.service import HEALTH_WINDOW
+
+_KEY_HEADERS = frozenset({"authorization", "x-api-key"})
+_UNVERIFIED = "the node cannot use its database, or verify this key; its log has the error"
 
 
 def add_routes(app: FastAPI, context: ApiContext) -> None:
@@ -76,12 +79,18 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         checks, caller = await asyncio.gather(
             context.readiness(), context.authenticator.try_authenticate(request)
         )
-        details = caller is not None and caller.sees_all_namespaces
+        is_unverified = caller is None and not _KEY_HEADERS.isdisjoint(request.headers)
+
+        def show_detail(check: ReadinessCheck) -> str:
+            # Database errors can reveal its address.
+            if caller is not None and caller.sees_all_namespaces:
+                return check.detail
+            return _UNVERIFIED if is_unverified and check.name == "store" and not check.ok else ""
+
         rendered: ReadyOut = {
             "ready": all(check.ok for check in checks),
             "checks": [
-                # Database errors can reveal its address.
-                {"name": check.name, "ok": check.ok, "detail": check.detail if details else ""}
+                {"name": check.name, "ok": check.ok, "detail": show_detail(check)}
                 for check in checks
             ],
         }

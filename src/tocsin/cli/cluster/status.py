@@ -2,7 +2,7 @@
 
 from collections.abc import Sequence
 from contextlib import suppress
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 import typer
 from rich.text import Text
@@ -15,7 +15,7 @@ from tocsin.cli.alerts.status import (
     describe_delivery_problems,
     print_attention,
 )
-from tocsin.cli.common.failure import ExitCode
+from tocsin.cli.common.failure import CommandFailed, ExitCode
 from tocsin.cli.common.parameters import DEFAULT_SERVER, AsJson, Server
 from tocsin.cli.common.times import format_elapsed, format_relative_time, now_ms
 from tocsin.cli.display.output import (
@@ -30,6 +30,7 @@ from tocsin.cli.display.output import (
 from tocsin.cli.display.retries import describe_retry
 from tocsin.cli.remote.api import connect
 from tocsin.cli.remote.errors import ApiError
+from tocsin.domain.sentences import capitalize
 
 if TYPE_CHECKING:
     from tocsin.cli.remote.client import Client
@@ -39,36 +40,39 @@ _COUNTED_RETRIES = 100
 
 def status(server: Server = DEFAULT_SERVER, as_json: AsJson = False) -> None:
     """Show what needs attention, and the next runs. Fails if the server is not ready."""
+    from tocsin.cli.remote.readiness import explain_unready, read_readiness
+
     with connect(server) as client:
         response = client.get_health("/readyz")
+        readiness = read_readiness(response)
+        report = {"server": client.server, "ready": response.is_success, "readiness": readiness}
         try:
-            readiness = response.json()
-        except ValueError:
-            readiness = {}
-        report = {
-            "server": client.server,
-            "ready": response.is_success,
-            "readiness": readiness,
-            # An old server has no summary.
-            "summary": client.get_optional("/attention:summary", limit=LISTED_ITEMS) or {},
-        }
-        if report["summary"]:
-            report["stats"] = _get_if_allowed(client, "/stats")
-        else:
-            report["stats"] = client.get("/stats")
-        for name in ("cluster", "alerting", "restore"):
-            report[name] = _get_if_allowed(client, f"/{name}")
-        if as_json or not report["summary"]:
-            report |= _fetch_plain_list(client)
-        if not as_json:
-            report["retries"] = _list_retries(client)
-            client.note_other_namespaces()
+            report |= _fetch_report(client, as_json=as_json)
+        except ApiError as error:
+            if error.status >= 500 and readiness and (cause := explain_unready(readiness)):
+                raise CommandFailed(cause.problem, hint=f"{capitalize(cause.remedy)}.") from None
+            raise
     if as_json:
         print_json(report)
     else:
         _print_status(report)
     if not response.is_success:
         raise typer.Exit(int(ExitCode.FAILED))
+
+
+def _fetch_report(client: "Client", *, as_json: bool) -> Item:
+    # An old server has no summary.
+    summary = client.get_optional("/attention:summary", limit=LISTED_ITEMS) or {}
+    report: dict[str, Any] = {"summary": summary}
+    report["stats"] = _get_if_allowed(client, "/stats") if summary else client.get("/stats")
+    for name in ("cluster", "alerting", "restore"):
+        report[name] = _get_if_allowed(client, f"/{name}")
+    if as_json or not summary:
+        report |= _fetch_plain_list(client)
+    if not as_json:
+        report["retries"] = _list_retries(client)
+        client.note_other_namespaces()
+    return report
 
 
 def _get_if_allowed(client: "Client", path: str, **params: str | int) -> Item:
@@ -123,6 +127,9 @@ def _print_status(report: Item) -> None:
         add_headline_rows(table, headline)
     if leases:
         table.add("Nodes", _format_counts(leases))
+    replication = report["cluster"].get("replication") or {}
+    for index, problem in enumerate(replication.get("problems") or ()):
+        table.add("" if index else "Cluster", Text(single_line(problem), style="red"))
     for index, problem in enumerate(describe_delivery_problems(alerting) if alerting else ()):
         table.add("" if index else "Alerts", Text(single_line(problem), style="red"))
     add_problem_rows(table, alerting)

@@ -66,6 +66,8 @@ def copy(
         key = Path(f"{old.name}.key").absolute()
         how = f"TOCSIN_SECRET_KEY_FILE={key}" if key.exists() else "TOCSIN_SECRET_KEY as before"
         print_line(f"Secrets need the same master key on each node: {how}")
+    if databases.sqlite_path(source) and not databases.sqlite_path(target):
+        print_line("Remove TOCSIN_BACKUP_DIR, TOCSIN_CLUSTER and TOCSIN_ETCD: they are for SQLite.")
     if databases.is_replica(source):
         print_line("This is one node's copy: it lacks what the others did after that node stopped.")
     print_line("Start no node on the source again: both would run the jobs.")

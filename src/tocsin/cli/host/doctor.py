@@ -1,7 +1,10 @@
 """The ``tocsin doctor`` command, which checks a node's surroundings and names the remedies."""
 
+import os
 from collections.abc import Mapping
+from contextlib import suppress
 from typing import Annotated, Any
+from urllib.parse import urlsplit
 
 import typer
 from rich.text import Text
@@ -11,6 +14,8 @@ from tocsin.cli.common.parameters import DEFAULT_SERVER, AsJson, Server
 from tocsin.cli.common.times import now_ms
 from tocsin.cli.display.output import DetailView, Item, print_json, print_line, single_line
 from tocsin.cli.remote.api import connect
+from tocsin.cli.remote.errors import ApiError
+from tocsin.domain.calls.private_addresses import is_loopback_host
 from tocsin.domain.doctor_findings import CheckResult, Finding
 from tocsin.domain.instant import SECOND, parse_instant
 from tocsin.domain.sentences import capitalize
@@ -39,7 +44,7 @@ def doctor(
 ) -> None:
     """Check the database, machine, channels and integrations. Fails if any needs attention.
 
-    The server runs the checks. If it does not respond, they run here.
+    The server runs the checks. If one on this machine does not respond, they run here.
     """
     if local or database:
         report = _examine_here(database, {}, send_test=send_test)
@@ -65,10 +70,7 @@ def _ask_server(server: str, *, send_test: bool) -> dict[str, Any]:
                 "server's machine, `tocsin doctor --local` needs no key."
             )
             raise
-        remedy = "start it, or correct --server; the checks below use this shell's settings"
-        finding = Finding(code="server", problem=failure.message, remedy=remedy)
-        # The server may have sent the tests before it failed.
-        return _examine_here(None, {"server": CheckResult(findings=[finding])}, send_test=False)
+        return _explain_failure(server, failure)
     offset, findings = parse_instant(report.pop("time")) - now_ms(), []
     if abs(offset) > MAX_CLOCK_OFFSET:
         problem = (
@@ -79,6 +81,29 @@ def _ask_server(server: str, *, send_test: bool) -> dict[str, Any]:
         findings.append(Finding(code="clock", problem=problem, remedy=remedy))
     reached = CheckResult(findings=findings, detail=f"{client.server}, node {report['node']}")
     return report | {"checks": [reached.to_json("server"), *report["checks"]]}
+
+
+def _explain_failure(server: str, failure: CommandFailed) -> dict[str, Any]:
+    """Report what the server has responded. Only one that may be on this machine is examined."""
+    from tocsin.cli.remote.readiness import explain_unready, read_readiness
+
+    readiness = {}
+    with connect(server) as client, suppress(CommandFailed):
+        is_local = is_loopback_host(urlsplit(client.server).hostname or "")
+        readiness = read_readiness(client.get_health("/readyz"))
+    if readiness or isinstance(failure, ApiError):
+        problem = f"The server runs, but the checks failed: {failure.message}"
+        finding = Finding(code="server", problem=problem, remedy="look at the server's log")
+        finding = (explain_unready(readiness) if readiness else None) or finding
+    elif is_local or os.environ.keys() & {"TOCSIN_DATABASE", "TOCSIN_DATABASE_FILE"}:
+        remedy = "start it, or correct --server; the checks below use this shell's settings"
+        finding = Finding(code="server", problem=failure.message, remedy=remedy)
+        # The server may have sent the tests before it failed.
+        return _examine_here(None, {"server": CheckResult(findings=[finding])}, send_test=False)
+    else:
+        remedy = "start it, or correct --server; on its machine, run `tocsin doctor --local`"
+        finding = Finding(code="server", problem=failure.message, remedy=remedy)
+    return {"node": None, "checks": [CheckResult(findings=[finding]).to_json("server")]}
 
 
 def _examine_here(

@@ -66,11 +66,13 @@ def lost_node_problem(node: LostNode, timezone: str) -> Problem:
     )
 
 
-def silent_member_problem(name: str) -> Problem:
-    """Describe a member of a replicated cluster that does not respond."""
+def absent_member_problem(name: str, *, has_stopped: bool) -> Problem:
+    """Describe a member of a replicated cluster that does not respond, or was stopped."""
     return NODE_LOST.problem(
         name,
-        cause="The node does not respond, and did not stop cleanly. It is down, or cut off",
+        cause="The node was stopped, and has not returned. It still counts towards the majority"
+        if has_stopped
+        else "The node does not respond, and did not stop cleanly. It is down, or cut off",
         remedy="The cluster stops if it loses its majority. Start the node again, or run "
         f"`tocsin cluster leave {name}` and add another.",
     )

@@ -16,6 +16,9 @@ INSTALLATION = "installation"
 OFFLINE_HOST_KEY = f"{SubjectKind.COMPONENT}:runner_offline"
 """The grouping key of a host's runner and watcher, and of the commands that wait for the host."""
 
+DISK_FULL = "The database is out of disk space"
+"""The words with which an alert about a full disk begins."""
+
 _MAX_NAME_IN_TITLE = 80
 _ID_SPACE = UUID("6f0c6f0e-7c1b-4f57-9d5e-3b0a5c1d8e42")
 

@@ -35,6 +35,4 @@ def check_disks(settings: Settings) -> CheckResult:
                 findings.append(Finding(code="disk", problem=problem, remedy=remedy))
     if paths["database"] is None:
         details.append("PostgreSQL does not reveal its free space")
-    return CheckResult(
-        findings=findings, detail="; ".join(details), skipped=not (any(paths.values()) or state)
-    )
+    return CheckResult(findings=findings, detail="; ".join(details), skipped=not paths["database"])

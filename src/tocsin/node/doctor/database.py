@@ -34,7 +34,8 @@ def check_database(database: str) -> CheckResult:
         if isinstance(error, NoTables):
             return CheckResult(findings=findings, skipped=True, detail=f"tables are {NOT_CREATED}")
         problem, _, remedy = str(error).partition("; ")
-        findings.append(Finding(code="schema", problem=problem, remedy=remedy))
+        if all(finding.problem != problem for finding in findings):
+            findings.append(Finding(code="schema", problem=problem, remedy=remedy))
     except StoreError as error:
         remedy = "check TOCSIN_DATABASE, and that this user can reach and read the database"
         findings.append(Finding(code="unreachable", problem=str(error), remedy=remedy))

@@ -16,7 +16,7 @@ from tocsin.domain.instant import Millis
 from tocsin.domain.restores.model import HELD
 from tocsin.node.checks.registry import CheckStore, list_checks
 from tocsin.node.components import check_secrets
-from tocsin.node.doctor import addresses, database, integrations
+from tocsin.node.doctor import addresses, cluster, database, integrations
 from tocsin.node.doctor.chains import check_chains
 from tocsin.node.doctor.namespaces import NamespaceCheckStore, check_namespaces
 from tocsin.node.doctor.workers import check_worker
@@ -27,6 +27,7 @@ from tocsin.node.watchdog_reasons import WatchdogReasons, WatchdogStore
 from tocsin.services.secrets.external import ExternalSecrets
 from tocsin.store.port import ComponentStore
 from tocsin.store.port.dependencies import DependencyStore
+from tocsin.store.port.replication import Membership
 
 if TYPE_CHECKING:
     from tocsin.services.access.sso import SingleSignOn
@@ -82,6 +83,7 @@ class Examination:
     engine_problems: Callable[[], list[str]] = list
     store: _Store | None = None
     out: OutboundComponents | None = None
+    membership: Membership | None = None
 
     async def run(self, *, send_test: bool) -> Mapping[str, CheckResult]:
         """Return the results by the name of the check, in the order in which they are shown."""
@@ -91,6 +93,7 @@ class Examination:
             *((check.heading, check.run()) for check in shared),
             ("database", asyncio.to_thread(database.check_database, settings.database)),
             ("blockers", self._check_locks()),
+            ("upgrade", self._check_versions()),
             ("workers", check_worker(worker_limits(settings))),
             ("public URL", asyncio.to_thread(addresses.check_public_url, settings)),
             ("channels", self._check_channels(send_test=send_test)),
@@ -110,7 +113,15 @@ class Examination:
             if result.findings
         }
         by_heading["components"].append(await _complete(self._check_components(repeated)))
-        return {heading: _combine(by_heading[heading]) for heading in _HEADINGS}
+        found = {heading: _combine(by_heading[heading]) for heading in _HEADINGS}
+        if self.membership is None:
+            return found
+        return {"cluster": cluster.check_replication(self.membership.overview()), **found}
+
+    async def _check_versions(self) -> CheckResult:
+        if self.store is None:
+            return _NEEDS_DATABASE
+        return await cluster.check_versions(self.store, self.now())
 
     async def _check_locks(self) -> CheckResult:
         # A lock may be the very reason why the store could not be opened.
@@ -174,8 +185,11 @@ class Examination:
             and restore.is_held
         ):
             findings.append(Finding(code="held", problem=HELD, remedy=restore.remedy))
+        if self.store is None:
+            detail = "only the certificate files; the rest needs the database"
+            return CheckResult(findings=findings, detail=detail, skipped=True)
         detail = "certificates, runners, limits, retention, results"
-        return CheckResult(findings=findings, detail=detail if self.store else "certificate files")
+        return CheckResult(findings=findings, detail=detail)
 
     async def _list_problems(self, own: Iterable[Problem], *, integration: bool) -> list[Finding]:
         stored = () if self.store is None else (await self.store.list_problems()).problems

@@ -12,14 +12,20 @@ from tocsin.cluster.addresses import Address, resolve_address
 from tocsin.cluster.discovery import PeerDiscovery
 from tocsin.cluster.etcd.client import TIMEOUT, EtcdClient, EtcdMember
 from tocsin.cluster.etcd.process import EtcdProcess
-from tocsin.domain.errors import Conflict, InvalidInput, NotFound, StoreError, StoreUnavailable
+from tocsin.domain.errors import (
+    NO_LEADER,
+    Conflict,
+    InvalidInput,
+    NotFound,
+    StoreError,
+    StoreUnavailable,
+)
 from tocsin.node.replication.compaction import LogCompactor
 from tocsin.node.replication.joining import PAUSE, PeerInfo, fetch_peer_info
 from tocsin.store.port.replication import Peers, ReplicaInfo, ReplicationOverview
 from tocsin.store.replicated.decisions import leader_candidates
 from tocsin.store.replicated.roster import REPLICAS
 from tocsin.store.replicated.status import ReplicaStatus
-from tocsin.store.replicated.store import NO_LEADER
 
 log = structlog.stdlib.get_logger("tocsin.cluster")
 
@@ -75,14 +81,19 @@ class MembershipManager:
             )
         if self.voters == 2:
             problems.append("two nodes stop when either is lost; add a third")
-        return ReplicationOverview(
+        voting = {_member_address(member) for member in self._members if member.votes}
+        seen = ReplicationOverview(
             leader=self._roster.leader.name if is_led else None,
             term=self._roster.leader.term,
             copies=copies,
             log_bytes=self._compactor.used,
             quota_bytes=self._compactor.quota,
             problems=problems,
+            voters=[copy.name for copy in copies if copy.address in voting],
         )
+        # Without a leader the jobs have halted already, and the other nodes' states are stale.
+        risk = seen.majority_risk if is_led else ""
+        return replace(seen, problems=[*problems, risk]) if risk else seen
 
     @property
     def voters(self) -> int:

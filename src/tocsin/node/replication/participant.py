@@ -9,7 +9,7 @@ from starlette.types import ASGIApp
 
 from tocsin.api.context import ReadinessCheck
 from tocsin.cluster.wire import PeerConnections
-from tocsin.domain.errors import NotLeader, StoreError
+from tocsin.domain.errors import NO_LEADER, NotLeader, StoreError
 from tocsin.node.replication.callbacks import NodeHooks
 from tocsin.node.replication.health import DiskProbe, LeaseProbe
 from tocsin.node.replication.members import MembershipManager
@@ -18,7 +18,7 @@ from tocsin.store.port.replication import Peers
 from tocsin.store.replicated.decisions import leader_candidates, usable_replicas
 from tocsin.store.replicated.election import Term
 from tocsin.store.replicated.replica import FAILURE_DELAY, Replica
-from tocsin.store.replicated.store import NO_LEADER, ReplicatedStore
+from tocsin.store.replicated.store import ReplicatedStore
 from tocsin.telemetry.metrics import Metrics
 from tocsin.telemetry.replication import ReplicationMetrics
 

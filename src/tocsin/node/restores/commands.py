@@ -7,7 +7,7 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 
 from tocsin.domain.access.permissions import ALL_NAMESPACES
-from tocsin.domain.errors import Conflict, NoTables, NotFound, SchemaMismatch
+from tocsin.domain.errors import Conflict, NoTables, NotFound, SchemaMismatch, TablesNotVisible
 from tocsin.domain.instant import DAY, SECOND, Millis, format_instant
 from tocsin.domain.restores.model import Restore, RestoreKind
 from tocsin.node import databases
@@ -79,6 +79,8 @@ def hold_database(settings: Settings, kind: RestoreKind | None) -> Restored:
     except SchemaMismatch as error:
         if isinstance(error, NoTables):
             raise NotFound("the database has no tables of Tocsin; restore it first") from None
+        if isinstance(error, TablesNotVisible):
+            raise
     databases.migrate(settings.database, back_up=False)
     return asyncio.run(_hold(settings, kind, key_settings=settings))
 

@@ -9,17 +9,20 @@ from tocsin.domain.components import outages
 from tocsin.domain.components.lost_nodes import (
     LostNode,
     NodeStart,
+    absent_member_problem,
     find_still_lost,
     lost_node_problem,
-    silent_member_problem,
 )
 from tocsin.domain.components.problem import NODE_LOST, OUTAGE_SKIPPED_RUNS, Problem
-from tocsin.domain.instant import DAY, FOREVER, Millis
+from tocsin.domain.instant import DAY, FOREVER, MINUTE, Millis
 from tocsin.store.port import ComponentStore, MonitorStore, NodeReader, RestoreStore
 from tocsin.store.port.replication import Membership
 
 FORGET_AFTER: Millis = 30 * DAY
 """How long a lost node is reported if nobody closes its incident."""
+
+STOPPED_MEMBER_GRACE: Millis = 15 * MINUTE
+"""How long a member of a replicated cluster may stay away after a clean stop, as for a reboot."""
 
 
 class _Store(ComponentStore, MonitorStore, NodeReader, RestoreStore, Protocol): ...
@@ -57,9 +60,21 @@ async def check_lost_nodes(
 async def check_members(
     membership: Membership, known: Sequence[Problem], _now: Millis
 ) -> list[Problem]:
-    """Report the silent members of a replicated cluster. One that has left causes no recovery."""
-    roles = {copy.name: copy.role for copy in membership.overview().copies}
-    found = [silent_member_problem(name) for name, role in roles.items() if role == "silent"]
+    """Report the absent members of a replicated cluster. One that has left causes no recovery."""
+    seen, reported = membership.overview(), {problem.id for problem in known}
+    roles = {copy.name: copy.role for copy in seen.copies}
+    found = [
+        absent_member_problem(name, has_stopped=False)
+        for name, role in roles.items()
+        if role == "silent"
+    ]
+    for copy in seen.absent_voters:
+        problem = absent_member_problem(copy.name, has_stopped=True)
+        # An absent copy's lag is the time for which this node has missed it. A new leader may have
+        # only just started, so an open problem stays open.
+        is_overdue = copy.lag_ms + NODE_LOST.after >= STOPPED_MEMBER_GRACE or problem.id in reported
+        if copy.role == "stopped" and is_overdue:
+            found.append(problem)
     return found + [
         replace(problem, dismissed=True)
         for problem in known

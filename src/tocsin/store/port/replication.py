@@ -117,6 +117,22 @@ class ReplicationOverview:
     log_bytes: int
     quota_bytes: int
     problems: Sequence[str]
+    voters: Sequence[str] = ()
+    """The names of the nodes that count towards the majority; none with an external etcd."""
+
+    @property
+    def absent_voters(self) -> list[ReplicaInfo]:
+        """The nodes that count towards the majority, and are stopped or silent."""
+        absent = (copy for copy in self.copies if copy.role in {"stopped", "silent"})
+        return [copy for copy in absent if copy.name in self.voters]
+
+    @property
+    def majority_risk(self) -> str:
+        """A warning if so many nodes are absent that the rest are a bare majority; else empty."""
+        voters, absent = len(self.voters), len(self.absent_voters)
+        if not absent or voters - absent != voters // 2 + 1:
+            return ""
+        return f"only {voters - absent} of {voters} nodes run, so one more stop halts all jobs"
 
 
 class Membership(Protocol):

@@ -69,7 +69,7 @@ def translate_error(error: Exception, name: str) -> TocsinError | None:
 def _error_for_sqlstate(state: str, message: str, name: str, error: psycopg.Error) -> StoreError:
     if state == _DISK_FULL:
         return StoreFull(
-            f"the database {name} has no space left ({message}); free some on its server, and "
+            f"no space is left for the database {name} ({message}); free some on its server, and "
             "Tocsin resumes automatically"
         )
     if state in _CORRUPT:
@@ -78,7 +78,8 @@ def _error_for_sqlstate(state: str, message: str, name: str, error: psycopg.Erro
         )
     if state in _NO_TABLE:
         return SchemaMismatch(
-            f"the tables in {name} are not those of this program ({message}); run: tocsin migrate"
+            f"this program does not find its tables in {name} ({message}); if pg_dump went through "
+            "a pooler, restart the pooler, and otherwise run: tocsin migrate"
         )
     if state == _NAME_TAKEN:
         return SchemaMismatch(

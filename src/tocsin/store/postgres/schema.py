@@ -69,7 +69,8 @@ def migrate(url: str, report: FindingReporter = lambda _: None) -> bool:
 
 def check_schema(url: str) -> None:
     """Raise ``SchemaMismatch`` unless the database has the current schema."""
-    with _open_connection(url) as conn:
+    # One transaction, so that a pooler sends all statements to the same session.
+    with _open_connection(url) as conn, transaction(conn, "BEGIN"):
         migrations.require_current_schema(conn, redact_dsn(url))
 
 

@@ -16,7 +16,7 @@ from typing_extensions import override
 
 from tocsin.domain.claims.misfire_and_overlap import Timer
 from tocsin.domain.deferred.attempts import DeferredAttempt
-from tocsin.domain.errors import NotFound, NotLeader, StoreUnavailable
+from tocsin.domain.errors import NO_LEADER, NotFound, NotLeader, StoreFull, StoreUnavailable
 from tocsin.domain.executions import after_attempt
 from tocsin.domain.executions.model import Attempt, Execution
 from tocsin.domain.instant import Millis
@@ -41,8 +41,6 @@ from tocsin.store.sql.store import SqlStore
 from tocsin.store.sqlite.statements import SqliteStatements
 
 T = TypeVar("T")
-
-NO_LEADER = "the cluster has no leader; a majority of the nodes must run and reach each other"
 
 
 _FORWARDED = {
@@ -118,6 +116,9 @@ class ReplicatedStore(SqlStore):
 
     @override
     async def ping(self) -> None:
+        # The leader's disk says nothing about this node's.
+        if isinstance(error := self._status.last_error, StoreFull):
+            raise StoreFull(str(error))
         await self._run_on_leader(super().ping, "ping", lambda: None)
 
     @override

@@ -53,8 +53,8 @@ def _error_for_code(code: int, message: str, path: str) -> StoreError:
         )
     if primary == _FULL or code in _NO_SPACE:
         return StoreFull(
-            f"the database {path} cannot be written: no space is left on its file system, or a "
-            f"quota is reached ({message}); free some space, and Tocsin resumes automatically"
+            f"no space is left on the file system of the database {path}, or a quota is reached "
+            f"({message}); free some space, and Tocsin resumes automatically"
         )
     if primary in {_CORRUPT, _NOTADB} or code == _IOERR_CORRUPTFS:
         return StoreCorrupt(

@@ -11,7 +11,7 @@ from dataclasses import dataclass
 
 from sqlalchemy import Boolean, Connection, Table, inspect, text
 
-from tocsin.domain.errors import Conflict, InvalidInput, SchemaMismatch, StoreError
+from tocsin.domain.errors import Conflict, InvalidInput, NoTables, SchemaMismatch, StoreError
 from tocsin.domain.instant import format_instant
 from tocsin.store import migrations
 from tocsin.store.sql.all_tables import metadata
@@ -41,9 +41,12 @@ def copy_all_tables(
     ``copied`` is called with each table's name and row count.
     """
     with source.read_transaction() as old:
-        if migrations.current_revision(old) is None:
-            raise SchemaMismatch(f"{source.name} has no tables of Tocsin; name the source first")
-        migrations.require_current_schema(old, source.name)
+        try:
+            migrations.require_current_schema(old, source.name)
+        except NoTables:
+            raise NoTables(
+                f"{source.name} has no tables of Tocsin; name the source first"
+            ) from None
         if migrations.current_revision(old) != migrations.HEAD:
             raise SchemaMismatch(
                 f"a newer Tocsin has added to {source.name}; copy it with that one"

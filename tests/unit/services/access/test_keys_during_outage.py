@@ -5,6 +5,7 @@ from unittest.mock import AsyncMock
 
 import pytest
 
+from tocsin.domain.access.permissions import UNLIMITED
 from tocsin.domain.errors import StoreUnavailable
 from tocsin.services.access.authentication import SignInService
 
@@ -12,7 +13,7 @@ from tocsin.services.access.authentication import SignInService
 @pytest.fixture
 async def scraper():
     state = SimpleNamespace(seconds=0, valid=True, store=AsyncMock())
-    key = SimpleNamespace(id="k", last_used_at=0, accepts=lambda *_: state.valid)
+    key = SimpleNamespace(id="k", grant=UNLIMITED, last_used_at=0, accepts=lambda *_: state.valid)
     state.store.find_key.return_value = key
     state.sign_in = SignInService(
         store=state.store, now=lambda: 0, new_id=str, lifetime=1, monotonic=lambda: state.seconds

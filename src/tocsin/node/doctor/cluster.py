@@ -1,0 +1,43 @@
+"""Checks of the other nodes: their versions, and the members of a replicated cluster."""
+
+from collections import defaultdict
+
+from tocsin.domain.doctor_findings import CheckResult, Finding
+from tocsin.domain.instant import Millis
+from tocsin.store.port import NodeReader
+from tocsin.store.port.replication import ReplicationOverview
+
+
+async def check_versions(store: NodeReader, now: Millis) -> CheckResult:
+    """Name the running nodes by version, unless all have the same."""
+    names = defaultdict[str, set[str]](set)
+    for node in await store.nodes():
+        if node.lease_until >= now:
+            names[node.version].add(node.name)
+    if len(names) < 2:
+        return CheckResult(detail="".join(f"all nodes run {version}" for version in names))
+    groups = (f"{version} on {', '.join(sorted(names[version]))}" for version in sorted(names))
+    problem = f"the nodes run different versions: {'; '.join(groups)}"
+    remedy = "upgrade the older ones, one after the other"
+    return CheckResult(findings=[Finding(code="version", problem=problem, remedy=remedy)])
+
+
+def check_replication(seen: ReplicationOverview) -> CheckResult:
+    """Report a bare majority, and each node that is silent or impaired.
+
+    A node that was stopped is only named: it becomes a component's problem if it stays away.
+    """
+    findings = []
+    if risk := seen.majority_risk:
+        absent = ", ".join(copy.name for copy in seen.absent_voters)
+        remedy = f"start {absent} before you stop another node"
+        findings.append(Finding(code="majority", problem=risk, remedy=remedy))
+    for copy in seen.copies:
+        trouble = "it does not respond" if copy.role == "silent" else copy.problem or copy.degraded
+        if trouble and copy.role != "stopped":
+            remedy = f"look at the machine and the log of {copy.name}"
+            findings.append(
+                Finding(code="member", problem=f"{copy.name}: {trouble}", remedy=remedy)
+            )
+    leader = [f"{seen.leader} leads"] if seen.leader else []
+    return CheckResult(findings=findings, detail="; ".join([*leader, *seen.problems]))
