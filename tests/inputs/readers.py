@@ -30,6 +30,7 @@ from tocsin.domain.calls.placeholders import JsonTemplate, Template
 from tocsin.domain.errors import InvalidInput
 from tocsin.domain.executions.error_line import summary_line
 from tocsin.domain.executions.terminal_output import plain_text
+from tocsin.domain.jobs.parameter_patterns import matches, pattern_problem
 from tocsin.domain.schedule.parsing import parse_schedule
 from tocsin.domain.secrets.credential_patterns import mask_credentials
 from tocsin.domain.secrets.redaction import masked_url
@@ -40,7 +41,6 @@ from tocsin.importers.reader import import_file
 from tocsin.services.calendars.icalendar_files import parse_icalendar
 from tocsin.services.check_ins.translation import build_definition, read_check_in
 from tocsin.services.hooks.bodies import find_value, parse_body
-from tocsin.services.jobs.parameter_patterns import matches, pattern_problem
 from tocsin.standalone.runner.config import ConfigError, parse_config
 from tocsin.standalone.runner.output import Masker
 

@@ -7,8 +7,8 @@ import pytest
 from pydantic_core import SchemaError
 
 from tests.support.scale import seeds
-from tocsin.services.jobs.parameter_patterns import matches, pattern_problem
-from tocsin.services.jobs.pattern_syntax import compile_pattern
+from tocsin.domain.jobs.parameter_patterns import matches, pattern_problem
+from tocsin.domain.jobs.pattern_syntax import compile_pattern
 
 CHARACTERS = "aAbkK\u212as\u017f0_ -]^:&éÉ\u03c3ςΣßẞ漢٣"
 MANY = CHARACTERS + "".join(map(chr, range(0x400, 0x500)))

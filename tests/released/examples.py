@@ -91,6 +91,7 @@ EXAMPLES = {
     ("job", "retry.on=keyword"): {"retry": {"on": ["keyword"]}},
     ("job", "target.failure_keywords"): {"target": JOB["target"] | {"failure_keywords": ["error"]}},
     ("job", "target.success_keywords"): {"target": JOB["target"] | {"success_keywords": ["done"]}},
+    ("job", "on_failure"): {"on_failure": "load"},
     ("job", "params"): {"params": {"customer": {"default": "all"}}},
     ("job", "schedule.on_demand"): {"schedule": {"on_demand": True}},
     ("job", "schedule.oncalendar"): {"schedule": CALENDAR},

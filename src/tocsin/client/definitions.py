@@ -121,6 +121,8 @@ class JobFields(ScheduleFields, total=False):
     after: Iterable[str | Mapping[str, str]] | None
     """Parents: names of jobs, ``{"monitor": NAME}`` or ``{"monitor": NAME, "on": "missed"}``."""
     wait: Duration | None
+    on_failure: str | None
+    """The name of the job that each failed run triggers."""
     delivery: Literal["at_least_once", "at_most_once"]
     success: Iterable[str]
     tags: Iterable[str]

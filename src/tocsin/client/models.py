@@ -221,6 +221,7 @@ class Job:
     managed_by: str | None = None
     """The runner whose file defines the job, which can then be edited only there."""
     after: Sequence[str | Mapping[str, str]] = ()
+    on_failure: str | None = None
     warnings: Sequence[str] = field(default=(), compare=False)
     """The server's warnings about the request that returned this."""
     data: Mapping[str, Any] = field(repr=False, compare=False)
@@ -243,6 +244,7 @@ class Job:
             skipped_fire_at=instant(data.get("skipped_fire_at")),
             managed_by=data.get("managed_by"),
             after=tuple(data.get("after", ())),
+            on_failure=data.get("on_failure"),
             warnings=warnings_of(data),
             data=dict(data),
         )

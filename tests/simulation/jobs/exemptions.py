@@ -65,6 +65,10 @@ EXEMPTIONS = {
     ],
     "It marks or repairs job by job: see periods/test_many_jobs.py.": ["POST /undone/*"],
     "It takes effect after a day, which is longer than a scenario.": ["Job*.*retention"],
+    "It has the effect of a trigger: see api/dependencies/test_failure_handlers.py.": [
+        "Job*.on_failure"
+    ],
+    "It only chooses among hosts: see api/runners/test_chosen_runners.py.": ["TriggerIn.runners"],
     "It has the effect of a trigger: see api/hooks/test_trigger_urls.py.": ["POST /hooks/*"],
     "It cancels single executions, as users do here: see api/executions/test_stop.py.": [
         "POST /jobs/{ref}/stop"

@@ -12,6 +12,7 @@ from tocsin.api.executions.schemas import (
     OutputOut,
 )
 from tocsin.domain.deferred.attempts import DeferredAttempt, Phase
+from tocsin.domain.dependencies.failure_handlers import describe_handler_skip
 from tocsin.domain.dependencies.model import Need
 from tocsin.domain.executions.model import Execution, State
 from tocsin.domain.instant import format_instant, format_optional
@@ -53,6 +54,8 @@ def summary_json(execution: Execution) -> ExecutionSummary:
     }
     if execution.reason is not None:
         summary["reason_text"] = RUN_WORDS[execution.reason].text
+    if memory := execution.peak_memory_bytes:
+        summary["peak_memory_bytes"] = memory
     if execution.is_repair:
         summary["repair"] = True
     if execution.context is not None and (wait := execution.context.wait) is not None:
@@ -89,6 +92,18 @@ def execution_json(execution: Execution, latest: AttemptDescription | None = Non
             rendered["params"] = context.params
         if context.since is not None:
             rendered["since"] = format_instant(context.since)
+        if context.runners:
+            rendered["runners"] = list(context.runners)
+        if context.done_runners:
+            rendered["done_runners"] = list(context.done_runners)
+        if context.handles:
+            rendered["handles"] = context.handles
+        if (skipped := context.handler_skipped) or context.handler_run:
+            rendered["handler"] = {
+                "execution_id": context.handler_run,
+                "reason": skipped,
+                "reason_text": skipped and describe_handler_skip(skipped),
+            }
     if latest is not None:
         rendered["latest_attempt"] = {
             "kind": latest.kind,

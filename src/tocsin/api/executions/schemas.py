@@ -125,6 +125,9 @@ class ExecutionSummary(TypedDict):
     error_kind: Annotated[ErrorKind | None, Field(description="Of the last attempt.")]
     error: Annotated[str | None, Field(description="Of the last attempt.")]
     node: Annotated[str | None, Field(description="Of the last attempt.")]
+    peak_memory_bytes: NotRequired[
+        Annotated[int, Field(description="Of a command: the most over its attempts and runners.")]
+    ]
     repair: NotRequired[Annotated[bool, Field(description="True for a backfill run of a repair.")]]
     parents: NotRequired[list[AwaitedParentOut]]
     wait_until: NotRequired[
@@ -202,6 +205,14 @@ class RetriesOut(TypedDict):
     ]
 
 
+class HandlerOut(TypedDict):
+    """What has become of a failed run's `on_failure`."""
+
+    execution_id: Annotated[str | None, Field(description="The handler's run, if it got one.")]
+    reason: Annotated[str | None, Field(description="Why the handler did not start, if so.")]
+    reason_text: str | None
+
+
 class ExecutionOut(ExecutionSummary):
     """One run of a job, with all its attempts.
 
@@ -215,6 +226,16 @@ class ExecutionOut(ExecutionSummary):
     since: NotRequired[Annotated[Instant, Field(description="The value of `{{ since }}`.")]]
     original_fire_time: NotRequired[
         Annotated[Instant, Field(description="The past scheduled time that it runs, if any.")]
+    ]
+    runners: NotRequired[
+        Annotated[list[str], Field(description="The runners to which its trigger limited it.")]
+    ]
+    done_runners: NotRequired[
+        Annotated[list[str], Field(description="Left out, as they had done this work already.")]
+    ]
+    handler: NotRequired[HandlerOut]
+    handles: NotRequired[
+        Annotated[str, Field(description="The failed run whose `on_failure` has triggered it.")]
     ]
     next_attempt: NotRequired[NextAttemptOut]
     latest_attempt: NotRequired[AttemptDescriptionOut]

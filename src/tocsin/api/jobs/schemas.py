@@ -156,6 +156,7 @@ class JobOut(TypedDict):
     track: NotRequired[Track]
     after: NotRequired[list[str | MonitorParentOut]]
     wait: NotRequired[DurationText]
+    on_failure: NotRequired[str]
     inherited_schedule: NotRequired[
         Annotated[ScheduleOut, Field(description="The first parent's, if the job has no schedule.")]
     ]

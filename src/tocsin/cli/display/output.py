@@ -147,8 +147,11 @@ class ListTable:
         spare: Sequence[str] = (),
         right: Sequence[str] = (),
         below: str | None = None,
+        is_last_optional: bool = False,
     ) -> None:
+        """With ``is_last_optional``, the last column is left out if no row has a value for it."""
         self._columns = columns
+        self._is_last_optional = is_last_optional
         self._below = None if below is None else columns.index(below)
         self._flexible = [columns.index(name) for name in flexible]
         self._spare = [columns.index(name) for name in spare]
@@ -164,6 +167,10 @@ class ListTable:
         if not self._rows:
             print_note(empty_message)
             return
+        if self._is_last_optional and not any(row[-1] for row in self._rows):
+            self._columns, self._is_last_optional = self._columns[:-1], False
+            self._rows = [row[:-1] for row in self._rows]
+            self._spare = [index for index in self._spare if index < len(self._columns)]
         out = console()
         roles = self._roles()
         columns = [

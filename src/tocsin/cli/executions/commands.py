@@ -41,6 +41,7 @@ from tocsin.cli.jobs.parameters import JobFilter, JobOption, resolve_job_argumen
 from tocsin.cli.remote.api import connect, resource_path
 from tocsin.cli.remote.operations import NEWEST_NOTE, list_items, run_for_each_resource, show_item
 from tocsin.cli.remote.repeats import send_after_asking
+from tocsin.cli.runners.results import format_memory
 
 app = create_command_group("Inspect, cancel and retry runs.")
 
@@ -110,13 +111,14 @@ def list_executions(
             str(execution.get("attempt_count") or ""),
             format_elapsed(execution.get("duration_ms")),
             ", ".join(f"{name}={value}" for name, value in execution.get("params", {}).items()),
+            format_memory(execution.get("peak_memory_bytes")),
         )
 
     scheduled = terminal_word("SCHEDULED", piped="PERIOD")
     table = ListTable(
-        "ID", "JOB", scheduled, "RESULT", "HOST", "ATTEMPTS", "TOOK", "PARAMETERS",
-        flexible=("JOB", "RESULT"), spare=("HOST", "ATTEMPTS", "TOOK"), right=("ATTEMPTS", "TOOK"),
-        below="PARAMETERS",
+        "ID", "JOB", scheduled, "RESULT", "HOST", "ATTEMPTS", "TOOK", "PARAMETERS", "MEMORY",
+        flexible=("JOB", "RESULT"), spare=("HOST", "ATTEMPTS", "MEMORY", "TOOK"),
+        right=("ATTEMPTS", "TOOK", "MEMORY"), below="PARAMETERS", is_last_optional=True,
     )  # fmt: skip
     list_items(
         server, "/executions", params, table, format_row,

@@ -286,6 +286,10 @@ def trigger(
             "--for", metavar="DATE", help="Run for a past date or time, in the job's time zone."
         ),
     ] = None,
+    runner: Annotated[
+        list[str] | None,
+        typer.Option(metavar="NAME", help="Run only on this one of the job's runners; repeatable."),
+    ] = None,
     wait: Wait = False,
     idempotency_key: IdempotencyKey = None,
     server: Server = DEFAULT_SERVER,
@@ -294,10 +298,12 @@ def trigger(
     """Run a job now, or for a date. Alias: jobs run."""
     payload = {} if body is None else {"body": read_json_option("--body", body)}
     payload |= without_none({"params": parse_pairs("--param", param, "="), "fire_time": fire_time})
+    payload |= {"runners": runner} if runner else {}
     headers = {} if idempotency_key is None else {"Idempotency-Key": idempotency_key}
+    options = {"fire_time": "--for", "params": "--param", "runners": "--runner"}
     with connect(server) as client:
         path = resource_path("jobs", job, "trigger")
-        with errors_with_option_names({"fire_time": "--for", "params": "--param"}):
+        with errors_with_option_names(options):
             execution = send_after_asking(client, path, body=payload, headers=headers)
         print_new_execution(client, execution, wait=wait, as_json=as_json)
 

@@ -93,6 +93,10 @@ def create(
         str | None,
         _parents(help="How long a run waits. Default: until the next.", metavar="DURATION"),
     ] = None,
+    on_failure: Annotated[
+        str | None,
+        _parents(help="Trigger this job after each failed run; '' for none.", metavar="JOB"),
+    ] = None,
     url: Annotated[str | None, _target(help="URL to call.", metavar="URL")] = None,
     method: Annotated[
         str | None,

@@ -37,6 +37,7 @@ OPTIONS = {
     "schedule.jitter": "--jitter",
     "after": "--after",
     "wait": "--wait",
+    "on_failure": "--on-failure",
     "target.url": "--url",
     "target.method": "--method",
     "target.headers": "--header",
@@ -391,7 +392,7 @@ def build_job_definition(options: Mapping[str, Any], *, as_patch: bool = False) 
         for parent in parents:
             part = part.setdefault(parent, {})
         part[name] = value
-    for name in ("pool", "wait", "owner", "track", "retention", "success_retention"):
+    for name in ("pool", "wait", "on_failure", "owner", "track", "retention", "success_retention"):
         if definition.get(name) == "":
             definition[name] = None
     if options["param"] and "params" not in definition:

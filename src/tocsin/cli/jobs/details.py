@@ -187,7 +187,13 @@ def print_execution(execution: Item) -> None:
         "backfill": "a repair" if execution.get("repair") else "a backfill",
     }
     trigger_name = str(execution.get("trigger"))
-    table.add("Triggered by", trigger.get(trigger_name, trigger_name))
+    failed = execution.get("handles") if trigger_name == "manual" else None
+    cause = f"the failed run {failed}" if failed else trigger.get(trigger_name, trigger_name)
+    table.add("Triggered by", cause)
+    if runners := execution.get("runners"):
+        table.add("Only on", Text(", ".join(runners)))
+    if runners := execution.get("done_runners"):
+        table.add("Left out", Text(f"{', '.join(runners)}, where it had succeeded"))
     if since := execution.get("since"):
         table.add("Window from", format_timestamp(since, now))
     for index, (name, value) in enumerate(execution.get("params", {}).items()):
@@ -222,6 +228,11 @@ def print_execution(execution: Item) -> None:
         table.add("Error", Text(str(error), style="red"))
     if warning := latest.get("warning"):
         table.add("Warning", Text(warning, style="yellow"))
+    handler = execution.get("handler") or {}
+    if reason := handler.get("reason_text"):
+        table.add("On failure", Text(f"the handler did not start: {reason}", style="yellow"))
+    if run_id := handler.get("execution_id"):
+        table.add("" if reason else "On failure", f"run {run_id}")
     table.print()
     _print_output(execution)
     attempts = execution.get("attempts") or []

@@ -57,6 +57,8 @@ def add_parent_rows(table: DetailView, job: Item) -> None:
         table.add("Warning", Text(warning, style="yellow"))
     if wait := job.get("wait"):
         table.add("Waits", f"up to {wait}")
+    if handler := job.get("on_failure"):
+        table.add("On failure", Text(f"triggers {handler}"))
     if children := job.get("children"):
         table.add("Parent of", Text(", ".join(children)))
 

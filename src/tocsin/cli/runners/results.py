@@ -26,15 +26,19 @@ def print_command_result(details: Mapping[str, Any]) -> None:
     """Print the exit status and the resource use on each runner of an attempt."""
     table = ListTable("RUNNER", "RESULT", "CPU TIME", "PEAK MEMORY", flexible=("RESULT",))
     for name, result in (details.get("runners") or {details["worker"]: details}).items():
-        memory = result.get("peak_memory_bytes")
         table.add(
             name if result.get("host") in (None, name) else f"{name} ({result['host']})",
             _describe_exit(result),
             format_elapsed(result.get("cpu_ms")),
-            "" if memory is None else f"{memory / 2**20:.1f} MiB",
+            format_memory(result.get("peak_memory_bytes")),
         )
     console().print()
     table.print()
+
+
+def format_memory(size: int | None) -> str:
+    """Format a command's peak memory, if it is known."""
+    return "" if size is None else f"{size / 2**20:.1f} MiB"
 
 
 def _describe_exit(outcome: Mapping[str, Any]) -> str:

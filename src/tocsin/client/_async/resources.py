@@ -134,10 +134,11 @@ class AsyncJobs:
         *,
         params: Mapping[str, Any] | None = None,
         fire_time: Instant | date | None = None,
+        runners: Sequence[str] | None = None,
         refuse_repeat: bool = False,
     ) -> Execution:
-        """Run a job now, optionally with a different body, parameters, or for a past time."""
-        options = plain({"params": params, "fire_time": fire_time})
+        """Run a job now, optionally with another body, parameters, time, or on some runners."""
+        options = plain({"params": params, "fire_time": fire_time, "runners": runners})
         return Execution.of(
             await self._transport.call(
                 "POST",

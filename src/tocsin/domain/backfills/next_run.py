@@ -1,7 +1,6 @@
 """What a backfill does about its next period: run it, wait, leave it out, or give it up."""
 
 from collections.abc import Sequence
-from itertools import takewhile
 from typing import NamedTuple
 
 from msgspec.structs import replace
@@ -24,7 +23,7 @@ from tocsin.domain.jobs.parameters import with_defaults
 from tocsin.domain.periods.identity import PeriodKey
 from tocsin.domain.periods.parents import CheckedNeed, NeedStatus, check_needs_of_period, is_stuck
 from tocsin.domain.periods.reader import PeriodReader
-from tocsin.domain.periods.repeats import repeat_context
+from tocsin.domain.periods.repeats import find_done_runners, repeat_context
 from tocsin.domain.periods.reruns import (
     ExclusionReason,
     build_rerun,
@@ -192,14 +191,9 @@ def _build_run(
             schedule = find_schedule_at(job, past, backfill.created_at)
             context = update_context(context, period_start=period_start(schedule, key.time))
     salt = f"{backfill.id}:{key.time}:{job.version}{key.trigger_id}{key.variant}"
-    done_runners = _find_done_runners(period) if backfill.selected else ()
+    repeats_successes = backfill.all and not backfill.selected
+    done_runners = () if repeats_successes else find_done_runners(period)
     context = update_context(context, repair=backfill.repair, done_runners=done_runners)
     return build_rerun(
         job, period, before, trigger=TriggerKind.BACKFILL, context=context, salt=salt, now=now
     )
-
-
-def _find_done_runners(period: Period) -> tuple[str, ...]:
-    runs = takewhile(lambda run: run.state is not State.SUCCEEDED, period.runs)
-    shares = (share for run in runs for attempt in run.attempts for share in attempt.shares.items())
-    return tuple(sorted({name for name, share in shares if share.get("status") == "succeeded"}))

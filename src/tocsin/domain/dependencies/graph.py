@@ -127,10 +127,14 @@ def plan_follow(
     *,
     now: Millis,
     last_planned: Millis | None,
+    handler: str | None = None,
 ) -> JobChange | None:
-    """Plan the edit of a job whose parent was renamed or rescheduled; ``None`` if it needs none."""
+    """Plan the edit of a job whose parent was renamed or rescheduled; ``None`` if it needs none.
+
+    ``handler`` is the new name of its failure handler, if that was renamed.
+    """
     job = view.job
-    spec = follow_parents(job.spec, parents)
+    spec = replace(follow_parents(job.spec, parents), on_failure=handler or job.spec.on_failure)
     definition = JobDefinition(name=None, spec=spec)
     try:
         change = plan_edit(view, definition, now=now, last_planned=last_planned, wake=False)

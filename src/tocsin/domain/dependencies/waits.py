@@ -70,6 +70,11 @@ def await_parents(execution: Execution, now: Millis, needs: Sequence[Need] = ())
     )
 
 
+def is_handler_trigger(run: Execution) -> bool:
+    """Whether a failure has triggered a run. It needs no parent, and waits only for its lock."""
+    return run.trigger is TriggerKind.MANUAL and (run.context or NO_CONTEXT).handles is not None
+
+
 def run_after(child: Job, key: PeriodKey, origin: str, now: Millis) -> Execution:
     """Build a child's run for the period ``key``, which its unscheduled first parent has done.
 
@@ -107,6 +112,8 @@ def list_likely_needs(
 def decide(reader: PeriodReader, run: Execution, job: Job) -> Decision:
     """Check a waiting run's parents as they are now, and decide whether it goes on waiting."""
     now, wait = reader.now, run.parent_wait or ParentWait(since=run.due)
+    if is_handler_trigger(run):
+        return Decision(outcome=Outcome.START, wait=wait, check_at=now)
     key = PeriodKey(run.logical_time, find_trigger_id(run))
     checked = check_parents(reader, job, key, (run.context or NO_CONTEXT).origin, wait.needs)
     statuses = {check.status for check in checked}

@@ -245,6 +245,18 @@ class Execution(Value, frozen=True, kw_only=True, gc=False):
         return last.started_at - first.started_at + last.duration_ms
 
     @property
+    def peak_memory_bytes(self) -> int:
+        """The most memory that its command took in any attempt and on any runner; 0 if unknown."""
+        results = (
+            result
+            for attempt in self.attempts
+            if attempt.details
+            for result in (attempt.details, *attempt.shares.values())
+        )
+        sizes = (result.get("peak_memory_bytes") for result in results)
+        return max((size for size in sizes if isinstance(size, int)), default=0)
+
+    @property
     def waits_for_pool(self) -> bool:
         """Whether the execution is due but is waiting for capacity in its job's pool."""
         return self.state is _PENDING and self.available_at is None and self.reason is None
@@ -258,6 +270,11 @@ class Execution(Value, frozen=True, kw_only=True, gc=False):
     def is_custom(self) -> bool:
         """Whether it has its own body or parameters, and so does not do the job's usual work."""
         return self.input is not None or (self.context is not None and self.context.partial)
+
+    @property
+    def is_narrowed(self) -> bool:
+        """Whether it is for only some of the hosts of its job. No child accepts such a run."""
+        return self.context is not None and self.context.narrowed
 
     @property
     def is_repair(self) -> bool:

@@ -55,6 +55,16 @@ class RunContext(Value, frozen=True, kw_only=True, omit_defaults=True):
     """Whether the run came through a trigger URL. Runs from before format 7 do not record it."""
     done_runners: tuple[str, ...] = ()
     """With ``all_runners``, the runners on which an earlier run has done the period."""
+    runners: tuple[str, ...] = ()
+    """The only runners that may take the run, if its trigger has named any."""
+    narrowed: bool = False
+    """Whether ``runners`` narrows a job with ``all_runners``, so that the run is ``partial``."""
+    handles: str | None = None
+    """For a failure handler's run, the id of the failed run that has triggered it."""
+    handler_run: str | None = None
+    """For a failed run, the id of its failure handler's run."""
+    handler_skipped: str | None = None
+    """For a failed run, the ``Reason`` for which its failure handler did not start."""
 
 
 NO_CONTEXT = RunContext()

@@ -126,6 +126,7 @@ _encode_spec, _decode_spec = struct_codec(
         "usual",
         "after",
         "wait",
+        "on_failure",
         "params",
         "retention",
         "success_retention",

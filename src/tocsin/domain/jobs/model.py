@@ -110,6 +110,8 @@ class JobSpec(Value, frozen=True, kw_only=True, gc=False):
     """The jobs and monitors that each scheduled run waits for."""
     wait: Duration | None = None
     """How long it waits; ``None``: until the next fire time."""
+    on_failure: str | None = None
+    """The name of the job that each failed run triggers, its *failure handler*."""
     inherits_schedule: bool = False
     """Whether ``schedule`` is a copy of the first parent's, which the store keeps up to date."""
     managed_by: str | None = None

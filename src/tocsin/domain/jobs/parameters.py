@@ -1,9 +1,18 @@
 """A job's parameters: named texts that a trigger may set, and that the target reads."""
 
+import re
 from collections.abc import Mapping
-from typing import Any
+from typing import Any, Final
 
 from tocsin.domain.value import Value
+
+MAX_VALUE: Final = 1_000
+
+UNSAFE = re.compile(r"[\x00-\x1f\x7f-\x9f\u2028\u2029\ud800-\udfff]")
+"""The characters that no value may have."""
+
+PATH_STEPS = frozenset({".", ".."})
+"""The values that would change a URL's path."""
 
 
 class Parameter(Value, frozen=True, kw_only=True):

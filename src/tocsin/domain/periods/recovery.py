@@ -9,6 +9,7 @@ from collections.abc import Sequence
 from contextlib import suppress
 
 from tocsin.domain.executions.model import Execution, Reason, State, TriggerKind
+from tocsin.domain.executions.run_context import NO_CONTEXT
 from tocsin.domain.instant import MAX_INSTANT, Millis
 from tocsin.domain.jobs.model import Job
 from tocsin.domain.periods.reader import PeriodReader
@@ -42,8 +43,23 @@ def makes_up_for(
 
 
 def can_recover(job: Job, run: Execution) -> bool:
-    """Whether a run can make its job healthy: a success, and not a scheduled job's custom run."""
-    return run.state is State.SUCCEEDED and (job.spec.schedule.is_on_demand or not run.is_custom)
+    """Whether a run can make its job healthy: a success that does the job's usual work.
+
+    Any trigger does that of an unscheduled job, unless it is for only some of its hosts.
+    """
+    is_usual = not run.is_custom or (job.spec.schedule.is_on_demand and not run.is_narrowed)
+    return run.state is State.SUCCEEDED and is_usual
+
+
+def custom_run_covers(success: Execution, trouble: Execution | None) -> bool:
+    """Whether a success that ``can_recover`` refuses still ends the trouble of another run.
+
+    That run must be custom too. If the success is narrowed, it must include all that run's hosts.
+    """
+    if trouble is None or not trouble.is_custom:
+        return False
+    own, other = (set((run.context or NO_CONTEXT).runners) for run in (success, trouble))
+    return not success.is_narrowed or (trouble.is_narrowed and other <= own)
 
 
 def backfill_counts(

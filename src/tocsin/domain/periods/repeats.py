@@ -2,6 +2,7 @@
 
 from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence
+from itertools import takewhile
 from typing import NamedTuple
 
 from tocsin.domain.claims.misfire_and_overlap import fire_times_until, range_matches_schedule
@@ -156,7 +157,10 @@ def repeat_context(job: Job, before: Execution, period: Period) -> RunContext | 
         wait=None,
         covers=None,
         repair=False,
-        done_runners=(),
+        # To name a success is to ask for its repeat.
+        done_runners=() if before.state is State.SUCCEEDED else find_done_runners(period),
+        handler_run=None,
+        handler_skipped=None,
         at_most_once=None,
         variant=key.variant if before.input is None else "",
         trigger_id=key.trigger_id,
@@ -166,6 +170,13 @@ def repeat_context(job: Job, before: Execution, period: Period) -> RunContext | 
         # defaults since, they look custom, but the run must still release the job's children.
         for_children=context.for_children or (key.is_regular and bool(context.params)),
     )
+
+
+def find_done_runners(period: Period) -> tuple[str, ...]:
+    """Return the runners that have done their share of a period since its last whole success."""
+    runs = takewhile(lambda run: run.state is not State.SUCCEEDED, period.runs)
+    shares = (share for run in runs for attempt in run.attempts for share in attempt.shares.items())
+    return tuple(sorted({name for name, share in shares if share.get("status") == "succeeded"}))
 
 
 def is_range_lost(execution: Execution, job: Job) -> bool:

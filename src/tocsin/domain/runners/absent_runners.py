@@ -70,13 +70,16 @@ def review_runners(run: DeferredRun, registered: Sequence[Runner], now: Millis) 
     target, runners = command_target(run), progress_by_runner(run)
     if target is None or not command_runs.awaits_runner(run):
         return run
+    waits_for = target.deferral.waits_for
     if run.attempt.phase is Phase.WAITING:
-        absent = [runner for runner in registered if runner.is_selected_by(target)]
+        selected = [runner for runner in registered if runner.is_selected_by(target)]
+        absent = [runner for runner in selected if command_runs.is_wanted_on(run, runner.name)]
+        if selected and not absent:
+            waits_for = "a runner that was removed, or has lost the job's labels"
     else:
         waiting = {name for name, progress in runners.items() if progress.waiting}
         queued = {name for name in waiting if runners[name].queued}
         absent = [runner for runner in registered if runner.name in (waiting - queued or waiting)]
-    waits_for = target.deferral.waits_for
     if absent:
         named = [f"{runner.name} ({_obstacle(runner, run, target, now)})" for runner in absent]
         if (more := len(named) - _NAMED_RUNNERS) > 0:

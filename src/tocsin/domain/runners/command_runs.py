@@ -134,7 +134,7 @@ def can_assign(run: DeferredRun, runner: Runner, now: Millis) -> bool:
     if not is_eligible(run, runner):
         return False
     if run.attempt.phase is Phase.WAITING:
-        return not _needs_no_retry(run, runner.name)
+        return is_wanted_on(run, runner.name)
     progress = runner_progress(run, runner.name)
     return progress is not None and progress.waiting and now < run.attempt.start_by
 
@@ -164,7 +164,7 @@ def assign_to_runner(
         runners = {
             other: runners.get(other) or RunnerProgress(heartbeat_at=now)
             for other in names
-            if target.all_runners and not _needs_no_retry(run, other)
+            if target.all_runners and is_wanted_on(run, other)
         }
         if len(runners) > MAX_RUNNERS:
             error = (
@@ -405,12 +405,13 @@ def _combine_results(results: Mapping[str, WorkerResult]) -> WorkerResult:
     )
 
 
-def _needs_no_retry(run: DeferredRun, name: str) -> bool:
-    execution = run.execution
-    return name in (execution.context or NO_CONTEXT).done_runners or any(
-        attempt.shares.get(name, {}).get("status") in {"succeeded", "skipped"}
-        for attempt in execution.attempts
-    )
+def is_wanted_on(run: DeferredRun, name: str) -> bool:
+    """Whether a run's trigger allows a runner, and that runner has not done its share yet."""
+    execution, context = run.execution, run.execution.context or NO_CONTEXT
+    if context.runners and name not in context.runners:
+        return False
+    statuses = {attempt.shares.get(name, {}).get("status") for attempt in execution.attempts}
+    return name not in context.done_runners and statuses.isdisjoint({"succeeded", "skipped"})
 
 
 def _not_started_result(error: str) -> WorkerResult:

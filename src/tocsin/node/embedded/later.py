@@ -16,7 +16,7 @@ from tocsin.node.embedded.declared import declared
 
 _INHERITED = (
     *("retry", "delivery", "pool", "tags", "description", "owner", "links", "notify_output"),
-    *("retention", "success_retention", "expect", "track"),
+    *("retention", "success_retention", "expect", "track", "on_failure"),
 )
 """Not ``misfire``: no later run would make up for this one."""
 

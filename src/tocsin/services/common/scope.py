@@ -37,6 +37,8 @@ class CallerScope(Value, frozen=True, kw_only=True):
     """That of the enrolment token with which a host calls."""
     note: str | None = None
     """Why the caller acts; it is added to the audit entries of their actions."""
+    planned_jobs: frozenset[str] = frozenset()
+    """The names of the jobs that the request is certain to save, which ``on_failure`` may name."""
 
     @property
     def any_tags(self) -> tuple[str, ...] | None:

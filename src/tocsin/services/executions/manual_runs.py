@@ -1,55 +1,15 @@
-"""Executions that a trigger or a retry requests."""
-
-from collections.abc import Mapping
+"""What the audit log records of a trigger, and what a retry keeps of a run."""
 
 from tocsin.domain.errors import Conflict, InvalidInput
-from tocsin.domain.executions.model import Execution, State, TriggerKind, execution_id
+from tocsin.domain.executions.model import Execution, State
 from tocsin.domain.executions.run_context import NO_CONTEXT, RunContext, update_context
-from tocsin.domain.instant import Millis, format_instant
+from tocsin.domain.instant import format_instant
 from tocsin.domain.jobs.model import Job, Json
 from tocsin.domain.jobs.parameters import with_defaults
-from tocsin.domain.periods.identity import params_variant
 from tocsin.domain.periods.repeats import Repeat, repeat_context
 from tocsin.domain.periods.state import PeriodState
 from tocsin.domain.secrets.redaction import mask_sensitive
 from tocsin.services.jobs.parameters import read_values
-
-
-def manual_execution(
-    job: Job,
-    trigger: TriggerKind,
-    salt: str,
-    now: Millis,
-    body: str | None,
-    *,
-    params: Mapping[str, str] | None = None,
-    is_plain: bool = False,
-) -> Execution:
-    """Build an execution that is due now. ``is_plain`` means that it has no date or delivery."""
-    variant = params_variant(job.spec, params) if params else ""
-    is_extra = is_plain and body is None and not variant
-    return Execution(
-        id=execution_id(job.id, now, salt),
-        job_id=job.id,
-        job_name=job.name,
-        namespace=job.namespace,
-        job_version=job.version,
-        trigger=trigger,
-        fire_time=now,
-        due=now,
-        state=State.PENDING,
-        available_at=now,
-        lane=job.spec.lane,
-        exact=job.spec.claim_when_due,
-        input=body,
-        context=update_context(
-            None,
-            params=dict(params or {}) or None,
-            partial=bool(variant),
-            variant=variant,
-            extra=None if job.spec.schedule.is_on_demand else is_extra,
-        ),
-    )
 
 
 def describe_trigger(execution: Execution) -> Json:
@@ -59,6 +19,8 @@ def describe_trigger(execution: Execution) -> Json:
         details["fire_time"] = format_instant(execution.original_fire_time)
     if execution.context is not None and execution.context.params:
         details["params"] = mask_sensitive(execution.context.params)
+    if execution.context is not None and execution.context.runners:
+        details["runners"] = list(execution.context.runners)
     return details
 
 

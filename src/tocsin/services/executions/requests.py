@@ -29,12 +29,16 @@ from tocsin.services.jobs.indirect_changes import IndirectChanges, IndirectChang
 from tocsin.store.port import (
     ExecutionStore,
     IdempotentRequest,
+    NodeReader,
     PeriodStore,
+    RunnerReader,
 )
 from tocsin.store.port.executions import Guard, NamedPeriod
 
 
-class RequestStore(ExecutionStore, IndirectChangeStore, PeriodStore, Protocol):
+class RequestStore(
+    ExecutionStore, IndirectChangeStore, NodeReader, PeriodStore, RunnerReader, Protocol
+):
     """The store methods that requesting a run needs."""
 
 

@@ -11,16 +11,21 @@ from tocsin.domain.executions.model import (
     Execution,
     TriggerKind,
 )
+from tocsin.domain.executions.triggered_runs import manual_execution
+from tocsin.domain.formats import Feature
 from tocsin.domain.jobs.model import Job, Json
 from tocsin.domain.json_text import json_text
 from tocsin.domain.periods.effects import overtakes_schedule
 from tocsin.domain.periods.identity import PeriodKey
 from tocsin.domain.periods.reader import PeriodReader
 from tocsin.domain.periods.warnings import warn_of_trigger
+from tocsin.domain.runners.model import Runner
 from tocsin.domain.targets.base import Target
+from tocsin.domain.targets.command import CommandTarget
 from tocsin.services.common.idempotency import IdempotencyKey
+from tocsin.services.common.upgrade_guard import UpgradeGuard
 from tocsin.services.common.validation import validate_input
-from tocsin.services.executions.manual_runs import describe_trigger, manual_execution
+from tocsin.services.executions.manual_runs import describe_trigger
 from tocsin.services.executions.requests import RequestedExecution, RunRequestService
 from tocsin.services.executions.trigger_times import name_period
 from tocsin.services.jobs.parameters import read_values
@@ -28,6 +33,11 @@ from tocsin.services.jobs.schemas import TriggerIn
 from tocsin.services.jobs.targets.base import Problems
 from tocsin.services.jobs.targets.http import check_json_body
 from tocsin.store.port.executions import NamedPeriod
+
+NAMED_RUNNERS = 10
+
+_RUNNERS = Feature(8, "trigger", "runners")
+"""An older node would give the run to any of the job's runners."""
 
 
 class TriggerService(RunRequestService):
@@ -50,8 +60,18 @@ class TriggerService(RunRequestService):
         )
         salt = self._new_id() if key is None else key
         text, named = request.get("fire_time"), None
+        if runners := request.get("runners") or ():
+            (await UpgradeGuard.load(self._store)).require([_RUNNERS])
+            _require_own_runners(runners, job, await self._store.list_runners(job.namespace))
         execution = manual_execution(
-            job, TriggerKind.MANUAL, salt, now, body, params=params, is_plain=text is None
+            job,
+            TriggerKind.MANUAL,
+            salt,
+            now,
+            body,
+            params=params,
+            runners=runners,
+            is_plain=text is None,
         )
         warnings: Sequence[str] = ()
         is_alone = False
@@ -96,6 +116,20 @@ def _place_trigger(
     # An unscheduled job may have followers in a batch that is not stored completely.
     may_start = job.spec.schedule.is_on_demand or job.spec.after or reader.list_children(job.id, 1)
     return run, warn_of_trigger(reader, job, run, refuse_repeat=False), not may_start
+
+
+def _require_own_runners(names: Sequence[str], job: Job, registered: Sequence[Runner]) -> None:
+    """Raise ``InvalidInput`` unless a trigger's runners narrow those that the job selects."""
+    target = job.spec.target
+    if not isinstance(target, CommandTarget):
+        message = f"is not accepted by a {target.kind} job, which no runner takes; leave it out"
+        raise InvalidInput.of("runners", message, "conflict")
+    own = sorted(runner.name for runner in registered if runner.is_selected_by(target))
+    for index, name in enumerate(names):
+        if name not in own:
+            listed = ", ".join(own[:NAMED_RUNNERS]) + (", …" if own[NAMED_RUNNERS:] else "")
+            message = f"{name!r} is not a runner of this job, which has {listed or 'none'}"
+            raise InvalidInput.of(f"runners.{index}", message, "not_one_of")
 
 
 def _read_body(body: Json, target: Target) -> str | None:

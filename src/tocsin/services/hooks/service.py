@@ -18,13 +18,14 @@ from tocsin.domain.claims.queue_limits import admit_trigger
 from tocsin.domain.errors import Forbidden, NotFound, QueueFull, StoreError
 from tocsin.domain.executions.model import Execution, Reason, State, TriggerKind, execution_id
 from tocsin.domain.executions.run_context import update_context
+from tocsin.domain.executions.triggered_runs import manual_execution
 from tocsin.domain.hooks.model import DELIVERY, Hook, hash_text, new_token
 from tocsin.domain.hooks.refusals import Refusal, RefusalReason
 from tocsin.domain.instant import MINUTE, Millis
 from tocsin.domain.jobs.model import Job, JobStatus, Json
 from tocsin.services.common.scope import AuditedService, CallerScope
 from tocsin.services.common.store_wait import OrderedRetries
-from tocsin.services.executions.manual_runs import describe_trigger, manual_execution
+from tocsin.services.executions.manual_runs import describe_trigger
 from tocsin.services.executions.service import ExecutionService
 from tocsin.services.hooks.deliveries import Delivery
 from tocsin.services.jobs.indirect_changes import IndirectChanges, IndirectChangeStore

@@ -29,6 +29,7 @@ from tocsin.services.jobs.dependencies import (
     require_inherited_interval,
     sort_parents_first,
 )
+from tocsin.services.jobs.failure_handlers import HandlerFinder
 from tocsin.services.jobs.namespace_limits import LimitCache
 from tocsin.services.jobs.runner_managed import split_paused
 from tocsin.services.pools.service import load_pool_names, require_pool
@@ -114,6 +115,10 @@ class CreationValidator(ScopedService):
         reader = self.new_parser(now)
         groups, cycles = await sort_parents_first(items)
         parents = ParentFinder(self._store, self._scope) if len(groups) > 1 else None
+        # A batch is stored as a whole, so a handler may even come after a job that names it.
+        names = (item.get("name") for item in items if isinstance(item, dict))
+        planned = frozenset(name for name in names if isinstance(name, str))
+        validator = self.with_scope(replace(self._scope, planned_jobs=planned))
         order = [index for group in groups for index in group]
         new_jobs: dict[int, NewJob] = {}
         problems = [
@@ -123,7 +128,8 @@ class CreationValidator(ScopedService):
         ]
         for start in range(0, len(order), BATCH_SLICE):
             indexes = order[start : start + BATCH_SLICE]
-            checked = await self.validate_many(reader, [items[index] for index in indexes], parents)
+            part = [items[index] for index in indexes]
+            checked = await validator.validate_many(reader, part, parents)
             for index, outcome in zip(indexes, checked, strict=True):
                 if isinstance(outcome, NewJob):
                     new_jobs[index] = outcome
@@ -167,6 +173,7 @@ class CreationValidator(ScopedService):
         pools: set[str] | None = None
         calendars: Mapping[str, OpenDays] = {}
         channels: Sequence[Document] = ()
+        handlers = HandlerFinder(self._store, self._scope)
         if named := named_parents(items):
             parents = parents or ParentFinder(self._store, self._scope)
             await parents.load_ancestors(named)
@@ -180,6 +187,8 @@ class CreationValidator(ScopedService):
                 if new.job.spec.after:
                     parents = parents or ParentFinder(self._store, self._scope)
                     new = await self._with_parents(new, parents)
+                if new.job.spec.on_failure:
+                    new = await _with_handler(new, handlers)
                 if runner:
                     new = mark_managed(new, runner, paused=paused)
                 spec = new.job.spec
@@ -211,6 +220,7 @@ class CreationValidator(ScopedService):
             else:
                 # Encoded here, where the loop is paced, and only once.
                 checked.append(new if new.written else replace(new, written=new.text))
+                handlers.earlier.add(new.job.name)
                 if parents is not None:
                     parents.add(new.job)
         return checked
@@ -224,6 +234,15 @@ class CreationValidator(ScopedService):
         require_inherited_interval(spec, self._defaults.min_interval)
         definition = JobDefinition(name=job.name, spec=spec)
         return plan_create(definition, job_id=job.id, namespace=job.namespace, now=job.created_at)
+
+
+async def _with_handler(new: NewJob, handlers: HandlerFinder) -> NewJob:
+    """Check a new job's failure handler, and plan the job again if it named that by its id."""
+    job = new.job
+    if (spec := await handlers.resolve(job.name, job.spec)) is job.spec:
+        return new
+    definition = JobDefinition(name=job.name, spec=spec)
+    return plan_create(definition, job_id=job.id, namespace=job.namespace, now=job.created_at)
 
 
 def _with_calendar(new: NewJob, calendars: Mapping[str, OpenDays]) -> NewJob:

@@ -277,29 +277,41 @@ async def sort_parents_first(
 def parents_first(items: Sequence[object]) -> tuple[list[list[int]], dict[int, InvalidInput]]:
     """Group the indexes of unvalidated definitions so that each job follows its parents' groups.
 
-    Also returns an error for the jobs of cycles. Other blocked jobs are the last group.
+    A job follows its failure handler too, unless that waits for the job. Also returns an error for
+    the jobs of cycles. Other blocked jobs are the last group.
     """
     named = {
         index: list(_parent_names(item))
         for index, item in enumerate(items)
         if isinstance(item, dict) and "after" in item
     }
-    if not named:
+    handlers = {
+        index: handler
+        for index, item in enumerate(items)
+        if isinstance(item, dict) and isinstance(handler := item.get("on_failure"), str)
+    }
+    if not (named or handlers):
         return [list(range(len(items)))], {}
     names = [item.get("name") if isinstance(item, dict) else None for item in items]
     indexes = {name: index for index, name in enumerate(names) if isinstance(name, str)}
-    sorter = TopologicalSorter(
-        {
-            index: [indexes[parent] for parent in named.get(index, ()) if parent in indexes]
-            for index in range(len(items))
-        }
-    )
-    with suppress(CycleError):  # The jobs that no cycle blocks are sorted all the same.
-        sorter.prepare()
-    groups = []
-    while ready := sorter.get_ready():
-        groups.append(sorted(ready))
-        sorter.done(*ready)
+
+    def sort(with_handler: Collection[int]) -> list[list[int]]:
+        sorter = TopologicalSorter[int]()
+        for index in range(len(items)):
+            first = [*named.get(index, ()), *([handlers[index]] if index in with_handler else ())]
+            sorter.add(index, *(indexes[name] for name in first if name in indexes))
+        with suppress(CycleError):  # The jobs that no cycle blocks are sorted all the same.
+            sorter.prepare()
+        groups = []
+        while ready := sorter.get_ready():
+            groups.append(sorted(ready))
+            sorter.done(*ready)
+        return groups
+
+    groups = sort(handlers)
+    placed = {index for group in groups for index in group}
+    if not placed.issuperset(handlers):
+        groups = sort(placed & handlers.keys())
     blocked = named.keys() - {index for group in groups for index in group}
     # Each blocked job has a blocked parent. Following only the first finds enough of the cycles.
     first_parents = {

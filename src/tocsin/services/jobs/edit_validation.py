@@ -17,6 +17,7 @@ from tocsin.services.common.upgrade_guard import UpgradeGuard, added_job_feature
 from tocsin.services.credentials.cache import CredentialCatalog
 from tocsin.services.jobs.definitions import JobDefaults, read_definition
 from tocsin.services.jobs.dependencies import ParentFinder, require_inherited_interval
+from tocsin.services.jobs.failure_handlers import HandlerFinder
 from tocsin.services.jobs.namespace_limits import LimitCache
 from tocsin.services.jobs.runner_managed import require_maintainer, split_paused
 from tocsin.services.pools.service import load_pool_names, require_pool
@@ -71,6 +72,10 @@ class EditValidator(ScopedService):
         if definition.spec.after:
             spec = await ParentFinder(self._store, self._scope).resolve(definition.spec, job)
             require_inherited_interval(spec, self._defaults.min_interval, job)
+            definition = replace(definition, spec=spec)
+        if definition.spec.on_failure:
+            handlers = HandlerFinder(self._store, self._scope)
+            spec = await handlers.resolve(definition.name, definition.spec, job)
             definition = replace(definition, spec=spec)
         limits = await self._namespace_limits.get()
         schedule = keep_pins(job.spec.schedule, definition.spec.schedule)

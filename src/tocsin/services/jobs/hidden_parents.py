@@ -1,4 +1,4 @@
-"""Removes the names of parents that a key with tags cannot see from what it reads.
+"""Removes the names of parents and failure handlers that a key with tags cannot see.
 
 Fields get the parent's id instead, which a definition may send back to keep that parent. A record
 whose texts name parents lists those in ``awaited``.
@@ -151,6 +151,8 @@ def _conceal_field(name: str, value: Any, parents: _Parents) -> Any:
         return value
     if name == "awaited":
         return [parent for parent in value if not parents.find_stand_ins([Awaited(**parent)])]
+    if name == "on_failure" and isinstance(value, str):
+        return parents.conceal_name(JOB, value)
     if name in {"after", "parents"} and isinstance(value, list | tuple):
         return [_conceal_parent(parent, parents) for parent in value]
     return _conceal(value, parents)

@@ -37,6 +37,7 @@ from tocsin.store.port import (
     DocumentStore,
 )
 from tocsin.store.port.documents import ResourceUser
+from tocsin.store.port.write_cost import JOBS_PER_READ
 
 
 class IndirectChangeStore(
@@ -98,7 +99,7 @@ class IndirectChanges(AuditedService[IndirectChangeStore]):
 
     async def review_run(self, job: Job, run: Execution) -> list[AuditEntry]:
         """Review a requested run, whose success starts followers and releases waiting runs."""
-        if not (run.counts_for_children or job.spec.schedule.is_on_demand):
+        if run.is_narrowed or not (run.counts_for_children or job.spec.schedule.is_on_demand):
             return []
         return await self.review_runs([Runs(job, run.logical_time, run.logical_time)], job)
 
@@ -150,6 +151,8 @@ class IndirectChanges(AuditedService[IndirectChangeStore]):
         audit, checked = list[AuditEntry](), set[Schedule]()
         if isinstance(before, Job) and isinstance(after, Job) and gains_trigger(before, after):
             audit = await self.review_trigger_source("job.link", after)
+        if isinstance(before, Job) and isinstance(after, Job) and before.name != after.name:
+            audit += await self._review_handler_rename(before, after)
         if not affects_children(before, after):
             return audit
         starts_standbys = affects_standbys(before, after)
@@ -170,6 +173,17 @@ class IndirectChanges(AuditedService[IndirectChangeStore]):
             diff = masked_diff(spec_to_json(old.spec), spec_to_json(new))
             audit.append(self._entry("job.update", _subject(old), _name(after), *diff))
             walk.descend(follower, InheritedFields(old.name, schedule))
+        return audit
+
+    async def _review_handler_rename(self, before: Job, after: Job) -> list[AuditEntry]:
+        """Review the rename of a failure handler, which the jobs that name it take over."""
+        audit, last = list[AuditEntry](), ""
+        diff = {"on_failure": before.name}, {"on_failure": after.name}
+        while page := await self._store.list_handled_jobs(before, after=last, limit=JOBS_PER_READ):
+            for job in page:
+                require_reach(self._scope, job, edit=True)
+                audit.append(self._entry("job.update", _subject(job), _name(after), *diff))
+            last = page[-1].id
         return audit
 
     async def review_days(

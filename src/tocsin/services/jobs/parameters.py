@@ -1,6 +1,5 @@
 """Validation of a job's parameters, and of the values that a trigger gives them."""
 
-import re
 from collections.abc import Mapping
 from difflib import get_close_matches
 from typing import Annotated, Any, Final, TypeAlias
@@ -10,16 +9,13 @@ from typing_extensions import TypedDict
 
 from tocsin.domain.calls.placeholders import PARAM, PARAM_NAME
 from tocsin.domain.errors import InvalidInput
-from tocsin.domain.jobs.parameters import Parameter, with_defaults
+from tocsin.domain.jobs.parameter_patterns import matches, pattern_problem
+from tocsin.domain.jobs.parameters import MAX_VALUE, PATH_STEPS, UNSAFE, Parameter, with_defaults
 from tocsin.domain.targets.base import Target
 from tocsin.services.common.validation import STRICT, add_problem
-from tocsin.services.jobs.parameter_patterns import matches, pattern_problem
 from tocsin.services.jobs.targets.base import Problems
 
 MAX_PARAMS: Final = 20
-MAX_VALUE: Final = 1_000
-
-_UNSAFE = re.compile(r"[\x00-\x1f\x7f-\x9f\u2028\u2029\ud800-\udfff]")
 
 ParamValue: TypeAlias = Annotated[
     Any, Field(description="Text; a number or boolean becomes its JSON text.")
@@ -125,9 +121,9 @@ def _read_value(value: object, pattern: str | None, field: str, problems: Proble
     text = str(value).lower() if isinstance(value, bool) else str(value)
     if len(text) > MAX_VALUE:
         add_problem(problems, field, f"must be at most {MAX_VALUE:,} characters", "too_long")
-    elif _UNSAFE.search(text):
+    elif UNSAFE.search(text):
         add_problem(problems, field, "must not contain a line break or control character")
-    elif text in {".", ".."}:
+    elif text in PATH_STEPS:
         add_problem(problems, field, f"must not be {text!r}, which would change a URL's path")
     elif pattern is not None and not matches(pattern, text):
         add_problem(problems, field, f"must match the pattern {pattern}", "pattern")

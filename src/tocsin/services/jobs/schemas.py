@@ -302,6 +302,15 @@ class JobIn(TypedDict, total=False):
         Duration,
         Field(description="How long a run waits; up to 31 days. By default until the next run."),
     ]
+    on_failure: Annotated[
+        str | None,
+        Field(
+            pattern=NAME_PATTERN,
+            max_length=100,
+            description="The job that each failed run triggers. If it declares them, it gets the "
+            "parameters `failed_job`, `failed_run`, `failed_fire_time` and `failed_error`.",
+        ),
+    ]
     retention: Annotated[
         Duration,
         Field(
@@ -371,6 +380,15 @@ class TriggerIn(TypedDict, total=False):
             description="The past time to run for: an instant, or a local time or date in the "
             "job's time zone. A date means its scheduled time on that day, or else 00:00.",
             examples=["2026-12-03"],
+        ),
+    ]
+    runners: Annotated[
+        list[Annotated[str, Field(min_length=1, max_length=100)]] | None,
+        Field(
+            min_length=1,
+            max_length=100,
+            description="The names of the only runners that may take this run. They must be among "
+            "the job's. With `all_runners`, the run then completes no period, and starts no child.",
         ),
     ]
 

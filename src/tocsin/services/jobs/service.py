@@ -1,6 +1,6 @@
 """Operations on jobs."""
 
-from collections.abc import Awaitable, Callable, Sequence
+from collections.abc import Awaitable, Callable, Collection, Sequence
 from functools import partial
 from typing import Any, Protocol, Self, TypeAlias
 
@@ -38,6 +38,7 @@ from tocsin.services.jobs.creation_validation import CreationValidator
 from tocsin.services.jobs.definitions import JobDefaults, merge_patch
 from tocsin.services.jobs.dependencies import ParentFinder
 from tocsin.services.jobs.edit_validation import EditValidator
+from tocsin.services.jobs.failure_handlers import HandlerFinder
 from tocsin.services.jobs.indirect_changes import require_reach
 from tocsin.services.jobs.lookup import JobLookup, LookupStore, job_not_found_error
 from tocsin.services.jobs.namespace_limits import LimitCache
@@ -346,16 +347,23 @@ class JobService(JobLookup[_Store]):
         for view in views:
             require_reach(self._scope, view.job, edit=True)
             await ParentFinder(self._store, self._scope).require_no_children(view.job, besides=ids)
+            await HandlerFinder(self._store, self._scope).require_unused(view.job, besides=ids)
         changes = [lifecycle.plan_delete(view, now=now) for view in views]
         await self._writer.delete_with_runner(runner, views, changes, entry)
 
-    async def delete(self, ref: str, *, match: VersionCondition | None = None) -> JobView:
-        """Delete a job. Its executions are kept until the retention period ends."""
+    async def delete(
+        self, ref: str, *, match: VersionCondition | None = None, besides: Collection[str] = ()
+    ) -> JobView:
+        """Delete a job. Its executions are kept until the retention period ends.
+
+        The jobs with the ids ``besides`` may name it as their handler, since they are deleted too.
+        """
 
         async def decide(view: JobView, now: Millis) -> JobChange | None:
             self._scope.require_target(view.job.spec.target)
             await require_maintainer(self._store, self._scope, view.job)
             await ParentFinder(self._store, self._scope).require_no_children(view.job)
+            await HandlerFinder(self._store, self._scope).require_unused(view.job, besides=besides)
             return lifecycle.plan_delete(view, now=now)
 
         return await self._change_with_retry(ref, match, decide, "job.delete")
@@ -367,6 +375,7 @@ class JobService(JobLookup[_Store]):
             last = view.last_execution
             if last is not None and (last.finished_at or now) >= since:
                 raise Conflict(f"job {view.job.name!r} has run again")
+            await HandlerFinder(self._store, self._scope).require_unused(view.job)
             await require_maintainer(self._store, self._scope, view.job)
             return lifecycle.plan_delete(view, now=now)
 

@@ -41,6 +41,7 @@ from tocsin.store.port.monitors import (
     monitor_taken_error,
     require_monitor_capacity,
 )
+from tocsin.store.port.write_cost import JOBS_PER_READ
 
 T = TypeVar("T")
 
@@ -67,6 +68,7 @@ class DraftStore(StoreProxy):
         """Each changed job by its former name."""
         self._written_jobs: dict[str, Job] = {}
         """The new and changed jobs by name."""
+        self._handled: dict[str, list[Job]] = {}
         self._children: dict[tuple[str, str], list[Job]] = {}
         """Those of them that have parents, by each parent's kind and name."""
         self._read_jobs: dict[str, Job] = {}
@@ -231,6 +233,20 @@ class DraftStore(StoreProxy):
         unchanged = (job for job in stored if job.name not in self._written_jobs)
         return [*unchanged, *self._children.get(key, ())][:limit]
 
+    async def list_handled_jobs(
+        self, handler: Job, *, after: str = "", limit: int
+    ) -> Sequence[Job]:
+        """List the jobs that name a failure handler, as the draft has written them."""
+        written = self._written_jobs
+        found = list(self._handled.get(handler.name, ()))
+        cursor, count = after, len(found) + limit
+        while len(found) < count and (
+            page := await self._store.list_handled_jobs(handler, after=cursor, limit=JOBS_PER_READ)
+        ):
+            found += (job for job in page if job.name not in written)
+            cursor = page[-1].id
+        return sorted((job for job in found if job.id > after), key=lambda job: job.id)[:limit]
+
     async def list_followers(
         self, origin: Job | Monitor, cursor: FollowerCursor, *, unscheduled: bool = False
     ) -> tuple[Sequence[Follower], FollowerCursor | None]:
@@ -251,6 +267,8 @@ class DraftStore(StoreProxy):
 
     def _write_job(self, job: Job) -> None:
         self._written_jobs[job.name] = job
+        if job.spec.on_failure and job.status is not JobStatus.DELETED:
+            self._handled.setdefault(job.spec.on_failure, []).append(job)
         for parent in () if job.status is JobStatus.DELETED else job.spec.after:
             self._children.setdefault((parent.kind.value, parent.name), []).append(job)
 

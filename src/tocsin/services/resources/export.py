@@ -58,7 +58,7 @@ async def export_resources(
                 continue
             definition = _define(handler, resource.name, resource.stored)
             export.resources.setdefault(plural(kind), []).append(definition)
-            if kind == JOB and resource.stored.spec.after:
+            if kind == JOB and (resource.stored.spec.after or resource.stored.spec.on_failure):
                 children.append((resource.stored, definition))
             secrets.update(
                 reference.name
@@ -84,20 +84,24 @@ async def _detach_children(
     children: Sequence[tuple[Job, dict[str, Any]]],
     ended: Mapping[tuple[str, str], dict[str, str]],
 ) -> None:
-    """Remove ended parents from their children's definitions, which another server would refuse.
+    """Remove ended parents and handlers from definitions, which another server would refuse.
 
     The children are paused, because they would no longer wait. Each parent's note names them.
     """
     detached: dict[tuple[str, str], list[str]] = defaultdict(list)
+    unhandled: dict[str, list[str]] = defaultdict(list)
     for job, definition in children:
         spec = job.spec
         lost = [parent for parent in spec.after if (parent.kind, parent.name) in ended]
-        if not lost:
-            continue
         for parent in lost:
             detached[parent.kind, parent.name].append(job.name)
-        definition.clear()
-        definition.update(_define(handler, job.name, _detach(job, lost)))
+        if lost:
+            definition.clear()
+            definition.update(_define(handler, job.name, _detach(job, lost)))
+        if (JOB, spec.on_failure) in ended:
+            unhandled[definition.pop("on_failure")].append(job.name)
+    for name, names in unhandled.items():
+        ended[JOB, name]["reason"] += f"; exported without this on_failure: {', '.join(names)}"
     for key, names in detached.items():
         ended[key]["reason"] += f"; exported as paused, without this parent: {', '.join(names)}"
 

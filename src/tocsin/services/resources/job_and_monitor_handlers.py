@@ -104,13 +104,17 @@ class JobHandler(Handler[Job]):
         groups, cycles = parents_first([definition for _, definition in pending])
         for index, error in cycles.items():
             pending[index][0].fail(error)
+        # A handler that waits for its job is saved later. A step's plan has found its handler.
+        planned = {step.name for step, _ in pending}
+        planned.update(step.after.stored.spec.on_failure or "" for step, _ in pending if step.after)
+        jobs = self._jobs.with_scope(replace(self._scope, planned_jobs=frozenset(planned)))
         starts = [(group, at) for group in groups for at in range(0, len(group), BATCH)]
         for group, start in starts:
             batch = [pending[index] for index in group[start : start + BATCH]]
             versions = await self._expected_versions([step for step, _ in batch])
             for step, definition in batch:
                 if step.renamed_from:
-                    await self._rename(step, definition, versions.get(step.name))
+                    await _rename_job(jobs, step, definition, versions.get(step.name))
             batch = [(step, definition) for step, definition in batch if not step.renamed_from]
             items = [
                 {**definition, "if_version": versions[step.name]}
@@ -119,7 +123,7 @@ class JobHandler(Handler[Job]):
                 for step, definition in batch
             ]
             creations = {step.name: step.creation for step, _ in batch}
-            outcomes = await JobUpserter(self._jobs).put(items, creations=creations)
+            outcomes = await JobUpserter(jobs).put(items, creations=creations)
             for (step, _), outcome in zip(batch, outcomes, strict=True):
                 if isinstance(outcome, UpsertedJob):
                     _note_saved(step, outcome.job, outcome.warnings)
@@ -131,12 +135,6 @@ class JobHandler(Handler[Job]):
         for step, job in saved:
             step.warning = step.warning or warnings.get(job.id)
 
-    async def _rename(self, step: Step[Job], definition: object, version: int | None) -> None:
-        match = VersionCondition(versions=frozenset({version})) if version else None
-        with step.catching():
-            saved = await self._jobs.put(step.ref, definition, match=match)
-            _note_saved(step, saved.view.job, saved.view.warnings)
-
     @override
     def saving_order(self, steps: Sequence[Step[Job]]) -> Iterator[Sequence[Step[Job]]]:
         pending = to_save(steps)
@@ -146,7 +144,7 @@ class JobHandler(Handler[Job]):
     async def _expected_versions(self, steps: Sequence[Step[Job]]) -> dict[str, int]:
         """Return the versions that updates require.
 
-        The edit of a parent or calendar in an earlier step gives a job a new version.
+        The edit of a parent, handler or calendar in an earlier step gives a job a new version.
         """
         planned = {
             step.name: step.before.stored for step in steps if step.planned_version and step.before
@@ -154,7 +152,7 @@ class JobHandler(Handler[Job]):
         followers = {
             job.id: name
             for name, job in planned.items()
-            if job.spec.after or job.spec.schedule.calendar
+            if job.spec.after or job.spec.on_failure or job.spec.schedule.calendar
         }
         found = await self._jobs.find_by_refs(list(followers)) if followers else {}
         wanted = {step.name: step.after.stored.spec for step in steps if step.after}
@@ -167,22 +165,23 @@ class JobHandler(Handler[Job]):
             same_parents = len(job.spec.after) == len(old.after) and all(
                 parent in (*old.after, *wanted[name].after) for parent in job.spec.after
             )
-            if (
-                same_times
-                and same_parents
-                and (replace(job.spec, schedule=old.schedule, after=old.after) == old)
-            ):
+            same_handler = job.spec.on_failure in (old.on_failure, wanted[name].on_failure)
+            rest = replace(
+                job.spec, schedule=old.schedule, after=old.after, on_failure=old.on_failure
+            )
+            if same_times and same_parents and same_handler and rest == old:
                 planned[name] = job
         return {name: job.version for name, job in planned.items()}
 
     @override
-    async def delete(self, name: str) -> str | None:
-        return "; ".join((await self._jobs.delete(name)).warnings) or None
+    async def delete(self, name: str, besides: Collection[str] = ()) -> str | None:
+        return "; ".join((await self._jobs.delete(name, besides=besides)).warnings) or None
 
     @override
     def deletion_order(self, resources: Sequence[Resource[Job]]) -> Sequence[Resource[Job]]:
         links = [
             {"name": resource.name, "after": parent_job_names(resource.stored.spec)}
+            | {"on_failure": resource.stored.spec.on_failure}
             for resource in resources
         ]
         return [resources[index] for group in parents_first(links)[0][::-1] for index in group]
@@ -252,6 +251,15 @@ class JobHandler(Handler[Job]):
     @override
     async def check_references(self, stored: Job) -> None:
         await self._jobs.check_references(stored.spec)
+
+
+async def _rename_job(
+    jobs: JobService, step: Step[Job], definition: object, version: int | None
+) -> None:
+    match = VersionCondition(versions=frozenset({version})) if version else None
+    with step.catching():
+        saved = await jobs.put(step.ref, definition, match=match)
+        _note_saved(step, saved.view.job, saved.view.warnings)
 
 
 def _note_saved(step: Step[Job], job: Job, warnings: Sequence[str]) -> None:

@@ -20,7 +20,12 @@ from tocsin.services.resources.renames import (
     warn_of_twins,
     warn_of_unnamed_renames,
 )
-from tocsin.services.resources.saving import delete_resource, save_steps
+from tocsin.services.resources.saving import (
+    delete_resource,
+    delete_step,
+    find_handled_deletions,
+    save_steps,
+)
 from tocsin.services.resources.schemas import ApplyIn
 from tocsin.services.resources.steps import Step, StepAction
 from tocsin.services.workers.workspace import Workspace
@@ -82,11 +87,14 @@ class Planner:
             )
         # A resource that failed may be the renamed version of one to delete.
         failed = any(step.error for step in plan.steps)
+        handled = find_handled_deletions(changes)
         for step in (step for step in changes if step.action is StepAction.DELETE):
             with step.catching():
                 if failed:
                     raise _prune_error()
-                await self._workspace.save(delete_resource, self._scope, step.kind, step.name)
+                await self._workspace.save(
+                    delete_resource, self._scope, step.kind, step.name, handled[step.name]
+                )
             failed = step.error is not None  # It may refer to later deletions.
         await self._save_owners(ownership.find_changes(plan.steps))
         return plan
@@ -285,10 +293,11 @@ def _refuse(
 
 async def _draft_deletions(steps: Sequence[Step[Any]], drafted: Handlers) -> None:
     """Make the deletions in the draft, and mark every step with an error as refused."""
+    handled = find_handled_deletions(steps)
     for step in steps:
         if step.action is StepAction.DELETE and not step.error:
             with step.catching():
-                step.warning = await drafted[step.kind].delete(step.name)
+                step.warning = await delete_step(drafted[step.kind], step.name, handled[step.name])
         if step.error:
             step.action, step.differences, step.warning = StepAction.REFUSE, (), None
 

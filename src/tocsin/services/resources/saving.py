@@ -1,14 +1,17 @@
 """The changes of an applied file, which the worker has the node make in small parts."""
 
-from collections.abc import Iterator, Sequence
+from collections import defaultdict
+from collections.abc import Collection, Iterator, Sequence
 from typing import Any
 
 import orjson
 
+from tocsin.domain.resources.kinds import JOB
 from tocsin.services.common.scope import CallerScope
 from tocsin.services.resource_services import ResourceServices
 from tocsin.services.resources.handlers import make_handlers
-from tocsin.services.resources.steps import Handler, Step
+from tocsin.services.resources.job_and_monitor_handlers import JobHandler
+from tocsin.services.resources.steps import Handler, Step, StepAction
 from tocsin.services.workers.workspace import Workspace
 
 PART_STEPS = 250
@@ -47,7 +50,26 @@ async def _save_part(
 
 
 async def delete_resource(
-    services: ResourceServices, scope: CallerScope, kind: str, name: str
+    services: ResourceServices, scope: CallerScope, kind: str, name: str, handled: Collection[str]
 ) -> None:
-    """Delete a resource of any kind."""
-    await make_handlers(services, scope)[kind].delete(name)
+    """Like ``delete_step``, on the node."""
+    await delete_step(make_handlers(services, scope)[kind], name, handled)
+
+
+async def delete_step(handler: Handler[Any], name: str, handled: Collection[str]) -> str | None:
+    """Delete a resource of any kind. ``handled`` is its entry of ``find_handled_deletions``."""
+    if isinstance(handler, JobHandler):
+        return await handler.delete(name, handled)
+    return await handler.delete(name)
+
+
+def find_handled_deletions(steps: Sequence[Step[Any]]) -> defaultdict[str, list[str]]:
+    """Return the ids of the jobs to delete, by the name of their failure handler.
+
+    A handler that also runs after such a job is deleted before it.
+    """
+    found = defaultdict[str, list[str]](list)
+    for step in steps:
+        if step.kind == JOB and step.action is StepAction.DELETE and step.before:
+            found[step.before.stored.spec.on_failure].append(step.before.stored.id)
+    return found

@@ -113,6 +113,7 @@ class StoreProxy(ABC):
     list_children = _read(ResourceStore.list_children)
     list_deliveries = _read(ResourceStore.list_deliveries)
     list_documents = _read(ResourceStore.list_documents)
+    list_handled_jobs = _read(ResourceStore.list_handled_jobs)
     list_ended_pauses = _read(ResourceStore.list_ended_pauses)
     list_followers = _read(ResourceStore.list_followers)
     count_jobs_by_health = _read(ResourceStore.count_jobs_by_health)

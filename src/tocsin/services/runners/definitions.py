@@ -24,6 +24,8 @@ def build_definition(
     job = {key: fields[key] for key in JOB_KEYS if key in fields}
     if "after" in job:
         job["after"] = _name_parents(runner, job["after"], siblings)
+    if "on_failure" in job:
+        job["on_failure"] = _name_sibling(runner, job["on_failure"], siblings, "on_failure")
     target = {key: fields[key] for key in TARGET_KEYS if key in fields}
     return {**job, "name": name, "target": {**target, "command": command, "runner": [runner]}}
 
@@ -32,15 +34,22 @@ def _name_parents(runner: str, after: object, siblings: Collection[str]) -> list
     """Return the job names for ``after``, whose entries name commands or their jobs."""
     if not isinstance(after, list) or not all(isinstance(entry, str) for entry in after):
         raise InvalidInput.of("after", 'must list commands of this runner, such as ["backup"]')
-    names = []
-    for index, entry in enumerate(after):
-        name = managed_job_name(runner, entry)
-        if name not in siblings and entry not in siblings:
-            raise InvalidInput.of(
-                f"after.{index}",
-                f"{entry[:100]!r} has no job in this runner's files; name a command that has "
-                "`schedule` or `after`",
-                "not_found",
-            )
-        names.append(name if name in siblings else entry)
-    return names
+    return [
+        _name_sibling(runner, entry, siblings, f"after.{index}")
+        for index, entry in enumerate(after)
+    ]
+
+
+def _name_sibling(runner: str, entry: object, siblings: Collection[str], field: str) -> str:
+    """Return the name of the job of a command, which may be given as that name already."""
+    text = str(entry)
+    if (name := managed_job_name(runner, text)) in siblings:
+        return name
+    if text not in siblings:
+        raise InvalidInput.of(
+            field,
+            f"{text[:100]!r} has no job in this runner's files; name a command that has "
+            "`schedule` or `after`",
+            "not_found",
+        )
+    return text

@@ -75,7 +75,7 @@ def _list_changes(line: CronLine, command: Command) -> list[str]:
         "variables": all(
             line.settings.get(name, text) == text for name, text in command.env.items()
         ),
-        **dict.fromkeys(command.job.keys() & {"after", "pool"}, False),
+        **dict.fromkeys(command.job.keys() & {"after", "on_failure", "pool"}, False),
         "timeout": command.timeout is None,
         "directory": command.directory is None,
     }

@@ -21,7 +21,7 @@ JOB_KEYS = (
     *("schedule", "description", "overlap", "misfire", "retry", "delivery", "pool", "tags"),
     *("owner", "links", "metadata", "notify_output", "retention", "success_retention", "paused"),
     *("track", "expect", "usual"),
-    *("after", "wait"),
+    *("after", "wait", "on_failure"),
 )
 TARGET_KEYS = (
     *("start_timeout", "heartbeat_timeout", "on_silence", "success_keywords", "failure_keywords"),

@@ -60,6 +60,11 @@ class ChildReader(Protocol):
     async def list_children(self, parent_id: str, *, limit: int) -> Sequence[Job]:
         """List the jobs whose ``after`` names a job or monitor, oldest first."""
 
+    async def list_handled_jobs(
+        self, handler: Job, *, after: str = "", limit: int
+    ) -> Sequence[Job]:
+        """List the jobs whose ``on_failure`` names a job, by id, from behind the id ``after``."""
+
     async def count_generations_below(self, job_id: str, *, limit: int) -> int:
         """Return the length of the longest chain of a job's descendants, up to ``limit``."""
 

@@ -23,6 +23,8 @@ class OperationKind(StrEnum):
     """Gives the new days of the calendar ``namespace/name`` to its jobs and monitors."""
     PARENT_EDIT = "parent_edit"
     """Writes a parent's edit to the links of its children."""
+    HANDLER_RENAME = "handler_rename"
+    """Writes the new names of a namespace's failure handlers to the jobs that name them."""
     FOLLOWER_START = "follower_start"
     """Creates the runs of a parent's followers, after its success."""
     WAKEUP = "wakeup"

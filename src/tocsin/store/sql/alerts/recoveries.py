@@ -14,7 +14,13 @@ from tocsin.domain.alerts.signal import SignalKind
 from tocsin.domain.executions.model import Execution, Reason, State, TriggerKind
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.model import Job
-from tocsin.domain.periods.recovery import backfill_counts, can_recover, makes_up_for, stands_for
+from tocsin.domain.periods.recovery import (
+    backfill_counts,
+    can_recover,
+    custom_run_covers,
+    makes_up_for,
+    stands_for,
+)
 from tocsin.store.sql.alerts.job_activity import RECENT, find_unrecovered, load_down_subjects
 from tocsin.store.sql.alerts.signals import add_signals, find_alerting_subjects
 from tocsin.store.sql.backfills.tables import NO_BACKFILL
@@ -90,39 +96,38 @@ def counts_for_job(tx: Transaction, success: Execution) -> bool:
 
 
 def omit_custom_successes(tx: Transaction, results: Sequence[Execution]) -> Sequence[Execution]:
-    """Leave out the successes with a custom body or parameters, if a scheduled job is failing.
+    """Leave out the successes with a custom body, parameters or hosts, if their job is failing.
 
-    Such a run does other work than the schedule's, so it must not end the job's alert.
+    Such a run does other work than the job's usual one, so it must not end the job's alert.
     """
     unusual = [run for run in results if run.input is not None or run.context is not None]
     custom = {run.job_id for run in unusual if run.is_custom and run.state is State.SUCCEEDED}
     if not custom:
         return results
     conn, jobs = tx.conn, load_jobs(tx.conn, tx.cache, custom)
-    scheduled = {
-        run.job_id
+    limited = {
+        run.id: run.job_id
         for run in unusual
         if run.job_id in jobs
         and run.state is State.SUCCEEDED
         and not can_recover(jobs[run.job_id], run)
     }
-    troubled = {run.job_id for run in results if run.state is State.FAILED and not run.is_custom}
+    troubles: dict[str, list[Execution | None]] = defaultdict(list)
+    for failed in (run for run in results if run.state is State.FAILED):
+        troubles[failed.job_id].append(failed)
     now = max(run.finished_at or 0 for run in results)
     reader = read_periods_in(tx, now)
-    for part in sorted_chunks(scheduled):
+    for part in sorted_chunks(limited.values()):
         for subject in load_down_subjects(conn, part):
-            run = reader.load_execution(subject.execution_id) if subject.execution_id else None
-            if run is None or not run.is_custom:
-                troubled.add(subject.id)
+            run_id = subject.execution_id
+            troubles[subject.id].append(reader.load_execution(run_id) if run_id else None)
         for job_id, since in conn.execute(_FAILING, {"ids": part}).all():
-            failures = _load_failures(conn, job_id, since, first=0, last=now)
-            if not all(run.is_custom for run in failures):
-                troubled.add(job_id)
-    troubled &= scheduled
+            troubles[job_id] += _load_failures(conn, job_id, since, first=0, last=now)
     return [
         run
         for run in results
-        if run.job_id not in troubled or not run.is_custom or run.state is State.FAILED
+        if run.id not in limited
+        or all(custom_run_covers(run, trouble) for trouble in troubles[run.job_id])
     ]
 
 

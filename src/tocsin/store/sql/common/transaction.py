@@ -19,6 +19,7 @@ from tocsin.domain.instant import FOREVER, Millis
 from tocsin.domain.jobs.model import Job
 from tocsin.domain.monitors.model import Monitor
 from tocsin.domain.periods.identity import PeriodKey
+from tocsin.store.port.operations import Operation
 from tocsin.store.sql.common.job_cache import JobCache
 from tocsin.store.sql.common.statements import Statements
 
@@ -105,6 +106,8 @@ class DependencyWork:
     """The ids of waiting executions whose check is due."""
     stale: list[str] = field(default_factory=list)
     """The ids of jobs that must follow an earlier edit of a parent."""
+    handler_rename: Operation | None = None
+    """The rename of a failure handler, which the next page of its jobs must follow."""
     has_advanced: bool = False
     """Set at the end if any such job has followed, or has moved behind the others."""
 

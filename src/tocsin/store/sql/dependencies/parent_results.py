@@ -113,7 +113,7 @@ def load_earlier_results(conn: Connection, parents: Iterable[LinkedParent]) -> l
         found += (
             ParentResult(parent_id=parent.id, period=run.logical_time, at=run.finished_at)
             for run in reversed(load_newest_successes(conn, parent.id))
-            if accepts_all or run.counts_for_children
+            if (accepts_all and not run.is_narrowed) or run.counts_for_children
         )
     return found
 

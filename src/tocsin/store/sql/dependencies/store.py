@@ -31,6 +31,11 @@ from tocsin.store.sql.dependencies.followers import (
     list_waiting_children,
     measure_follow,
 )
+from tocsin.store.sql.dependencies.handler_links import (
+    list_handled_ids,
+    list_stale_handler_links,
+    mark_handlers_followed,
+)
 from tocsin.store.sql.dependencies.parent_links import (
     ParentLinks,
     count_generations_below,
@@ -76,6 +81,15 @@ class SqlDependencies(SqlLargeWrites, DependencyStore):
         ids = list_child_ids(conn, parent_id, limit)
         found = load_jobs(conn, self._cache, ids)
         return [found[child_id] for child_id in ids if child_id in found]
+
+    @override
+    @read_transaction
+    def list_handled_jobs(
+        self, conn: Connection, handler: Job, *, after: str = "", limit: int
+    ) -> Sequence[Job]:
+        ids = list_handled_ids(conn, handler, after, limit)
+        found = load_jobs(conn, self._cache, ids)
+        return [found[job_id] for job_id in ids if job_id in found]
 
     @override
     @read_transaction
@@ -174,7 +188,15 @@ class SqlDependencies(SqlLargeWrites, DependencyStore):
         waits = WaitResolver(tx, links, changes, now)
         tried = self._follow_edits(tx, links, work, changes)
         followed = {job_id for job_id, agrees in tried.items() if agrees}
-        changes.more = start_followers(tx, work)
+        if (rename := work.handler_rename) is not None:
+            stale = list_stale_handler_links(conn, rename.namespace, EDITS_PER_TRANSACTION)
+            done = [
+                job_id
+                for job_id, name in stale.items()
+                if self._follow(tx, links, job_id, now, changes, handler=name)
+            ]
+            mark_handlers_followed(conn, rename, done)
+        changes.more = start_followers(tx, work) or rename is not None
         new = _take_new_runs(conn, work.new_runs)
         # By default, a run gives up when its job's next run is due. End such waits before checking
         # the new runs, or the old run's failure could be recorded after the new run's success.
@@ -243,15 +265,18 @@ class SqlDependencies(SqlLargeWrites, DependencyStore):
         job_id: str,
         now: Millis,
         changes: DependencyChanges,
+        *,
+        handler: str | None = None,
     ) -> bool:
-        """Update a job from its parents; return ``False`` if that has to be tried again."""
+        """Update a job from its parents and its handler's name; ``False`` means to try again."""
         job = load_jobs_by_id(tx.conn, self._statements, self._cache, [job_id]).get(job_id)
         parents = [link.subject for link in links.load([job_id]).get(job_id, ())]
-        if job is None or len(parents) != len(job.spec.after) or not parents:
+        if job is None or len(parents) != len(job.spec.after) or not (parents or handler):
             return True
         (view,) = load_job_views(tx.conn, [job], now)
         last = last_planned_fire(tx.conn, job_id, until=now + MINUTE)
-        if (change := plan_follow(view, parents, now=now, last_planned=last)) is None:
+        change = plan_follow(view, parents, now=now, last_planned=last, handler=handler)
+        if change is None:
             return True
         try:
             ended = change_job(

@@ -1,8 +1,8 @@
-"""The tables of dependencies, which are written only under ``lock_dependencies``."""
+"""The tables of dependencies. Those for parents are written only under ``lock_dependencies``."""
 
 from sqlalchemy import BigInteger, Boolean, Column, Index, SmallInteger, Table, Text
 
-from tocsin.store.sql.common.columns import Id, metadata, partial_index
+from tocsin.store.sql.common.columns import Id, Name, metadata, partial_index
 
 STALE = "stale_since IS NOT NULL"
 UNREPORTED = "report_from IS NOT NULL"
@@ -25,6 +25,21 @@ job_parents = Table(
 )
 Index("job_parents_children", job_parents.c.parent_id, job_parents.c.job_id)
 partial_index("job_parents_stale", job_parents.c.stale_since, where=STALE)
+
+# A row for each job with `on_failure`. It always has the handler's present name.
+failure_handlers = Table(
+    "failure_handlers",
+    metadata,
+    Column("job_id", Id, primary_key=True),
+    Column("namespace", Name, nullable=False),
+    Column("handler_name", Name, nullable=False),
+    # Set while the job's definition has a former name of the handler.
+    Column("stale_since", BigInteger),
+    sqlite_with_rowid=False,
+)
+_handled = failure_handlers.c
+Index("failure_handlers_users", _handled.namespace, _handled.handler_name, _handled.job_id)
+partial_index("failure_handlers_stale", _handled.namespace, _handled.stale_since, where=STALE)
 
 # The newest results of parents. They have a table of their own, so that they are still known after
 # retention has deleted the executions and reports.

@@ -29,6 +29,7 @@ from tocsin.store.sql.common.id_lists import in_ids
 from tocsin.store.sql.common.ids import sorted_chunks
 from tocsin.store.sql.common.metadata_keys import lock_metadata
 from tocsin.store.sql.common.transaction import DependencyWork, Inheritance, Transaction
+from tocsin.store.sql.dependencies.handler_links import link_handlers, update_handler_links
 from tocsin.store.sql.dependencies.tables import job_parents
 from tocsin.store.sql.jobs.tables import jobs
 
@@ -80,7 +81,7 @@ def note_changed_runs(tx: Transaction, runs: Sequence[Execution], now: Millis) -
             # wait for that monitor must be checked too.
             if need.standby:
                 tx.dependency_work(at).mark_changed(need.id, need.period or 0, MAX_INSTANT)
-        is_unscheduled = kinds.get(run.job_id) == OnDemand.name
+        is_unscheduled = kinds.get(run.job_id) == OnDemand.name and not run.is_narrowed
         if is_unscheduled or (run.job_id in kinds and run.counts_for_children):
             _note_changed_run(tx.dependency_work(at), run, is_unscheduled=is_unscheduled)
     # A standby that a user has run for a past time records no wait, and so names no period. Check
@@ -130,7 +131,8 @@ def note_report(
 
 
 def note_new_jobs(tx: Transaction, new: Sequence[Job]) -> None:
-    """Note the new jobs that have parents."""
+    """Note the new jobs that have parents, and link those that have a failure handler."""
+    link_handlers(tx.conn, new)
     for job in new:
         if job.spec.after:
             tx.dependency_work(job.created_at).children[job.id] = job
@@ -143,6 +145,7 @@ def note_job_change(
 
     ``old`` is ``None`` if the replaced definition is unreadable.
     """
+    update_handler_links(tx, job, old_name, old, now)
     if job.spec.after or old is None or old.after:
         tx.dependency_work(now).children[job.id] = job
     if job.status is JobStatus.DELETED:

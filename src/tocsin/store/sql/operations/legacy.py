@@ -11,6 +11,7 @@ PREFIXES = {
     OperationKind.FOLLOWER_START: "dependency_work/start/",
     OperationKind.WAKEUP: "dependency_work/wakeup/",
     OperationKind.AUDIT: "audit_page/",
+    OperationKind.HANDLER_RENAME: "handler_rename/",  # Newer, so no such key exists.
 }
 
 

@@ -12,6 +12,7 @@ from tocsin.store.sql.access.audit_steps import insert_audit_page
 from tocsin.store.sql.calendars.store import SqlCalendarEdits
 from tocsin.store.sql.common.base import read_method
 from tocsin.store.sql.dependencies.edited_parents import continue_parent_edit
+from tocsin.store.sql.dependencies.handler_links import continue_handler_rename
 from tocsin.store.sql.dependencies.wakeups import continue_wakeup
 from tocsin.store.sql.jobs.store import SqlJobs
 from tocsin.store.sql.operations.rows import list_first_operations
@@ -34,6 +35,8 @@ class SqlOperations(SqlJobs, SqlCalendarEdits, OperationStore):
                 await self._continue_calendar_edit(operation.subject, now)
             case OperationKind.PARENT_EDIT:
                 await self._db.write(lambda conn: continue_parent_edit(conn, operation), "bulk")
+            case OperationKind.HANDLER_RENAME:
+                await self._write(lambda tx: continue_handler_rename(tx, operation, now), "bulk")
             case OperationKind.FOLLOWER_START:
                 await self._write(lambda tx: continue_start(tx, operation, now), "bulk")
             case OperationKind.WAKEUP:

@@ -151,7 +151,9 @@ def _merge_accepted_variants(
     merged: dict[PeriodKey, list[Execution]] = defaultdict(list)
     for key, runs in groups.items():
         accepted = (
-            run for run in runs if accepts_all or not key.variant or run.counts_for_children
+            run
+            for run in runs
+            if not run.is_narrowed and (accepts_all or not key.variant or run.counts_for_children)
         )
         merged[key._replace(variant="")] += accepted
     return merged

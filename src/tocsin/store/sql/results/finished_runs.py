@@ -10,7 +10,7 @@ from functools import partial
 
 from tocsin.domain.alerts.policy.rules import NO_LIMITS, RunLimits
 from tocsin.domain.executions.finished_runs import Outcomes
-from tocsin.domain.executions.model import Execution
+from tocsin.domain.executions.model import Execution, State
 from tocsin.domain.instant import Millis
 from tocsin.domain.periods.doubts import can_have_worked
 from tocsin.domain.reliability.counts import JobLookup
@@ -31,6 +31,7 @@ from tocsin.store.sql.numbers.rows import record_job_numbers
 from tocsin.store.sql.periods.since_windows import advance_windows
 from tocsin.store.sql.reliability.journal import append_results
 from tocsin.store.sql.results.extra_runs import flag_latest_periods_for_check
+from tocsin.store.sql.results.failure_handlers import trigger_handlers
 from tocsin.store.sql.results.job_health import update_job_health
 from tocsin.store.sql.results.undone_work import (
     update_list,
@@ -38,6 +39,8 @@ from tocsin.store.sql.results.undone_work import (
     warn_of_new_entries,
 )
 from tocsin.store.sql.stats.counters import EXCUSED, namespaced_name
+
+_SUCCEEDED = State.SUCCEEDED  # An alias for speed: see domain/value.py.
 
 NO_NODE = ""
 """The node under which the statistics count runs ended by a user, an edit or a node's death."""
@@ -80,6 +83,9 @@ def record_outcomes(
     update_job_health(tx, ended, lookups, limits, now)
     record_job_numbers(tx, runs)
     tx.alerts.ended += runs
+    unsuccessful = [run for run in runs if run.state is not _SUCCEEDED]
+    if unsuccessful and (skipped := trigger_handlers(tx, unsuccessful, now)):
+        record_outcomes(tx, skipped)
 
 
 def finish_transaction(

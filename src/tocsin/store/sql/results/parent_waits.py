@@ -19,8 +19,15 @@ from tocsin.domain.claims.misfire_and_overlap import (
     is_replaceable,
     queue_on_overlap,
 )
+from tocsin.domain.claims.queue_limits import admit_trigger
 from tocsin.domain.dependencies.model import MAX_PARENTS, Need, ParentWait
-from tocsin.domain.dependencies.waits import Decision, Outcome, decide, list_likely_needs
+from tocsin.domain.dependencies.waits import (
+    Decision,
+    Outcome,
+    decide,
+    is_handler_trigger,
+    list_likely_needs,
+)
 from tocsin.domain.executions.model import Execution, Reason, State, TriggerKind, close_execution
 from tocsin.domain.executions.run_context import context_to_text, update_context
 from tocsin.domain.instant import SECOND, Millis
@@ -311,6 +318,8 @@ class WaitResolver:
         # A bulk retry spreads its runs over time, so a retry keeps a due time that is still ahead.
         due = max(now, run.due) if run.trigger is TriggerKind.RETRY else now
         run = replace(_with_wait(run, decision.wait), reason=None, due=due, available_at=due)
+        if is_handler_trigger(run):
+            run = replace(run, context=update_context(run.context, wait=None))
         if decision.timezone:
             run = replace(run, context=update_context(run.context, timezone=decision.timezone))
         if run.trigger is TriggerKind.SCHEDULE and not job.spec.schedule.is_on_demand:
@@ -321,6 +330,8 @@ class WaitResolver:
             return []
         admit = apply_overlap_policy if run.trigger is TriggerKind.SCHEDULE else queue_on_overlap
         admission = admit(overlap, counts, scheduled=is_for_scheduled_time(run, job.spec))
+        if is_handler_trigger(run):
+            admission = admit_trigger(job.spec, counts)
         if (admission.state.final or admission.replaces) and not may_end:
             return []
         if admission.state.final:

@@ -13,7 +13,7 @@ from typing import Final
 
 from pydantic_core import SchemaError
 
-from tocsin.services.jobs.pattern_syntax import (
+from tocsin.domain.jobs.pattern_syntax import (
     Part,
     compile_pattern,
     select_characters,

@@ -2,7 +2,7 @@
 
 import pytest
 
-from tocsin.services.jobs.parameter_patterns import matches, pattern_problem
+from tocsin.domain.jobs.parameter_patterns import matches, pattern_problem
 
 
 @pytest.mark.parametrize(

@@ -1,0 +1,105 @@
+"""Failure handlers: the job that ``on_failure`` names, and the run that a failure gives it.
+
+Each failed run triggers its job's handler once. That is an ordinary trigger, so the handler's own
+policies apply, and it changes nothing about the failed job. A handler's run, its retries and the
+runs that it starts trigger no handler, which rules out loops.
+"""
+
+from collections.abc import Mapping, Sequence
+
+from msgspec.structs import replace
+
+from tocsin.domain.dependencies.graph import MAX_NAMED
+from tocsin.domain.dependencies.waits import await_parents
+from tocsin.domain.errors import Conflict, InvalidInput
+from tocsin.domain.executions.model import Execution, Reason, State, TriggerKind, close_execution
+from tocsin.domain.executions.run_context import update_context
+from tocsin.domain.executions.triggered_runs import manual_execution
+from tocsin.domain.instant import Millis, format_instant
+from tocsin.domain.jobs.model import Job, JobStatus
+from tocsin.domain.jobs.parameter_patterns import matches
+from tocsin.domain.jobs.parameters import (
+    MAX_VALUE,
+    PATH_STEPS,
+    UNSAFE,
+    Parameter,
+    lacks_values,
+    with_defaults,
+)
+from tocsin.domain.wording.runs import RUN_WORDS
+
+PARAMETERS = ("failed_job", "failed_run", "failed_fire_time", "failed_error")
+"""What a handler gets about the failure, as far as it declares these parameters."""
+
+_ENDED = {JobStatus.CANCELLED: Reason.REQUESTED, JobStatus.RETIRED: Reason.RETIRED}
+_SKIPS = {
+    Reason.DELETED: "it no longer exists",
+    Reason.REQUESTED: "a user had cancelled it",
+    Reason.PAUSED: "it was paused",
+    Reason.CHANGED: "one of its parameters had no valid value",
+}
+
+
+def plan_handler_run(failed: Execution, handler: Job | None, now: Millis) -> Execution | Reason:
+    """Return a handler's run for a failure, or else the reason why it can have none.
+
+    The run waits as if for parents, until a check under the job's lock has applied its overlap
+    policy. The transaction that stores a result may not wait for that lock.
+    """
+    if handler is None:
+        return Reason.DELETED
+    if handler.status in _ENDED:
+        return _ENDED[handler.status]
+    declared = handler.spec.params
+    if lacks_values(declared, params := _describe_failure(failed, declared)):
+        return Reason.CHANGED
+    params = with_defaults(declared, params)
+    run = manual_execution(
+        handler, TriggerKind.MANUAL, failed.id, now, None, params=params, is_plain=True
+    )
+    run = replace(run, context=update_context(run.context, handles=failed.id))
+    if handler.is_paused:
+        return close_execution(run, State.SKIPPED, Reason.PAUSED, now)
+    return await_parents(run, now)
+
+
+def _describe_failure(failed: Execution, declared: Mapping[str, Parameter]) -> dict[str, str]:
+    """Return the values that fit. One that a pattern refuses leaves the parameter its default."""
+    error = failed.attempts[-1].error if failed.attempts else None
+    texts = failed.job_name, failed.id, format_instant(failed.logical_time), error or "failed"
+    values = {}
+    for name, text in zip(PARAMETERS, texts, strict=True):
+        value = " ".join(UNSAFE.sub(" ", text).split())[:MAX_VALUE]
+        if name in declared and value not in PATH_STEPS:
+            pattern = declared[name].pattern
+            if pattern is None or matches(pattern, value):
+                values[name] = value
+    return values
+
+
+def describe_handler_skip(reason: str) -> str:
+    """Say why a failed run's handler did not start."""
+    words = RUN_WORDS.get(reason)
+    return _SKIPS.get(Reason(reason), words.text) if words else reason
+
+
+def require_fit_handler(handler: Job) -> None:
+    """Raise ``InvalidInput`` if a job needs a parameter that no failure supplies."""
+    declared = handler.spec.params
+    for name in sorted(declared.keys() - with_defaults(declared, None).keys() - {*PARAMETERS}):
+        message = (
+            f"{handler.name} requires the parameter {name}; give that a default, since a failure "
+            f"supplies only {', '.join(PARAMETERS)}"
+        )
+        raise InvalidInput.of("on_failure", message, "conflict")
+
+
+def used_handler_error(name: str, users: Sequence[str]) -> Conflict:
+    """Build the error for deleting a handler. ``users`` are those that the caller may see."""
+    more = " and others" if len(users) > MAX_NAMED else ""
+    named = ", ".join(users[:MAX_NAMED]) + more or "another job"
+    return Conflict(
+        f"{name} cannot be deleted: it handles the failures of {named}; remove `on_failure` there "
+        "first",
+        code="in_use",
+    )
