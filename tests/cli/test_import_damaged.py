@@ -9,6 +9,7 @@ from typing import Any
 
 import pytest
 
+from tests.cli.cronicle_samples import API_KEY, CRONICLE, PASSWORD_HASH
 from tests.cli.import_samples import (
     APP_ENGINE,
     CLOUD_SCHEDULER,
@@ -105,6 +106,21 @@ def test_any_other_value_is_rejected_or_imported(kind: Format) -> None:
         parse_documents(output + "\nend: 1", "what was printed")
 
 
+def test_any_other_value_in_cronicles_export_is_rejected_or_imported() -> None:
+    lines = CRONICLE.splitlines()
+    for line in (line for line in lines if line.startswith("global/")):
+        key, _, value = line.partition(" - ")
+        for other in changed(json.loads(value)):
+            text = CRONICLE.replace(line, f"{key} - {json.dumps(other)}")
+            try:
+                _, found = import_file(text, None, HERE, path="it", parse=json.loads)
+                output = render_file(found, "it")
+            except InvalidFile as error:
+                output = str(error)
+            assert API_KEY not in output
+            assert PASSWORD_HASH not in output
+
+
 SCRIPTS = """
 B=https://a.example
 0 1 * * * . /etc/env; T=$(cat /run/token); curl -u "a:$T" -m 5 "${B:-x}/a" | tee -a x.log
@@ -127,7 +143,9 @@ def mutate(text, random):
 def test_mutated_text_is_imported_or_rejected_without_a_crash(kind):
     random = Random(kind.value)
     for number in range(scaled(150)):
-        if kind is not Format.TERRAFORM:
+        if kind is Format.CRONICLE:
+            text = mutate(CRONICLE, random)
+        elif kind is not Format.TERRAFORM:
             text = mutate(SAMPLES.get(kind, CRONTAB + SCRIPTS), random)
         elif number % 4:
             text = job(mutate(random.choice(EXPRESSIONS)[0], random))

@@ -6,6 +6,7 @@ from dataclasses import dataclass, replace
 from functools import partial
 
 from tests.cli import import_samples as imports
+from tests.cli.cronicle_samples import CRONICLE
 from tests.cli.importing import units
 from tests.cli.terraform_samples import EXPRESSIONS, MODULE, job
 from tests.inputs import samples
@@ -184,6 +185,7 @@ READERS = {
         ],
         IMPORT_ERRORS,
     ),
+    "cronicle": Reader(partial(read_import, OPTIONS), [CRONICLE], IMPORT_ERRORS),
     "response": Reader(read_response, RESPONSES, (CallFailed,)),
     "envelope": Reader(read_envelope, ENVELOPES, (InvalidInput,)),
     "output": Reader(read_output, [samples.OUTPUT]),

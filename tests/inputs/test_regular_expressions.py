@@ -29,6 +29,7 @@ BUILT_AT_RUNTIME = {
     "tocsin.domain.search.terms": "it has no repetition",
     "tocsin.delivery.auth.aws": "its one repetition ends at the character that must follow",
     "tocsin.cli.imports.import_command": "it matches options whole, against classes in sequence",
+    "tocsin.importers.formats.cronicle.export": "it has no repetition",
     "tocsin.standalone.cron.commands": "it matches an option whole, against one class and a letter",
     "tocsin.store.sqlite.automatic_backups": "it has no unbounded repetition",
     "tocsin.store.sqlite.checks": "it reads /proc/locks",

@@ -18,6 +18,7 @@ class Format(StrEnum):
     APP_ENGINE = "app-engine"
     VERCEL = "vercel"
     DKRON = "dkron"
+    CRONICLE = "cronicle"
     CLOUD_SCHEDULER = "cloud-scheduler"
     EVENTBRIDGE = "eventbridge"
     TERRAFORM = "terraform"
@@ -67,6 +68,9 @@ _TERRAFORM = re.compile(
     r"|(?:locals|terraform)[ \t]*\{)",
     re.MULTILINE,
 )
+_CRONICLE = re.compile(
+    r"\A\ufeff?# Cronicle Data Export v\d|^[ \t\ufeff]*(?:global|users)/[\w/-]+ - \{", re.MULTILINE
+)
 _SYSTEMD_UNIT = re.compile(r"^\[(?:Timer|Service)\][ \t]*$", re.MULTILINE)
 _WORKFLOW = re.compile(r"""^["']?on["']?:""", re.MULTILINE)
 _YAML = re.compile(r"^\w+:( |$)", re.MULTILINE)
@@ -76,11 +80,18 @@ _CRONTAB = re.compile(
 _KNOWN_FIELD = re.compile(rf"\b(?:{'|'.join(field for _, field in _FIELDS)})\W{{0,3}}[:\uff1a]")
 
 
+def is_cronicle_export(text: str) -> bool:
+    """Whether a text is all or part of Cronicle's export."""
+    return bool(_CRONICLE.search(text))
+
+
 def detect_text_format(text: str) -> Format | None:
     """Return the format of a text, or ``None`` if it is JSON or YAML of a supported format.
 
     Raises ``InvalidFile`` for any other text, whose syntax errors would only mislead.
     """
+    if is_cronicle_export(text):  # First, because its scripts can look like any other format.
+        return Format.CRONICLE
     is_yaml = bool(_YAML.search(text))
     if is_yaml and _WORKFLOW.search(text):
         return None

@@ -6,11 +6,18 @@ from typing import Any
 
 from tocsin.importers.commands.crontab import read_crontab_commands
 from tocsin.importers.commands.systemd import read_timers
-from tocsin.importers.detection import Format, detect_document_format, detect_text_format
+from tocsin.importers.detection import (
+    Format,
+    detect_document_format,
+    detect_text_format,
+    is_cronicle_export,
+)
 from tocsin.importers.discovery.crontab import make_crontab
 from tocsin.importers.errors import InvalidFile, MissingBase
 from tocsin.importers.formats.app_engine import read_app_engine
 from tocsin.importers.formats.cloud_scheduler import read_cloud_scheduler
+from tocsin.importers.formats.cronicle.export import parse_export
+from tocsin.importers.formats.cronicle.reader import read_cronicle
 from tocsin.importers.formats.crontab import read_crontab
 from tocsin.importers.formats.dkron import read_dkron
 from tocsin.importers.formats.eventbridge import read_eventbridge
@@ -82,6 +89,10 @@ def _choose_reader(
     parse: Callable[[str], list[Any]],
 ) -> tuple[Format, Callable[[ImportCollector], None]]:
     kind = kind or detect_text_format(text)
+    if kind is Format.CRONICLE:
+        return kind, partial(read_cronicle, parse_export(text))
+    if is_cronicle_export(text):  # Other readers quote bad lines, and these have keys.
+        raise InvalidFile(f"it is Cronicle's export, not {kind}", hint="Omit the format.")
     if kind is Format.CRONTAB:
         read = read_crontab_commands if options.commands else read_crontab
         return kind, partial(read, make_crontab(text, path, user_column=options.user_column))

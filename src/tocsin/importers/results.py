@@ -3,6 +3,7 @@
 import re
 from collections.abc import Collection, Hashable, Iterator, Mapping
 from contextlib import contextmanager
+from dataclasses import replace
 from typing import Any
 from urllib.parse import urlsplit
 
@@ -17,7 +18,7 @@ from tocsin.importers.errors import InvalidFile, SkippedEntry, Untranslatable
 from tocsin.importers.names import SecretNameAllocator, make_name, slugify
 from tocsin.importers.options import ImportOptions
 from tocsin.importers.references import explain_import_error, format_placeholders
-from tocsin.importers.targets import TargetBuilder, has_authorization
+from tocsin.importers.targets import TargetBuilder, has_authorization, plaintext_variables_warning
 from tocsin.services.jobs.definitions import JobDefaults, read_definition
 from tocsin.services.monitors.definitions import read_monitor
 
@@ -136,6 +137,49 @@ class ImportCollector:
             command=table,
             host="-".join(self._runner)[:MAX_HOST_PREFIX] if per_host else "",
         )
+
+    def add_script_job(
+        self,
+        location: str,
+        name_hint: str,
+        *comments: str,
+        pause_reason: str = "",
+        **definition: Any,
+    ) -> None:
+        """Add a job that holds its own script; raises ``Untranslatable`` if it is invalid."""
+        target = {key: value for key, value in definition["target"].items() if value}
+        definition |= {"target": target, "status": "paused" if pause_reason else None}
+        name = make_name(self.options.prefix, name_hint)
+        self.add_valid_entry(
+            "jobs",
+            location,
+            {"name": name, **self._validate_definition("jobs", definition)},
+            self._warn_paused(location, pause_reason),
+            *comments,
+            plaintext_variables_warning(target.get("env", {})),
+        )
+
+    def get_definition(self, position: int) -> Mapping[str, Any]:
+        """Return the definition of the imported entry at a position in ``entries``."""
+        return self._get_imported(position).definition
+
+    def amend_job(
+        self, position: int, *comments: str, pause_reason: str = "", **fields: Any
+    ) -> None:
+        """Add to a job what depends on whether other entries were imported, and how."""
+        entry = self._get_imported(position)
+        fields["status"] = "paused" if pause_reason else None
+        added = (self._warn_paused(entry.location, pause_reason), *comments)
+        self.entries[position] = replace(
+            entry,
+            definition=entry.definition | {key: value for key, value in fields.items() if value},
+            comments=(*entry.comments, *filter(None, added)),
+        )
+
+    def _get_imported(self, position: int) -> ImportedEntry:
+        entry = self.entries[position]
+        assert isinstance(entry, ImportedEntry)  # noqa: S101  # the caller has added it
+        return entry
 
     def _warn_paused(self, location: str, reason: str) -> str:
         """Record a warning that a job is imported as paused, and return a comment saying why."""

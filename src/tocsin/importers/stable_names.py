@@ -81,6 +81,14 @@ def definition_keys(plain: str, definition: Mapping[str, Any]) -> list[str]:
     target = definition.get("target")
     if not isinstance(target, dict):
         return [make_key(plain, when)]
+    if "shell" in target or str(target.get("command")).startswith("#!"):
+        # Scripts are edited often, and several jobs may have the same one.
+        script = [plain, target.get("command")]
+        return [
+            make_key(script, when, target.get("runner")),
+            make_key(script),
+            make_key(plain, when),
+        ]
     if "command" in target:  # The name of the command already stands for its schedule.
         return [make_key(target["command"], target.get("runner"))]
     request = [target.get(field) for field in ("url", "sqs", "body", "body_text", "body_base64")]

@@ -11,6 +11,7 @@ from typing import Any
 
 from tocsin.delivery.http.wire import RESERVED
 from tocsin.domain.duration import parse_duration
+from tocsin.importers.commands.runner_file import find_secret_variables
 from tocsin.importers.errors import Untranslatable
 from tocsin.importers.names import SecretNameAllocator, split_url
 from tocsin.importers.references import (
@@ -198,7 +199,16 @@ def find_plaintext_credentials(target: Mapping[str, Any]) -> list[str]:
 
 def plaintext_secret_warning(target: Mapping[str, Any]) -> str:
     """Return a warning if a target holds a credential in plain text."""
-    if not (names := find_plaintext_credentials(target)):
+    return _format_plaintext_warning(find_plaintext_credentials(target))
+
+
+def plaintext_variables_warning(env: Mapping[str, str]) -> str:
+    """Return a warning if the variables of a script job hold a credential."""
+    return _format_plaintext_warning(find_secret_variables(env))
+
+
+def _format_plaintext_warning(names: list[str]) -> str:
+    if not names:
         return ""
     return (
         f"{', '.join(names)}: readable here and by anyone who can view the job; "

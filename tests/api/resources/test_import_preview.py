@@ -3,6 +3,7 @@
 import pytest
 
 from tests.api.harness import Api
+from tests.cli.cronicle_samples import API_KEY, CRONICLE, SALT
 
 PREVIEW = "/api/v1/import:preview"
 
@@ -38,6 +39,19 @@ async def test_a_crontab_is_converted_and_saved_only_when_applied(api: Api) -> N
     await api.client.post("/api/v1/apply", json={"resources": converted["resources"]})
     assert (await api.get("/api/v1/jobs/send-mails"))["target"]["method"] == "GET"
     assert (await api.get("/api/v1/monitors/backup"))["schedule"]["timezone"] == "Europe/Berlin"
+
+
+async def test_cronicles_export_is_applied_without_its_keys(api: Api) -> None:
+    converted = await convert(api, text="\ufeff" + CRONICLE.replace("\n", "\r\n"))
+    assert (converted["format"], converted["skipped"]) == ("cronicle", [])
+    await api.client.post("/api/v1/apply", json={"resources": converted["resources"]})
+    jobs = (await api.get("/api/v1/jobs"))["items"]
+    assert {job["name"] for job in jobs} == {"dump", "upload", "tidy", "mails"}
+
+    refused = await api.client.post(PREVIEW, json={"text": CRONICLE[:-4]})
+    assert "line 18 is cut off" in refused.text
+    for secret in (API_KEY, SALT):
+        assert secret not in f"{converted} {refused.text}"
 
 
 @pytest.mark.slow

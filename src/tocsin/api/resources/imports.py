@@ -27,7 +27,7 @@ class ImportIn(TypedDict, total=False):
     """A file of another scheduler, with the options of `tocsin import`."""
 
     text: Required[Annotated[str, Field(description="Its format is detected.")]]
-    timezone: Annotated[str, Field(description="Of crontabs and Dkron jobs. Default: UTC.")]
+    timezone: Annotated[str, Field(description="Of crontabs, Dkron and Cronicle. Default: UTC.")]
     user_column: Annotated[bool, Field(description="Whether a crontab's lines name a user.")]
     base: Annotated[str, Field(max_length=2_000, description="The URL for paths without a host.")]
     variables: Annotated[dict[str, str], Field(max_length=200, description="As with `--set`.")]
@@ -69,7 +69,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     @app.post(
         "/api/v1/import:preview",
         summary="Convert another scheduler's file",
-        description="Converts as `tocsin import` does, without command jobs, and changes nothing.",
+        description="Converts as `tocsin import` does without `--runner-file`; changes nothing.",
         responses=response_docs(200, ImportOut, "Definitions that can be applied"),
         openapi_extra=request_docs(ImportIn, EXAMPLE),
     )

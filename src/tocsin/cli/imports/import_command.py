@@ -22,7 +22,7 @@ from tocsin.standalone.repeats import warn_about_repeats
 
 KINDS = (
     *("crontab", "systemd", "kubernetes", "github-actions", "app-engine", "vercel", "dkron"),
-    *("cloud-scheduler", "eventbridge", "terraform", "healthchecks"),
+    *("cronicle", "cloud-scheduler", "eventbridge", "terraform", "healthchecks"),
 )
 
 
@@ -49,7 +49,7 @@ def import_command(
             "--tz",
             metavar="ZONE",
             autocompletion=complete_zones,
-            help="Time zone of crontabs, timers and Dkron jobs. Default: this machine's.",
+            help="Time zone of crontabs, timers, Dkron and Cronicle. Default: this machine's.",
         ),
     ] = None,
     variables: Annotated[
@@ -165,8 +165,6 @@ def import_command(
     for channel in notify_output or ():
         _check_option("--notify-output", channel, NAME_PATTERN, "the name of a channel")
     for option, value in (
-        ("--runner", runner),
-        ("--user", user),
         ("--schedules-in-file", schedules_in_file),
         ("--notify-output", notify_output),
         ("--keep-services", keep_services),
@@ -197,6 +195,9 @@ def import_command(
         is_timer = runner_file and path.endswith(".timer")
         text, options = read_timer_units(path, options) if is_timer else (read_input(path), options)
         known = Format(kind) if kind else detect_text_format(text) if text.strip() else None
+        # Cronicle's scripts are kept in their jobs.
+        if (runner or user) and runner_file is None and known is not Format.CRONICLE:
+            raise usage_error(f"{'--runner' if runner else '--user'} needs --runner-file")
         source = source or identify_source(
             path, is_per_host=known in {Format.CRONTAB, Format.SYSTEMD}
         )
@@ -221,7 +222,8 @@ def import_command(
         for entry in result.entries
         if isinstance(entry, SkippedEntry)
     ]
-    zone = options.zone if detected in {Format.CRONTAB, Format.SYSTEMD, Format.DKRON} else None
+    local = {Format.CRONTAB, Format.SYSTEMD, Format.DKRON, Format.CRONICLE}
+    zone = options.zone if detected in local else None
     if zone is None and timezone not in {None, "UTC"}:
         result.warnings.append(
             f"--timezone has no effect: {detected} schedules without a time zone use UTC"

@@ -42,17 +42,22 @@ def validate_command(command: Command) -> Command:
 
     Raises ``Untranslatable`` if the runner would reject it.
     """
-    secret = [
-        name
-        for name, value in command.get("env", {}).items()
-        if value and (looks_like_credential(name) or _PASSWORD_IN_URL.search(value))
-    ]
+    secret = find_secret_variables(command.get("env", {}))
     command = {key: value for key, value in {**command, "secret_env": secret}.items() if value}
     try:
         parse_config(_render_table("imported", CommandTable(settings=command)))
     except ConfigError as error:
         raise Untranslatable(f"the runner would reject it: {error}") from None
     return command
+
+
+def find_secret_variables(env: Mapping[str, str]) -> list[str]:
+    """Name the variables that seem to hold a password."""
+    return [
+        name
+        for name, value in env.items()
+        if value and (looks_like_credential(name) or _PASSWORD_IN_URL.search(value))
+    ]
 
 
 def read_tables(text: str) -> dict[str, CommandTable]:
