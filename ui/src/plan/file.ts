@@ -30,7 +30,8 @@ export async function parseFile(
   return resources;
 }
 
-function textOf(bytes: Uint8Array): string {
+/** Decodes a file in UTF-8, or in UTF-16 with a byte-order mark. */
+export function textOf(bytes: Uint8Array): string {
   const encoding = bytes[0] === 0xff ? "utf-16le" : bytes[0] === 0xfe ? "utf-16be" : "utf-8";
   try {
     return new TextDecoder(encoding, { fatal: true }).decode(bytes);

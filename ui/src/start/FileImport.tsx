@@ -15,6 +15,7 @@ import { revealInvalid } from "../forms/Notices";
 import { errorsAt, optionalText } from "../lib/fields";
 import { LOCAL_ZONE } from "../lib/time";
 import { randomUuid } from "../lib/uuid";
+import { textOf } from "../plan/file";
 import { APPLY_MUTATION_KEY, Plan } from "../plan/Plan";
 import { requestPlan } from "../plan/requests";
 import { lastPaste } from "./crontab";
@@ -86,6 +87,10 @@ export function FileImport() {
     setForm((before) => ({ ...before, ...change }));
     preview.reset();
   };
+  const load = useMutation({
+    mutationFn: async (file: File) => textOf(new Uint8Array(await file.arrayBuffer())),
+    onSuccess: (text) => set({ text }),
+  });
   const input = (field: "text" | "base" | "variables" | "prefix", span: number) => ({
     style: { gridColumn: `span ${span}` },
     value: form[field],
@@ -102,13 +107,14 @@ export function FileImport() {
         inert={applying}
         onSubmit={(event) => {
           event.preventDefault();
+          load.reset();
           preview.mutate(form);
         }}
       >
         <Section>
           <Textarea
             label="Crontab or exported file"
-            description="Paste the output of crontab -l, or a file from Kubernetes, GitHub Actions, healthchecks.io, Vercel, App Engine, Cloud Scheduler, EventBridge, Dkron or Terraform. HTTP requests become jobs, and everything else is monitored."
+            description="Paste the output of crontab -l, or a file from Kubernetes, GitHub Actions, healthchecks.io, Vercel, App Engine, Cloud Scheduler, EventBridge, Cronicle, Dkron or Terraform. HTTP requests and Cronicle's scripts become jobs, and everything else is monitored."
             placeholder={EXAMPLE}
             classNames={{ input: "mono" }}
             autosize
@@ -166,7 +172,7 @@ export function FileImport() {
               </Button>
             )}
           </Guarded>
-          <FileButton onChange={async (file) => file && set({ text: await file.text() })}>
+          <FileButton onChange={(file) => file && load.mutate(file)}>
             {(props) => (
               <Button variant="default" size="sm" {...props}>
                 Choose a file
@@ -175,6 +181,7 @@ export function FileImport() {
           </FileButton>
         </div>
       </form>
+      {load.error && <ErrorNote error={load.error} />}
       {preview.error && errors.length === 0 && <ErrorNote error={preview.error} />}
       {preview.data && (
         <Preview
