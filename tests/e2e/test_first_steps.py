@@ -7,7 +7,7 @@ import subprocess
 import pytest
 from playwright.sync_api import Page, expect
 
-from tests.cli.cronicle_samples import CRONICLE
+from tests.cli.cronicle_samples import API_KEY, CRONICLE
 from tests.e2e.layout import CUT_OFF
 from tests.support.process import WAIT_TIMEOUT, Receiver, clean_environment, wait_until
 from tests.support.scale import sampled
@@ -223,15 +223,17 @@ def test_a_file_that_needs_a_base_url_leads_to_that_input(visit):
 
 
 @pytest.mark.exhaustive
-def test_cronicles_export_is_imported_from_a_file_in_utf_16(visit, node):
+def test_cronicles_export_is_imported_without_showing_its_keys(visit, node):
     page = visit().open("/start/import")
     file = {"name": "export.txt", "mimeType": "text/plain"}
     page.locator("input[type=file]").set_input_files(file | {"buffer": "Händler".encode("cp1252")})
     expect(page.get_by_text("Save the file as UTF-8.")).to_be_visible()
     page.locator("input[type=file]").set_input_files(file | {"buffer": CRONICLE.encode("utf-16")})
-    expect(page.get_by_label("Crontab or exported file")).to_have_value(CRONICLE)
+    expect(page.get_by_text("Cronicle's export is loaded")).to_be_visible()
+    expect(page.get_by_label("Crontab or exported file")).to_have_value("")
     page.get_by_role("button", name="Preview").click()
     expect(page.get_by_text("Format: cronicle")).to_be_visible()
+    assert API_KEY not in page.content()
     page.get_by_role("button", name="Apply 4 changes").click()
     expect(page.get_by_text("in your old scheduler:")).to_be_visible()
     assert node.get("/jobs/upload")["status"] == "paused"

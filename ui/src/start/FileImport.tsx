@@ -41,6 +41,7 @@ const SECTIONS: Record<string, string> = {
   credentials: "Credential",
 };
 const MAX_ROWS = 200;
+const CRONICLE_RECORD = /^(?:global|users)\/[\w/-]+ - \{/m;
 
 function requestOf(form: Form): ImportIn {
   const assignments = form.variables.split("\n").filter((line) => line.trim());
@@ -91,6 +92,7 @@ export function FileImport() {
     mutationFn: async (file: File) => textOf(new Uint8Array(await file.arrayBuffer())),
     onSuccess: (text) => set({ text }),
   });
+  const isHidden = CRONICLE_RECORD.test(form.text);
   const input = (field: "text" | "base" | "variables" | "prefix", span: number) => ({
     style: { gridColumn: `span ${span}` },
     value: form[field],
@@ -115,13 +117,20 @@ export function FileImport() {
           <Textarea
             label="Crontab or exported file"
             description="Paste the output of crontab -l, or a file from Kubernetes, GitHub Actions, healthchecks.io, Vercel, App Engine, Cloud Scheduler, EventBridge, Cronicle, Dkron or Terraform. HTTP requests and Cronicle's scripts become jobs, and everything else is monitored."
-            placeholder={EXAMPLE}
+            placeholder={isHidden ? undefined : EXAMPLE}
             classNames={{ input: "mono" }}
             autosize
             minRows={6}
             maxRows={14}
             {...input("text", 12)}
+            value={isHidden ? "" : form.text}
           />
+          {isHidden && (
+            <div className="note" role="status" style={{ gridColumn: "span 12" }}>
+              Cronicle's export is loaded. It is not shown, because it holds API keys and password
+              hashes.
+            </div>
+          )}
           <ZoneSelect
             span={6}
             description="Of the machine that runs the crontab."
