@@ -49,3 +49,23 @@ def test_a_chained_script_runs_after_its_parent_for_the_same_time(node, tmp_path
     text, _, now = wait_until(find_upload, "the upload runs").rpartition(" ")
     assert text == "{{.ID}} Upload {{ S3 }}"
     assert read_lines(log).index(f"dump {now}") < read_lines(log).index(f"{text} {now}")
+
+
+@pytest.mark.parametrize(("failing", "before"), [("dump", []), ("upload", ["dump"])])
+def test_a_failure_in_a_chain_starts_its_handler_with_the_error(node, tmp_path, failing, before):
+    log = tmp_path / "log"
+
+    def step(name, **fields):
+        text = "exit 3" if name == failing else f"echo {name} >> {log}"
+        return script(name, text, chain_error="tidy", **fields)
+
+    tidy = script("tidy", f'echo "tidy: $JOB_CHAIN_DESCRIPTION" >> {log}')
+    server = start_with(node, tmp_path, step("dump", chain="upload"), step("upload"), tidy)
+
+    cli(server, "jobs", "trigger", "dump")
+
+    wait_until(lambda: "tidy" in "".join(read_lines(log)), "the handler runs")
+    *lines, last = read_lines(log)
+    assert lines == before
+    assert last.startswith("tidy: ")
+    assert "exit status 3" in last

@@ -46,6 +46,8 @@ class ImportCollector:
         self.warnings: list[str] = []
         self.parents: dict[int, int] = {}
         """For each job with ``after``: its position in ``entries``, and that of its parent."""
+        self.handlers: dict[int, int] = {}
+        """For each job with ``on_failure``: its position, and that of its handler."""
         self._runner = list(options.runner) or [slugify(options.hostname)]
         self._bearer_origin = _get_url_origin(options.base) if options.base else None
         self._output_length = 0
@@ -239,6 +241,8 @@ class ImportCollector:
             name = final[parent].definition["name"]
             is_job = final[parent].kind == "jobs"
             final[child].definition["after"] = [name if is_job else {"monitor": name}]
+        for job, handler in self.handlers.items():
+            final[job].definition["on_failure"] = final[handler].definition["name"]
         self.entries = [
             *named,
             *(entry for entry in self.entries if isinstance(entry, SkippedEntry)),

@@ -47,6 +47,7 @@ async def test_cronicles_export_is_applied_without_its_keys(api: Api) -> None:
     await api.client.post("/api/v1/apply", json={"resources": converted["resources"]})
     jobs = (await api.get("/api/v1/jobs"))["items"]
     assert {job["name"] for job in jobs} == {"dump", "upload", "tidy", "mails"}
+    assert (await api.get("/api/v1/jobs/dump"))["on_failure"] == "tidy"
 
     refused = await api.client.post(PREVIEW, json={"text": CRONICLE[:-4]})
     assert "line 18 is cut off" in refused.text

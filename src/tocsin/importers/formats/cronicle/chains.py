@@ -3,6 +3,8 @@
 Cronicle starts the event in ``chain`` after each success, whatever else starts that event. A job
 with ``after`` instead waits for all its parents, and runs only once for each of its scheduled
 times. The two agree only for an event that has no timing, and that one event starts.
+
+The event in ``chain_error`` starts after each final failure, as the handler in ``on_failure`` does.
 """
 
 from collections import defaultdict, deque
@@ -26,16 +28,19 @@ class Link:
 
 
 def link_chains(links: Sequence[Link], collector: ImportCollector) -> None:
-    """Give the jobs their parents, and pause those that would start at other times than before."""
+    """Give the jobs their parents and handlers, and pause those whose chains would differ."""
     by_id = {str(link.fields["id"]): link for link in links if "id" in link.fields}
     starters: dict[Link, list[Link]] = defaultdict(list)
     for link in links:
         if started := _follow(link, "chain", by_id, collector):
             starters[started].append(link)
+        if handler := _follow(link, "chain_error", by_id, collector):
+            _link_to_handler(link, handler, collector)
     children: dict[int, int] = {}
     for link, parents in starters.items():
         _link_to_parent(link, parents, children, collector)
-    _pass_down(children, collector)
+    _pass_down(dict(children), collector)
+    _report_idle_handlers(children, collector)
 
 
 def _follow(
@@ -48,6 +53,19 @@ def _follow(
     if started is None and link.position is not None:
         collector.amend_job(link.position, f"{field} names an event that is not in the export")
     return started
+
+
+def _link_to_handler(link: Link, handler: Link, collector: ImportCollector) -> None:
+    if link.position is None:
+        return
+    if handler is link:
+        reason = "it starts itself after a failure, which a job cannot; use retries"
+    elif handler.position is None:
+        reason = f"its failure starts {handler.location}, which is not imported"
+    else:
+        collector.handlers[link.position] = handler.position
+        return
+    collector.amend_job(link.position, pause_reason=reason)
 
 
 def _link_to_parent(
@@ -99,3 +117,21 @@ def _pass_down(children: dict[int, int], collector: ImportCollector) -> None:
     # No walk reaches a chain that has no first job.
     for child in children.values():
         collector.amend_job(child, pause_reason="its chain is a loop, which `after` refuses")
+
+
+def _report_idle_handlers(children: Mapping[int, int], collector: ImportCollector) -> None:
+    """Say where a failure starts no handler, once it is known which jobs are paused."""
+    after_failure: set[int] = set()
+    for handler in collector.handlers.values():
+        position: int | None = handler
+        while position is not None and position not in after_failure:
+            after_failure.add(position)
+            position = children.get(position)
+    for job, handler in collector.handlers.items():
+        location, name = collector.entries[job].location, collector.entries[handler].location
+        if "status" in collector.get_definition(handler):
+            collector.warnings.append(
+                f"a failure of {location} starts nothing while {name} is paused"
+            )
+        if job in after_failure:
+            collector.amend_job(job, f"it does not start {name} if its run follows another failure")

@@ -18,6 +18,8 @@ class Event:
     category: Mapping[str, Any]
     """Empty if the export does not have it."""
     params: Mapping[str, Any]
+    is_handler: bool
+    """Whether the failure of some event starts it."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -40,7 +42,10 @@ def read_event(fields: Mapping[str, Any], export: Export) -> Event:
         if name not in params or declared.get("type") == "hidden":
             params[name] = declared.get("value")
     category = export.categories.get(str(fields.get("category")), {})
-    return Event(fields=fields, plugin=plugin, category=category, params=params)
+    is_handler = str(fields.get("id")) in export.handlers
+    return Event(
+        fields=fields, plugin=plugin, category=category, params=params, is_handler=is_handler
+    )
 
 
 def get_title(item: Mapping[str, Any]) -> str:

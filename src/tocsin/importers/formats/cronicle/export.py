@@ -7,7 +7,7 @@ that no later step can show one.
 
 import json
 import re
-from collections.abc import Iterator, Mapping
+from collections.abc import Collection, Iterator, Mapping
 from dataclasses import dataclass
 from typing import Any
 
@@ -36,6 +36,8 @@ class Export:
     categories: Items
     groups: Items
     servers: Items
+    handlers: Collection[str]
+    """The ids of the events that some ``chain_error`` names."""
     warnings: list[str]
 
 
@@ -61,6 +63,7 @@ def parse_export(text: str) -> Export:
         categories=_index(lists["categories"], "id"),
         groups=_index(lists["server_groups"], "id"),
         servers=_index(lists["servers"], "hostname"),
+        handlers=_index(lists["schedule"], "chain_error").keys(),
         warnings=warnings,
     )
 

@@ -4,12 +4,12 @@ from collections import Counter
 from collections.abc import Sequence
 from typing import Any
 
+from tocsin.domain.jobs.parameter_patterns import matches, pattern_problem
 from tocsin.importers.fields import get_text
 from tocsin.importers.formats.cronicle.event import Differences, Event, get_title
 from tocsin.importers.formats.cronicle.export import Export
 from tocsin.importers.formats.cronicle.policies import format_seconds
 from tocsin.importers.names import make_name, slugify
-from tocsin.services.jobs.parameter_patterns import matches, pattern_problem
 
 _MAX_LISTED_HOSTS = 5
 _MAX_PATTERN_LENGTH = 1_000

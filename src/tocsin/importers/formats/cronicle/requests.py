@@ -8,7 +8,7 @@ from tocsin.importers.fields import get_text
 from tocsin.importers.formats.cronicle.event import Differences, Event, get_count
 from tocsin.importers.formats.cronicle.export import REMOVED
 from tocsin.importers.formats.cronicle.policies import convert_retries, format_seconds
-from tocsin.importers.formats.cronicle.variables import convert_variables
+from tocsin.importers.formats.cronicle.variables import convert_variables, declare_params
 from tocsin.importers.names import SecretNameAllocator, split_url
 from tocsin.importers.references import excerpt, looks_like_credential, make_placeholder
 from tocsin.importers.shell.calls import extract_single_url
@@ -56,10 +56,12 @@ def convert_request(
         differences.notes.append(ALWAYS_VERIFIED)
     text = "\n".join([url, *headers.values(), body])
     mentions = {found[0]: found[1] for found in _FIELD.finditer(text)}
+    placeholders = convert_variables(event, mentions, differences)
     errors = [*NETWORK_ERRORS, "4xx", "5xx", *(["keyword"] if keywords else [])]
     return {
         "target": {name: value for name, value in target.items() if value},
-        "placeholders": convert_variables(event, mentions, differences),
+        "placeholders": placeholders,
+        "params": declare_params(placeholders),
         "success": ["2xx", "3xx"],
         "retry": convert_retries(event, errors),
     }

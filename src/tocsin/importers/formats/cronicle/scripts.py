@@ -8,7 +8,7 @@ from tocsin.importers.errors import Untranslatable
 from tocsin.importers.fields import as_text, get_text, get_text_mapping
 from tocsin.importers.formats.cronicle.event import Differences, Event
 from tocsin.importers.formats.cronicle.policies import convert_retries, format_seconds
-from tocsin.importers.formats.cronicle.variables import convert_variables
+from tocsin.importers.formats.cronicle.variables import convert_variables, declare_params
 from tocsin.standalone.cron.shells import DEFAULT_SHELL
 from tocsin.standalone.runner.shebang import read_shebang
 
@@ -18,7 +18,7 @@ _OWN_PARAMS = frozenset({"script", "annotate", "json"})
 
 
 def convert_script(event: Event, user: str | None, differences: Differences) -> dict[str, Any]:
-    """Return the target, without its runners, and the retries of a script job.
+    """Return the target, without its runners, and the parameters and retries of a script job.
 
     ``user`` runs the script if the event's plugin names nobody.
     """
@@ -42,17 +42,21 @@ def convert_script(event: Event, user: str | None, differences: Differences) -> 
     if not process["cwd"]:
         differences.notes.append("it starts in its user's home, not in Cronicle's directory")
     env = get_text_mapping(process, "env") | _convert_params(event, differences)
+    variables = convert_variables(event, _find_variables(script), differences)
     target = {
         "command": script,
         "shell": None if read_shebang(script) else DEFAULT_SHELL,
         "user": as_text(process["uid"], "uid") if process["uid"] else user,
         "directory": get_text(process, "cwd"),
-        "env": {name: str(escape_placeholders(value)) for name, value in env.items()}
-        | convert_variables(event, _find_variables(script), differences),
+        "env": {name: str(escape_placeholders(value)) for name, value in env.items()} | variables,
         "timeout": format_seconds(event.fields, "timeout"),
         "keep_background": True,
     }
-    return {"target": target, "retry": convert_retries(event, ["exit"])}
+    return {
+        "target": target,
+        "params": declare_params(variables),
+        "retry": convert_retries(event, ["exit"]),
+    }
 
 
 def _convert_params(event: Event, differences: Differences) -> dict[str, str]:

@@ -1,9 +1,14 @@
 """Convert the fields of a Cronicle run that a script reads as ``$JOB_NOW``, a URL as ``[now]``."""
 
 from collections.abc import Mapping
+from typing import Any
 
 from tocsin.domain.calls.placeholders import escape_placeholders
 from tocsin.importers.formats.cronicle.event import Differences, Event
+
+_ERROR_PARAM = "failed_error"
+"""The parameter in which a handler gets the error of the run that has failed."""
+_ERROR_PLACEHOLDER = f"{{{{ param.{_ERROR_PARAM} }}}}"
 
 _RUN_FIELDS = frozenset(
     {"hostname", "log", "log_file", "time_start", "command", "nice_target", "params"}
@@ -17,6 +22,11 @@ _NOT_PASSED = frozenset(
     | {"modified", "created"}
 )
 """The fields of an event that its runs do not have."""
+
+
+def declare_params(templates: Mapping[str, str]) -> dict[str, Any]:
+    """Return the parameters that a job needs for the result of ``convert_variables``."""
+    return {_ERROR_PARAM: {"default": ""}} if _ERROR_PLACEHOLDER in templates.values() else {}
 
 
 def convert_variables(
@@ -38,6 +48,8 @@ def convert_variables(
     }
     templates = {name: str(escape_placeholders(text)) for name, text in constants.items() if text}
     templates |= {"now": "{{ fire_time_s }}", "id": "{{ execution_id }}"}
+    if event.is_handler:
+        templates["chain_description"] = _ERROR_PLACEHOLDER
     unavailable = (_RUN_FIELDS | event.fields.keys()) - _NOT_PASSED - templates.keys()
     if missing := [text for text, name in mentions.items() if name in unavailable]:
         differences.pause_reasons.append(f"it reads {', '.join(missing)}, which only Cronicle sets")
