@@ -320,7 +320,7 @@ async def test_a_full_disk_is_called_so_and_gets_over_it(store: PostgresStore, s
         "USING ERRCODE = 'disk_full'; END $$; "
     )
     sql("CREATE TRIGGER full_disk BEFORE INSERT ON jobs EXECUTE FUNCTION full_disk()")
-    with pytest.raises(StoreFull, match="has no space left"):
+    with pytest.raises(StoreFull, match="^no space is left"):
         await add(store, job("one"))
     assert (await store.storage_usage()).jobs == 0
     sql("DROP TRIGGER full_disk ON jobs")

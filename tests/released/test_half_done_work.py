@@ -54,7 +54,8 @@ async def count_new_rows(store):
 async def test_every_operation_is_finished(api):
     store = api.store
     kinds = {operation.kind for operation in await store.list_operations()}
-    assert kinds == set(OperationKind) - {OperationKind.JOB_BATCH, OperationKind.AUDIT}
+    others = {OperationKind.JOB_BATCH, OperationKind.AUDIT, OperationKind.HANDLER_RENAME}
+    assert kinds == set(OperationKind) - others
     await take_steps(store, NOW)
     assert any(await count_new_rows(store))
     await finish_operations(store, NOW)

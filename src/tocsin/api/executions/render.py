@@ -12,14 +12,13 @@ from tocsin.api.executions.schemas import (
     OutputOut,
 )
 from tocsin.domain.deferred.attempts import DeferredAttempt, Phase
-from tocsin.domain.dependencies.failure_handlers import describe_handler_skip
 from tocsin.domain.dependencies.model import Need
 from tocsin.domain.executions.model import Execution, State
 from tocsin.domain.instant import format_instant, format_optional
 from tocsin.domain.jobs.codec import attempts_to_json
 from tocsin.domain.stats.counters import lateness
 from tocsin.domain.targets.description import AttemptDescription
-from tocsin.domain.wording.runs import RUN_WORDS, describe_next_attempt
+from tocsin.domain.wording.runs import RUN_WORDS, describe_handler_skip, describe_next_attempt
 from tocsin.services.executions.service import OutputPage
 
 

@@ -26,18 +26,11 @@ from tocsin.domain.jobs.parameters import (
     lacks_values,
     with_defaults,
 )
-from tocsin.domain.wording.runs import RUN_WORDS
 
 PARAMETERS = ("failed_job", "failed_run", "failed_fire_time", "failed_error")
 """What a handler gets about the failure, as far as it declares these parameters."""
 
 _ENDED = {JobStatus.CANCELLED: Reason.REQUESTED, JobStatus.RETIRED: Reason.RETIRED}
-_SKIPS = {
-    Reason.DELETED: "it no longer exists",
-    Reason.REQUESTED: "a user had cancelled it",
-    Reason.PAUSED: "it was paused",
-    Reason.CHANGED: "one of its parameters had no valid value",
-}
 
 
 def plan_handler_run(failed: Execution, handler: Job | None, now: Millis) -> Execution | Reason:
@@ -75,12 +68,6 @@ def _describe_failure(failed: Execution, declared: Mapping[str, Parameter]) -> d
             if pattern is None or matches(pattern, value):
                 values[name] = value
     return values
-
-
-def describe_handler_skip(reason: str) -> str:
-    """Say why a failed run's handler did not start."""
-    words = RUN_WORDS.get(reason)
-    return _SKIPS.get(Reason(reason), words.text) if words else reason
 
 
 def require_fit_handler(handler: Job) -> None:

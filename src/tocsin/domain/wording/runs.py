@@ -40,3 +40,17 @@ RUN_WORDS: Final[Mapping[str, RunWords]] = {
 def describe_next_attempt(number: int, limit: int | None) -> str:
     """Name a retry. After a crash or an edit of the job, its number can exceed the limit."""
     return f"attempt {number} of {limit}" if limit and number <= limit else f"attempt {number}"
+
+
+_HANDLER_SKIPS: Final[Mapping[str, str]] = {
+    Reason.PAUSED: "it was paused",
+    Reason.DELETED: "it no longer exists",
+    Reason.CHANGED: "one of its parameters had no valid value",
+    Reason.REQUESTED: "a user had cancelled it",
+}
+
+
+def describe_handler_skip(reason: str) -> str:
+    """Say why a failed run's handler did not start."""
+    words = RUN_WORDS.get(reason)
+    return _HANDLER_SKIPS.get(reason) or (words.text if words else reason)

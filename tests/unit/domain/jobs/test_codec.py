@@ -133,6 +133,7 @@ def test_every_field_of_a_definition_is_written() -> None:
         usual=("rows",),
         after=(Parent(name="load"),),
         wait=1_000,
+        on_failure="cleanup",
         params={"id": Parameter(default="", pattern=".*", description="Who", path="data.id")},
         retention=2,
         success_retention=1,

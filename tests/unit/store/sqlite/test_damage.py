@@ -142,7 +142,7 @@ async def test_a_full_disk_stops_writes_until_there_is_room(store: SqliteStore, 
     await create(store, job("before"))
     wide = [job(f"wide-{n}", description="x" * 10_000) for n in range(200)]
     with no_room_beyond(path.with_name("tocsin.db-wal").stat().st_size + 100_000):
-        with pytest.raises(StoreFull, match=rf"{path} cannot be written"):
+        with pytest.raises(StoreFull, match=rf"^no space is left .* {path}"):
             await create(store, *wide)
         with pytest.raises(StoreFull, match="free some space"):
             await create(store, *wide)
