@@ -24,6 +24,7 @@ COMMON = {
     "overlap": "queue",
     "track": "latest",
     "pool": "db",
+    "on_failure": "handler",
     "owner": "Team Billing",
     "links": [{"title": "Runbook", "url": "https://example.com/runbook"}],
     "notify_output": ["output"],
@@ -186,6 +187,7 @@ def jobs(node: Tocsin) -> Mapping[str, Fields]:
     node.post("/calendars", {"name": "office"})
     yearly = {"cron": "0 0 29 2 *"}
     node.post("/jobs", {"name": "parent", "schedule": yearly, "target": {"log": "x"}})
+    node.post("/jobs", {"name": "handler", "schedule": yearly, "target": {"log": "x"}})
     node.post("/monitors", {"name": "feed", "schedule": yearly})
     node.post("/pools", {"name": "db", "concurrency": 1})
     hook = {"kind": "webhook", "default": False, "settings": {"url": origin}}

@@ -14,6 +14,7 @@ import { hrefOf } from "../lib/namespace";
 import { formatParams, periodOf } from "../lib/runs";
 import { count } from "../lib/text";
 import { formatMillis } from "../lib/time";
+import { formatMemory } from "../runners/memory";
 import { Bands, BandsAbove, BandsBelow } from "./Bands";
 import { ErrorNote } from "./ErrorNote";
 import { LoadMore, UpdatesPaused } from "./LoadMore";
@@ -36,10 +37,12 @@ const MAX_BANDS_BELOW = 3;
 export function ExecutionRows({
   filter,
   withJob,
+  withMemory,
   sticky,
 }: {
   filter: HistoryFilter;
   withJob: boolean;
+  withMemory: boolean;
   sticky: boolean;
 }) {
   const navigate = useNavigate();
@@ -66,10 +69,10 @@ export function ExecutionRows({
 
   if (list.error && list.count === 0) return <ErrorNote error={list.error} retry={list.retry} />;
   const newestAt = Date.parse(list.at(0)?.fire_time ?? "");
-  const grid = `executions-grid${withJob ? "" : " no-job"}`;
+  const grid = `executions-grid${withJob ? "" : " no-job"}${withMemory ? " with-memory" : ""}`;
   return (
     <div className="panel" ref={top} role="table" aria-label="Runs" aria-rowcount={list.count + 1}>
-      <HeaderRow grid={grid} withJob={withJob} sticky={sticky} />
+      <HeaderRow grid={grid} withJob={withJob} withMemory={withMemory} sticky={sticky} />
       {list.extended && (
         <NoteRow>
           <UpdatesPaused restart={list.restart} />
@@ -97,6 +100,7 @@ export function ExecutionRows({
             execution={execution}
             index={position.index}
             withJob={withJob}
+            withMemory={withMemory}
             phone={viewport.phone}
             current={position.index === currentRow}
             grid={grid}
@@ -202,7 +206,9 @@ function NoteRow({ children }: { children: ReactNode }) {
   );
 }
 
-function HeaderRow({ grid, withJob, sticky }: { grid: string; withJob: boolean; sticky: boolean }) {
+type HeaderProps = Pick<RowProps, "grid" | "withJob" | "withMemory"> & { sticky: boolean };
+
+function HeaderRow({ grid, withJob, withMemory, sticky }: HeaderProps) {
   return (
     <div role="rowgroup">
       <div
@@ -221,6 +227,11 @@ function HeaderRow({ grid, withJob, sticky }: { grid: string; withJob: boolean; 
         <span role="columnheader" className="right">
           Duration
         </span>
+        {withMemory && (
+          <span role="columnheader" className="right peak-memory">
+            Peak memory
+          </span>
+        )}
         <span role="columnheader" className="right">
           Attempts
         </span>
@@ -234,6 +245,7 @@ interface RowProps {
   execution: ExecutionOut;
   index: number;
   withJob: boolean;
+  withMemory: boolean;
   phone: boolean;
   current: boolean;
   grid: string;
@@ -291,7 +303,7 @@ function PhoneCells({ execution, withJob }: RowProps) {
   );
 }
 
-function Cells({ execution, withJob }: RowProps) {
+function Cells({ execution, withJob, withMemory }: RowProps) {
   const to = hrefOf(`/executions/${execution.id}`);
   return (
     <>
@@ -324,6 +336,11 @@ function Cells({ execution, withJob }: RowProps) {
       <span className="right num" role="cell">
         {formatMillis(execution.duration_ms)}
       </span>
+      {withMemory && (
+        <span className="right num peak-memory" role="cell">
+          {execution.peak_memory_bytes ? formatMemory(execution.peak_memory_bytes) : "–"}
+        </span>
+      )}
       <span className={`right num${execution.attempt_count > 1 ? " tone-warn" : ""}`} role="cell">
         {execution.attempt_count || "–"}
       </span>

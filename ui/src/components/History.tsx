@@ -20,8 +20,15 @@ const CHIPS = {
 } as const;
 const STATES = Object.keys(CHIPS) as (keyof typeof CHIPS)[];
 
+interface Props {
+  job?: string;
+  /** Whether to show the column for memory, which only the runs of a command have. */
+  withMemory?: boolean;
+  sticky?: boolean;
+}
+
 /** The executions of one job or of all jobs, with filters that are kept in the URL. */
-export function History({ job: fixedJob, sticky = true }: { job?: string; sticky?: boolean }) {
+export function History({ job: fixedJob, withMemory = false, sticky = true }: Props) {
   const [params, change] = useUrlState();
 
   const states = STATES.filter((state) =>
@@ -101,7 +108,7 @@ export function History({ job: fixedJob, sticky = true }: { job?: string; sticky
           </span>
         )}
       </div>
-      <ExecutionRows filter={filter} withJob={!job} sticky={sticky} />
+      <ExecutionRows filter={filter} withJob={!job} withMemory={withMemory} sticky={sticky} />
     </>
   );
 }

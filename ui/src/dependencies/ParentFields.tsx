@@ -7,8 +7,7 @@ import type { JobOut } from "../api/schema";
 import type { Editor } from "../forms";
 import { DurationInput } from "../forms/DurationInput";
 import type { JobForm } from "../lib/form";
-
-const SUGGESTIONS = 6;
+import { SUGGESTIONS } from "./query";
 
 /** The editor's inputs for `after` and `wait`. */
 export function ParentFields({ editor }: { editor: Editor<JobForm, JobOut> }) {

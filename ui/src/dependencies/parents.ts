@@ -18,6 +18,11 @@ export function parentPage({ kind, name }: Pick<AwaitedParentOut, "kind" | "name
   return `/${kind}s/${encodeURIComponent(name)}`;
 }
 
+/** Whether this is what the server sends instead of a name that the user may not know. */
+export function isUnseen(name: string): boolean {
+  return /^(a parent|[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12})$/.test(name);
+}
+
 export function awaitsParents(execution: Pick<ExecutionOut, "state" | "reason">): boolean {
   return execution.state === "pending" && execution.reason === "upstream";
 }

@@ -6,6 +6,9 @@ import { serverTime } from "../lib/clock";
 import { DAY, HOUR } from "../lib/time";
 import { PERIODS, POLL_INTERVAL_MS } from "../periods/queries";
 
+/** How many names the editor suggests for a parent or a failure handler. */
+export const SUGGESTIONS = 6;
+
 export function chainQuery(kind: "job" | "monitor", ref: string) {
   return queryOptions({
     queryKey: [PERIODS, "chain", ref],

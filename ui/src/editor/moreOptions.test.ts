@@ -14,6 +14,7 @@ it("counts nothing that the rest of the form sets", () => {
 it("finds the part that has a value", () => {
   expect(used({ retry: { ...NEW_JOB.retry, on: [] } })).toEqual(["retries"]);
   expect(used({ success: ["404"] })).toEqual(["retries"]);
+  expect(used({ on_failure: "cleanup" })).toEqual(["handler"]);
   expect(used({ overlap: "replace" })).toEqual(["policies"]);
   expect(used({ after: ["load"], owner: "ops" })).toEqual(["parents", "contact"]);
 });

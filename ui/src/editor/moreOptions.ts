@@ -15,6 +15,7 @@ export function usedOptions(form: JobForm) {
     labels: Boolean(form.tags.length || form.description),
     params: form.params.length > 0,
     parents: form.after.length > 0 && form.schedule.kind !== "after",
+    handler: form.on_failure !== "",
     retries:
       isSet(retry.max_attempts, usual.max_attempts, SERVER_RETRIES.max_attempts) ||
       isSet(retry.initial, usual.initial, SERVER_RETRIES.initial) ||

@@ -7,7 +7,7 @@ import { Code } from "../components/Code";
 import { Panel } from "../components/Panel";
 import { Segments } from "../components/Segments";
 import { ClockTime } from "../components/Time";
-import { parentToText } from "../dependencies/parents";
+import { isUnseen, parentPage, parentToText } from "../dependencies/parents";
 import type { Job } from "../lib/definition";
 import { asCurl, asJson, asPython, asYaml } from "../lib/export";
 import { describeTracking, POLICY_HELP } from "../lib/labels";
@@ -78,6 +78,20 @@ export function JobDefinition({ job }: { job: Job }) {
                 <dd className="wrap">
                   {job.after.map(parentToText).join(", ")}; waits{" "}
                   {job.wait ? `up to ${job.wait}` : "until the next run"}
+                </dd>
+              </>
+            )}
+            {job.on_failure && (
+              <>
+                <dt>On failure</dt>
+                <dd className="wrap">
+                  {isUnseen(job.on_failure) ? (
+                    "A job that you cannot see"
+                  ) : (
+                    <Link className="link" to={parentPage({ kind: "job", name: job.on_failure })}>
+                      {job.on_failure}
+                    </Link>
+                  )}
                 </dd>
               </>
             )}

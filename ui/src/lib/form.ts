@@ -38,6 +38,7 @@ export interface JobForm extends ContactForm {
   usual: string[];
   after: string[];
   wait: string;
+  on_failure: string;
   params: ParameterRow[];
   metadata: string;
   schedule: {
@@ -87,6 +88,7 @@ export const NEW_JOB: JobForm = {
   usual: [],
   after: [],
   wait: "",
+  on_failure: "",
   params: [],
   metadata: "",
   schedule: {
@@ -167,6 +169,7 @@ export function jobToForm(job: Job, isSimple: (cron: string) => boolean): JobFor
     usual: [...(job.usual ?? [])],
     after: job.after?.map(parentToText) ?? [],
     wait: job.wait ?? "",
+    on_failure: job.on_failure ?? "",
     params: Object.entries(job.params ?? {}).map(([name, one]) => parameterRow(name, one)),
     metadata: Object.keys(job.metadata).length ? formatJson(job.definition.metadata) : "",
     // A job that gets its own schedule starts from the times that it has followed.
@@ -276,6 +279,7 @@ export function definitionFrom(form: JobForm): { definition: Definition; errors:
     usual: form.usual.length ? form.usual : undefined,
     after: after.length ? after.map(parentFromText) : undefined,
     wait: after.length ? optionalText(form.wait) : undefined,
+    on_failure: optionalText(form.on_failure),
     tags: form.tags,
     metadata: optionalJson(form.metadata, "metadata", errors),
   });

@@ -65,8 +65,10 @@ export function errorKindLabel(kind: string): string {
 }
 
 /** The label for what triggered an execution. */
-export function triggerLabel({ trigger, repair }: { trigger: string; repair?: boolean }): string {
+export function triggerLabel(run: { trigger: string; repair?: boolean; handles?: string }): string {
+  const { trigger, repair, handles } = run;
   if (repair) return "Repair";
+  if (handles && trigger === "manual") return "On failure";
   const known: Record<TriggerKind, string> = {
     schedule: "Schedule",
     manual: "On request",

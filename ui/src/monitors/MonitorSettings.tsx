@@ -3,13 +3,11 @@ import { Link } from "react-router";
 import type { MonitorOut } from "../api/schema";
 import { Panel } from "../components/Panel";
 import { ClockTime } from "../components/Time";
+import { isUnseen } from "../dependencies/parents";
 import { count } from "../lib/text";
 import { formatDuration } from "../lib/time";
 import { ADVANCED_FIELDS, ADVANCED_SETTINGS } from "./advancedSettings";
 import { KEYWORDS, UNMATCHED } from "./successCriteria";
-
-/** What the server sends instead of a name that the user may not know. */
-const UNSEEN_PARENT = /^(a parent|[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12})$/;
 
 /** A summary of a monitor's settings. */
 export function MonitorSettings({ monitor }: { monitor: MonitorOut }) {
@@ -58,7 +56,7 @@ export function MonitorSettings({ monitor }: { monitor: MonitorOut }) {
           <>
             <dt>Depends on</dt>
             <dd>
-              {UNSEEN_PARENT.test(monitor.parent) ? (
+              {isUnseen(monitor.parent) ? (
                 "A monitor that you cannot see"
               ) : (
                 <Link className="link" to={`/monitors/${encodeURIComponent(monitor.parent)}`}>

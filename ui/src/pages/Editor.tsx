@@ -16,6 +16,7 @@ import { ParentFields } from "../dependencies/ParentFields";
 import { useParentSchedule } from "../dependencies/useParentSchedule";
 import { CurlImport } from "../editor/CurlImport";
 import { defaultJobName } from "../editor/defaultName";
+import { HandlerField } from "../editor/HandlerField";
 import { usedOptions } from "../editor/moreOptions";
 import { ParameterFields } from "../editor/ParameterFields";
 import {
@@ -194,15 +195,14 @@ function JobEditor({ editor, title }: { editor: Editor<JobForm, JobOut>; title?:
             errors={errors}
           />
         </Advanced>
-        {hasOwnSchedule && (
-          <Advanced
-            title="Dependencies"
-            summary={form.after.join(", ") || "None"}
-            open={used.parents}
-          >
-            <ParentFields editor={editor} />
-          </Advanced>
-        )}
+        <Advanced
+          title="Dependencies"
+          summary={dependencySummary(form)}
+          open={(hasOwnSchedule && used.parents) || used.handler}
+        >
+          {hasOwnSchedule && <ParentFields editor={editor} />}
+          <HandlerField editor={editor} />
+        </Advanced>
         <Advanced title="Retries" summary={retrySummary(form)} open={used.retries} plain>
           <RetryFields form={form} set={set} errors={errors} />
         </Advanced>
@@ -255,6 +255,12 @@ function JobEditor({ editor, title }: { editor: Editor<JobForm, JobOut>; title?:
       </Advanced>
     </FormPage>
   );
+}
+
+function dependencySummary({ schedule, after, on_failure }: JobForm): string {
+  const parents = schedule.kind === "on_demand" ? "" : after.join(", ");
+  const handler = on_failure.trim() && `On failure: ${on_failure}`;
+  return [parents, handler].filter(Boolean).join(" · ") || "None";
 }
 
 function TestResult({ testCall }: { testCall: Awaited<ReturnType<typeof tryJob>> | undefined }) {

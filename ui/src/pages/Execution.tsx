@@ -19,6 +19,7 @@ import { ParentResults, WaitDeadline } from "../dependencies/ParentWait";
 import { Failure } from "../execution/Failure";
 import { OpenAttempt } from "../execution/OpenAttempt";
 import { Output } from "../execution/Output";
+import { RunLinks } from "../execution/RunLinks";
 import { Statistics } from "../execution/Statistics";
 import { WorkActions, WorkNote } from "../execution/WorkActions";
 import { shownState, stateDisplay } from "../lib/labels";
@@ -92,6 +93,11 @@ function ExecutionView({ execution }: { execution: ExecutionOut }) {
       <div className="grid">
         <WorkNote execution={execution} />
         <Failure execution={execution} />
+        {execution.handler?.reason_text && (
+          <div className="note warn">
+            The handler did not start: {execution.handler.reason_text}.
+          </div>
+        )}
         {latest?.waiting_for && <div className="note warn">Waiting for {latest.waiting_for}.</div>}
         {latest?.warning && <div className="note warn">{capitalize(latest.warning)}</div>}
         <Statistics execution={execution} />
@@ -190,6 +196,21 @@ function ExecutionView({ execution }: { execution: ExecutionOut }) {
                   </Link>{" "}
                   <span className="dim">version {execution.job_version}</span>
                 </dd>
+                <RunLinks execution={execution} />
+                {execution.runners && (
+                  <>
+                    <dt>Only on</dt>
+                    <dd className="wrap">{execution.runners.join(", ")}</dd>
+                  </>
+                )}
+                {execution.done_runners && (
+                  <>
+                    <dt>Left out</dt>
+                    <dd className="wrap">
+                      {execution.done_runners.join(", ")}, where it had succeeded
+                    </dd>
+                  </>
+                )}
                 <dt>Runs for</dt>
                 <dd>
                   <ClockTime at={periodOf(execution)} />
@@ -236,16 +257,6 @@ function ExecutionView({ execution }: { execution: ExecutionOut }) {
                   <>
                     <dt>Node</dt>
                     <dd>{execution.node}</dd>
-                  </>
-                )}
-                {execution.retry_of && (
-                  <>
-                    <dt>Retry of</dt>
-                    <dd>
-                      <Link className="link mono" to={`/executions/${execution.retry_of}`}>
-                        {execution.retry_of}
-                      </Link>
-                    </dd>
                   </>
                 )}
               </dl>

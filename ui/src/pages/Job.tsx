@@ -106,7 +106,7 @@ function JobView({ job }: { job: JobRead }) {
           />
         </Tabs.Panel>
         <Tabs.Panel value="history">
-          <History job={job.id} />
+          <History job={job.id} withMemory={"command" in job.target} />
         </Tabs.Panel>
         <Tabs.Panel value="periods">
           <div className="grid">

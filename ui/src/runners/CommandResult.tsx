@@ -1,5 +1,6 @@
 import { ScrollX } from "../components/ScrollX";
 import { formatMillis } from "../lib/time";
+import { formatMemory } from "./memory";
 
 interface Outcome {
   status?: string;
@@ -54,8 +55,7 @@ export function CommandResult({ details }: { details: Record<string, unknown> })
                 {outcome.cpu_ms === undefined ? "" : formatMillis(outcome.cpu_ms)}
               </td>
               <td className="right num nowrap">
-                {outcome.peak_memory_bytes !== undefined &&
-                  `${(outcome.peak_memory_bytes / 2 ** 20).toFixed(1)} MiB`}
+                {outcome.peak_memory_bytes !== undefined && formatMemory(outcome.peak_memory_bytes)}
               </td>
             </tr>
           ))}

@@ -1,6 +1,6 @@
-import { queryOptions } from "@tanstack/react-query";
+import { type QueryClient, queryOptions } from "@tanstack/react-query";
 import { api, unwrap } from "../api/client";
-import type { RunnerOut } from "../api/schema";
+import type { RunnerOut, TargetOut } from "../api/schema";
 
 export const runnersQuery = queryOptions({
   queryKey: ["runners"],
@@ -18,4 +18,11 @@ export const SERVER_LABEL = "server";
 
 export function matchingRunners(runners: RunnerOut[], labels: string[]): RunnerOut[] {
   return runners.filter((runner) => labels.every((label) => labelsOf(runner).includes(label)));
+}
+
+/** The names of the runners that a target selects; none if the list cannot be read. */
+export async function findRunnerNames(client: QueryClient, target: TargetOut): Promise<string[]> {
+  if (!target.runner) return [];
+  const list = await client.fetchQuery({ ...runnersQuery, retry: false }).catch(() => null);
+  return matchingRunners(list?.items ?? [], target.runner).map((runner) => runner.name);
 }

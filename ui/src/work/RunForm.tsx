@@ -15,6 +15,7 @@ import type { Job } from "../lib/definition";
 import { periodOf } from "../lib/runs";
 import { fetchSummary } from "../periods/queries";
 import { CHECK_HELP, formatPeriod, formatPeriodOf, needsAttention } from "../periods/states";
+import { findRunnerNames } from "../runners/query";
 import type { RunRequest } from "./dialog";
 import { EntryText } from "./EntryText";
 import RepairForm from "./RepairForm";
@@ -37,8 +38,11 @@ export default function RunForm({ request, onClose }: Props) {
     queryKey: ["run-choices", useId()],
     queryFn: async () => {
       const [job, summary] = await Promise.all([client.fetchQuery(jobQuery(id)), fetchSummary(id)]);
-      const { children } = await client.fetchQuery(dependenciesQuery(job));
-      return { job, summary, hasChildren: children.length > 0 };
+      const [{ children }, runners] = await Promise.all([
+        client.fetchQuery(dependenciesQuery(job)),
+        findRunnerNames(client, job.target),
+      ]);
+      return { job, summary, runners, hasChildren: children.length > 0 };
     },
     ...READ_ONCE,
   });
@@ -46,9 +50,15 @@ export default function RunForm({ request, onClose }: Props) {
   return data ? <Modes {...data} request={request} onClose={onClose} /> : <SkeletonLines />;
 }
 
-type ModesProps = Props & { job: Job; summary: WorkSummaryOut; hasChildren: boolean };
+type ModesProps = Props & {
+  job: Job;
+  summary: WorkSummaryOut;
+  runners: string[];
+  hasChildren: boolean;
+};
 
-function Modes({ job, summary, hasChildren, request: { time, repeat }, onClose }: ModesProps) {
+function Modes({ job, summary, runners, hasChildren, request, onClose }: ModesProps) {
+  const { time, repeat } = request;
   const navigate = useNavigate();
   const mayRetry = useSession().refusal("retry") === null;
   const isScheduled = !(job.inherited_schedule ?? job.schedule).on_demand;
@@ -57,11 +67,17 @@ function Modes({ job, summary, hasChildren, request: { time, repeat }, onClose }
   const isOwed = latest !== null && needsAttention(latest);
   // The children of a job without a schedule follow each of its runs.
   const leadsChain = isScheduled && hasChildren;
+  const isOnAll = Boolean(job.target.all_runners);
   const options: Record<RunMode, false | [label: string, description?: string]> = {
     repair: isScheduled &&
       summary.lacks_parent &&
       mayRetry && ["Repair", "First runs the jobs that this one waits for."],
-    latest: isOwed && [`For ${formatPeriodOf(latest, timezone)}`, "Makes up for that run."],
+    latest: isOwed && [
+      `For ${formatPeriodOf(latest, timezone)}`,
+      isOnAll
+        ? "Makes up for that run on every runner. Repair leaves out those that have succeeded."
+        : "Makes up for that run.",
+    ],
     now: isScheduled
       ? [
           "Now",
@@ -71,7 +87,9 @@ function Modes({ job, summary, hasChildren, request: { time, repeat }, onClose }
     repeat: repeat !== undefined &&
       mayRetry && [
         `As on ${formatPeriod(periodOf(repeat), timezone)} ${timezone}`,
-        "Repeats that run with its date and inputs, even if it succeeded.",
+        isOnAll && repeat.state !== "succeeded"
+          ? "Repeats that run with its date and inputs. While its work is undone, the runners that have succeeded are left out."
+          : "Repeats that run with its date and inputs, even if it succeeded.",
       ],
     chain: leadsChain && mayRetry && ["With the jobs that run after it"],
     date: ["For a date"],
@@ -121,6 +139,8 @@ function Modes({ job, summary, hasChildren, request: { time, repeat }, onClose }
             mode={mode}
             time={mode === "latest" ? latest?.fire_time : mode === "date" ? time : undefined}
             zone={timezone}
+            // A run on only some of the runners would not make up for one on all of them.
+            runners={mode === "repeat" || (mode === "latest" && isOnAll) ? [] : runners}
             earlier={mode === "latest" ? undefined : repeat}
             onDone={onClose}
           />

@@ -1,4 +1,4 @@
-import { Button, TextInput } from "@mantine/core";
+import { Button, MultiSelect, TextInput } from "@mantine/core";
 import { useMutation, useQueryClient } from "@tanstack/react-query";
 import { useState } from "react";
 import { Link } from "react-router";
@@ -20,6 +20,8 @@ interface Props {
   /** The scheduled time to run, which the mode `date` lets the user change. */
   time: string | undefined;
   zone: string;
+  /** The runners from which the user may choose. */
+  runners: string[];
   earlier: ExecutionOut | undefined;
   onDone: () => void;
 }
@@ -31,8 +33,8 @@ async function requireUndone(jobId: string, time: string | undefined): Promise<v
     throw new Error("Nothing was started, because the latest run has changed. Open Run again.");
 }
 
-/** The parameters and date of one run. It stays open if the server refuses them. */
-export function SingleRun({ job, mode, time, zone, earlier, onDone }: Props) {
+/** The parameters, date and runners of one run. It stays open if the server refuses them. */
+export function SingleRun({ job, mode, time, zone, runners, earlier, onDone }: Props) {
   const client = useQueryClient();
   const repeated = mode === "repeat" ? earlier : undefined;
   const declared = repeated ? [] : Object.entries(job.params ?? {});
@@ -41,13 +43,19 @@ export function SingleRun({ job, mode, time, zone, earlier, onDone }: Props) {
       declared.map(([name, param]) => [name, earlier?.params?.[name] ?? param.default ?? ""]),
     ),
   );
+  const [chosen, setChosen] = useState(runners.filter((name) => earlier?.runners?.includes(name)));
+  const isNarrowed = chosen.length > 0 && chosen.length < runners.length;
   const [typed, setTyped] = useState<string>();
   const date = typed ?? (time ? formatPeriod(time, zone) : "");
   const start = useMutation({
     mutationFn: async () => {
       if (repeated) return confirmRepeat((refuse) => jobMutations.retry(repeated.id, refuse));
       if (mode === "latest") await requireUndone(job.id, time);
-      const request = { params, fire_time: typed?.trim() ?? time };
+      const request = {
+        params,
+        fire_time: typed?.trim() ?? time,
+        runners: isNarrowed ? chosen : undefined,
+      };
       return confirmRepeat((refuse) => jobMutations.trigger(job.id, request, refuse));
     },
     onSuccess: (run) => {
@@ -66,6 +74,7 @@ export function SingleRun({ job, mode, time, zone, earlier, onDone }: Props) {
   const errors = start.error instanceof ApiError ? start.error.fields : [];
   const inputs = declared.map(([name]) => `params.${name}`);
   if (mode === "date") inputs.push("fire_time");
+  if (isNarrowed) inputs.push("runners");
   return (
     <form
       className="grid"
@@ -95,6 +104,29 @@ export function SingleRun({ job, mode, time, zone, earlier, onDone }: Props) {
           onChange={(event) => setParams({ ...params, [name]: event.currentTarget.value })}
         />
       ))}
+      {runners.length > 1 && (
+        <MultiSelect
+          size="sm"
+          label="Runners"
+          description={
+            job.target.all_runners &&
+            "A run on only some of them completes no period and starts no child."
+          }
+          placeholder={
+            chosen.length
+              ? ""
+              : `${job.target.all_runners ? "All" : "Any one of"} ${runners.length}`
+          }
+          searchable
+          // The list opens upwards, so that it covers neither the description nor the button.
+          inputWrapperOrder={["label", "input", "description", "error"]}
+          comboboxProps={{ position: "top" }}
+          data={runners}
+          value={chosen}
+          error={errorsAt(errors, "runners")}
+          onChange={setChosen}
+        />
+      )}
       {job.after && <div>It starts at once, without waiting for the jobs that it runs after.</div>}
       {job.delivery === "at_most_once" && <div>{AT_MOST_ONCE_WARNING}</div>}
       {start.error && !errorsAt(errors, ...inputs) && <ErrorNote error={start.error} />}
