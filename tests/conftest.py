@@ -73,7 +73,7 @@ def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
         params = item.callspec.params.values() if hasattr(item, "callspec") else ()
         is_replicated = "replicated" in (value for value in params if isinstance(value, str))
         is_matrix = item.nodeid.startswith(ON_EACH_STORE) and "state_machine" not in item.nodeid
-        if is_replicated and is_matrix and not is_in_sample(item.nodeid, 8):
+        if is_replicated and is_matrix and not is_in_sample(item.name, 8):
             item.add_marker(pytest.mark.exhaustive)
 
 

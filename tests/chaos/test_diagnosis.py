@@ -10,6 +10,7 @@ import pytest
 
 from tests.chaos.conftest import ON_REPLICAS
 from tests.chaos.installations import replicated_cluster, single_node, smtp_server, text_of
+from tests.support.listener import listening
 from tests.support.preludes import lower_constants, prelude
 from tests.support.process import Tocsin, clean_environment, run_tocsin, wait_until
 from tests.support.replicas import command
@@ -59,6 +60,15 @@ def test_no_default_file_is_examined_for_a_server_on_another_machine(tmp_path):
     assert [check["name"] for check in json.loads(ran.stdout)["checks"]] == ["server"]
 
 
+def test_no_default_file_is_examined_behind_a_proxy_that_responds(tmp_path):
+    with listening() as proxy:
+        env = clean_environment(
+            {"TOCSIN_SERVER": f"http://127.0.0.1:{proxy.port}", "TOCSIN_KEY": "tcs_any"}
+        )
+        ran = run_tocsin("doctor", "--json", env=env, cwd=tmp_path)
+    assert [check["name"] for check in json.loads(ran.stdout)["checks"]] == ["server"]
+
+
 def test_nodes_of_one_format_and_two_versions_are_named(tmp_path, postgres):
     url = postgres.create()
     env = {"TOCSIN_NODE_NAME": "n2", "TOCSIN_SECRET_KEY": "ab" * 32}
@@ -94,7 +104,7 @@ def test_the_alert_about_a_full_postgresql_says_so_first(tmp_path, postgres):
                 "$$ BEGIN RAISE disk_full; END $$; "
                 "CREATE TRIGGER is_full BEFORE INSERT ON executions EXECUTE FUNCTION refuse()"
             )
-        (alert,) = inbox.wait_for("Failed: Tocsin on n1")
+        (alert,) = inbox.wait_for("Failed: Tocsin on n1 (disk full)")
     assert "The database is out of disk space. This node" in " ".join(text_of(alert).split())
 
 

@@ -27,7 +27,7 @@ DIALECT_SUBJECTS = {"claims", "common", "nodes"}
 def pytest_itemcollected(item: pytest.Item) -> None:
     """Of the other subjects, `make test` repeats an eighth of the cases on PostgreSQL."""
     is_repeat = item.path.parent.name not in DIALECT_SUBJECTS and "postgres" in needs_of(item)
-    if is_repeat and not is_in_sample(item.nodeid, 8):
+    if is_repeat and not is_in_sample(item.name, 8):
         item.add_marker(pytest.mark.slow)
 
 

@@ -10,6 +10,7 @@ from tests.support.pgbouncer import PgBouncer
 from tests.support.postgres import shared_server
 from tests.support.process import Tocsin, clean_environment, run_tocsin, wait_until
 from tocsin.domain.errors import StoreError
+from tocsin.node.doctor.database import check_database
 from tocsin.node.settings import Settings
 from tocsin.store.postgres import migrate
 from tocsin.store.postgres.database import PostgresDatabase
@@ -120,7 +121,11 @@ def test_after_a_restore_through_the_pooler_each_command_names_the_cause(url, tm
 
 def test_a_second_installation_may_have_its_own_schema(url):
     sql(url, "CREATE SCHEMA second")
-    assert migrate(f"{url}?options=-csearch_path%3Dsecond")
+    second = f"{url}?options=-csearch_path%3Dsecond"
+    before = check_database(second)
+    assert (before.status, before.findings) == ("skipped", [])
+    assert "has tables of Tocsin only in the schema public" in before.detail
+    assert migrate(second)
 
 
 def test_the_copy_from_sqlite_names_the_settings_that_postgresql_refuses(tmp_path):

@@ -129,11 +129,12 @@ class OutageReporter:
         return "The database is too slow or rejects writes"
 
     def _open_incidents(self, error: str, since: Millis, now: Millis) -> None:
+        why = " (disk full)" if error.startswith(DISK_FULL) else ""
         subject = Subject(
             kind=SubjectKind.MONITOR,
             id=f"tocsin:{self._node_name}",
             name="tocsin",
-            title=f"Tocsin on {self._node_name}",
+            title=f"Tocsin on {self._node_name}{why}",
             trouble=AlertType.FAILED,
             since=since,
             last_at=now,

@@ -171,7 +171,11 @@ class NoTables(SchemaMismatch):
 
 
 class TablesNotVisible(SchemaMismatch):
-    """The tables of Tocsin are in a schema that the session's search path does not include."""
+    """The database has tables of Tocsin, but the session finds none."""
+
+
+class OtherSchema(TablesNotVisible):
+    """The tables of Tocsin are in another schema, and may be those of another installation."""
 
 
 class LeaseRevoked(StoreError):

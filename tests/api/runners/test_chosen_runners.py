@@ -151,6 +151,14 @@ async def test_a_backfill_repeats_the_hosts_that_succeeded_only_with_all(
     assert await work(quick, hosts) == expected
 
 
+async def test_a_trigger_for_a_date_makes_up_only_for_the_hosts_that_failed(quick):
+    hosts = await set_up(quick, HOURLY)
+    time = (await fail_on(quick, hosts, HOURLY, "b"))["fire_time"]
+    for expected in ("b", "abc"):
+        await trigger(quick, fire_time=time)
+        assert await work(quick, hosts) == expected
+
+
 async def advance_backfills(lab):
     for backfill_id in await lab.api.store.list_due_backfills(lab.now() + MINUTE):
         await lab.api.store.advance_backfill(backfill_id, now=lab.now())

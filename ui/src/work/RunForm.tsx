@@ -75,7 +75,7 @@ function Modes({ job, summary, runners, hasChildren, request, onClose }: ModesPr
     latest: isOwed && [
       `For ${formatPeriodOf(latest, timezone)}`,
       isOnAll
-        ? "Makes up for that run on every runner. Repair leaves out those that have succeeded."
+        ? "Makes up for that run, on the runners that have not succeeded."
         : "Makes up for that run.",
     ],
     now: isScheduled

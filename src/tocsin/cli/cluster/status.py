@@ -30,6 +30,7 @@ from tocsin.cli.display.output import (
 from tocsin.cli.display.retries import describe_retry
 from tocsin.cli.remote.api import connect
 from tocsin.cli.remote.errors import ApiError
+from tocsin.cli.remote.readiness import explain_unready, read_readiness
 from tocsin.domain.sentences import capitalize
 
 if TYPE_CHECKING:
@@ -40,8 +41,6 @@ _COUNTED_RETRIES = 100
 
 def status(server: Server = DEFAULT_SERVER, as_json: AsJson = False) -> None:
     """Show what needs attention, and the next runs. Fails if the server is not ready."""
-    from tocsin.cli.remote.readiness import explain_unready, read_readiness
-
     with connect(server) as client:
         response = client.get_health("/readyz")
         readiness = read_readiness(response)
@@ -49,7 +48,7 @@ def status(server: Server = DEFAULT_SERVER, as_json: AsJson = False) -> None:
         try:
             report |= _fetch_report(client, as_json=as_json)
         except ApiError as error:
-            if error.status >= 500 and readiness and (cause := explain_unready(readiness)):
+            if error.status >= 500 and (cause := explain_unready(readiness)):
                 raise CommandFailed(cause.problem, hint=f"{capitalize(cause.remedy)}.") from None
             raise
     if as_json:
@@ -127,8 +126,9 @@ def _print_status(report: Item) -> None:
         add_headline_rows(table, headline)
     if leases:
         table.add("Nodes", _format_counts(leases))
-    replication = report["cluster"].get("replication") or {}
-    for index, problem in enumerate(replication.get("problems") or ()):
+    # A server that is not ready has named them above.
+    problems = (report["cluster"].get("replication") or {}).get("problems") or ()
+    for index, problem in enumerate(problems if report["ready"] else ()):
         table.add("" if index else "Cluster", Text(single_line(problem), style="red"))
     for index, problem in enumerate(describe_delivery_problems(alerting) if alerting else ()):
         table.add("" if index else "Alerts", Text(single_line(problem), style="red"))

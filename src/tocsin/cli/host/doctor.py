@@ -15,6 +15,7 @@ from tocsin.cli.common.times import now_ms
 from tocsin.cli.display.output import DetailView, Item, print_json, print_line, single_line
 from tocsin.cli.remote.api import connect
 from tocsin.cli.remote.errors import ApiError
+from tocsin.cli.remote.readiness import explain_unready, read_readiness
 from tocsin.domain.calls.private_addresses import is_loopback_host
 from tocsin.domain.doctor_findings import CheckResult, Finding
 from tocsin.domain.instant import SECOND, parse_instant
@@ -25,6 +26,7 @@ MAX_CLOCK_OFFSET = 5 * SECOND
 
 LISTED_FINDINGS = 10
 
+_DATABASE_VARIABLES = frozenset({"TOCSIN_DATABASE", "TOCSIN_DATABASE_FILE"})
 _STATUS_STYLES = {"ok": "green", "attention": "bold red", "skipped": "dim"}
 
 
@@ -63,6 +65,7 @@ def _ask_server(server: str, *, send_test: bool) -> dict[str, Any]:
     try:
         with connect(server) as client:
             report: dict[str, Any] = client.call("POST", "/doctor", body={"send_test": send_test})
+            readiness = read_readiness(client.get_health("/readyz"))
     except CommandFailed as failure:
         if failure.exit_code not in {ExitCode.UNREACHABLE, ExitCode.FAILED}:
             failure.hint = (
@@ -71,7 +74,8 @@ def _ask_server(server: str, *, send_test: bool) -> dict[str, Any]:
             )
             raise
         return _explain_failure(server, failure)
-    offset, findings = parse_instant(report.pop("time")) - now_ms(), []
+    offset = parse_instant(report.pop("time")) - now_ms()
+    findings = [cause] if (cause := explain_unready(readiness)) else []
     if abs(offset) > MAX_CLOCK_OFFSET:
         problem = (
             f"the server's clock is {abs(offset) / SECOND:,.0f} s "
@@ -85,17 +89,16 @@ def _ask_server(server: str, *, send_test: bool) -> dict[str, Any]:
 
 def _explain_failure(server: str, failure: CommandFailed) -> dict[str, Any]:
     """Report what the server has responded. Only one that may be on this machine is examined."""
-    from tocsin.cli.remote.readiness import explain_unready, read_readiness
-
-    readiness = {}
+    response = None
     with connect(server) as client, suppress(CommandFailed):
         is_local = is_loopback_host(urlsplit(client.server).hostname or "")
-        readiness = read_readiness(client.get_health("/readyz"))
+        response = client.get_health("/readyz")
+    readiness = {} if response is None else read_readiness(response)
     if readiness or isinstance(failure, ApiError):
         problem = f"The server runs, but the checks failed: {failure.message}"
         finding = Finding(code="server", problem=problem, remedy="look at the server's log")
-        finding = (explain_unready(readiness) if readiness else None) or finding
-    elif is_local or os.environ.keys() & {"TOCSIN_DATABASE", "TOCSIN_DATABASE_FILE"}:
+        finding = explain_unready(readiness) or finding
+    elif (is_local and response is None) or os.environ.keys() & _DATABASE_VARIABLES:
         remedy = "start it, or correct --server; the checks below use this shell's settings"
         finding = Finding(code="server", problem=failure.message, remedy=remedy)
         # The server may have sent the tests before it failed.

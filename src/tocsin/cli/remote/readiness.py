@@ -1,12 +1,13 @@
 """Why a server that responds is not ready, from its ``/readyz``."""
 
 from collections.abc import Mapping
-from typing import Any
-
-import httpx
+from typing import TYPE_CHECKING, Any
 
 from tocsin.domain.doctor_findings import Finding
 from tocsin.domain.errors import NO_LEADER
+
+if TYPE_CHECKING:
+    import httpx
 
 _MEANINGS = {
     "cluster": (
@@ -21,7 +22,7 @@ _MEANINGS = {
 """What a failed check means, and its remedy. Each makes the checks after it fail too."""
 
 
-def read_readiness(response: httpx.Response) -> dict[str, Any]:
+def read_readiness(response: "httpx.Response") -> dict[str, Any]:
     """Return the body of ``/readyz``; empty if a proxy or another program has responded."""
     try:
         body = response.json()
@@ -32,7 +33,8 @@ def read_readiness(response: httpx.Response) -> dict[str, Any]:
 
 def explain_unready(readiness: Mapping[str, Any]) -> Finding | None:
     """Name the first cause for which the server is not ready, if there is one."""
-    failed = {check["name"]: check["detail"] for check in readiness["checks"] if not check["ok"]}
+    checks = readiness.get("checks", ())
+    failed = {check["name"]: check["detail"] for check in checks if not check["ok"]}
     if not failed:
         return None
     name = next(name for name in (*_MEANINGS, *failed) if name in failed)

@@ -32,9 +32,12 @@ def check_replication(seen: ReplicationOverview) -> CheckResult:
         absent = ", ".join(copy.name for copy in seen.absent_voters)
         remedy = f"start {absent} before you stop another node"
         findings.append(Finding(code="majority", problem=risk, remedy=remedy))
+    elif len(seen.voters) == 2:
+        problem = "the cluster has two nodes, so one stop halts all jobs"
+        findings.append(Finding(code="majority", problem=problem, remedy="add a third node"))
     for copy in seen.copies:
         trouble = "it does not respond" if copy.role == "silent" else copy.problem or copy.degraded
-        if trouble and copy.role != "stopped":
+        if trouble and copy.role != "stopped" and not (risk and copy in seen.absent_voters):
             remedy = f"look at the machine and the log of {copy.name}"
             findings.append(
                 Finding(code="member", problem=f"{copy.name}: {trouble}", remedy=remedy)

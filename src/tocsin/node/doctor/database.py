@@ -5,7 +5,7 @@ from dataclasses import replace
 from pathlib import Path
 
 from tocsin.domain.doctor_findings import CheckResult, Finding
-from tocsin.domain.errors import NoTables, SchemaMismatch, StoreError, StoreLocked
+from tocsin.domain.errors import NoTables, OtherSchema, SchemaMismatch, StoreError, StoreLocked
 from tocsin.node import databases
 from tocsin.store.sqlite import find_damage
 
@@ -34,6 +34,8 @@ def check_database(database: str) -> CheckResult:
         if isinstance(error, NoTables):
             return CheckResult(findings=findings, skipped=True, detail=f"tables are {NOT_CREATED}")
         problem, _, remedy = str(error).partition("; ")
+        if isinstance(error, OtherSchema):
+            return CheckResult(findings=findings, skipped=True, detail=problem)
         if all(finding.problem != problem for finding in findings):
             findings.append(Finding(code="schema", problem=problem, remedy=remedy))
     except StoreError as error:

@@ -2,7 +2,7 @@
 
 import asyncio
 from collections.abc import Iterator, Mapping
-from contextlib import AsyncExitStack, contextmanager, suppress
+from contextlib import AsyncExitStack, contextmanager
 from importlib.metadata import version
 
 import structlog
@@ -42,7 +42,7 @@ def examine(settings: Settings, *, send_test: bool) -> Mapping[str, CheckResult]
 async def _examine(settings: Settings, *, send_test: bool) -> Mapping[str, CheckResult]:
     findings, clock = await asyncio.to_thread(addresses.check_port, settings), SystemClock()
     async with AsyncExitStack() as stack:
-        store, out, tls, sso = await _open_store(settings, stack), None, None, None
+        (store, refusal), out, tls, sso = await _open_store(settings, stack), None, None, None
         external = ExternalSecrets()
         with _report_errors(findings):
             external = make_external_secrets(settings)
@@ -74,22 +74,31 @@ async def _examine(settings: Settings, *, send_test: bool) -> Mapping[str, Check
             store=store,
             out=out,
         )
-        results = await examination.run(send_test=send_test)
+        results = dict(await examination.run(send_test=send_test))
+    # Behind a pooler, the check of the database may have got a session that works.
+    if (
+        refusal
+        and results["database"].status == "ok"
+        and not databases.is_replica(settings.database)
+    ):
+        problem, _, remedy = refusal.partition("; ")
+        finding = Finding(code="unreachable", problem=problem, remedy=remedy or "try again")
+        results["database"] = CheckResult(findings=[finding])
     return {"settings": CheckResult(findings=findings), **results}
 
 
-async def _open_store(settings: Settings, stack: AsyncExitStack) -> Store | None:
-    """Open the database if it is ready. Only its own node may open the copy of a cluster."""
-    # The check of the database reports the errors.
-    with suppress(StoreError, InvalidInput, TimeoutError):
+async def _open_store(settings: Settings, stack: AsyncExitStack) -> tuple[Store | None, str]:
+    """Open the database, or else return why not. Only its own node may open a cluster's copy."""
+    try:
         await asyncio.to_thread(databases.check_schema, settings.database)
         store = databases.make_store(
             settings.database, prepare=settings.database_prepare, lease_ttl=settings.lease_ttl
         )
         stack.push_async_callback(store.close)
         await asyncio.wait_for(store.open(), TIMEOUT)
-        return store
-    return None
+    except (StoreError, InvalidInput, TimeoutError) as error:
+        return None, str(error) or f"the database did not open within {TIMEOUT:g} s"
+    return store, ""
 
 
 async def _has_master_key(settings: Settings, store: EncryptedDataStore) -> bool:

@@ -4,6 +4,8 @@ from collections.abc import Sequence
 from dataclasses import replace
 from functools import partial
 
+from msgspec import structs
+
 from tocsin.cluster.bus import JobsChanged
 from tocsin.domain.access.audit import AuditSubject
 from tocsin.domain.errors import InvalidInput
@@ -11,13 +13,15 @@ from tocsin.domain.executions.model import (
     Execution,
     TriggerKind,
 )
+from tocsin.domain.executions.run_context import update_context
 from tocsin.domain.executions.triggered_runs import manual_execution
 from tocsin.domain.formats import Feature
 from tocsin.domain.jobs.model import Job, Json
 from tocsin.domain.json_text import json_text
 from tocsin.domain.periods.effects import overtakes_schedule
-from tocsin.domain.periods.identity import PeriodKey
+from tocsin.domain.periods.identity import PeriodKey, period_key
 from tocsin.domain.periods.reader import PeriodReader
+from tocsin.domain.periods.repeats import find_done_runners
 from tocsin.domain.periods.warnings import warn_of_trigger
 from tocsin.domain.runners.model import Runner
 from tocsin.domain.targets.base import Target
@@ -113,6 +117,10 @@ def _place_trigger(
     """
     if fire_time is not None:
         run = name_period(reader, job, run, fire_time)
+        # It makes up for that period as a retry does, so it spares the hosts that have done it.
+        (period,) = reader.load_periods(job, [period_key(job.spec, run)]).values()
+        context = update_context(run.context, done_runners=find_done_runners(period))
+        run = structs.replace(run, context=context)
     # An unscheduled job may have followers in a batch that is not stored completely.
     may_start = job.spec.schedule.is_on_demand or job.spec.after or reader.list_children(job.id, 1)
     return run, warn_of_trigger(reader, job, run, refuse_repeat=False), not may_start

@@ -62,9 +62,8 @@ def run_checks(conn: Connection, name: str) -> list[Finding]:
     if encoding != "UTF8":
         findings.append(_wrong_encoding(name, encoding, user, is_new=revision is None))
     if not may_create:
-        # pg_dump and pg_restore leave a pooler's session without any schema.
-        hidden = None if schema else migrations.find_hidden_tables(conn, name)
-        findings.append(hidden or _no_schema(name, schema, user))
+        cleared = migrations.find_cleared_search_path(conn, name)
+        findings.append(cleared or _no_schema(name, schema, user))
     if revision is None:
         taken = [row[0] for row in driver.execute(_TAKEN, (list(OWN_NAMES),))]
         return findings + find_taken_names(name, taken, _OWN_SCHEMA.format(user=user))
