@@ -21,7 +21,7 @@ python = $(or $(PYTHON),$(shell for python in /usr/bin/python3 python3 python3.1
 UV := $(or $(shell command -v uv 2>/dev/null),.tools/bin/uv)
 
 BIN := .venv/bin
-PROGRAMS := $(BIN)/python -m tests.suite.needs
+PROGRAMS := $(BIN)/python -m tests.support.suite.needs
 # Stamps of what .venv holds: Tocsin's dependencies, or these and everything for development.
 INSTALLED := .venv/.installed
 SYNCED := .venv/.synced
@@ -56,7 +56,7 @@ compose-down: deploy/.env  ## Stop it and keep its data; ARGS=--volumes deletes 
 deploy/.env:
 	@deploy/create-env.sh
 
-QUICK := $(addprefix tests/unit/,domain/schedule domain/monitors domain/alerts domain/jobs engine/test_dispatch.py delivery/test_deliver.py) \
+QUICK := $(addprefix tests/unit/,schedule monitors alerts jobs engine/test_dispatch.py delivery/test_deliver.py) \
 	$(addprefix tests/api/,jobs/test_create.py jobs/test_edits.py jobs/test_fields.py \
 		executions/test_trigger_cancel_retry_list.py monitors/test_reports.py alerts/test_channels.py)
 quick: $(SYNCED)  ## Run the core tests, in under two minutes
@@ -64,18 +64,18 @@ quick: $(SYNCED)  ## Run the core tests, in under two minutes
 
 # Each of these installs what its tests need. --static adds `make lint` and the unit tests of the web UI.
 test: $(SYNCED)  ## Run the static checks and the fast tests of every feature
-	@$(BIN)/python -m tests.suite --tier=fast $(or $(ARGS),--static)
+	@$(BIN)/python -m tests.support.suite --tier=fast $(or $(ARGS),--static)
 
 test-slow: $(SYNCED)  ## Run the rest of CI: clusters, other servers and slow tests
-	@$(BIN)/python -m tests.suite --tier=slow $(ARGS)
+	@$(BIN)/python -m tests.support.suite --tier=slow $(ARGS)
 
 test-all: $(SYNCED)  ## Run both, with every fault, store and seed: ARGS=tests/chaos
-	@$(BIN)/python -m tests.suite --exhaustive $(or $(ARGS),--static)
+	@$(BIN)/python -m tests.support.suite --exhaustive $(or $(ARGS),--static)
 
 # atheris has wheels for few platforms, so it is installed only here.
 fuzz: $(SYNCED)  ## Fuzz the parsers and the API: ARGS="icalendar --seconds 300"
 	@$(UV) pip install --quiet --python $(BIN)/python "atheris>=3,<4"
-	$(BIN)/python -m tests.inputs.fuzz $(ARGS)
+	$(BIN)/python -m tests.growth.inputs.fuzz $(ARGS)
 
 programs: $(SYNCED)  ## Install programs that tests need: ARGS="postgres etcd"
 	@$(PROGRAMS) $(ARGS)

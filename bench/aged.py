@@ -14,7 +14,13 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
-from tests.support.process import clean_environment, now_ms, rfc3339, tocsin_command, wait_until
+from tests.support.processes.process import (
+    clean_environment,
+    now_ms,
+    rfc3339,
+    tocsin_command,
+    wait_until,
+)
 
 from bench.context import MASTER_KEY, Bench
 from bench.jobs import target

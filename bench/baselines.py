@@ -8,7 +8,7 @@ import time
 import uuid
 from pathlib import Path
 
-from tests.support.process import rfc3339
+from tests.support.processes.process import rfc3339
 
 from bench import load
 from bench.context import AnyReceiver

@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from urllib.parse import quote
 
-from tests.support.process import Tocsin, now_ms, rfc3339
+from tests.support.processes.process import Tocsin, now_ms, rfc3339
 
 from bench import load
 from tocsin.domain.instant import HOUR

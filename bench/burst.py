@@ -5,7 +5,7 @@ from collections.abc import Sequence
 from contextlib import AbstractContextManager, nullcontext
 from dataclasses import dataclass
 
-from tests.support.process import now_ms, rfc3339, wait_until
+from tests.support.processes.process import now_ms, rfc3339, wait_until
 
 from bench import baselines
 from bench.context import AnyReceiver, Bench

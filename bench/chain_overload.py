@@ -10,7 +10,7 @@ from collections import Counter
 from collections.abc import Iterator
 from functools import partial
 
-from tests.support.process import now_ms, rfc3339
+from tests.support.processes.process import now_ms, rfc3339
 
 from bench import features, sustained
 from bench.context import Bench

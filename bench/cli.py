@@ -7,7 +7,7 @@ import time
 from collections.abc import Sequence
 from pathlib import Path
 
-from tests.support.process import KEY, clean_environment, tocsin_command
+from tests.support.processes.process import KEY, clean_environment, tocsin_command
 
 from bench.context import Bench
 from bench.nodes import Cluster

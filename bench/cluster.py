@@ -8,8 +8,8 @@ from collections.abc import Iterator
 from itertools import pairwise
 
 import orjson
-from tests.support.process import Tocsin, cpu_seconds, now_ms, wait_until
-from tests.support.replicas import Member, Replicas
+from tests.support.processes.process import Tocsin, cpu_seconds, now_ms, wait_until
+from tests.support.processes.replicas import Member, Replicas
 
 from bench import baselines, burst, create, lateness, load
 from bench.context import AnyReceiver, Bench

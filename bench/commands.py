@@ -10,10 +10,17 @@ from datetime import datetime
 from functools import partial
 from pathlib import Path
 
-from tests.support.process import Tocsin, die_together, now_ms, resident_bytes, rfc3339, wait_until
-from tests.support.refused import REFUSED
-from tests.support.runner_host import Host
-from tests.support.single_file import download
+from tests.support.delivery.refused import REFUSED
+from tests.support.processes.process import (
+    Tocsin,
+    die_together,
+    now_ms,
+    resident_bytes,
+    rfc3339,
+    wait_until,
+)
+from tests.support.standalone.runner_host import Host
+from tests.support.standalone.single_file import download
 
 from bench.context import Bench
 from bench.report import Figure, Figures, percentile

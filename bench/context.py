@@ -13,8 +13,8 @@ from functools import cached_property
 from pathlib import Path
 from typing import Any
 
-from tests.support.postgres import PostgresServer, installed
-from tests.support.process import Receiver, Tocsin
+from tests.support.postgres.postgres import PostgresServer, installed
+from tests.support.processes.process import Receiver, Tocsin
 
 from bench import nginx
 from bench.hosts import Network

@@ -3,7 +3,7 @@
 import time
 from datetime import datetime
 
-from tests.support.process import now_ms, rfc3339, wait_until
+from tests.support.processes.process import now_ms, rfc3339, wait_until
 
 from bench.context import Bench
 from bench.nodes import Cluster, sleep_until

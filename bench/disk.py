@@ -2,7 +2,7 @@
 
 import time
 
-from tests.support.process import now_ms
+from tests.support.processes.process import now_ms
 
 from bench import lateness
 from bench.context import Bench

@@ -7,7 +7,7 @@ theirs too. A call that is missing at the end is late by the time for which it w
 
 from collections.abc import Mapping, Sequence
 
-from tests.support.process import Receiver, now_ms, rfc3339, wait_until
+from tests.support.processes.process import Receiver, now_ms, rfc3339, wait_until
 
 from bench.context import Bench
 from bench.jobs import target

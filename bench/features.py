@@ -12,7 +12,7 @@ from functools import partial
 from itertools import product
 from typing import Any
 
-from tests.support.process import now_ms, rfc3339
+from tests.support.processes.process import now_ms, rfc3339
 
 from bench import pairs
 from bench.context import AnyReceiver, Bench

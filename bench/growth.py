@@ -5,7 +5,7 @@ import time
 from collections.abc import Sequence
 from functools import partial
 
-from tests.support.process import now_ms
+from tests.support.processes.process import now_ms
 
 from bench import aged, browsing, lateness, pairs
 from bench.context import Bench

@@ -25,8 +25,8 @@ from pathlib import Path
 from typing import Any
 from urllib.parse import urlsplit
 
-from tests.support.process import KEY, Receiver, Tocsin, now_ms, rfc3339
-from tests.support.stalls import PROBE_PATH
+from tests.support.processes.process import KEY, Receiver, Tocsin, now_ms, rfc3339
+from tests.support.processes.stalls import PROBE_PATH
 
 from bench.context import Bench
 from bench.heavy_requests import MIB, ORDINARY, YEARLY, Request, phases

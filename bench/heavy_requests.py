@@ -9,7 +9,7 @@ from typing import Any
 from urllib.parse import urlsplit
 
 import orjson
-from tests.support.process import now_ms, rfc3339
+from tests.support.processes.process import now_ms, rfc3339
 
 API = "/api/v1"
 MIB = 1_048_576

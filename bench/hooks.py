@@ -7,7 +7,7 @@ from datetime import UTC, datetime
 from statistics import median
 from uuid import uuid4
 
-from tests.support.process import KEY, wait_until
+from tests.support.processes.process import KEY, wait_until
 
 from bench.context import Bench
 from bench.report import Figure, Figures

@@ -21,7 +21,7 @@ from pathlib import Path
 from cryptography import x509
 from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec, rsa
-from tests.support.process import die_together, wait_until
+from tests.support.processes.process import die_together, wait_until
 
 from bench import nginx
 from bench.jobs import LONG_ANSWER, LONG_PATH

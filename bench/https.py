@@ -9,7 +9,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
-from tests.support.process import now_ms, wait_until
+from tests.support.processes.process import now_ms, wait_until
 
 from bench import hosts
 from bench.context import Bench

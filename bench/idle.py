@@ -3,7 +3,7 @@
 import time
 from pathlib import Path
 
-from tests.support.process import Tocsin
+from tests.support.processes.process import Tocsin
 
 from bench import browsing, pairs
 from bench.context import Bench

@@ -6,8 +6,8 @@ from concurrent.futures import ThreadPoolExecutor
 from functools import partial
 from pathlib import Path
 
-from tests.support.cron_jobs import Namespace, control_plane, watching
-from tests.support.process import KEY, cpu_seconds, wait_until
+from tests.support.processes.process import KEY, cpu_seconds, wait_until
+from tests.support.watch.cron_jobs import Namespace, control_plane, watching
 
 from bench.context import Bench
 from bench.report import Figure, Figures

@@ -5,8 +5,8 @@ from collections.abc import Sequence
 from contextlib import AbstractContextManager
 from functools import partial
 
-from tests.support.process import now_ms, rfc3339, wait_until
-from tests.support.receiver import Arrival
+from tests.support.processes.process import now_ms, rfc3339, wait_until
+from tests.support.processes.receiver import Arrival
 
 from bench import baselines
 from bench.context import AnyReceiver, Bench

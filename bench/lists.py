@@ -3,7 +3,7 @@
 import statistics
 import time
 
-from tests.support.process import now_ms, rfc3339, wait_until
+from tests.support.processes.process import now_ms, rfc3339, wait_until
 
 from bench import browsing
 from bench.context import Bench

@@ -9,7 +9,7 @@ from functools import partial
 from typing import Any, TypeVar
 
 import httptools
-from tests.support.process import KEY
+from tests.support.processes.process import KEY
 
 T = TypeVar("T")
 

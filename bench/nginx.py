@@ -17,8 +17,8 @@ from collections.abc import Iterator
 from decimal import Decimal
 from pathlib import Path
 
-from tests.support.process import WAIT_TIMEOUT, cpu_seconds, die_together, wait_until
-from tests.support.receiver import Arrival
+from tests.support.processes.process import WAIT_TIMEOUT, cpu_seconds, die_together, wait_until
+from tests.support.processes.receiver import Arrival
 
 from bench.jobs import LONG_ANSWER, LONG_PATH
 

@@ -9,8 +9,8 @@ from pathlib import Path
 from typing import Any
 
 import psycopg
-from tests.support.postgres import PostgresServer
-from tests.support.process import Tocsin, wait_until
+from tests.support.postgres.postgres import PostgresServer
+from tests.support.processes.process import Tocsin, wait_until
 
 TICKS = os.sysconf("SC_CLK_TCK")
 

@@ -12,7 +12,7 @@ from dataclasses import replace
 from functools import partial
 from typing import Any
 
-from tests.support.process import now_ms, rfc3339
+from tests.support.processes.process import now_ms, rfc3339
 
 from bench import chain_overload
 from bench.context import AnyReceiver, Bench

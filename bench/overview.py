@@ -6,7 +6,7 @@ import sqlite3
 import statistics
 from typing import Any
 
-from tests.support.process import Receiver, Tocsin, now_ms, rfc3339, wait_until
+from tests.support.processes.process import Receiver, Tocsin, now_ms, rfc3339, wait_until
 
 from bench import aged, browsing, load
 from bench.context import Bench

@@ -6,7 +6,7 @@ import sqlite3
 import statistics
 import time
 
-from tests.support.process import now_ms, rfc3339, wait_until
+from tests.support.processes.process import now_ms, rfc3339, wait_until
 
 from bench import aged
 from bench.context import Bench

@@ -107,7 +107,7 @@ def machine() -> dict[str, Any]:
         "cpus": os.cpu_count(),
         "python": interpreter(),
         "sqlite": sqlite3.sqlite_version,
-        "receiver": nginx.version() if nginx.program() else "tests/support/receiver.py",
+        "receiver": nginx.version() if nginx.program() else "tests/support/processes/receiver.py",
         "system": f"{platform.system()} {platform.release()}",
         "load_average": round(os.getloadavg()[0], 2),
     }

@@ -8,7 +8,7 @@ import contextlib
 import subprocess
 from collections.abc import Iterator
 
-from tests.support.process import die_together
+from tests.support.processes.process import die_together
 
 from bench import pairs, sharing, sustained
 from bench.context import Bench

@@ -5,7 +5,7 @@ The receiver counts the calls, and one that is missing or doubled fails the run.
 
 from itertools import product
 
-from tests.support.process import now_ms
+from tests.support.processes.process import now_ms
 
 from bench import features, sustained
 from bench.context import AnyReceiver, Bench

@@ -8,7 +8,7 @@ from dataclasses import replace
 from functools import partial
 from statistics import median
 
-from tests.support.process import now_ms
+from tests.support.processes.process import now_ms
 
 from bench import features, pairs, sustained
 from bench.context import Bench

@@ -4,7 +4,7 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
-from tests.support.process import Tocsin
+from tests.support.processes.process import Tocsin
 
 from bench.context import Bench
 from bench.report import Figure, Figures

@@ -2,7 +2,7 @@
 
 A stack belongs to the innermost of its frames that is named here: by module and function, or by
 module, or by a folder (with a slash at its end). What several stages share (codecs, rows) counts
-for whoever called it. ``tests/bench/test_stages.py`` holds the names against the program.
+for whoever called it. ``tests/project/bench/test_stages.py`` holds the names against the program.
 """
 
 import re

@@ -13,7 +13,7 @@ from dataclasses import dataclass
 from statistics import median
 from typing import Any
 
-from tests.support.process import now_ms
+from tests.support.processes.process import now_ms
 
 from bench import browsing, hosts
 from bench.context import Bench

@@ -10,7 +10,7 @@ from itertools import chain
 from pathlib import Path
 
 import orjson
-from tests.support.process import now_ms, wait_until
+from tests.support.processes.process import now_ms, wait_until
 
 from bench import burst, create, lateness, pairs, watch
 from bench.context import AnyReceiver, Bench

@@ -7,9 +7,9 @@ from collections.abc import Callable, Iterator, Sequence
 from functools import partial
 from urllib.parse import urlsplit
 
-from tests.support.monitors import monitor
-from tests.support.process import now_ms, wait_until
-from tests.support.watched import fill
+from tests.support.monitors.monitors import monitor
+from tests.support.monitors.watched import fill
+from tests.support.processes.process import now_ms, wait_until
 
 from bench import load
 from bench.context import AnyReceiver, Bench

@@ -2,6 +2,7 @@
 
 import gc
 import os
+import re
 from pathlib import Path
 
 import certifi
@@ -9,10 +10,10 @@ import pytest
 import structlog
 from hypothesis import HealthCheck, settings
 
-from tests.support.compiled_statements import share_compiled_statements
-from tests.support.forks import fork_server, launch_prototype
-from tests.support.process import Tocsin
+from tests.support.processes.forks import fork_server, launch_prototype
+from tests.support.processes.process import Tocsin
 from tests.support.scale import is_in_sample
+from tests.support.store.compiled_statements import share_compiled_statements
 from tocsin.services.workers.process import WorkerProcess
 
 # Out of the box an example that takes 0.2 s fails, and that is any one of thousands while the
@@ -33,7 +34,7 @@ gc.set_threshold(50_000, 5, 20)
 structlog.dev.ConsoleRenderer.get_active().exception_formatter = structlog.dev.plain_traceback
 
 # Failed assertions in these helper modules show their values, as those in test files do.
-pytest.register_assert_rewrite("tests.aged", "tests.api", "tests.cli", "tests.security")
+pytest.register_assert_rewrite("tests.growth.store", "tests.api", "tests.cli", "tests.integration")
 
 _spawn_worker = WorkerProcess._start
 
@@ -46,9 +47,9 @@ Tocsin.forked = True
 WorkerProcess._start = _fork_worker
 share_compiled_statements()
 
-ON_EACH_STORE = ("tests/conformance/", "tests/api/", "tests/reliability/")
+ON_EACH_STORE = re.compile(r"tests/(api|store)/(?!postgres/|replicated/)")
 
-pytest_plugins = ["tests.suite.plugin"]
+pytest_plugins = ["tests.support.suite.plugin"]
 
 
 def pytest_sessionstart(session: pytest.Session) -> None:
@@ -72,7 +73,7 @@ def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
     for item in items:
         params = item.callspec.params.values() if hasattr(item, "callspec") else ()
         is_replicated = "replicated" in (value for value in params if isinstance(value, str))
-        is_matrix = item.nodeid.startswith(ON_EACH_STORE) and "state_machine" not in item.nodeid
+        is_matrix = ON_EACH_STORE.match(item.nodeid) and "state_machine" not in item.nodeid
         if is_replicated and is_matrix and not is_in_sample(item.name, 8):
             item.add_marker(pytest.mark.exhaustive)
 

@@ -84,7 +84,7 @@ export default defineConfig({
     cssTarget: ["chrome123", "edge123", "firefox120", "safari17.5"],
     // The largest chunk is the first page (React, Mantine, the router and the overview), which is
     // one file on purpose: see `entryChunkName`. This limit, in kB before compression, corresponds to
-    // the budget of 300 kB after compression that tests/e2e/test_size.py enforces.
+    // the budget of 300 kB after compression that tests/e2e/site/test_size.py enforces.
     chunkSizeWarningLimit: 970,
     rolldownOptions: {
       input: { index: "index.html", manual: "src/manual/main.ts" },

@@ -9,7 +9,7 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Any, ClassVar
 
-from tests.support.process import wait_until
+from tests.support.processes.process import wait_until
 
 from bench.context import Bench
 from bench.jobs import SECRETS

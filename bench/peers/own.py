@@ -13,7 +13,7 @@ from functools import partial
 from typing import Any, ClassVar
 
 import orjson
-from tests.support.process import rfc3339
+from tests.support.processes.process import rfc3339
 
 from bench import aged, load
 from bench.jobs import Steady, target

@@ -9,7 +9,7 @@ from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Any, cast
 
-from tests.support.process import die_together
+from tests.support.processes.process import die_together
 
 HERE = Path(__file__).parent
 PROGRAMS = HERE / "programs"

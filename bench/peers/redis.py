@@ -8,7 +8,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from pathlib import Path
 
-from tests.support.process import die_together, wait_until
+from tests.support.processes.process import die_together, wait_until
 
 from bench.peers.program import TOOLS, PeerError
 

@@ -10,8 +10,8 @@ from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 from urllib.parse import parse_qs, urlsplit
 
-from tests.support.process import now_ms, wait_until
-from tests.support.receiver import Arrival
+from tests.support.processes.process import now_ms, wait_until
+from tests.support.processes.receiver import Arrival
 
 from bench import https, sustained
 from bench.context import Bench

@@ -1,11 +1,11 @@
-"""The API over a store. That all stores are alike is shown in ``tests/conformance``."""
+"""The API over a store. That all stores are alike is shown in ``tests/store``."""
 
 from collections.abc import AsyncIterator
 
 import pytest
 
 from tests.api.harness import Api, serving
-from tests.support.stores import InMemory, make_store
+from tests.support.store.stores import InMemory, make_store
 from tocsin.store.port import Store
 
 

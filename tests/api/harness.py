@@ -13,8 +13,8 @@ from starlette.requests import Request
 
 from tests.support import build
 from tests.support.build import HOUR, NOW
+from tests.support.processes.workers import shared_workers
 from tests.support.shared_routes import shared_api
-from tests.support.workers import shared_workers
 from tocsin.api.auth.authenticator import Authenticator, Caller, anonymous_caller
 from tocsin.api.auth.loopback import LoopbackAuthenticator
 from tocsin.api.auth.route_requirements import RoutePermission

@@ -10,7 +10,7 @@ from tests.api.access.callers import ADMIN, guarded
 from tests.api.executions.deferred import Lab
 from tests.api.harness import JOBS
 from tests.support import build
-from tests.support.stores import InMemory
+from tests.support.store.stores import InMemory
 from tocsin.services.demo.definitions import demo_chain
 from tocsin.services.demo.members import RECORD
 

@@ -7,7 +7,7 @@ from fastapi import FastAPI
 from fastapi.routing import APIRoute
 
 from tests.api.harness import make_api
-from tests.support.stores import InMemory
+from tests.support.store.stores import InMemory
 from tocsin.api.auth.route_requirements import RoutePermission, get_route_permission
 from tocsin.api.context import CompatConfig
 from tocsin.domain.compat import NAMES

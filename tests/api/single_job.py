@@ -3,7 +3,7 @@
 import pytest
 
 from tests.api.harness import EXECUTIONS, JOBS, serving
-from tests.support.stores import STORES, InMemory, make_store
+from tests.support.store.stores import STORES, InMemory, make_store
 from tocsin.domain.instant import format_instant
 
 JOB = f"{JOBS}/job"

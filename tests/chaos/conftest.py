@@ -6,9 +6,9 @@ from typing import Any
 
 import pytest
 
-from tests.support.cluster import Cluster, ConnectedRows
-from tests.support.postgres import PostgresServer
-from tests.support.process import Receiver, Tocsin
+from tests.support.postgres.postgres import PostgresServer
+from tests.support.processes.cluster import Cluster, ConnectedRows
+from tests.support.processes.process import Receiver, Tocsin
 from tests.support.scale import SCALE
 
 NodeFactory = Callable[..., Tocsin]

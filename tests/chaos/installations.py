@@ -5,10 +5,16 @@ from contextlib import closing, contextmanager
 
 from aiosmtpd.controller import Controller
 
-from tests.support import printer_target
-from tests.support.mail import MailBox
-from tests.support.process import WAIT_TIMEOUT, Tocsin, free_port, tocsin_command, wait_until
-from tests.support.replicas import STEADY, Replicas
+from tests.support.channels.mail import MailBox
+from tests.support.engine import printer_target
+from tests.support.processes.process import (
+    WAIT_TIMEOUT,
+    Tocsin,
+    free_port,
+    tocsin_command,
+    wait_until,
+)
+from tests.support.processes.replicas import STEADY, Replicas
 
 _WITH_PRINTER = f"""
 import runpy

@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 from tests.cli.shell import FILE, Captured, Shell
-from tests.support.process import KEY, Tocsin
+from tests.support.processes.process import KEY, Tocsin
 
 
 @pytest.fixture(scope="module")

@@ -4,7 +4,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.support.process import Tocsin
+from tests.support.processes.process import Tocsin
 from tocsin.cli.main import run
 
 Captured = pytest.CaptureFixture[str]

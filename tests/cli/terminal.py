@@ -5,7 +5,7 @@ import pty
 import subprocess
 from contextlib import suppress
 
-from tests.support.process import WAIT_TIMEOUT, clean_environment, tocsin_command
+from tests.support.processes.process import WAIT_TIMEOUT, clean_environment, tocsin_command
 
 
 def run_at_terminal(*words, answer="", **streams):

@@ -2,7 +2,7 @@
 
 from typing import Any
 
-from tests.support.process import Tocsin
+from tests.support.processes.process import Tocsin
 
 
 def call(node: Tocsin, namespace: str, method: str, path: str, body: Any = None) -> Any:

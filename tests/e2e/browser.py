@@ -6,7 +6,7 @@ from contextlib import contextmanager
 
 from playwright.sync_api import Browser, Page, sync_playwright
 
-from tests.suite.needs import CHROMIUM, require
+from tests.support.suite.needs import CHROMIUM, require
 
 FLAGS = [
     "--no-sandbox",

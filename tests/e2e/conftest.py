@@ -18,7 +18,7 @@ from playwright.sync_api import BrowserContext, ConsoleMessage, Locator, Page, R
 
 from tests.e2e.browser import chromium, skip_pixels
 from tests.e2e.contexts import ContextPool, port_option
-from tests.support.process import KEY, WAIT_TIMEOUT, Receiver, Tocsin
+from tests.support.processes.process import KEY, WAIT_TIMEOUT, Receiver, Tocsin
 from tocsin.node import databases
 
 ROOT = Path(__file__).parents[2]

@@ -14,7 +14,7 @@ from typing import Any
 
 from playwright.sync_api import Browser, BrowserContext, Page
 
-from tests.support.process import WAIT_TIMEOUT, free_port
+from tests.support.processes.process import WAIT_TIMEOUT, free_port
 
 STATIC = Path(__file__).parents[2] / "src/tocsin/ui/static"
 

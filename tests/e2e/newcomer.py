@@ -12,8 +12,8 @@ from playwright.sync_api import expect
 
 from tests.e2e.conftest import Visit, running
 from tests.e2e.stage import create_in_the_past
-from tests.support.process import Tocsin, wait_until
-from tests.support.service import Answer, Asked, answering
+from tests.support.channels.service import Answer, Asked, answering
+from tests.support.processes.process import Tocsin, wait_until
 from tocsin.domain.instant import DAY
 
 LAST_NIGHT = datetime.now(UTC) - timedelta(hours=6)

@@ -13,11 +13,11 @@ from typing import Any
 
 from playwright.sync_api import Page, expect
 
+from tests.api.reliability.history import write_history
 from tests.e2e.browser import chromium
 from tests.e2e.png import smaller
 from tests.e2e.stage import make_past
-from tests.reliability.history import write_history
-from tests.support.process import KEY, Receiver, Tocsin, now_ms, rfc3339, wait_until
+from tests.support.processes.process import KEY, Receiver, Tocsin, now_ms, rfc3339, wait_until
 from tocsin.domain.instant import DAY, HOUR
 
 DOCUMENTED = {

@@ -16,7 +16,7 @@ from typing import Any
 
 from tests.e2e.watched import Watching
 from tests.support import build
-from tests.support.process import now_ms
+from tests.support.processes.process import now_ms
 from tocsin.cluster.bus import Bus
 from tocsin.domain.claims.misfire_and_overlap import plan_fires
 from tocsin.domain.executions.after_attempt import cancellation_reason, settle_attempt

@@ -1,6 +1,6 @@
 import pytest
 
-from tests.support.stores import InMemory
+from tests.support.store.stores import InMemory
 
 
 @pytest.fixture

@@ -9,7 +9,7 @@ from tests.api.runners.commands import CommandLab
 from tests.api.runners.schedules import NIGHTLY, allowed, send
 from tests.support import build
 from tests.support.scale import sampled
-from tests.support.stores import InMemory, make_store
+from tests.support.store.stores import InMemory, make_store
 
 API = "/api/v1"
 ETL = {"tags": ["etl"]}

@@ -13,7 +13,7 @@ from tests.api.harness import EXECUTIONS, JOB, JOBS, KEYS
 from tests.api.routes import ROUTES
 from tests.support import build
 from tests.support.build import HOUR, NOW, SECOND
-from tests.support.stores import InMemory
+from tests.support.store.stores import InMemory
 from tocsin.domain.errors import StoreUnavailable
 from tocsin.domain.instant import format_instant
 from tocsin.store.port import Store

@@ -8,8 +8,8 @@ from tests.api.dependencies.driver import site
 from tests.api.harness import JOBS, serving
 from tests.api.runners.schedules import NIGHTLY, errors
 from tests.api.sources.inventories import send
-from tests.conformance.rows import sql
-from tests.support.staged_batches import stage_each_job
+from tests.store.rows import sql
+from tests.support.store.staged_batches import stage_each_job
 from tocsin.domain.errors import StoreFull
 from tocsin.services.jobs.definitions import JobDefaults
 

@@ -11,9 +11,9 @@ import pytest
 
 from tests.api.access.callers import ADMIN, Guarded, guarded
 from tests.api.harness import JOB, JOBS, KEYS
-from tests.support.access import build_key
+from tests.support.access.access import build_key
 from tests.support.build import DAY, HOUR, MINUTE, NOW, SECOND
-from tests.support.stores import InMemory
+from tests.support.store.stores import InMemory
 from tocsin.domain.access.failure_limits import WRONG_KEYS
 from tocsin.domain.access.keys import Rate, secret_hash
 from tocsin.domain.access.permissions import UNLIMITED, Action, Grant, Role

@@ -13,7 +13,7 @@ from tests.api.events.streams import EVENTS, parse, streaming
 from tests.api.harness import EXECUTIONS, JOB, JOBS
 from tests.support import build
 from tests.support.build import MINUTE, NOW
-from tests.support.process import WAIT_TIMEOUT
+from tests.support.processes.process import WAIT_TIMEOUT
 from tocsin.domain.instant import format_instant
 from tocsin.services.stats import timeline
 from tocsin.store.port import Store

@@ -18,7 +18,7 @@ from tests.api.access.accounts import (
     token_of,
 )
 from tests.api.harness import JOB, JOBS
-from tests.support.stores import TABLES
+from tests.support.store.stores import TABLES
 from tocsin.domain.access.failure_limits import FailureLimit
 from tocsin.domain.errors import RateLimitExceeded
 from tocsin.domain.instant import DAY, HOUR

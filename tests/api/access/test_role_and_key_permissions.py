@@ -12,7 +12,7 @@ from tests.api.access.callers import Guarded, guarded
 from tests.api.harness import JOB, JOBS
 from tests.api.routes import GUARDED, ROUTES, fill_path
 from tests.support.scale import sampled
-from tests.support.stores import InMemory
+from tests.support.store.stores import InMemory
 from tocsin.api.auth.route_requirements import public_route
 from tocsin.api.http.routing import Route
 from tocsin.domain.access.permissions import ROLE_ACTIONS, Action, Role

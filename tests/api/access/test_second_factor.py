@@ -23,7 +23,7 @@ from tests.api.access.accounts import (
 from tests.api.access.callers import guarded, log
 from tests.api.harness import JOBS
 from tests.api.routes import routes
-from tests.support.authenticator import code_at
+from tests.support.access.authenticator import code_at
 from tocsin.domain.instant import HOUR, MINUTE
 from tocsin.node.master_key import check_master_key
 from tocsin.node.recovery import reset_directly

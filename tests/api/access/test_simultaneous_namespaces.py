@@ -14,8 +14,8 @@ from tests.api.access.teams import ID, Team, with_links
 from tests.api.operations import API, NEEDS_ACCOUNT
 from tests.api.routes import COMPAT, routes
 from tests.support import build
-from tests.support.stores import TABLES, InMemory
-from tests.support.workers import workers_in_this_process
+from tests.support.processes.workers import workers_in_this_process
+from tests.support.store.stores import TABLES, InMemory
 from tocsin.delivery.compose import RequestComposer
 from tocsin.domain.instant import DAY
 from tocsin.domain.targets.http import HttpTarget

@@ -5,7 +5,7 @@ from dataclasses import replace
 from tests.api.access.callers import guarded
 from tests.api.alerts.incidents import fail
 from tests.api.job_runs import fail as fail_together
-from tests.support.stores import InMemory
+from tests.support.store.stores import InMemory
 from tocsin.client import AsyncClient
 from tocsin.domain.access.permissions import Grant, Role
 from tocsin.domain.attention.codec import item_json

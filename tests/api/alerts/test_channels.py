@@ -6,7 +6,7 @@ from uuid import UUID
 import pytest
 
 from tests.api.harness import Api, serving
-from tests.support.stores import InMemory
+from tests.support.store.stores import InMemory
 from tocsin.channels.registry import all_kinds
 from tocsin.channels.settings import SettingType
 from tocsin.domain.errors import FieldProblem

@@ -2,7 +2,7 @@
 
 import pytest
 
-from tests.support.alert_desk import AlertDesk
+from tests.support.alerts.alert_desk import AlertDesk
 
 SLACK = {"kind": "slack", "settings": {"token": "xoxb-1", "channel": "#ops"}}
 BODIES = {

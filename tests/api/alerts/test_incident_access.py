@@ -5,9 +5,9 @@ import pytest
 from tests.api.access.callers import guarded
 from tests.api.job_runs import fail, run
 from tests.api.monitors.single_monitor import SYNC, ping_url
-from tests.support.alert_desk import AlertDesk
+from tests.support.alerts.alert_desk import AlertDesk
 from tests.support.build import MINUTE, every
-from tests.support.stores import InMemory
+from tests.support.store.stores import InMemory
 from tocsin.store.port.alerts import MAX_LISTED_SUBJECTS
 
 INCIDENTS = "/api/v1/incidents"

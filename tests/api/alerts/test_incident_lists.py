@@ -6,7 +6,7 @@ import pytest
 
 from tests.api.alerts.incidents import fail
 from tests.api.harness import Api
-from tests.support.alert_desk import AlertDesk
+from tests.support.alerts.alert_desk import AlertDesk
 from tests.support.build import MINUTE, every
 from tocsin.domain.alerts.incident import Severity
 from tocsin.domain.alerts.notification import NotificationType

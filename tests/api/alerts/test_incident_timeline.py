@@ -5,7 +5,7 @@ import pytest
 from tests.api.access.callers import ADMIN, guarded
 from tests.api.harness import EXECUTIONS, JOBS, serving
 from tests.support.build import HOUR, MINUTE, SECOND
-from tests.support.stores import STORES, InMemory, make_store
+from tests.support.store.stores import STORES, InMemory, make_store
 from tocsin.client import AsyncClient
 from tocsin.domain.alerts.notification import NotificationType
 from tocsin.domain.instant import format_instant

@@ -7,8 +7,8 @@ import pytest
 from tests.api.harness import JOB, JOBS
 from tests.api.runners.commands import lab, quick
 from tests.support import build
-from tests.support.alert_desk import AlertDesk
-from tests.support.stores import InMemory
+from tests.support.alerts.alert_desk import AlertDesk
+from tests.support.store.stores import InMemory
 from tocsin.channels.alert_body import body_text
 from tocsin.channels.links import format_links
 from tocsin.cli.jobs.details import print_execution

@@ -5,7 +5,7 @@ import pytest
 from tests.api.harness import JOB, JOBS
 from tests.api.runners.commands import lab, quick
 from tests.support import build
-from tests.support.alert_desk import AlertDesk
+from tests.support.alerts.alert_desk import AlertDesk
 from tocsin.channels.alert_body import body_text
 from tocsin.channels.texts import format_headline
 from tocsin.domain.alerts.outbox import notify_output as run_output

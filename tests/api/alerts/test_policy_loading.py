@@ -5,7 +5,7 @@ from dataclasses import replace
 import pytest
 
 from tests.api.resources.plans import API, WEBHOOK
-from tests.support.statement_counts import count_statements
+from tests.support.store.statement_counts import count_statements
 from tocsin.store.port.documents import DocumentKind
 from tocsin.store.sql.alerts import policies
 

@@ -5,7 +5,7 @@ import pytest
 from tests.api.access.callers import guarded
 from tests.api.job_runs import fail, run
 from tests.support.build import HOUR, MINUTE
-from tests.support.stores import InMemory
+from tests.support.store.stores import InMemory
 from tocsin.domain.instant import format_instant
 from tocsin.services.alerts import quick_silences
 

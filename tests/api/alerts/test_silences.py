@@ -4,7 +4,7 @@ import pytest
 
 from tests.api.access.callers import guarded
 from tests.api.monitors.single_monitor import SYNC, ping_url
-from tests.support.alert_desk import AlertDesk
+from tests.support.alerts.alert_desk import AlertDesk
 from tests.support.build import DAY, HOUR, MINUTE, NOW, every
 from tocsin.domain.instant import FOREVER, format_instant
 from tocsin.engine.maintenance.retention import MonitorRetention

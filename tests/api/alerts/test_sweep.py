@@ -7,9 +7,9 @@ import pytest
 
 from tests.api.harness import JOBS
 from tests.support import build
-from tests.support.alert_desk import AlertDesk
+from tests.support.alerts.alert_desk import AlertDesk
+from tests.support.alerts.job_alerts import ONE_ATTEMPT, JobAlerts
 from tests.support.build import DAY, HOUR, MINUTE, NOW, SECOND, every
-from tests.support.job_alerts import ONE_ATTEMPT, JobAlerts
 from tocsin.domain.alerts.incident_lifecycle import close_manually
 from tocsin.engine.maintenance.late_and_long_runs import OverrunDetector
 

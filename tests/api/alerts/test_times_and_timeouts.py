@@ -3,8 +3,8 @@
 import pytest
 
 from tests.support import build
-from tests.support.alert_desk import AlertDesk
-from tests.support.alerts import notice, subject
+from tests.support.alerts.alert_desk import AlertDesk
+from tests.support.alerts.alerts import notice, subject
 from tocsin.channels.alert_body import body_text
 from tocsin.channels.texts import format_footer, get_timezone
 from tocsin.domain.alerts.notification import NotificationType

@@ -3,7 +3,7 @@
 import pytest
 
 from tests.api.harness import serving
-from tests.support.stores import InMemory
+from tests.support.store.stores import InMemory
 from tocsin.channels.registry import all_kinds
 from tocsin.channels.webhook import Webhook
 

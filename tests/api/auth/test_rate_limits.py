@@ -12,8 +12,8 @@ from starlette.types import Scope
 
 from tests.api.access.callers import make_guarded
 from tests.api.harness import JOB, JOBS, make_api
-from tests.support.redis import RedisServer, redis_with_tls
-from tests.support.stores import InMemory
+from tests.support.queues.redis import RedisServer, redis_with_tls
+from tests.support.store.stores import InMemory
 from tocsin.api.app import create_api
 from tocsin.api.auth.rate_limit_counters import RateCounters, parse_rate
 from tocsin.api.auth.rate_limit_middleware import KeyRateLimit, key_limit_lookup

@@ -4,7 +4,7 @@ import pytest
 
 from tests.api.periods.actions import advance, backfill, mark, post, progress
 from tests.api.periods.chain import NIGHTLY, finish_runs, local, on_day
-from tests.support.engine_lab import ManualClock
+from tests.support.engine.engine_lab import ManualClock
 from tocsin.cluster.bus import Bus
 from tocsin.engine.maintenance.backfills import BackfillStarter
 

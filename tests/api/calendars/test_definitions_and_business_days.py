@@ -7,7 +7,7 @@ from datetime import datetime
 import pytest
 
 from tests.api.harness import JOB, JOBS
-from tests.support.workers import workers_in_this_process
+from tests.support.processes.workers import workers_in_this_process
 from tocsin.services.calendars import libraries
 
 CALENDARS = "/api/v1/calendars"

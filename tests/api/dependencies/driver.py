@@ -7,8 +7,8 @@ import pytest
 
 from tests.api.harness import EXECUTIONS, JOBS, serving
 from tests.support import build
-from tests.support.operations import take_steps
-from tests.support.stores import STORES, InMemory, make_store
+from tests.support.store.operations import take_steps
+from tests.support.store.stores import STORES, InMemory, make_store
 
 MONITORS = "/api/v1/monitors"
 

@@ -3,8 +3,8 @@
 import pytest
 
 from tests.api.harness import JOB, JOBS
-from tests.conformance.rows import sql
-from tests.support.operations import take_steps
+from tests.store.rows import sql
+from tests.support.store.operations import take_steps
 from tocsin.store.sql.dependencies import edited_parents, wakeups
 from tocsin.store.sql.dependencies import store as dependencies
 from tocsin.store.sql.results import starts

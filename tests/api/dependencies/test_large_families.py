@@ -15,8 +15,8 @@ from tests.api.dependencies.families import (
     start_all,
 )
 from tests.api.harness import JOB, JOBS
-from tests.conformance.rows import sql
-from tests.support.operations import take_steps
+from tests.store.rows import sql
+from tests.support.store.operations import take_steps
 from tocsin.domain.instant import MINUTE
 from tocsin.store.sql.dependencies import store as dependencies
 

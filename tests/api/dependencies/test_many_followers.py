@@ -14,7 +14,7 @@ from tests.api.dependencies.families import (
 )
 from tests.api.harness import JOBS
 from tests.support import build
-from tests.support.operations import take_steps
+from tests.support.store.operations import take_steps
 
 __all__ = ["site", "small_limits"]
 

@@ -10,9 +10,9 @@ from tests.api.dependencies.families import (
     small_limits,
 )
 from tests.api.harness import JOB, JOBS
-from tests.conformance.rows import sql
+from tests.store.rows import sql
 from tests.support import build
-from tests.support.operations import take_steps
+from tests.support.store.operations import take_steps
 
 __all__ = ["site", "small_limits"]
 

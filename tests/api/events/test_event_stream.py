@@ -14,8 +14,8 @@ from tests.api.events.streams import EVENTS, Event, parse, pass_turns, streaming
 from tests.api.harness import JOBS, serving
 from tests.support import build
 from tests.support.build import MINUTE, NOW
-from tests.support.manual_clock import manual_clock, real_timeout, until
-from tests.support.stores import InMemory
+from tests.support.store.stores import InMemory
+from tests.support.stories.manual_clock import manual_clock, real_timeout, until
 from tocsin.api.events import log as eventlog
 from tocsin.api.events import render
 from tocsin.api.events import routes as route

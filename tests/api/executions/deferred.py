@@ -8,8 +8,8 @@ import pytest
 
 from tests.api.harness import EXECUTIONS, JOBS, Api, serving
 from tests.support import build
-from tests.support.no_metrics import NoMetrics
-from tests.support.stores import make_store
+from tests.support.engine.no_metrics import NoMetrics
+from tests.support.store.stores import make_store
 from tocsin.domain.claims.misfire_and_overlap import plan_fires
 from tocsin.domain.executions.model import ErrorKind, ResponseExcerpt, State, close_execution
 from tocsin.domain.instant import SECOND, Millis

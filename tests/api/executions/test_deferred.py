@@ -9,8 +9,8 @@ from sqlalchemy import func, select
 
 from tests.api.executions.deferred import BEATING, Lab, NodeDied, lab
 from tests.api.harness import EXECUTIONS, JOB, JOBS, serving
-from tests.support import drive
-from tests.support.stores import InMemory
+from tests.support.store import drive
+from tests.support.store.stores import InMemory
 from tocsin.domain.deferred.attempts import Phase, WorkerResult, assign_worker, finish, heartbeat
 from tocsin.domain.deferred.settings import Deferral, OnSilence
 from tocsin.domain.instant import DAY, HOUR, MINUTE, SECOND

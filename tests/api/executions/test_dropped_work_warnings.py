@@ -1,7 +1,7 @@
 """How long the warning about runs that an outage dropped stays."""
 
 from tests.support.build import HOUR, MINUTE
-from tests.support.operations import take_steps
+from tests.support.store.operations import take_steps
 from tocsin.services.periods.problems import check_undone_work
 
 

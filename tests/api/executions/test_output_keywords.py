@@ -4,7 +4,7 @@ import pytest
 
 from tests.api.harness import JOB, JOBS, serving
 from tests.api.runners.commands import CommandLab, quick
-from tests.support.stores import STORES
+from tests.support.store.stores import STORES
 from tocsin.domain.executions.keywords import Keywords, KeywordSearch
 from tocsin.domain.executions.output import MAX_APPEND
 

@@ -5,10 +5,10 @@ import asyncio
 import pytest
 from msgspec.structs import replace
 
-from tests.aged.meter import Meter
 from tests.api.harness import EXECUTIONS, JOBS
 from tests.api.hooks.deliveries import new_url
 from tests.api.single_job import JOB, api, outcomes
+from tests.growth.store.meter import Meter
 from tests.support import build
 from tests.support.build import MINUTE, SECOND
 from tocsin.domain.executions.model import execution_id

@@ -11,8 +11,8 @@ import pytest
 from tests.api.harness import serving
 from tests.api.hooks.deliveries import PARAMS, PUSH, READ, call, new_url
 from tests.api.single_job import JOB
-from tests.support.stores import InMemory
-from tests.support.workers import AMPLE
+from tests.support.processes.workers import AMPLE
+from tests.support.store.stores import InMemory
 from tocsin.domain.access.audit import Actor
 from tocsin.services.common.scope import CallerScope
 from tocsin.services.workers.pool import WorkerPool

@@ -11,7 +11,7 @@ from tests.api.harness import EXECUTIONS, JOBS, serving
 from tests.api.hooks.deliveries import PARAMS, PUSH, READ, call, new_url
 from tests.api.single_job import JOB, api, outcomes
 from tests.support.build import DAY
-from tests.support.stores import InMemory
+from tests.support.store.stores import InMemory
 from tocsin.api.auth.rate_limit_counters import RateCounters
 
 __all__ = ["api"]

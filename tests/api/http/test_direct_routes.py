@@ -5,7 +5,7 @@ from fastapi import FastAPI
 
 from tests.api.access.callers import guarded
 from tests.api.harness import JOB, JOBS, make_api, serving
-from tests.support.stores import InMemory
+from tests.support.store.stores import InMemory
 from tocsin.api.app import create_api
 from tocsin.api.http.direct_routes import DirectRouteMiddleware, direct_routes
 

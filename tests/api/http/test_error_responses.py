@@ -6,7 +6,7 @@ from collections.abc import AsyncIterator
 import pytest
 
 from tests.api.harness import EXECUTIONS, JOB, JOBS, Api, serving
-from tests.support.stores import InMemory
+from tests.support.store.stores import InMemory
 from tocsin.api.context import BodyLimits
 from tocsin.domain.errors import StoreCorrupt, StoreFull, StoreUnavailable
 

@@ -7,8 +7,8 @@ from typing import Any
 import pytest
 
 from tests.api.harness import Api, make_api
-from tests.support.single_file import single_file
-from tests.support.stores import InMemory
+from tests.support.standalone.single_file import single_file
+from tests.support.store.stores import InMemory
 from tocsin.services.jobs import schemas
 
 DOCUMENT = "/api/openapi.json"

@@ -36,7 +36,7 @@ from tests.api.access.callers import ADMIN, make_guarded
 from tests.api.alerts.incidents import fail
 from tests.api.harness import EXECUTIONS, JOBS, KEYS
 from tests.support import build, scale
-from tests.support.stores import InMemory
+from tests.support.store.stores import InMemory
 from tocsin.api.http.openapi import openapi_document
 from tocsin.domain.secrets.references import SIGNING
 
@@ -231,7 +231,7 @@ def test_every_operation_succeeds_with_its_example() -> None:
     examples = {(one.method, one.path): _example(one) for one in operations}
     for operation in operations:
         if "/session/oidc" in operation.path:
-            continue  # They need an identity provider: tests/security/test_sso.py
+            continue  # They need an identity provider: tests/integration/access/test_sso.py
         if "/session/password" in operation.path:
             continue  # They need an account: tests/api/access/test_passwords.py
         if "/session/memberships" in operation.path:
@@ -239,9 +239,9 @@ def test_every_operation_succeeds_with_its_example() -> None:
         if "/session/second-factor/" in operation.path:
             continue  # They need an account: tests/api/access/test_second_factor.py
         if "/cluster/members" in operation.path:
-            continue  # They need a replicated cluster: tests/replicated/test_members.py
+            continue  # They need a replicated cluster: tests/store/replicated/test_members.py
         if operation.path.endswith("/demo:fail"):
-            continue  # It needs the demonstration: tests/chaos/test_demonstration.py
+            continue  # It needs the demonstration: tests/chaos/jobs/test_demonstration.py
         if "/backfills" in operation.path:
             continue  # They need a job with past periods: tests/simulation/backfills
         body = examples[operation.method, operation.path]

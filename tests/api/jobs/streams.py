@@ -8,7 +8,7 @@ from typing import Any
 import orjson
 
 from tests.api.harness import JOB, JOBS, Api
-from tests.support.manual_clock import real_timeout
+from tests.support.stories.manual_clock import real_timeout
 
 BATCH = f"{JOBS}:batch"
 NDJSON = "application/x-ndjson"

@@ -1,7 +1,7 @@
 """The repetition of a batch with its ``Idempotency-Key``."""
 
 from tests.api.harness import JOB, JOBS, serving
-from tests.support.stores import InMemory
+from tests.support.store.stores import InMemory
 
 
 async def test_a_repeated_batch_does_not_read_each_job_separately():

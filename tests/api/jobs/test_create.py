@@ -7,7 +7,7 @@ import pytest
 
 from tests.api.harness import JOB, JOBS, Api, serving
 from tests.support.build import HOUR, MINUTE, NOW, SECOND
-from tests.support.stores import InMemory
+from tests.support.store.stores import InMemory
 from tocsin.cluster.bus import JobsChanged
 from tocsin.domain.calls.status_codes import StatusCodeSet
 from tocsin.domain.executions.retry_policy import RetryPolicy

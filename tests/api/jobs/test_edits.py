@@ -8,7 +8,7 @@ import pytest
 
 from tests.api.harness import JOB, JOBS, Api, serving
 from tests.support.build import DAY, HOUR, MINUTE, NOW, SECOND
-from tests.support.stores import InMemory
+from tests.support.store.stores import InMemory
 from tocsin.cluster.bus import ExecutionsChanged, JobsChanged
 from tocsin.domain.instant import format_instant
 

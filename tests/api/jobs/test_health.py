@@ -4,9 +4,9 @@ from collections import Counter
 
 import pytest
 
-from tests.aged.history import QUIET
-from tests.aged.pages import read_pages
 from tests.api.harness import JOB, JOBS
+from tests.growth.store.history import QUIET
+from tests.growth.store.pages import read_pages
 from tests.support import build
 from tests.support.build import DAY, HOUR, MINUTE
 from tocsin.api.http.paging import encode_cursor

@@ -8,8 +8,8 @@ import weakref
 
 import pytest
 
-from tests.support.manual_clock import manual_clock, until
-from tests.support.process import resident_bytes
+from tests.support.processes.process import resident_bytes
+from tests.support.stories.manual_clock import manual_clock, until
 from tocsin.api.http import interpreter_tuning
 from tocsin.api.http.interpreter_tuning import SWITCH_INTERVAL, tune_for_batch
 from tocsin.services.common import heap

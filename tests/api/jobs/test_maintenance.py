@@ -2,7 +2,7 @@
 
 from tests.api.harness import JOB
 from tests.support.build import DAY, HOUR, NOW, at, job
-from tests.support.drive import add
+from tests.support.store.drive import add
 from tocsin.services.common.scope import CallerScope
 from tocsin.services.jobs import one_off_expiry
 from tocsin.services.jobs.timed_pauses import JobResumer

@@ -10,7 +10,7 @@ from structlog.testing import capture_logs
 from tests.api.harness import EXECUTIONS, JOBS
 from tests.api.runners.commands import quick
 from tests.api.single_job import JOB, api, outcomes
-from tests.released.examples import AWS_KEY, EXAMPLES, MINIMAL
+from tests.integration.released.examples import AWS_KEY, EXAMPLES, MINIMAL
 from tests.support import build
 from tests.support.build import DAY, HOUR, NOW
 from tocsin.delivery.compose import RequestComposer

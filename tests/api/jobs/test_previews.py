@@ -6,7 +6,7 @@ import pytest
 
 from tests.api.harness import JOBS, Api, serving
 from tests.support.build import DAY, MINUTE, NOW
-from tests.support.stores import InMemory
+from tests.support.store.stores import InMemory
 from tocsin.domain.instant import format_instant
 from tocsin.services.jobs.definitions import JobDefaults
 

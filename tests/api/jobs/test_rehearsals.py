@@ -7,8 +7,8 @@ import pytest
 from tests.api.harness import JOB, JOBS, Api, serving
 from tests.support import build
 from tests.support.build import DAY, HOUR, NOW
-from tests.support.stores import InMemory
-from tests.support.workers import workers_in_this_process
+from tests.support.processes.workers import workers_in_this_process
+from tests.support.store.stores import InMemory
 from tocsin.domain.instant import format_instant
 
 REHEARSE = f"{JOBS}:rehearse"

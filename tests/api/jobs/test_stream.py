@@ -10,8 +10,8 @@ import pytest
 from tests.api.access.callers import guarded
 from tests.api.harness import JOB, JOBS, Api, serving
 from tests.api.jobs.streams import BATCH, NDJSON, Caller, line, stream
-from tests.support.manual_clock import manual_clock
-from tests.support.stores import InMemory
+from tests.support.store.stores import InMemory
+from tests.support.stories.manual_clock import manual_clock
 from tocsin.api.context import BodyLimits
 from tocsin.api.jobs import stream as job_stream
 from tocsin.domain.errors import StoreUnavailable

@@ -10,7 +10,7 @@ from tests.api.harness import EXECUTIONS, JOBS, Api, serving
 from tests.api.job_runs import fire
 from tests.support import build
 from tests.support.build import NOW, SECOND
-from tests.support.stores import InMemory
+from tests.support.store.stores import InMemory
 from tocsin.domain.executions.model import Attempt, ErrorKind
 from tocsin.store.port import Claim
 

@@ -5,7 +5,7 @@ from typing import Any
 import pytest
 
 from tests.api.harness import JOB, JOBS, Api, make_api
-from tests.support.stores import InMemory
+from tests.support.store.stores import InMemory
 
 URL = "https://example.com/hook"
 

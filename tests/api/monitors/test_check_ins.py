@@ -11,7 +11,7 @@ from structlog.testing import capture_logs
 
 from tests.api.access.callers import guarded
 from tests.support.build import HOUR, MINUTE
-from tests.support.stores import InMemory
+from tests.support.store.stores import InMemory
 from tocsin.domain.monitors.deadlines import check_deadlines
 from tocsin.domain.monitors.state import Outage
 from tocsin.services.monitors import report_batching

@@ -4,9 +4,9 @@ import pytest
 
 from tests.api.access.callers import guarded
 from tests.api.monitors.single_monitor import SYNC, ping_url, send, wait_until
-from tests.support.alert_desk import AlertDesk
+from tests.support.alerts.alert_desk import AlertDesk
 from tests.support.build import DAY, HOUR, NOW
-from tests.support.monitors import monitor
+from tests.support.monitors.monitors import monitor
 from tocsin.domain.instant import format_instant
 
 

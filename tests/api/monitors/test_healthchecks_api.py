@@ -10,7 +10,7 @@ from tests.api.access.callers import Guarded, guarded
 from tests.api.harness import Api, serving
 from tests.api.monitors.healthchecks import ALL, ask, make, ping, where
 from tests.support.build import HOUR, MINUTE, SECOND
-from tests.support.stores import InMemory
+from tests.support.store.stores import InMemory
 from tocsin.store.port import Store
 
 BACKUPS = {"name": "Backups", "tags": "prod www", "timeout": 3600, "grace": 60}

@@ -1,6 +1,6 @@
 """Requests in the form of Sentry's SDKs for PHP, Ruby and Elixir, written from their sources.
 
-The real SDKs for Node.js and Python run in ``tests/manual/test_sentry.py``.
+The real SDKs for Node.js and Python run in ``tests/project/manual/test_sentry.py``.
 """
 
 import gzip

@@ -12,8 +12,8 @@ import pytest
 from tests.api.access.callers import Guarded, guarded
 from tests.api.harness import Api, make_api
 from tests.support.build import HOUR, MINUTE, SECOND
-from tests.support.stores import InMemory
-from tests.support.virtual_loop import VirtualLoop
+from tests.support.store.stores import InMemory
+from tests.support.stories.virtual_loop import VirtualLoop
 from tocsin.api.app import create_api
 from tocsin.api.auth.rate_limit_counters import RateCounters, parse_rate
 from tocsin.api.monitors.ping_urls import STORE_TIMEOUT, PingMiddleware

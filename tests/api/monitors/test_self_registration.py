@@ -12,8 +12,8 @@ from msgspec import structs
 from tests.api.access.callers import Guarded, guarded
 from tests.api.harness import Api, make_api
 from tests.support.build import HOUR, MINUTE, NOW, SECOND
-from tests.support.monitors import Watching
-from tests.support.stores import InMemory
+from tests.support.monitors.monitors import Watching
+from tests.support.store.stores import InMemory
 from tocsin.api.app import create_api
 from tocsin.api.auth.rate_limit_counters import RateCounters, parse_rate
 from tocsin.domain.instant import format_instant

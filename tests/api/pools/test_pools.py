@@ -8,8 +8,9 @@ from tests.api.executions.deferred import (
     lab,  # noqa: F401  # a fixture
 )
 from tests.api.harness import EXECUTIONS, JOB, JOBS
-from tests.support import build, drive
+from tests.support import build
 from tests.support.build import SECOND
+from tests.support.store import drive
 from tocsin.cluster.bus import WorkDue
 from tocsin.domain.credentials.model import CAPABILITY
 from tocsin.domain.instant import format_instant

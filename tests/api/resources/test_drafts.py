@@ -4,7 +4,7 @@ import pytest
 
 from tests.api.harness import JOB, serving
 from tests.support.build import job
-from tests.support.drive import add
+from tests.support.store.drive import add
 from tocsin.domain.errors import CapacityExceeded, Conflict, InvalidInput
 from tocsin.services.common.scope import CallerScope
 from tocsin.store.port import StorageLimits

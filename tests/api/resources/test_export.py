@@ -4,7 +4,7 @@ import pytest
 
 from tests.api.harness import serving
 from tests.api.resources.plans import API, YEARLY, errors, job, send
-from tests.support.stores import InMemory
+from tests.support.store.stores import InMemory
 
 
 @pytest.fixture

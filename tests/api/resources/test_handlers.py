@@ -5,7 +5,7 @@ import pytest
 from tests.api.sources.inventories import LOAD, entry, send
 from tests.support import build
 from tests.support.build import NOW
-from tests.support.drive import add
+from tests.support.store.drive import add
 from tocsin.domain.access.permissions import Grant, Role
 from tocsin.domain.errors import Forbidden, NotFound
 from tocsin.domain.instant import format_instant

@@ -3,7 +3,7 @@
 import pytest
 
 from tests.api.harness import Api
-from tests.cli.cronicle_samples import API_KEY, CRONICLE, SALT
+from tests.cli.importers.cronicle_samples import API_KEY, CRONICLE, SALT
 
 PREVIEW = "/api/v1/import:preview"
 

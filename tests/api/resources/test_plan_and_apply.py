@@ -20,7 +20,7 @@ from tests.api.resources.plans import (
     state,
 )
 from tests.support.scale import seeds
-from tests.support.stores import InMemory
+from tests.support.store.stores import InMemory
 from tocsin.domain.resources.kinds import CONFIGURATION_KINDS, plural
 from tocsin.services.common.documents import DocumentService
 from tocsin.services.resources.configuration_handlers import PoolHandler

@@ -6,7 +6,7 @@ import pytest
 
 from tests.api.executions.deferred import Lab
 from tests.api.harness import serving
-from tests.support.stores import make_store
+from tests.support.store.stores import make_store
 
 RUNNERS = "/api/v1/runners"
 RUNNING = ("claimed", None, [])

@@ -7,7 +7,7 @@ import pytest
 from tests.api.access.callers import ADMIN, guarded
 from tests.api.harness import JOB, JOBS, KEYS
 from tests.api.routes import GUARDED, fill_path
-from tests.support.stores import InMemory
+from tests.support.store.stores import InMemory
 
 COMMAND = {**JOB, "target": {"command": "backup", "runner": ["db"]}}
 NEW, EDITED = COMMAND | {"name": "new"}, COMMAND | {"name": "backup", "description": "changed"}

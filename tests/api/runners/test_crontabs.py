@@ -1,4 +1,4 @@
-"""The server's part in ``tocsin runner adopt``; ``tests/hosts`` runs the whole command."""
+"""The server's part in ``tocsin runner adopt``; ``tests/project/hosts`` runs the whole command."""
 
 import tomllib
 

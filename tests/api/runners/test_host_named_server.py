@@ -6,7 +6,7 @@ import pytest
 from structlog.testing import capture_logs
 
 from tests.api.runners.commands import RUNNERS, lab, quick
-from tests.support.manual_clock import until
+from tests.support.stories.manual_clock import until
 
 __all__ = ["lab", "quick"]
 

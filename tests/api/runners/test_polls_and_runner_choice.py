@@ -5,7 +5,7 @@ import asyncio
 import pytest
 
 from tests.api.runners.commands import quick
-from tests.support.manual_clock import until
+from tests.support.stories.manual_clock import until
 from tocsin.domain.instant import SECOND
 
 __all__ = ["quick"]

@@ -9,7 +9,7 @@ import pytest
 
 from tests.api.harness import JOB, JOBS, Api, serving
 from tests.support.build import DAY, HOUR, SECOND
-from tests.support.stores import InMemory
+from tests.support.store.stores import InMemory
 from tocsin.domain.secrets import references
 from tocsin.services.secrets.cache import Vault
 from tocsin.services.secrets.master_key_encryption import Cipher

@@ -11,7 +11,7 @@ from dataclasses import replace
 import pytest
 
 from tests.api.harness import Api
-from tests.support.manual_clock import ManualClock, manual_clock, real_timeout
+from tests.support.stories.manual_clock import ManualClock, manual_clock, real_timeout
 from tocsin.api.app import create_api
 from tocsin.api.monitors.ping_urls import PREFIX, PingHandler, PingMiddleware
 from tocsin.api.server.ping_fast_path import FastPath

@@ -7,7 +7,7 @@ import pytest
 
 from tests.api.access.callers import ADMIN, guarded
 from tests.api.harness import JOB, JOBS, make_api, serving
-from tests.support.stores import InMemory
+from tests.support.store.stores import InMemory
 from tocsin.api.auth.loopback import LoopbackAuthenticator
 
 EVERYWHERE = {

@@ -3,7 +3,7 @@
 import pytest
 
 from tests.api.harness import JOBS, Api, serving
-from tests.support.stores import InMemory
+from tests.support.store.stores import InMemory
 
 
 class TestEcho:

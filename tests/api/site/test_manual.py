@@ -11,7 +11,9 @@ from tocsin.api.site.manual.routes import _MOVED
 
 UI = Path(__file__).parents[3] / "ui/src"
 START = "http://tocsin.test/manual/"
-RELEASED_ADDRESSES = (UI.parents[1] / "tests/released/manual_addresses.txt").read_text().split()
+RELEASED_ADDRESSES = (
+    (UI.parents[1] / "tests/integration/released/manual_addresses.txt").read_text().split()
+)
 """The pages that any release has served, and the sections to which its web UI linked."""
 FOR_CONTRIBUTORS = {
     f"docs/internals/{name}.md" for name in ("design", "recipes", "releasing", "testing")

@@ -4,7 +4,7 @@ import pytest
 
 from tests.api.harness import Api, serving
 from tests.support.build import HOUR, MINUTE
-from tests.support.stores import InMemory, make_store
+from tests.support.store.stores import InMemory, make_store
 from tocsin.domain.monitors.deadlines import check_deadlines
 
 

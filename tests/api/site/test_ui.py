@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from tests.api.harness import Api, make_api
-from tests.support.stores import InMemory
+from tests.support.store.stores import InMemory
 from tocsin.api.site.ui import PAGES
 
 INDEX = '<meta name="tocsin-version" content="" /><meta name="tocsin-features" content="" />'

@@ -14,7 +14,7 @@ from tests.api.sources.inventories import (
     send,
     send_digest,
 )
-from tests.manual.pages import ROOT, blocks
+from tests.project.manual.pages import ROOT, blocks
 from tests.support.build import DAY, HOUR, MINUTE, NOW
 from tocsin.domain.instant import SECOND, format_instant
 from tocsin.domain.sources.names import monitor_name

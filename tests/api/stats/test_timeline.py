@@ -7,7 +7,7 @@ import pytest
 from tests.api.harness import JOBS, Api
 from tests.api.job_runs import fire
 from tests.support.build import DAY, HOUR, MINUTE, NOW, SECOND, at, execution, job, new_job
-from tests.support.drive import add, change
+from tests.support.store.drive import add, change
 from tocsin.domain.access.permissions import Grant, Role
 from tocsin.domain.executions.model import State
 from tocsin.domain.instant import format_instant

@@ -4,7 +4,7 @@ import pytest
 
 from tests.api.job_runs import fire
 from tests.support.build import HOUR, MINUTE, NOW, SECOND, at, every, job
-from tests.support.drive import add
+from tests.support.store.drive import add
 from tocsin.domain.access.permissions import Grant, Role
 from tocsin.domain.executions.model import State
 from tocsin.services.common.scope import CallerScope

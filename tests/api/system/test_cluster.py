@@ -10,7 +10,7 @@ from pydantic import TypeAdapter
 from tests.api.harness import Api, serving
 from tests.support import build
 from tests.support.build import MINUTE, NOW, SECOND
-from tests.support.stores import InMemory
+from tests.support.store.stores import InMemory
 from tocsin.api.system.cluster_schemas import EXAMPLE, ClusterOut
 from tocsin.domain.claims.misfire_and_overlap import plan_fires
 from tocsin.domain.errors import StoreUnavailable

@@ -8,7 +8,7 @@ from tests.api.access.callers import guarded
 from tests.api.harness import JOBS, Api, serving
 from tests.support import build
 from tests.support.build import HOUR, MINUTE, NOW
-from tests.support.stores import InMemory
+from tests.support.store.stores import InMemory
 from tocsin.api.auth import authenticator
 from tocsin.api.context import ReadinessCheck
 from tocsin.domain.errors import StoreUnavailable

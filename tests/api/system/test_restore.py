@@ -5,7 +5,7 @@ import re
 import pytest
 
 from tests.api.access.callers import ADMIN, guarded, log
-from tests.support.stores import InMemory
+from tests.support.store.stores import InMemory
 from tocsin.domain.access.credentials import ENDED_BY_RESTORE, CredentialKind
 from tocsin.domain.resources.kinds import CONFIGURATION_KINDS, DocumentKind
 from tocsin.domain.restores.model import RestoreKind

@@ -8,11 +8,11 @@ import pytest
 
 from tests.api.harness import JOBS, serving
 from tests.api.resources.plans import API, job
-from tests.conformance.rows import sql
-from tests.support.drive import jobs
-from tests.support.operations import finish_operations
-from tests.support.process import WAIT_TIMEOUT
-from tests.support.staged_batches import (
+from tests.store.rows import sql
+from tests.support.processes.process import WAIT_TIMEOUT
+from tests.support.store.drive import jobs
+from tests.support.store.operations import finish_operations
+from tests.support.store.staged_batches import (
     ACCEPTED_AFTERWARDS,
     ALL,
     BATCH,
@@ -23,7 +23,7 @@ from tests.support.staged_batches import (
     prepare,
     stage_each_job,
 )
-from tests.support.stores import STORES, make_store
+from tests.support.store.stores import STORES, make_store
 from tocsin.domain.errors import StoreFull
 from tocsin.domain.instant import HOUR
 from tocsin.store.sqlite import SqliteStore

@@ -10,7 +10,7 @@ import pytest
 
 from tests.api.harness import JOBS, serving
 from tests.api.resources.plans import API, job, send
-from tests.support.workers import AMPLE
+from tests.support.processes.workers import AMPLE
 from tocsin.domain.access.audit import Actor
 from tocsin.domain.errors import CapacityExceeded
 from tocsin.node.doctor.workers import check_worker

@@ -1,7 +1,7 @@
 import pytest
 
 from tests.chaos.replicated.scenario import SETTINGS, at_own_addresses
-from tests.support.replicas import Replicas
+from tests.support.processes.replicas import Replicas
 
 
 @pytest.fixture

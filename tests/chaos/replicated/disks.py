@@ -6,7 +6,7 @@ import shutil
 import signal
 import subprocess
 
-from tests.support.process import die_together
+from tests.support.processes.process import die_together
 
 
 @contextlib.contextmanager

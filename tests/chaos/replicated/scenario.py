@@ -11,12 +11,12 @@ from typing import Any
 
 import httpx
 
-from tests.chaos.cluster_evidence import ClusterCounts, check_shots
-from tests.chaos.evidence import OneShot, by_execution, check_gapless
+from tests.chaos.engine.cluster_evidence import ClusterCounts, check_shots
+from tests.chaos.engine.evidence import OneShot, by_execution, check_gapless
 from tests.chaos.replicated.users import PORT, Users
-from tests.support.cluster import Disturbance, Life
-from tests.support.process import Receiver, Rows, now_ms, wait_until
-from tests.support.replicas import Member, Replicas
+from tests.support.processes.cluster import Disturbance, Life
+from tests.support.processes.process import Receiver, Rows, now_ms, wait_until
+from tests.support.processes.replicas import Member, Replicas
 
 SETTINGS = {"TOCSIN_ETCD_QUOTA": str(16 << 20), "TOCSIN_COPY_CHECK_INTERVAL": "5s"}
 

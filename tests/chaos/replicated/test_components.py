@@ -6,8 +6,8 @@ import pytest
 
 from tests.chaos.conftest import ON_REPLICAS
 from tests.chaos.installations import replicated_cluster
-from tests.support import pem
-from tests.support.process import wait_until
+from tests.support.delivery import pem
+from tests.support.processes.process import wait_until
 
 pytestmark = [*ON_REPLICAS, pytest.mark.exhaustive]
 

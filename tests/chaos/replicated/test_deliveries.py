@@ -7,9 +7,9 @@ from urllib.parse import urlsplit
 import pytest
 
 from tests.chaos.conftest import ON_REPLICAS
-from tests.released.releases import LATEST, released_code
-from tests.support.process import wait_until
-from tests.support.replicas import Replicas
+from tests.integration.released.releases import LATEST, released_code
+from tests.support.processes.process import wait_until
+from tests.support.processes.replicas import Replicas
 from tocsin.store.migrations import HEAD
 
 pytestmark = [*ON_REPLICAS, pytest.mark.exhaustive, pytest.mark.needs("git")]

@@ -23,9 +23,9 @@ from tests.chaos.replicated.scenario import (
     write,
 )
 from tests.chaos.replicated.users import BATCH
-from tests.support.network import HUB, NETWORK, Host, hosts
-from tests.support.process import Receiver, now_ms
-from tests.support.replicas import Member, Replicas
+from tests.support.processes.network import HUB, NETWORK, Host, hosts
+from tests.support.processes.process import Receiver, now_ms
+from tests.support.processes.replicas import Member, Replicas
 from tests.support.scale import sampled
 
 pytestmark = [*ON_REPLICAS]

@@ -7,15 +7,15 @@ import pytest
 
 from tests.chaos.conftest import ON_REPLICAS
 from tests.chaos.installations import replicated_cluster
-from tests.credentials.conftest import bearer, save
-from tests.queues.jobs import put, run
-from tests.queues.sqs import add_credential, create, receive
-from tests.security.sso import ACCOUNTS, AUDIENCE, JOB, PUBLIC_URL, ROLES, Browser, send
-from tests.support.moto import ISOLATED, moto_server
-from tests.support.oidc_provider import CLIENT_SECRET, OidcProvider
-from tests.support.process import wait_until
-from tests.support.service import Answer, answering
-from tests.support.vault import running_vault
+from tests.integration.access.sso import ACCOUNTS, AUDIENCE, JOB, PUBLIC_URL, ROLES, Browser, send
+from tests.integration.credentials.conftest import bearer, save
+from tests.integration.queues.jobs import put, run
+from tests.integration.queues.sqs import add_credential, create, receive
+from tests.support.access.oidc_provider import CLIENT_SECRET, OidcProvider
+from tests.support.channels.service import Answer, answering
+from tests.support.processes.process import wait_until
+from tests.support.queues.moto import ISOLATED, moto_server
+from tests.support.secrets.vault import running_vault
 
 pytestmark = [
     *ON_REPLICAS,

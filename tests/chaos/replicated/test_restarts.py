@@ -8,15 +8,15 @@ from typing import Any
 import pytest
 
 from tests.chaos.conftest import ON_REPLICAS
-from tests.chaos.evidence import check_once
+from tests.chaos.engine.evidence import check_once
 from tests.chaos.replicated.scenario import (
     under_load,
     until,
     write,
 )
-from tests.support.cluster import SKEWED_CLOCK
-from tests.support.process import Receiver, now_ms, rfc3339
-from tests.support.replicas import Replicas
+from tests.support.processes.cluster import SKEWED_CLOCK
+from tests.support.processes.process import Receiver, now_ms, rfc3339
+from tests.support.processes.replicas import Replicas
 
 pytestmark = [*ON_REPLICAS, pytest.mark.exhaustive]
 

@@ -7,8 +7,8 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 
 from tests.chaos.conftest import ON_REPLICAS
-from tests.support.process import wait_until
-from tests.support.replicas import STEADY
+from tests.support.processes.process import wait_until
+from tests.support.processes.replicas import STEADY
 
 pytestmark = [*ON_REPLICAS, pytest.mark.exhaustive]
 

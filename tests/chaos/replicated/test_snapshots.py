@@ -9,7 +9,7 @@ import pytest
 from tests.chaos.conftest import ON_REPLICAS
 from tests.chaos.replicated.disks import restore_snapshot, take_snapshots, wipe
 from tests.chaos.replicated.scenario import under_load, until, write
-from tests.support.process import Rows
+from tests.support.processes.process import Rows
 
 pytestmark = [*ON_REPLICAS, pytest.mark.exhaustive]
 

@@ -9,8 +9,8 @@ import pytest
 
 from tests.chaos.conftest import ON_REPLICAS
 from tests.chaos.replicated.scenario import until
-from tests.support.process import WAIT_TIMEOUT, wait_until
-from tests.support.replicas import STEADY, Replicas
+from tests.support.processes.process import WAIT_TIMEOUT, wait_until
+from tests.support.processes.replicas import STEADY, Replicas
 
 pytestmark = [*ON_REPLICAS, pytest.mark.exhaustive]
 

@@ -13,9 +13,9 @@ from itertools import pairwise
 
 import httpx
 
-from tests.chaos.evidence import OneShot, soon
-from tests.support.process import AUTHORIZED
-from tests.support.replicas import Member
+from tests.chaos.engine.evidence import OneShot, soon
+from tests.support.processes.process import AUTHORIZED
+from tests.support.processes.replicas import Member
 from tests.support.scale import SCALE
 
 PORT = 7383

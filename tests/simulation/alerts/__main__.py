@@ -7,13 +7,13 @@ from collections import Counter
 
 from tests.simulation.alerts.deferred import DeferredScenario
 from tests.simulation.alerts.dependencies import DependencyScenario
-from tests.simulation.alerts.deployment import STORES
 from tests.simulation.alerts.runners import RunnerScenario
 from tests.simulation.alerts.scenario import Scenario
 from tests.simulation.alerts.stretches.oracle import Oracle
 from tests.simulation.alerts.stretches.trace import list_lines
 from tests.simulation.alerts.stretches.world import simulate
 from tests.simulation.alerts.world import World
+from tests.support.stories.deployment import STORES
 
 SCENARIOS = {
     "plain": Scenario,

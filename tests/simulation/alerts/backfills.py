@@ -6,7 +6,7 @@ import asyncio
 import random
 from contextlib import suppress
 
-from tests.simulation.alerts.clock import MINUTE, now, to_rfc3339
+from tests.support.stories.clock import MINUTE, now, to_rfc3339
 
 ALERT_WITHIN = 2 * MINUTE
 

@@ -5,9 +5,9 @@ from contextlib import suppress
 from math import inf
 from urllib.parse import urlsplit
 
-from tests.simulation.alerts.clock import now
 from tests.simulation.alerts.scenario import Scenario
 from tests.simulation.alerts.subjects import Job
+from tests.support.stories.clock import now
 
 HEARTBEAT = 10
 BEHAVIOURS = ("fail", "reject", "hang", "slow", "flaky", "die", "die", "stall", "stall", "early")

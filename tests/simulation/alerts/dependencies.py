@@ -3,9 +3,9 @@
 import asyncio
 from math import inf
 
-from tests.simulation.alerts.clock import now
 from tests.simulation.alerts.scenario import Scenario
 from tests.simulation.alerts.subjects import Job
+from tests.support.stories.clock import now
 
 LONGEST_PERIOD = 300
 

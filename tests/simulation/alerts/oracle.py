@@ -6,8 +6,8 @@ from dataclasses import dataclass, field
 from fnmatch import fnmatchcase
 from math import inf
 
-from tests.simulation.alerts.clock import MINUTE, from_rfc3339, now
 from tests.simulation.alerts.receivers import Message
+from tests.support.stories.clock import MINUTE, from_rfc3339, now
 
 # The stated limits, in seconds.
 AT_ONCE = 2.5

@@ -5,7 +5,7 @@ from collections import Counter
 from dataclasses import dataclass, field
 from math import inf
 
-from tests.simulation.alerts.clock import now
+from tests.support.stories.clock import now
 
 RETRY_AFTER = 90
 

@@ -4,8 +4,8 @@ import asyncio
 import itertools
 from math import inf
 
-from tests.simulation.alerts.clock import now
 from tests.simulation.alerts.deferred import DeferredJob, DeferredScenario, request
+from tests.support.stories.clock import now
 
 POLL = 5
 """Seconds between two polls, which do not wait."""

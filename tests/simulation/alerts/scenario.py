@@ -6,11 +6,11 @@ import random
 from math import inf
 
 from tests.simulation.alerts.calendars import Calendars
-from tests.simulation.alerts.caps import STORM_SIZES
-from tests.simulation.alerts.clock import DAY, HOUR, MINUTE, now, to_rfc3339
 from tests.simulation.alerts.receivers import Message, PagerDuty, Webhook
 from tests.simulation.alerts.subjects import Job, Monitor
 from tests.simulation.alerts.world import Program
+from tests.support.stories.caps import STORM_SIZES
+from tests.support.stories.clock import DAY, HOUR, MINUTE, now, to_rfc3339
 
 CHANNELS = ("chat", "ops", "pager")
 TAGS = ("billing", "reports")

@@ -6,8 +6,8 @@ as during its grace or below a failure threshold.
 
 from math import inf
 
-from tests.simulation.alerts.clock import DAY, HOUR, MINUTE, from_rfc3339, now
-from tests.simulation.overlap import overlap_policy
+from tests.simulation.engine.overlap import overlap_policy
+from tests.support.stories.clock import DAY, HOUR, MINUTE, from_rfc3339, now
 
 RESCUE = 75
 """Seconds until the claims of a killed node run elsewhere: two leases and a heartbeat."""

@@ -4,7 +4,7 @@ from asyncio import sleep
 
 import pytest
 
-from tests.simulation.components.installation import MINUTE, simulate
+from tests.support.stories.installation import MINUTE, simulate
 
 
 async def fail(site, monitor, host, **report):

@@ -2,8 +2,8 @@
 
 import asyncio
 
-from tests.simulation.alerts.clock import MINUTE, from_rfc3339, to_rfc3339
 from tests.simulation.alerts.world import World
+from tests.support.stories.clock import MINUTE, from_rfc3339, to_rfc3339
 
 JOBS = "/api/v1/jobs"
 

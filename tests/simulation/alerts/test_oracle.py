@@ -4,10 +4,10 @@ import asyncio
 
 import pytest
 
-from tests.simulation.alerts.caps import LOWERED
 from tests.simulation.alerts.oracle import FALLBACK
 from tests.simulation.alerts.scenario import Scenario
 from tests.simulation.alerts.world import World
+from tests.support.stories.caps import LOWERED
 
 
 def simulate():

@@ -5,10 +5,10 @@ from math import inf
 
 import pytest
 
-from tests.simulation.alerts.clock import MINUTE, now, to_rfc3339
 from tests.simulation.alerts.scenario import Scenario
 from tests.simulation.alerts.subjects import Job
 from tests.simulation.alerts.world import World
+from tests.support.stories.clock import MINUTE, now, to_rfc3339
 
 MAX_WAIT = 8 * MINUTE
 """Longer than the deadlines for skipped and unstarted runs, which must not apply."""

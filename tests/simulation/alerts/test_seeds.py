@@ -7,8 +7,8 @@ import pytest
 
 from tests.simulation.alerts.scenario import Scenario
 from tests.simulation.alerts.world import World
-from tests.simulation.database import SimDatabase
 from tests.support.scale import seeds
+from tests.support.stories.database import SimDatabase
 
 
 def simulate(seed, store="sqlite"):
@@ -49,5 +49,7 @@ def test_a_seed_replays_exactly(monkeypatch):
 
 def test_the_oracle_shares_no_code_with_the_product():
     imports = re.compile(r"^\s*(from|import) tocsin", re.MULTILINE)
-    files = Path(__file__).parent.rglob("*.py")
-    assert [file.name for file in files if imports.search(file.read_text())] == ["deployment.py"]
+    here = Path(__file__).parent
+    files = [*here.glob("*.py"), *here.glob("stretches/*.py")]
+    files.remove(here / "test_failing_nodes.py")  # It uses the engine's simulation.
+    assert [file.name for file in files if imports.search(file.read_text())] == []

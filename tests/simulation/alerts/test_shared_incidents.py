@@ -5,11 +5,11 @@ import json
 
 import pytest
 
-from tests.simulation.alerts.clock import MINUTE, now
 from tests.simulation.alerts.oracle import AT_ONCE, RETRY
 from tests.simulation.alerts.scenario import Scenario
 from tests.simulation.alerts.subjects import Job
 from tests.simulation.alerts.world import World
+from tests.support.stories.clock import MINUTE, now
 
 
 @pytest.mark.slow

@@ -8,12 +8,12 @@ import uuid
 from contextlib import suppress
 from urllib.parse import urlsplit
 
-from tests.simulation.alerts import caps
 from tests.simulation.alerts.backfills import Backfills
-from tests.simulation.alerts.clock import MINUTE, from_rfc3339, now, to_rfc3339
-from tests.simulation.alerts.deployment import Deployment
 from tests.simulation.alerts.oracle import Namespace, Oracle
-from tests.support.virtual_loop import VirtualLoop
+from tests.support.stories import caps
+from tests.support.stories.clock import MINUTE, from_rfc3339, now, to_rfc3339
+from tests.support.stories.deployment import Deployment
+from tests.support.stories.virtual_loop import VirtualLoop
 
 TICK = 2.5
 """Seconds between two checks of the channels."""

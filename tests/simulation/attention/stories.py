@@ -6,7 +6,7 @@ Work is due at 02:00 on the first day, a Tuesday, and then not before next month
 import asyncio
 from dataclasses import dataclass, field
 
-from tests.simulation.alerts.clock import DAY, to_rfc3339
+from tests.support.stories.clock import DAY, to_rfc3339
 
 MONDAY = 13
 """The day on which the stories end."""

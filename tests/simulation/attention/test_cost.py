@@ -6,9 +6,9 @@ from unittest.mock import patch
 import pytest
 
 from tests.simulation.attention.stories import MONTHLY
-from tests.simulation.components.installation import STORES
 from tests.simulation.components.office import run
-from tests.support.statement_counts import count_statements
+from tests.support.store.statement_counts import count_statements
+from tests.support.stories.installation import STORES
 from tocsin.store.sql.alerts.rows import SUBJECT
 
 NAMES = ("ash", "beech", "cedar", "elm", "fir", "oak", "pine", "yew")

@@ -5,11 +5,11 @@ import json
 
 import pytest
 
-from tests.simulation.alerts.clock import DAY, to_rfc3339
 from tests.simulation.attention.stories import MONDAY, MONTHLY, report, run_job, run_monitor
 from tests.simulation.attention.terminal import run_command
-from tests.simulation.components.installation import STORES
 from tests.simulation.components.office import run, run_with_keys
+from tests.support.stories.clock import DAY, to_rfc3339
+from tests.support.stories.installation import STORES
 
 
 async def listed(site):

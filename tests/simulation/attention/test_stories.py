@@ -6,8 +6,8 @@ import pytest
 
 from tests.simulation.attention.stories import MONDAY, STORIES, play
 from tests.simulation.attention.terminal import run_command
-from tests.simulation.components.installation import STORES
 from tests.simulation.components.office import run
+from tests.support.stories.installation import STORES
 
 
 async def check_api(site, expected):

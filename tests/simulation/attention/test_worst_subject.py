@@ -4,11 +4,11 @@ import asyncio
 
 import pytest
 
-from tests.simulation.alerts.clock import DAY, HOUR
-from tests.simulation.components.installation import STORES
+from tests.simulation.alerts.announcements.beginnings import lose_second_ping
+from tests.simulation.alerts.detection import site as proof
 from tests.simulation.components.office import run
-from tests.simulation.proof import site as proof
-from tests.simulation.quiet.beginnings import lose_second_ping
+from tests.support.stories.clock import DAY, HOUR
+from tests.support.stories.installation import STORES
 
 
 async def get_leaders(site):

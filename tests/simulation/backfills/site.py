@@ -6,10 +6,10 @@ from math import inf
 
 import pytest
 
-from tests.simulation.alerts.clock import from_rfc3339, now
-from tests.simulation.alerts.deployment import STORES
-from tests.simulation.components import installation
-from tests.simulation.components.installation import Installation
+from tests.support.stories import installation
+from tests.support.stories.clock import from_rfc3339, now
+from tests.support.stories.deployment import STORES
+from tests.support.stories.installation import Installation
 
 DAILY = {"cron": "0 12 * * *"}
 WEEK = {"from": "2027-01-01", "to": "2027-01-07"}

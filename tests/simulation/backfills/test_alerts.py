@@ -4,8 +4,8 @@ import asyncio
 
 import pytest
 
-from tests.simulation.alerts.clock import MINUTE
 from tests.simulation.backfills.site import ALERT_WITHIN, EVERY_STORE, NOONS, simulate
+from tests.support.stories.clock import MINUTE
 
 EARLY = {"cron": "1 0 * * *"}
 

@@ -4,8 +4,8 @@ import asyncio
 
 import pytest
 
-from tests.simulation.alerts.clock import MINUTE
 from tests.simulation.backfills.site import ALERT_WITHIN, EVERY_STORE, simulate
+from tests.support.stories.clock import MINUTE
 
 DAYS = {"from": "2027-01-01", "to": "2027-01-03", "downstream": True}
 DECLARED = {"mode": {"default": "changes"}}

@@ -4,8 +4,8 @@ import asyncio
 
 import pytest
 
-from tests.simulation.alerts.clock import HOUR, MINUTE, to_rfc3339
 from tests.simulation.backfills.site import EVERY_STORE, MINUTELY, NOONS, WEEK, simulate
+from tests.support.stories.clock import HOUR, MINUTE, to_rfc3339
 
 TODAY = {"from": "2027-01-12T00:01"}
 

@@ -5,9 +5,9 @@ from itertools import combinations
 
 import pytest
 
-from tests.simulation.alerts.clock import MINUTE
 from tests.simulation.backfills.site import EVERY_STORE, MINUTELY, NOONS, simulate
 from tests.support.scale import sampled
+from tests.support.stories.clock import MINUTE
 
 PAST = {"from": "2027-01-11T00:00", "to": "2027-01-11T00:11"}
 

@@ -4,12 +4,12 @@ import asyncio
 
 import pytest
 
-from tests.simulation.alerts.clock import MINUTE, to_rfc3339
-from tests.simulation.alerts.deployment import TARGET_FIELDS
 from tests.simulation.jobs.generator import TARGETS, _fill
 from tests.simulation.jobs.oracle import judge
 from tests.simulation.jobs.user import User
 from tests.simulation.jobs.world import World
+from tests.support.stories.clock import MINUTE, to_rfc3339
+from tests.support.stories.deployment import TARGET_FIELDS
 
 
 @pytest.mark.slow

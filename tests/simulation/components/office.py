@@ -4,8 +4,8 @@ import asyncio
 import json
 from functools import partial
 
-from tests.simulation.alerts.clock import DAY, EPOCH, HOUR
-from tests.simulation.components.installation import Installation, simulate
+from tests.support.stories.clock import DAY, EPOCH, HOUR
+from tests.support.stories.installation import Installation, simulate
 from tocsin.services.access.random_secrets import new_key_secret
 
 SUMMARY = "Daily summary"

@@ -4,7 +4,7 @@ import asyncio
 from asyncio import sleep
 from contextlib import suppress
 
-from tests.simulation.components.installation import MINUTE
+from tests.support.stories.installation import MINUTE
 
 FAST = {"schedule": {"every": "1m"}, "grace": "10s"}
 """A grace that ends before the source counts as silent."""

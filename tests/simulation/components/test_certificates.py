@@ -5,9 +5,9 @@ from asyncio import sleep
 
 import pytest
 
-from tests.simulation.alerts.clock import EPOCH
-from tests.simulation.components.installation import MINUTE, simulate
-from tests.support.pem import DAY, KEY, certificate
+from tests.support.delivery.pem import DAY, KEY, certificate
+from tests.support.stories.clock import EPOCH
+from tests.support.stories.installation import MINUTE, simulate
 from tocsin.domain.components.certificates import check_certificate
 from tocsin.node.certificates import CertificateFiles, read_validity
 from tocsin.node.settings import Settings

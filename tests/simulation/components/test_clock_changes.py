@@ -9,8 +9,13 @@ from apscheduler.triggers.cron import CronTrigger
 from celery import Celery
 from celery.schedules import crontab
 
-from tests.simulation.components.installation import simulate
-from tests.support.library_times import START, apscheduler_times, beat_times, kubernetes_millis
+from tests.support.schedule.library_times import (
+    START,
+    apscheduler_times,
+    beat_times,
+    kubernetes_millis,
+)
+from tests.support.stories.installation import simulate
 from tocsin.cli.watch.kubernetes.objects import translate_schedule
 from tocsin.client.sources import apscheduler_entries, celery_entries
 

@@ -4,7 +4,7 @@ import asyncio
 
 import pytest
 
-from tests.simulation.components.installation import simulate
+from tests.support.stories.installation import simulate
 
 
 @pytest.mark.slow(except_for=["all"])

@@ -6,8 +6,8 @@ from contextlib import closing
 
 import pytest
 
-from tests.simulation.components.installation import MINUTE, simulate
-from tests.support.damage import zero_first_page
+from tests.support.store.damage import zero_first_page
+from tests.support.stories.installation import MINUTE, simulate
 from tocsin.node import databases
 from tocsin.node.settings import Settings
 

@@ -4,8 +4,8 @@ import asyncio
 
 import pytest
 
-from tests.simulation.components.installation import STORES
 from tests.simulation.components.office import FIRST_MONDAY, run
+from tests.support.stories.installation import STORES
 
 
 @pytest.mark.slow

@@ -8,7 +8,7 @@ from urllib.parse import urlsplit
 
 import pytest
 
-from tests.simulation.components.installation import MINUTE, STORES, simulate
+from tests.support.stories.installation import MINUTE, STORES, simulate
 from tocsin.domain.errors import StoreUnavailable
 from tocsin.domain.hooks.model import new_token
 from tocsin.domain.instant import format_instant

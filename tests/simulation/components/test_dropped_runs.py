@@ -4,7 +4,7 @@ from asyncio import sleep
 
 import pytest
 
-from tests.simulation.components.installation import MINUTE, STORES, simulate
+from tests.support.stories.installation import MINUTE, STORES, simulate
 
 LIMITS = {"max_in_flight": 16, "max_in_flight_per_lane": 1, "poll_interval": "5s"}
 

@@ -2,7 +2,7 @@
 
 import asyncio
 
-from tests.simulation.components.installation import simulate
+from tests.support.stories.installation import simulate
 
 
 async def failing(site):

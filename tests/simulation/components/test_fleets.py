@@ -4,8 +4,8 @@ from asyncio import sleep
 
 import pytest
 
-from tests.simulation.components.installation import MINUTE, STORES, simulate
 from tests.simulation.components.sources import Instance, alerted, healths, report
+from tests.support.stories.installation import MINUTE, STORES, simulate
 from tocsin.domain.sources import entries as removals
 
 RETIRE = {"kind": "host", "instance": "last", "retired": True}

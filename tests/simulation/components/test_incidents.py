@@ -5,8 +5,8 @@ from pathlib import Path
 
 import pytest
 
-from tests.simulation.components.installation import MINUTE, STORES, simulate
 from tests.support.scale import sampled
+from tests.support.stories.installation import MINUTE, STORES, simulate
 from tocsin.api.alerts.render import alerting_json
 from tocsin.channels.registry import all_kinds
 from tocsin.domain.components import tracking

@@ -2,7 +2,7 @@
 
 import pytest
 
-from tests.simulation.components.installation import MINUTE, simulate
+from tests.support.stories.installation import MINUTE, simulate
 from tocsin.domain.instant import format_instant
 from tocsin.services.jobs import one_off_expiry
 

@@ -5,7 +5,7 @@ from functools import partial
 
 import pytest
 
-from tests.simulation.components.installation import MINUTE, Installation, simulate
+from tests.support.stories.installation import MINUTE, Installation, simulate
 from tocsin.services.access.random_secrets import new_key_secret
 from tocsin.store.sql.store import SqlStore
 

@@ -5,7 +5,7 @@ from types import SimpleNamespace
 
 import pytest
 
-from tests.simulation.components.installation import MINUTE, STORES, simulate
+from tests.support.stories.installation import MINUTE, STORES, simulate
 from tocsin.domain.components.lost_nodes import LostNode, NodeStart, find_still_lost
 
 WAIT = 3 * MINUTE
@@ -13,7 +13,7 @@ WAIT = 3 * MINUTE
 
 @pytest.fixture(autouse=True)
 def _as_on_postgresql(monkeypatch):
-    """tests/chaos/test_lost_node.py has real nodes on PostgreSQL."""
+    """tests/chaos/components/test_lost_node.py has real nodes on PostgreSQL."""
     databases = SimpleNamespace(database_kind=lambda _: "postgresql")
     monkeypatch.setattr("tocsin.node.assembly.databases", databases)
 

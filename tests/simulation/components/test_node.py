@@ -6,7 +6,7 @@ from functools import partial
 import pytest
 from msgspec.structs import replace
 
-from tests.simulation.components.installation import MINUTE, Installation, simulate
+from tests.support.stories.installation import MINUTE, Installation, simulate
 from tocsin.domain.components.problem import PROBLEM_KINDS, RETENTION_FAILING
 
 FAST = {"poll_interval": "5s", "heartbeat_interval": "5s"}
@@ -106,7 +106,7 @@ def test_failing_retention_is_reported(monkeypatch):
 
 @pytest.mark.slow
 def test_a_vault_login_is_reported_once_it_has_failed_for_a_minute():
-    """tests/security/test_vault_client.py has the rejections of a real Vault."""
+    """tests/integration/secrets/test_vault_client.py has the rejections of a real Vault."""
 
     async def story(site):
         errors = site.node().parts.out.vault.external.login_errors

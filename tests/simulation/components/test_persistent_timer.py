@@ -4,8 +4,8 @@ from asyncio import sleep
 
 import pytest
 
-from tests.cli.importing import convert_fixture, move_fixture, runner_file_fixture, units  # noqa: F401
-from tests.simulation.components.installation import MINUTE, simulate
+from tests.cli.importers.importing import convert_fixture, move_fixture, runner_file_fixture, units  # noqa: F401
+from tests.support.stories.installation import MINUTE, simulate
 
 
 @pytest.mark.slow

@@ -5,7 +5,7 @@ from urllib.parse import urlsplit
 
 import pytest
 
-from tests.simulation.components.installation import MINUTE, STORES, simulate
+from tests.support.stories.installation import MINUTE, STORES, simulate
 
 
 @pytest.mark.parametrize("store", STORES)

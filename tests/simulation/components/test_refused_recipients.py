@@ -4,7 +4,7 @@ from asyncio import sleep
 
 import pytest
 
-from tests.simulation.components.installation import MINUTE, simulate
+from tests.support.stories.installation import MINUTE, simulate
 from tocsin.channels.email import EmailChannel
 from tocsin.channels.email_smtp import MailServer
 from tocsin.domain.components.problem import DISK_LOW

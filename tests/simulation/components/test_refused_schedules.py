@@ -4,8 +4,8 @@ from asyncio import sleep
 
 import pytest
 
-from tests.simulation.components.installation import MINUTE, STORES
-from tests.simulation.proof.site import run
+from tests.simulation.alerts.detection.site import run
+from tests.support.stories.installation import MINUTE, STORES
 
 
 async def check_in(site, slug, cron, status="ok"):

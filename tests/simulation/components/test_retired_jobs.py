@@ -4,8 +4,8 @@ from asyncio import sleep
 
 import pytest
 
-from tests.simulation.components.installation import MINUTE, simulate
 from tests.simulation.components.runners import add_runner
+from tests.support.stories.installation import MINUTE, simulate
 from tocsin.domain.components import retired_jobs
 
 BACKUP = "/jobs/db-1.backup"

@@ -5,7 +5,7 @@ from asyncio import sleep
 
 import pytest
 
-from tests.simulation.components.installation import MINUTE, STORES, simulate
+from tests.support.stories.installation import MINUTE, STORES, simulate
 
 
 class Instance:

@@ -4,8 +4,8 @@ from asyncio import sleep
 
 import pytest
 
-from tests.simulation.components.installation import MINUTE, simulate
 from tests.simulation.components.runners import Runner, add_runner
+from tests.support.stories.installation import MINUTE, simulate
 from tocsin.cli.cluster import status
 from tocsin.domain.components import runners
 from tocsin.services.access.random_secrets import new_runner_key

@@ -5,7 +5,7 @@ from asyncio import sleep
 
 import pytest
 
-from tests.simulation.components.installation import MINUTE, simulate
+from tests.support.stories.installation import MINUTE, simulate
 
 LIMITS = {"max_in_flight": 16, "max_in_flight_per_lane": 8, "poll_interval": "1s"}
 HOSTS = [f"host-{number}.example.com" for number in range(8)]

@@ -4,8 +4,8 @@ from asyncio import sleep
 
 import pytest
 
-from tests.simulation.alerts.clock import now
-from tests.simulation.components.installation import MINUTE, simulate
+from tests.support.stories.clock import now
+from tests.support.stories.installation import MINUTE, simulate
 
 
 @pytest.mark.slow(except_for=["the next run starts at once"])

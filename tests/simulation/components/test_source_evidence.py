@@ -5,7 +5,7 @@ from asyncio import sleep
 
 import pytest
 
-from tests.simulation.components.installation import MINUTE, simulate
+from tests.support.stories.installation import MINUTE, simulate
 from tocsin.domain.instant import DAY, SECOND, format_instant, parse_instant
 
 SHOP, JOB = "/sources/shop", "/monitors/shop.job"

@@ -5,8 +5,8 @@ from asyncio import sleep
 
 import pytest
 
-from tests.simulation.components.installation import MINUTE, STORES, simulate
 from tests.simulation.components.sources import FAST, Instance, alerted, healths, report
+from tests.support.stories.installation import MINUTE, STORES, simulate
 from tocsin.domain.sources import entries as removals
 from tocsin.engine.maintenance.silent_sources import SilentSources
 

@@ -5,7 +5,7 @@ from types import SimpleNamespace
 
 import pytest
 
-from tests.simulation.components.installation import MINUTE, simulate
+from tests.support.stories.installation import MINUTE, simulate
 from tocsin.domain.doctor_findings import CheckResult, Finding
 from tocsin.node.checks import machine
 from tocsin.node.checks.registry import list_checks

@@ -6,7 +6,7 @@ from functools import partial
 
 import pytest
 
-from tests.simulation.components.installation import MINUTE, STORES, Installation, simulate
+from tests.support.stories.installation import MINUTE, STORES, Installation, simulate
 from tocsin.domain.components.problem import Problem
 from tocsin.services.access.random_secrets import new_key_secret
 

@@ -4,7 +4,7 @@ from asyncio import sleep
 
 import pytest
 
-from tests.simulation.components.installation import MINUTE, STORES, Installation, simulate
+from tests.support.stories.installation import MINUTE, STORES, Installation, simulate
 
 JOB = {
     "schedule": {"cron": "0 0 1 1 *"},

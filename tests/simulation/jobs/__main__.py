@@ -5,10 +5,10 @@ import sys
 import time
 from collections import Counter, defaultdict
 
-from tests.simulation.alerts.deployment import STORES
 from tests.simulation.jobs.oracle import judge
 from tests.simulation.jobs.user import User
 from tests.simulation.jobs.world import World
+from tests.support.stories.deployment import STORES
 
 
 def main():

@@ -7,10 +7,10 @@ from itertools import groupby
 from math import inf
 from operator import itemgetter
 
-from tests.simulation.alerts.clock import MINUTE
 from tests.simulation.jobs.check_parents import is_blocked
 from tests.simulation.jobs.deadlines import AT_ONCE, alerting, is_healthy
 from tests.simulation.jobs.history import INSTANT, instant
+from tests.support.stories.clock import MINUTE
 
 NOTIFY = MINUTE + 15
 """The time for a message about a job that joins an incident."""

@@ -2,9 +2,9 @@
 
 from math import inf
 
-from tests.simulation.alerts.clock import HOUR
 from tests.simulation.jobs.check_runs import fire_times
 from tests.simulation.jobs.history import INSTANT, seconds
+from tests.support.stories.clock import HOUR
 
 AT_ONCE = 3
 CATCH_UP = 5 * 60

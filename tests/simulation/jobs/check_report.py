@@ -1,6 +1,6 @@
 """Reports count every due period. The specification is docs/monitoring/reliability.md."""
 
-from tests.simulation.alerts.clock import MINUTE
+from tests.support.stories.clock import MINUTE
 
 BY_TOCSIN = {"misfire", "overlap", "queue_full", "replaced", "expired", "upstream"}
 

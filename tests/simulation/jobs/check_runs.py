@@ -7,10 +7,10 @@ import re
 from itertools import pairwise
 from math import ceil, floor, inf
 
-from tests.simulation.alerts.clock import MINUTE
+from tests.simulation.engine.overlap import overlap_policy
 from tests.simulation.jobs.days import keeps_due_runs, runs_on_day_of
 from tests.simulation.jobs.history import INSTANT, instant, revision, seconds
-from tests.simulation.overlap import overlap_policy
+from tests.support.stories.clock import MINUTE
 
 NO_RESPONSE = {"timeout", "connection", "protocol", "cancelled", "lost", "runner_lost"}
 

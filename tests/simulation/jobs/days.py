@@ -6,7 +6,7 @@ The oracle's copy of a schedule has its calendar's definition under ``days``.
 from datetime import date, datetime, timedelta
 from zoneinfo import ZoneInfo
 
-from tests.simulation.alerts.clock import EPOCH
+from tests.support.stories.clock import EPOCH
 
 _ONE_DAY = timedelta(days=1)
 

@@ -3,9 +3,9 @@
 from dataclasses import dataclass
 from math import inf
 
-from tests.simulation.alerts.clock import MINUTE
+from tests.simulation.engine.overlap import overlap_policy
 from tests.simulation.jobs.history import INSTANT, RESCUE, Run, instant, seconds
-from tests.simulation.overlap import overlap_policy
+from tests.support.stories.clock import MINUTE
 
 SWEEP = 33
 """The interval between two checks of the deadlines, and polling."""

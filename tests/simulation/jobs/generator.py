@@ -6,8 +6,8 @@ or one in ``exemptions.py``. Times are short, so that a few virtual minutes cros
 
 from itertools import count
 
-from tests.simulation.alerts.clock import now, to_rfc3339
-from tests.simulation.alerts.deployment import FUNCTION, TARGET_FIELDS
+from tests.support.stories.clock import now, to_rfc3339
+from tests.support.stories.deployment import FUNCTION, TARGET_FIELDS
 
 TAGS = (["billing"], ["reports"], ["billing", "reports"])
 POOLS = ("db", "api")

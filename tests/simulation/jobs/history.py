@@ -7,7 +7,7 @@ from fnmatch import fnmatchcase
 from itertools import pairwise
 from math import inf
 
-from tests.simulation.alerts.clock import DAY, HOUR, MINUTE, from_rfc3339
+from tests.support.stories.clock import DAY, HOUR, MINUTE, from_rfc3339
 
 INSTANT = 0.01
 """Times that differ by less are the same."""

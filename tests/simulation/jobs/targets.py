@@ -6,8 +6,8 @@ from itertools import count
 from math import inf
 from urllib.parse import urlsplit
 
-from tests.simulation.alerts.clock import from_rfc3339, now
 from tests.simulation.jobs.history import Call, revision, seconds, short
+from tests.support.stories.clock import from_rfc3339, now
 
 HEARTBEAT = 12
 

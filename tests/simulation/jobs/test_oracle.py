@@ -6,9 +6,9 @@ from dataclasses import replace
 
 import pytest
 
-from tests.simulation.alerts.clock import to_rfc3339
 from tests.simulation.jobs.oracle import judge
 from tests.simulation.jobs.world import World
+from tests.support.stories.clock import to_rfc3339
 
 MINUTELY = {"cron": "* * * * *"}
 

@@ -4,9 +4,9 @@ import asyncio
 
 import pytest
 
-from tests.simulation.alerts.clock import now, to_rfc3339
 from tests.simulation.jobs.oracle import judge
 from tests.simulation.jobs.world import World
+from tests.support.stories.clock import now, to_rfc3339
 
 HOURLY = {"every": "1h"}
 

@@ -5,10 +5,10 @@ import random
 import re
 from itertools import count
 
-from tests.simulation.alerts.clock import MINUTE, now
 from tests.simulation.jobs.exemptions import is_exempt
 from tests.simulation.jobs.generator import POOLS, Generator
 from tests.simulation.jobs.targets import BEHAVIOURS
+from tests.support.stories.clock import MINUTE, now
 
 WEIGHTS = {
     "PATCH /jobs/{ref}": 8,

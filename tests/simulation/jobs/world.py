@@ -6,12 +6,12 @@ import random
 from collections import Counter
 from contextlib import suppress
 
-from tests.simulation.alerts.clock import now
-from tests.simulation.alerts.deployment import SLOW_POLLING, TARGET_FIELDS, Deployment
 from tests.simulation.jobs.declarations import Declarations
 from tests.simulation.jobs.history import Action, History, Job, Run, instant
 from tests.simulation.jobs.targets import Targets
-from tests.support.virtual_loop import VirtualLoop
+from tests.support.stories.clock import now
+from tests.support.stories.deployment import SLOW_POLLING, TARGET_FIELDS, Deployment
+from tests.support.stories.virtual_loop import VirtualLoop
 
 LISTING_INTERVAL = 15
 

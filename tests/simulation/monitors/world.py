@@ -6,7 +6,7 @@ from datetime import UTC, datetime
 from tests.api.harness import serving
 from tests.api.monitors.single_monitor import SYNC, wait_until
 from tests.support.build import NOW
-from tests.support.stores import InMemory
+from tests.support.store.stores import InMemory
 
 
 def format_time(time):

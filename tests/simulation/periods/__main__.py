@@ -4,9 +4,9 @@ import argparse
 import sys
 import time
 
-from tests.simulation.alerts.deployment import STORES
 from tests.simulation.periods import sequences
 from tests.simulation.periods.shapes import SHAPES
+from tests.support.stories.deployment import STORES
 
 
 def _parse():

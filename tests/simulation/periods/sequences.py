@@ -22,11 +22,11 @@ from collections import defaultdict
 from dataclasses import dataclass
 from itertools import product
 
-from tests.simulation.alerts.clock import MINUTE
 from tests.simulation.periods.oracle import Violation, judge
 from tests.simulation.periods.shapes import SHAPES, WAIT
 from tests.simulation.periods.user import User
 from tests.simulation.periods.world import STEP, World
+from tests.support.stories.clock import MINUTE
 
 EVENTS = {
     **dict.fromkeys(("period", "report", "fail", "break", "slow"), "period"),

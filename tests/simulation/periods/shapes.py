@@ -5,9 +5,9 @@ This is what their owner expects, and uses none of Tocsin's schedule or pairing 
 
 # ruff: noqa: RUF012  # the tables of a shape never change
 
-from tests.simulation.alerts.clock import DAY, HOUR, MINUTE
 from tests.simulation.periods.history import Work
 from tests.simulation.periods.world import at, short, utc
+from tests.support.stories.clock import DAY, HOUR, MINUTE
 
 WAIT = 20 * MINUTE
 GRACE = 2 * MINUTE

@@ -4,8 +4,8 @@ import asyncio
 import functools
 import inspect
 
-from tests.simulation.alerts.clock import DAY, from_rfc3339
 from tests.simulation.periods.world import STEP, Namespace, World, at, rfc3339, short
+from tests.support.stories.clock import DAY, from_rfc3339
 from tocsin.domain.executions.retention import Retention
 
 ALERT = 35

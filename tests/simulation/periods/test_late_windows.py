@@ -5,9 +5,9 @@ from itertools import pairwise
 
 import pytest
 
-from tests.simulation.alerts.clock import EPOCH, from_rfc3339
 from tests.simulation.periods.site import story
 from tests.simulation.periods.world import STEP, at, short
+from tests.support.stories.clock import EPOCH, from_rfc3339
 
 NIGHTLY, HOURLY, MONTHLY = "0 1 * * *", "0 * * * *", "0 1 13 * *"
 NIGHTS = ["01-12T01:00", "01-13T01:00", "01-14T01:00", "01-15T01:00"]

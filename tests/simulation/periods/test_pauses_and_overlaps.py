@@ -4,10 +4,10 @@ import asyncio
 
 import pytest
 
-from tests.simulation.alerts.clock import EPOCH
 from tests.simulation.periods.nights import DATED, NIGHTLY, SINCE, fail, nights
 from tests.simulation.periods.site import story
 from tests.simulation.periods.world import at, rfc3339
+from tests.support.stories.clock import EPOCH
 from tocsin.store.sql.periods import reader
 
 

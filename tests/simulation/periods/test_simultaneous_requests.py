@@ -11,10 +11,10 @@ from itertools import combinations
 import pytest
 
 from tests.api.harness import make_api
-from tests.simulation.alerts.clock import EPOCH
 from tests.simulation.periods import sequences
 from tests.simulation.periods.world import STEP
 from tests.support.scale import sampled, scaled
+from tests.support.stories.clock import EPOCH
 from tocsin.store.postgres import PostgresStore
 
 pytestmark = pytest.mark.needs("postgres")

@@ -5,9 +5,9 @@ from itertools import pairwise
 
 import pytest
 
-from tests.simulation.alerts.clock import from_rfc3339
 from tests.simulation.periods.site import story
 from tests.simulation.periods.world import STEP, short
+from tests.support.stories.clock import from_rfc3339
 from tocsin.store.sql.periods import since_windows
 
 NIGHTLY = "0 1 * * *"

@@ -5,7 +5,6 @@ import json
 from dataclasses import replace
 from math import inf
 
-from tests.simulation.alerts.clock import DAY, from_rfc3339
 from tests.simulation.periods.history import (
     Acceptance,
     Backfill,
@@ -21,6 +20,7 @@ from tests.simulation.periods.history import (
     Work,
 )
 from tests.simulation.periods.world import STEP, Namespace, at, rfc3339, short
+from tests.support.stories.clock import DAY, from_rfc3339
 
 REPAIR_TIMEOUT = 15 * STEP
 BURST = 3

@@ -10,9 +10,9 @@ from datetime import UTC, datetime
 from math import inf
 from urllib.parse import parse_qsl, urlsplit
 
-from tests.simulation.alerts.clock import EPOCH, from_rfc3339
-from tests.simulation.alerts.deployment import SLOW_POLLING, Deployment
-from tests.support.virtual_loop import VirtualLoop
+from tests.support.stories.clock import EPOCH, from_rfc3339
+from tests.support.stories.deployment import SLOW_POLLING, Deployment
+from tests.support.stories.virtual_loop import VirtualLoop
 
 POLL = 16
 """Seconds in which a node notices that its clock was set forward."""

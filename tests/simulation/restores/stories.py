@@ -10,9 +10,9 @@ import inspect
 
 import pytest
 
-from tests.simulation.alerts.deployment import STORES
 from tests.simulation.periods.site import Site
 from tests.simulation.periods.world import STEP, World, at
+from tests.support.stories.deployment import STORES
 from tocsin.domain.restores.model import RestoreKind
 from tocsin.services.common.ids import Uuid7
 from tocsin.services.restores.service import RestoreService

@@ -4,9 +4,9 @@ import asyncio
 
 import pytest
 
-from tests.simulation.alerts.deployment import STORES
 from tests.simulation.periods.world import STEP, at, rfc3339
 from tests.simulation.restores.stories import NIGHTLY, ONCE, TRACKED, story
+from tests.support.stories.deployment import STORES
 
 pytestmark = pytest.mark.slow(except_for=["sqlite"])
 

@@ -11,7 +11,7 @@ from urllib.parse import parse_qs, urlsplit
 
 import pytest
 
-from tests.support.http_server import serving_http
+from tests.support.delivery.http_server import serving_http
 from tocsin.cli.main import run
 
 

@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.support.process import WAIT_TIMEOUT, clean_environment, tocsin_command
+from tests.support.processes.process import WAIT_TIMEOUT, clean_environment, tocsin_command
 
 pytestmark = pytest.mark.needs("user-namespaces")
 

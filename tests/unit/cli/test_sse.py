@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from tests.support.refused import REFUSED
+from tests.support.delivery.refused import REFUSED
 from tests.unit.cli.fake_api import Asked, FakeApi, api_fixture, problem, stream
 from tocsin.cli.common.failure import CommandFailed, ExitCode
 from tocsin.cli.remote.client import Client

@@ -10,7 +10,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from tests.support import build
-from tests.support.virtual_loop import in_virtual_time
+from tests.support.stories.virtual_loop import in_virtual_time
 from tocsin.cluster import relay as relay_module
 from tocsin.cluster.bus import (
     Bus,

@@ -7,7 +7,7 @@ from typing import Any, cast
 import pytest
 
 from tests.support.build import NOW, SECOND, job
-from tests.support.engine_lab import ManualClock
+from tests.support.engine.engine_lab import ManualClock
 from tocsin.delivery.connection_demand import SMALL_BURST, ConnectionDemand
 from tocsin.delivery.http.preconnect import ConnectionRequest
 from tocsin.domain.jobs.model import DeliveryMode, Job, Overlap

@@ -14,8 +14,8 @@ from uuid import uuid4
 import pytest
 
 from tests.support.build import NOW, at, attempt, execution, job
-from tests.support.engine_lab import ManualClock
-from tests.support.stores import InMemory
+from tests.support.engine.engine_lab import ManualClock
+from tests.support.store.stores import InMemory
 from tests.unit.delivery.http.hostile_server import (
     HostileServer,
     Seen,

@@ -7,7 +7,7 @@ from uuid import uuid4
 import pytest
 
 from tests.support.build import NOW
-from tests.support.stores import InMemory
+from tests.support.store.stores import InMemory
 from tests.unit.delivery.http.hostile_server import (
     answered,
     calling,

@@ -11,7 +11,7 @@ from hypothesis import strategies as st
 from standardwebhooks import Webhook, WebhookVerificationError
 
 from tests.support.build import NOW
-from tests.support.stores import InMemory
+from tests.support.store.stores import InMemory
 from tocsin.delivery.signing import CannotSign, Signer, SignerCache, compute_hmac, init_hmac
 from tocsin.domain.instant import HOUR
 from tocsin.services.secrets.cache import Vault

@@ -5,7 +5,7 @@ import asyncio
 import pytest
 
 from tests.support.build import NOW, SECOND, job
-from tests.support.engine_lab import Bench, many, play
+from tests.support.engine.engine_lab import Bench, many, play
 from tocsin.store.port import ClaimResult
 
 BULK = job(namespace="bulk")

@@ -1,7 +1,7 @@
 """The buffer of claims that wait for their start."""
 
 from tests.support.build import NOW
-from tests.support.engine_lab import claim, ids, many, target_job
+from tests.support.engine.engine_lab import claim, ids, many, target_job
 from tocsin.engine.buffer import LANE_BATCH, READY_BATCH, BufferedClaim, ClaimBuffer, ClaimStage
 
 JOB = target_job("one")

@@ -3,7 +3,7 @@
 import pytest
 
 from tests.support.build import MINUTE, NOW, SECOND, attempt, failed_attempt
-from tests.support.engine_lab import Bench, claim, play, target_job
+from tests.support.engine.engine_lab import Bench, claim, play, target_job
 from tocsin.domain.executions.model import ErrorKind, State
 from tocsin.domain.jobs.model import DeliveryMode
 from tocsin.engine.caller_port import CallResult

@@ -3,7 +3,7 @@
 import pytest
 
 from tests.support.build import job
-from tests.support.engine_lab import Bench, claim, ids, many
+from tests.support.engine.engine_lab import Bench, claim, ids, many
 from tocsin.store.port import ClaimResult
 
 

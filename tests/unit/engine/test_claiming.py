@@ -19,8 +19,8 @@ from tests.support.build import (
     node,
     triggered,
 )
-from tests.support.engine_lab import INCARNATION, Bench, play, target_job, turns
-from tests.support.stores import InMemory
+from tests.support.engine.engine_lab import INCARNATION, Bench, play, target_job, turns
+from tests.support.store.stores import InMemory
 from tocsin.cluster.bus import ExecutionsChanged, JobsChanged
 from tocsin.domain.claims.misfire_and_overlap import apply_overlap_policy
 from tocsin.domain.dependencies.model import Parent

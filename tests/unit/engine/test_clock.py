@@ -4,7 +4,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from tests.support.build import NOW, SECOND
-from tests.support.engine_lab import ManualClock
+from tests.support.engine.engine_lab import ManualClock
 from tocsin.domain.instant import Millis
 from tocsin.engine.clock import DRIFT, LATE_BIAS, MAX_ROUND_TRIP, SAMPLE_TTL, SharedClock
 

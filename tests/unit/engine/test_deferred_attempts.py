@@ -4,10 +4,10 @@ import asyncio
 
 import pytest
 
-from tests.support import drive
 from tests.support.build import MINUTE, NOW, SECOND, URL, at, attempt, failed_attempt, job
-from tests.support.engine_lab import Bench, kinds
-from tests.support.no_metrics import NoMetrics
+from tests.support.engine.engine_lab import Bench, kinds
+from tests.support.engine.no_metrics import NoMetrics
+from tests.support.store import drive
 from tocsin.cluster.bus import ExecutionsChanged
 from tocsin.domain.deferred.settings import Deferral
 from tocsin.domain.errors import StoreUnavailable

@@ -7,7 +7,7 @@ from itertools import pairwise
 import pytest
 
 from tests.support.build import NOW, URL, every, failed_attempt, job
-from tests.support.engine_lab import (
+from tests.support.engine.engine_lab import (
     Bench,
     claim,
     ids,

@@ -8,7 +8,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from tests.support.build import NOW, every
-from tests.support.engine_lab import Bench, claim, play, target_job, turns, with_version
+from tests.support.engine.engine_lab import Bench, claim, play, target_job, turns, with_version
 from tests.support.scale import examples
 from tocsin.domain.jobs.model import DeliveryMode, JobStatus
 from tocsin.domain.targets.http import HttpTarget

@@ -5,8 +5,8 @@ import asyncio
 import pytest
 
 from tests.support.build import DAY, HOUR, NO_LIMITS, NOW, SECOND, at, execution, job, new_job, node
-from tests.support.engine_lab import INCARNATION, Bench, play, turns
-from tests.support.stores import InMemory
+from tests.support.engine.engine_lab import INCARNATION, Bench, play, turns
+from tests.support.store.stores import InMemory
 from tocsin.domain.jobs.model import Overlap
 from tocsin.engine.backlog import INTERVAL
 from tocsin.engine.fair_claims import FairClaimLoop

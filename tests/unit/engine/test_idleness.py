@@ -2,7 +2,7 @@
 
 import pytest
 
-from tests.support.engine_lab import ManualClock
+from tests.support.engine.engine_lab import ManualClock
 from tocsin.engine.idleness import Idleness
 from tocsin.engine.options import EngineOptions
 from tocsin.store.port.maintenance import PendingWork

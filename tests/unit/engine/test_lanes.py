@@ -8,7 +8,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from tests.support.engine_lab import claim, many, target_job
+from tests.support.engine.engine_lab import claim, many, target_job
 from tests.support.scale import examples
 from tocsin.domain.jobs.model import DeliveryMode, Job
 from tocsin.engine.buffer import BufferedClaim

@@ -2,9 +2,9 @@
 
 import pytest
 
-from tests.support import drive
 from tests.support.build import MINUTE, NOW, SECOND, failed_attempt, job
-from tests.support.engine_lab import claim
+from tests.support.engine.engine_lab import claim
+from tests.support.store import drive
 from tocsin.domain.alerts.policy.routing import AlertPolicy
 from tocsin.domain.alerts.policy.rules import Rule
 from tocsin.engine.maintenance.late_and_long_runs import OverrunDetector

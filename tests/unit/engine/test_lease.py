@@ -1,6 +1,6 @@
 """What a node can prove of its lease."""
 
-from tests.support.engine_lab import ManualClock
+from tests.support.engine.engine_lab import ManualClock
 from tocsin.engine.lease import Lease
 
 

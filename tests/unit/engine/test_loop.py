@@ -7,8 +7,8 @@ import pytest
 import structlog
 from structlog.testing import capture_logs
 
-from tests.support.engine_lab import play
-from tests.support.no_metrics import NoMetrics
+from tests.support.engine.engine_lab import play
+from tests.support.engine.no_metrics import NoMetrics
 from tocsin.domain.errors import LeaseRevoked, StoreError, StoreUnavailable
 from tocsin.engine.loop import MAX_BACKOFF, LoopBackoff, run_periodically
 

@@ -5,13 +5,13 @@ from collections import Counter
 
 import pytest
 
-from tests.support.alert_desk import AlertDesk
+from tests.support.alerts.alert_desk import AlertDesk
 from tests.support.build import DAY, MINUTE, NOW, SECOND, every
-from tests.support.engine_lab import HandCaller, ManualClock, play
-from tests.support.engines import make_engine
-from tests.support.monitors import report
-from tests.support.no_metrics import NoMetrics
-from tests.support.stores import InMemory
+from tests.support.engine.engine_lab import HandCaller, ManualClock, play
+from tests.support.engine.engines import make_engine
+from tests.support.engine.no_metrics import NoMetrics
+from tests.support.monitors.monitors import report
+from tests.support.store.stores import InMemory
 from tocsin.cluster.bus import Bus
 from tocsin.domain.errors import StoreUnavailable
 from tocsin.domain.monitors.apply_report import apply_report

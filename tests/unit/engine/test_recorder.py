@@ -19,8 +19,8 @@ from tests.support.build import (
     node,
     succeed,
 )
-from tests.support.engine_lab import INCARNATION, Bench, play, target_job, turns
-from tests.support.stores import InMemory
+from tests.support.engine.engine_lab import INCARNATION, Bench, play, target_job, turns
+from tests.support.store.stores import InMemory
 from tocsin.cluster.bus import ExecutionsChanged
 from tocsin.domain.claims.misfire_and_overlap import plan_fires
 from tocsin.domain.errors import StoreError, StoreUnavailable

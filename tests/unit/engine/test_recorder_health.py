@@ -3,8 +3,8 @@
 import pytest
 
 from tests.support.build import MINUTE, NOW, SECOND, job, node, succeed
-from tests.support.drive import add, claim_one
-from tests.support.engine_lab import Bench, claim
+from tests.support.engine.engine_lab import Bench, claim
+from tests.support.store.drive import add, claim_one
 from tocsin.engine.recorder_health import RecorderHealth
 
 

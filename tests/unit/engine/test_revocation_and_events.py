@@ -6,9 +6,9 @@ from typing import Any
 
 import pytest
 
-from tests.support import build, drive
+from tests.support import build
 from tests.support.build import NO_LIMITS, NOW, new_job
-from tests.support.engine_lab import (
+from tests.support.engine.engine_lab import (
     HandCaller,
     ManualClock,
     many,
@@ -17,10 +17,11 @@ from tests.support.engine_lab import (
     turns,
     with_version,
 )
-from tests.support.engines import make_engine
-from tests.support.no_metrics import NoMetrics
-from tests.support.printer_target import PrinterTarget
-from tests.support.stores import InMemory
+from tests.support.engine.engines import make_engine
+from tests.support.engine.no_metrics import NoMetrics
+from tests.support.engine.printer_target import PrinterTarget
+from tests.support.store import drive
+from tests.support.store.stores import InMemory
 from tocsin.cluster.bus import Bus, ExecutionsChanged, JobsChanged
 from tocsin.domain.errors import StoreUnavailable
 from tocsin.domain.executions.model import Reason, State, close_execution

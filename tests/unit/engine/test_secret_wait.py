@@ -4,7 +4,7 @@ import asyncio
 
 import pytest
 
-from tests.support.engine_lab import Bench, claim, ids, play, target_job, turns, with_version
+from tests.support.engine.engine_lab import Bench, claim, ids, play, target_job, turns, with_version
 from tocsin.domain.executions.model import Reason
 from tocsin.domain.jobs.model import JobStatus
 

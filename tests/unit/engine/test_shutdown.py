@@ -4,10 +4,10 @@ import asyncio
 
 import pytest
 
-from tests.support import drive
 from tests.support.build import NOW, at
-from tests.support.engine_lab import INCARNATION, Bench, ids, kinds, play, target_job
-from tests.support.stores import InMemory
+from tests.support.engine.engine_lab import INCARNATION, Bench, ids, kinds, play, target_job
+from tests.support.store import drive
+from tests.support.store.stores import InMemory
 from tocsin.cluster.bus import WorkDue
 from tocsin.domain.errors import StoreUnavailable
 from tocsin.domain.executions.model import ErrorKind, State

@@ -2,7 +2,7 @@
 
 import asyncio
 
-from tests.support.virtual_loop import VirtualLoop
+from tests.support.stories.virtual_loop import VirtualLoop
 from tocsin.engine.pace import Pace
 from tocsin.engine.wakeup_timer import WakeupTimer
 

@@ -10,7 +10,7 @@ from typing import Any
 
 import pytest
 
-from tests.support.http_server import serving_http
+from tests.support.delivery.http_server import serving_http
 from tests.support.scale import SCALE
 from tocsin.importers.errors import Untranslatable
 from tocsin.importers.references import require_resolved

@@ -1,4 +1,4 @@
-"""What a supervisor and its children share; ``tests/chaos/test_processes.py`` has whole hosts."""
+"""What a supervisor and its children share; ``tests/chaos/node`` has whole hosts."""
 
 import asyncio
 import json
@@ -12,8 +12,8 @@ from pathlib import Path
 import pytest
 from prometheus_client.parser import text_string_to_metric_families
 
-from tests.support.manual_clock import manual_clock
-from tests.support.process import WAIT_TIMEOUT
+from tests.support.processes.process import WAIT_TIMEOUT
+from tests.support.stories.manual_clock import manual_clock
 from tocsin.node.processes import supervisor as supervisor_module
 from tocsin.node.processes.launch import child_command
 from tocsin.node.processes.role import ProcessRole, pop_process_role

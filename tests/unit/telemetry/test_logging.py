@@ -18,7 +18,7 @@ import pytest
 import structlog
 
 from tests.support.calls import count_calls
-from tests.support.process import WAIT_TIMEOUT
+from tests.support.processes.process import WAIT_TIMEOUT
 from tocsin.domain.errors import InvalidInput
 from tocsin.telemetry import log_writer
 from tocsin.telemetry.log_lines import console_line, json_line

@@ -5,8 +5,8 @@ from contextlib import closing
 
 import pytest
 
-from tests.support.process import Tocsin
-from tests.support.service import Answer, answering
+from tests.support.channels.service import Answer, answering
+from tests.support.processes.process import Tocsin
 from tocsin.node import telemetry
 
 NUMBERS = ("0", "-1", "1.5", "2147483647")

@@ -1,4 +1,4 @@
-"""What the watcher makes of the messages about a run. tests/hosts has real crons."""
+"""What the watcher makes of the messages about a run. tests/project/hosts has real crons."""
 
 import json
 

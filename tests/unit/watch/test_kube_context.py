@@ -2,7 +2,7 @@
 
 import json
 
-from tests.support.process import clean_environment, run_tocsin
+from tests.support.processes.process import clean_environment, run_tocsin
 
 
 def test_an_unknown_context_is_refused(tmp_path):

@@ -1,4 +1,4 @@
-"""A job under the script for ``SHELL`` behaves as under its shell. tests/hosts has real crons."""
+"""A job under the script for ``SHELL`` behaves as under its shell. project/hosts has real crons."""
 
 import os
 import shutil
@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.support.process import WAIT_TIMEOUT, wait_until
+from tests.support.processes.process import WAIT_TIMEOUT, wait_until
 from tocsin.standalone.watch import shell_script
 from tocsin.standalone.watch.shell_script import parse_result, render, take_output
 

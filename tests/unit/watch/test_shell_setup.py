@@ -1,4 +1,4 @@
-"""Which scripts the installation writes and offers. tests/hosts follows its advice."""
+"""Which scripts the installation writes and offers. tests/project/hosts follows its advice."""
 
 from pathlib import Path
 

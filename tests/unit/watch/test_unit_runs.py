@@ -1,4 +1,4 @@
-"""What the watcher makes of a timer's service that has ended. tests/hosts has a real systemd."""
+"""What the watcher makes of a timer's service that has ended. project/hosts has a real systemd."""
 
 import pytest
 

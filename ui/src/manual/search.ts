@@ -22,7 +22,7 @@ const MAX_MATCHES = 12;
 const EXCERPT_LENGTH = 170;
 const EXCERPT_LEAD = 40;
 
-// These were tuned on the questions of tests/manual/test_search.py.
+// These were tuned on the questions of tests/project/manual/test_search.py.
 /** A word that says what a section is about counts as this many in its text. */
 const SUBJECT_WEIGHT = 3;
 /** A word of a section's keywords counts as this many in its text. */

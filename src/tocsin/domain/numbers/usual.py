@@ -5,8 +5,8 @@ four weeks; a duration also if it is above twice its highest. One such run warns
 outside everything that the past year has seen, and otherwise it takes two in a row.
 
 Weekdays keep quiet weekends and weekly full backups apart from other days. The past year lets a
-holiday pass once the first one has been seen. ``tests/property/test_usual_numbers.py`` tries the
-rule on generated years.
+holiday pass once the first one has been seen. ``tests/property/numbers/test_usual_numbers.py``
+tries the rule on generated years.
 
 An empty run must not become the standard while there is no range yet. A fall of over 99 % therefore
 warns in the learning week too. A zero may be the first weekend, so it passes, but an empty day

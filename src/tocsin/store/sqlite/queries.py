@@ -1,7 +1,7 @@
 """SQL for the performance-critical and bulk statements on SQLite.
 
 Indexes and join orders are explicit where they matter, because SQLite has no statistics to plan
-with; ``tests/unit/store/sqlite/test_query_plans.py`` checks plans. Lists are passed as one JSON
+with; ``tests/unit/sqlite/test_query_plans.py`` checks plans. Lists are passed as one JSON
 parameter, so each statement has constant text and is prepared once.
 """
 

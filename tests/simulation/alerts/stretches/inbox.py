@@ -1,7 +1,7 @@
 """What one channel has been told."""
 
-from tests.simulation.alerts.clock import MINUTE
 from tests.simulation.alerts.stretches.record import Kind
+from tests.support.stories.clock import MINUTE
 
 
 class Inbox:

@@ -3,8 +3,8 @@
 from dataclasses import dataclass, field
 from math import inf
 
-from tests.simulation.alerts.clock import MINUTE
 from tests.simulation.alerts.stretches.record import Result, Run, Subject, format_time
+from tests.support.stories.clock import MINUTE
 
 
 @dataclass(kw_only=True)

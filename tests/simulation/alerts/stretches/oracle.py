@@ -18,11 +18,11 @@ Three more are about other harm: ``no-page``, ``early-resolve`` and ``false-name
 
 from collections import Counter
 
-from tests.simulation.alerts.clock import MINUTE
 from tests.simulation.alerts.stretches.inbox import Inbox
 from tests.simulation.alerts.stretches.ledger import Ledger
 from tests.simulation.alerts.stretches.promise import Duty, Promise
 from tests.simulation.alerts.stretches.record import PAGER, Kind, Result, format_time
+from tests.support.stories.clock import MINUTE
 
 DISMISSALS = ("acknowledge", "silence", "close")
 

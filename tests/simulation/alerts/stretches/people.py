@@ -3,8 +3,8 @@
 from dataclasses import replace
 from functools import partial
 
-from tests.simulation.alerts.clock import HOUR, MINUTE
 from tests.simulation.alerts.stretches.record import WAKE_UP, Action
+from tests.support.stories.clock import HOUR, MINUTE
 
 VERBS = ("acknowledge", "silence", "close", "acknowledge", "silence", "close", "retry", "pause")
 

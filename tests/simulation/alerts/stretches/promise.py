@@ -3,8 +3,8 @@
 from dataclasses import dataclass, replace
 from math import inf
 
-from tests.simulation.alerts.clock import HOUR, MINUTE
 from tests.simulation.alerts.stretches.record import GRACE, WAKE_UP, Kind, Result, Run
+from tests.support.stories.clock import HOUR, MINUTE
 
 LONGEST_GAP = 2 * HOUR
 SECOND_CHANCE = 70 * MINUTE

@@ -4,7 +4,7 @@ from dataclasses import dataclass, field
 from enum import StrEnum
 from math import inf
 
-from tests.simulation.alerts.clock import DAY, HOUR, MINUTE
+from tests.support.stories.clock import DAY, HOUR, MINUTE
 
 GRACE = 4 * MINUTE
 """The grace period of each monitor."""

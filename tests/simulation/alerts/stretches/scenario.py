@@ -2,8 +2,8 @@
 
 from dataclasses import dataclass, replace
 
-from tests.simulation.alerts.clock import DAY, HOUR, MINUTE
 from tests.simulation.alerts.stretches.record import PAGER, Result, Subject
+from tests.support.stories.clock import DAY, HOUR, MINUTE
 
 QUARTER = 15 * MINUTE
 FREQUENT = (QUARTER, 2 * QUARTER, 2 * QUARTER, HOUR, HOUR)

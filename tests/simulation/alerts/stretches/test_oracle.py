@@ -4,7 +4,6 @@ from dataclasses import replace
 
 import pytest
 
-from tests.simulation.alerts.clock import DAY, HOUR, MINUTE
 from tests.simulation.alerts.stretches.messages import read_email
 from tests.simulation.alerts.stretches.oracle import Oracle
 from tests.simulation.alerts.stretches.record import (
@@ -17,6 +16,7 @@ from tests.simulation.alerts.stretches.record import (
     Run,
     Subject,
 )
+from tests.support.stories.clock import DAY, HOUR, MINUTE
 
 RESULTS = {".": Result.SUCCEEDED, "F": Result.FAILED, "M": Result.MISSED, "x": Result.LOST}
 

@@ -7,13 +7,13 @@ import random
 from asyncio import sleep
 from functools import partial
 
-from tests.simulation.alerts.clock import MINUTE, from_rfc3339, to_rfc3339
+from tests.simulation.alerts.announcements.pager import add_pager
+from tests.simulation.alerts.detection.site import Site, run
 from tests.simulation.alerts.stretches.messages import read_email, read_pager_event
 from tests.simulation.alerts.stretches.people import People
 from tests.simulation.alerts.stretches.record import GRACE, WAKE_UP, Record, Result, Run
 from tests.simulation.alerts.stretches.scenario import Scenario
-from tests.simulation.proof.site import Site, run
-from tests.simulation.quiet.pager import add_pager
+from tests.support.stories.clock import MINUTE, from_rfc3339, to_rfc3339
 
 
 class World(Site):

@@ -23,8 +23,8 @@ import pytest
 import trustme
 import uvloop
 
-from tests.support.manual_clock import ManualClock, manual_clock, real_timeout, until
-from tests.support.process import WAIT_TIMEOUT
+from tests.support.processes.process import WAIT_TIMEOUT
+from tests.support.stories.manual_clock import ManualClock, manual_clock, real_timeout, until
 from tocsin.client.tls import create_context
 from tocsin.delivery.http import (
     AllowAll,

@@ -7,9 +7,9 @@ from collections.abc import Sequence
 
 import pytest
 
-from tests.support.manual_clock import settle
-from tests.support.process import WAIT_TIMEOUT
-from tests.support.refused import REFUSED
+from tests.support.delivery.refused import REFUSED
+from tests.support.processes.process import WAIT_TIMEOUT
+from tests.support.stories.manual_clock import settle
 from tests.unit.delivery.http.client_network import Fixed, Rules, full
 from tests.unit.delivery.http.hostile_server import (
     Peer,

@@ -4,7 +4,7 @@ from ipaddress import ip_address
 
 import pytest
 
-from tests.support.lying_dns import LyingServer, victim
+from tests.support.delivery.lying_dns import LyingServer, victim
 from tests.unit.delivery.http.hostile_server import (
     answered,
     calling,

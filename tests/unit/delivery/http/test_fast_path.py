@@ -5,7 +5,7 @@ from collections.abc import Callable
 
 import pytest
 
-from tests.support.process import WAIT_TIMEOUT
+from tests.support.processes.process import WAIT_TIMEOUT
 from tests.unit.delivery.http.client_network import Leaving, Rules, dying, dying_by_reset
 from tests.unit.delivery.http.connect_proxy import ConnectProxy, through
 from tests.unit.delivery.http.hostile_server import (

@@ -4,7 +4,7 @@ import asyncio
 
 import pytest
 
-from tests.support.manual_clock import manual_clock
+from tests.support.stories.manual_clock import manual_clock
 from tests.unit.delivery.http.client_network import Leaving, dying, dying_by_reset
 from tests.unit.delivery.http.hostile_server import (
     OK,

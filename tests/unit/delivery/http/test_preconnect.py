@@ -11,8 +11,8 @@ from time import monotonic
 
 import pytest
 
-from tests.support.manual_clock import until
-from tests.support.process import WAIT_TIMEOUT, wait_until
+from tests.support.processes.process import WAIT_TIMEOUT, wait_until
+from tests.support.stories.manual_clock import until
 from tests.unit.delivery.http.hostile_server import (
     OK,
     Peer,

@@ -8,9 +8,9 @@ from collections.abc import Sequence
 
 import pytest
 
-from tests.support.manual_clock import until
-from tests.support.process import WAIT_TIMEOUT
-from tests.support.refused import REFUSED
+from tests.support.delivery.refused import REFUSED
+from tests.support.processes.process import WAIT_TIMEOUT
+from tests.support.stories.manual_clock import until
 from tests.unit.delivery.http.client_network import Fixed, Rules, full
 from tests.unit.delivery.http.connect_proxy import (
     BASIC,

@@ -2,7 +2,7 @@
 
 import pytest
 
-from tests.support.refused import REFUSED
+from tests.support.delivery.refused import REFUSED
 from tests.unit.delivery.http.hostile_server import (
     OK,
     Peer,

@@ -6,7 +6,7 @@ from collections.abc import Callable
 
 import pytest
 
-from tests.support.manual_clock import until
+from tests.support.stories.manual_clock import until
 from tests.unit.delivery.http.hostile_server import (
     OK,
     Peer,

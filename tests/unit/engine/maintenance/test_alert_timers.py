@@ -2,9 +2,9 @@
 
 import pytest
 
-from tests.support.alert_desk import AlertDesk
+from tests.support.alerts.alert_desk import AlertDesk
 from tests.support.build import HOUR, MINUTE, NOW, SECOND
-from tests.support.stores import InMemory
+from tests.support.store.stores import InMemory
 from tocsin.store.port.maintenance import PendingWork
 
 

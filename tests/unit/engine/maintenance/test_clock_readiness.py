@@ -5,10 +5,10 @@ import asyncio
 import pytest
 
 from tests.support.build import NOW
-from tests.support.engine_lab import ManualClock
-from tests.support.engines import ignore_pause_request
-from tests.support.no_metrics import NoMetrics
-from tests.support.stores import InMemory
+from tests.support.engine.engine_lab import ManualClock
+from tests.support.engine.engines import ignore_pause_request
+from tests.support.engine.no_metrics import NoMetrics
+from tests.support.store.stores import InMemory
 from tocsin.cluster.bus import Bus
 from tocsin.engine.maintenance.alert_timers import AlertTimers
 from tocsin.engine.maintenance.backfills import BackfillStarter

@@ -9,9 +9,9 @@ import structlog
 from structlog.testing import capture_logs
 
 from tests.support.build import DAY, HOUR, MINUTE, NOW, SECOND, job, node
-from tests.support.drive import add, claim
-from tests.support.engine_lab import ManualClock, play
-from tests.support.stores import InMemory
+from tests.support.engine.engine_lab import ManualClock, play
+from tests.support.store.drive import add, claim
+from tests.support.store.stores import InMemory
 from tocsin.domain.errors import StoreUnavailable
 from tocsin.domain.instant import Millis
 from tocsin.engine.claiming import Claimer

@@ -7,7 +7,7 @@ import structlog
 from structlog.testing import capture_logs
 
 from tests.support.build import NOW
-from tests.support.engine_lab import ManualClock, play
+from tests.support.engine.engine_lab import ManualClock, play
 from tocsin.domain.errors import StoreUnavailable
 from tocsin.domain.instant import Millis
 from tocsin.engine.clock import SharedClock, SystemClock

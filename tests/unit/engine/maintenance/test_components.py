@@ -6,8 +6,8 @@ import msgspec
 import pytest
 
 from tests.support.build import MINUTE, NOW, SECOND, node
-from tests.support.engine_lab import ManualClock
-from tests.support.stores import InMemory
+from tests.support.engine.engine_lab import ManualClock
+from tests.support.store.stores import InMemory
 from tocsin.domain.components.problem import Problem
 from tocsin.domain.errors import StoreUnavailable
 from tocsin.engine.maintenance.components import ComponentWatcher

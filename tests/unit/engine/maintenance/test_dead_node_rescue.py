@@ -3,9 +3,9 @@
 import pytest
 
 from tests.support.build import NO_LIMITS, NOW, claim_request, new_job, node
-from tests.support.engine_lab import INCARNATION, ManualClock, kinds, play, target_job
-from tests.support.no_metrics import NoMetrics
-from tests.support.stores import InMemory
+from tests.support.engine.engine_lab import INCARNATION, ManualClock, kinds, play, target_job
+from tests.support.engine.no_metrics import NoMetrics
+from tests.support.store.stores import InMemory
 from tocsin.cluster.bus import Bus, ExecutionsChanged
 from tocsin.domain.claims.misfire_and_overlap import plan_fires
 from tocsin.domain.executions.model import ErrorKind, State

@@ -5,8 +5,8 @@ import asyncio
 import pytest
 
 from tests.support.build import NO_LIMITS, NOW, claim_request, new_job, node
-from tests.support.engine_lab import Bench, play, target_job, turns
-from tests.support.stores import InMemory
+from tests.support.engine.engine_lab import Bench, play, target_job, turns
+from tests.support.store.stores import InMemory
 from tocsin.domain.claims.misfire_and_overlap import plan_fires
 from tocsin.domain.errors import LeaseRevoked, StoreUnavailable
 from tocsin.domain.executions.model import Reason

@@ -3,8 +3,8 @@
 import pytest
 
 from tests.support.build import MINUTE, NOW, SECOND, failed_attempt, job
-from tests.support.engine_lab import claim
-from tests.support.stores import InMemory
+from tests.support.engine.engine_lab import claim
+from tests.support.store.stores import InMemory
 from tocsin.domain.alerts.policy.routing import AlertPolicy
 from tocsin.domain.alerts.policy.rules import Rule
 from tocsin.engine.maintenance.late_and_long_runs import OverrunDetector

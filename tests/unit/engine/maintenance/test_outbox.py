@@ -4,7 +4,7 @@ import asyncio
 
 import pytest
 
-from tests.support.alert_desk import AlertDesk
+from tests.support.alerts.alert_desk import AlertDesk
 from tests.support.build import HOUR, MINUTE, NOW, SECOND, cron
 from tocsin.engine.maintenance.outbox import Outbox
 from tocsin.engine.notifier_port import NotificationError

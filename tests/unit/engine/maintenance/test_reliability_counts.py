@@ -2,7 +2,7 @@
 
 import pytest
 
-from tests.conformance.rows import history_at
+from tests.store.rows import history_at
 from tests.support.build import DAY, MINUTE, NOW, job
 from tocsin.engine.maintenance.reliability_counts import RollupUpdater
 

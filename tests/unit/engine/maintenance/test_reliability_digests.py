@@ -2,10 +2,10 @@
 
 import pytest
 
-from tests.conformance.rows import history_at
-from tests.support.alert_desk import AlertDesk
+from tests.store.rows import history_at
+from tests.support.alerts.alert_desk import AlertDesk
 from tests.support.build import DAY, HOUR, MINUTE, NOW, job
-from tests.support.engine_lab import ManualClock
+from tests.support.engine.engine_lab import ManualClock
 from tocsin.domain.resources.kinds import DocumentKind
 from tocsin.engine.maintenance.reliability_digests import DigestScheduler
 from tocsin.store.port.documents import Document

@@ -6,12 +6,12 @@ from unittest.mock import patch
 
 import pytest
 
-from tests.conformance.rows import history_at
-from tests.support.access import build_audit
-from tests.support.alert_desk import AlertDesk
+from tests.store.rows import history_at
+from tests.support.access.access import build_audit
+from tests.support.alerts.alert_desk import AlertDesk
 from tests.support.build import DAY, HOUR, NOW, job
-from tests.support.engine_lab import play
-from tests.support.stores import InMemory
+from tests.support.engine.engine_lab import play
+from tests.support.store.stores import InMemory
 from tocsin.domain.access.audit import SYSTEM
 from tocsin.domain.resources.kinds import DocumentKind
 from tocsin.engine.maintenance.retention import (

@@ -5,7 +5,7 @@ from dataclasses import replace
 import pytest
 
 from tests.support.build import DAY, NOW, SECOND
-from tests.support.engine_lab import ManualClock
+from tests.support.engine.engine_lab import ManualClock
 from tocsin.domain.sources.model import Source
 from tocsin.engine.maintenance.silent_sources import SilentSources
 

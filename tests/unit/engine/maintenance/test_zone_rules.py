@@ -6,9 +6,9 @@ import pytest
 from msgspec.structs import asdict
 
 from tests.support.build import HOUR, MINUTE, cron, job, node
-from tests.support.drive import add
-from tests.support.engine_lab import play
-from tests.support.stores import InMemory
+from tests.support.engine.engine_lab import play
+from tests.support.store.drive import add
+from tests.support.store.stores import InMemory
 from tocsin.domain.claims.misfire_and_overlap import Timer, first_timer
 from tocsin.domain.claims.zone_changes import TimerReplanner, activate_zone_rules
 from tocsin.domain.instant import Millis, parse_instant

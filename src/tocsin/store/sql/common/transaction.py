@@ -45,9 +45,9 @@ LOCK_ORDER = (
 
 Rows of one table are locked in the order of their key. New jobs insert their ``requests`` first and
 then take ``lock_namespace`` and ``lock_capacity``; triggers insert theirs after ``executions``.
-Claims lock out of order, but skip locked rows. ``tests/support/lock_order.py`` checks the order,
-and lists the exceptions. If a deadlock still occurs, the database aborts one transaction, and it is
-retried.
+Claims lock out of order, but skip locked rows. ``tests/support/store/lock_order.py`` checks the
+order, and lists the exceptions. If a deadlock still occurs, the database aborts one transaction,
+and it is retried.
 """
 
 

@@ -1,8 +1,0 @@
-import pytest
-
-from tests.support import drive
-
-
-@pytest.fixture(autouse=True)
-async def _nodes(store):
-    await drive.join(store, "inc-a", "inc-b")

@@ -1,0 +1,146 @@
+"""A run on some of its job's runners, and the memory in a command job's history."""
+
+import pytest
+from playwright.sync_api import expect
+
+from tests.e2e.layout import CUT_OFF, resize, wait_for_transitions
+from tests.e2e.periods.work_dialogs import open_run, submit
+from tests.support.processes.process import wait_until
+
+RUNNERS = {"db-1": ["db", "eu"], "db-2": ["db", "eu"], "db-3": ["db"], "web-1": ["web", "eu"]}
+NO_PERIOD = "completes no period and starts no child"
+
+
+@pytest.fixture(scope="module")
+def node(shared_node):
+    """Each test creates its own jobs. Only those with the label `eu` get results."""
+    return shared_node
+
+
+@pytest.fixture(scope="module", autouse=True)
+def keys(node):
+    """The keys of the runners, which the tests play over HTTP."""
+    return {
+        name: node.post("/runners", {"name": name, "labels": labels})["key"]
+        for name, labels in RUNNERS.items()
+    }
+
+
+def create(node, name, labels, *, everywhere=True):
+    target = {"command": name, "runner": labels, "all_runners": everywhere}
+    node.post("/jobs", {"name": name, "schedule": {"on_demand": True}, "target": target})
+
+
+def run_to_end(node, keys, job, results):
+    """Trigger a job, report a result from each of these runners, and return the run's path."""
+
+    def send(runner, path, **body):
+        headers = {"Authorization": f"Bearer {keys[runner]}"}
+        response = node.client.post(f"/api/v1/runner/{path}", json=body, headers=headers)
+        return response.raise_for_status().json()
+
+    def poll(runner):
+        host = {"hostname": runner, "version": "1", "commands": [job]}
+        return send(runner, "poll", **host, capacity=1, wait=0)["offers"]
+
+    for runner in results:
+        poll(runner)
+    path = f"/executions/{node.post(f'/jobs/{job}/trigger', expect=202)['id']}"
+    for runner, result in results.items():
+        (offer,) = wait_until(lambda runner=runner: poll(runner), "the run is offered")
+        send(runner, f"runs/{offer}/take", claim=runner * 5)
+        send(runner, f"runs/{offer}/result", claim=runner * 5, **result)
+    wait_until(lambda: node.get(path)["finished_at"], "the run has ended")
+    return path
+
+
+def runners_input(dialog):
+    return dialog.get_by_label("Runners").and_(dialog.page.locator("input"))
+
+
+def choose(dialog, *names):
+    runners_input(dialog).focus()
+    for name in names:
+        runners_input(dialog).fill(name)
+        dialog.page.get_by_role("option", name=name).click()
+    runners_input(dialog).blur()
+
+
+def start(page):
+    """Press Run now, and return what is sent."""
+    with page.expect_request("**/trigger?*") as request:
+        submit(page, "Run now")
+    return request.value.post_data_json
+
+
+def test_a_run_is_narrowed_to_some_of_the_jobs_runners(visit, node):
+    create(node, "vacuum", ["db"])
+    look = visit()
+    page = look.open("/jobs/vacuum")
+    dialog = open_run(page)
+    runners_input(dialog).click()
+    expect(page.get_by_role("option")).to_have_text(["db-1", "db-2", "db-3"])
+    choose(dialog, "db-1", "db-3")
+    expect(dialog).to_contain_text(NO_PERIOD)
+    wait_for_transitions(page)
+    assert look.violations() == []
+    assert start(page)["runners"] == ["db-1", "db-3"]
+    page.get_by_role("link", name="View run").click()
+    expect(page.get_by_role("region", name="Details")).to_contain_text("Only ondb-1, db-3")
+
+    look.navigate("/jobs/vacuum")
+    choose(open_run(page), "db-1", "db-2", "db-3")
+    assert "runners" not in start(page)
+
+
+def test_runners_are_offered_only_if_there_is_a_choice(visit, node):
+    create(node, "any", ["db"], everywhere=False)
+    create(node, "single", ["db", "db-3"])
+    look = visit()
+    page = look.open("/jobs/any")
+    dialog = open_run(page)
+    choose(dialog, "db-3")
+    expect(dialog).not_to_contain_text(NO_PERIOD)
+    assert start(page)["runners"] == ["db-3"]
+
+    def expect_no_choice(job):
+        look.navigate(f"/jobs/{job}")
+        expect(open_run(page).get_by_role("button", name="Run now")).to_be_visible()
+        expect(runners_input(dialog)).to_have_count(0)
+        assert "runners" not in start(page)
+
+    expect_no_choice("single")
+    page.route("**/api/v1/runners", lambda route: route.fulfill(status=403, json={}))
+    page.reload()
+    look.settle()
+    expect_no_choice("any")
+
+
+def test_a_retry_says_which_runners_it_leaves_out(visit, node, keys):
+    create(node, "backup", ["db", "eu"])
+    path = run_to_end(node, keys, "backup", {"db-1": {"exit_code": 0}, "db-2": {"exit_code": 1}})
+    page = visit().open(path)
+    dialog = open_run(page, "As on")
+    expect(dialog).to_contain_text("the runners that have succeeded are left out")
+    expect(runners_input(dialog)).to_have_count(0)
+    submit(page, "Repeat the run")
+    page.get_by_role("link", name="View run").click()
+    details = page.get_by_role("region", name="Details")
+    expect(details).to_contain_text("Left outdb-1, where it had succeeded")
+
+
+def test_only_a_command_jobs_history_shows_memory(visit, node, keys):
+    create(node, "render", ["web", "eu"])
+    run_to_end(node, keys, "render", {"web-1": {"exit_code": 0, "peak_memory_bytes": 3 * 2**19}})
+    node.create([{"name": "logs", "schedule": {"on_demand": True}, "target": {"log": "x"}}])
+    look = visit()
+    page = look.open("/jobs/render?tab=history")
+    column = page.get_by_role("columnheader", name="Peak memory")
+    expect(column).to_be_visible()
+    expect(page.get_by_role("cell", name="1.5 MiB")).to_be_visible()
+    for width in (1101, 961, 390, 1280):
+        resize(look, width)
+        assert page.evaluate(CUT_OFF) == [], f"{width} pixels"
+    look.navigate("/jobs/logs?tab=history")
+    expect(page.get_by_role("columnheader", name="Duration")).to_be_visible()
+    expect(column).to_have_count(0)

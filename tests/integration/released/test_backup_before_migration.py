@@ -1,0 +1,56 @@
+"""A SQLite file of an earlier release is backed up before it is upgraded."""
+
+import sqlite3
+from contextlib import closing
+from importlib.metadata import version
+from types import SimpleNamespace
+
+import pytest
+
+from tests.integration.released.databases import restored
+from tocsin.node import databases
+from tocsin.store.sqlite import automatic_backups
+
+
+def schema(path):
+    with closing(sqlite3.connect(path)) as conn:
+        return conn.execute("SELECT * FROM tocsin_version").fetchall()
+
+
+def migrate(url):
+    findings = []
+    databases.migrate(url, findings.append)
+    databases.check_schema(url)
+    return [finding.code for finding in findings]
+
+
+@pytest.fixture
+def backup(tmp_path):
+    return tmp_path / f"tocsin.db.before-{version('tocsin')}"
+
+
+def test_one_backup_has_the_old_schema_and_replaces_that_of_an_earlier_attempt(tmp_path, backup):
+    url = restored("sqlite", "0037", tmp_path)
+    before = schema(tmp_path / "tocsin.db")
+    backup.write_text("from before a rollback")
+    assert migrate(url) == ["backup"]
+    assert migrate(url) == []
+    assert schema(backup) == before != schema(tmp_path / "tocsin.db")
+    assert list(tmp_path.glob("*before*")) == [backup]
+
+
+def test_a_file_that_needs_only_a_new_format_is_backed_up_too(tmp_path, backup):
+    url = restored("sqlite", "0044-2", tmp_path)
+    assert migrate(url) == ["backup"]
+    assert [row[1] for row in schema(backup)] == [7]
+    assert list(tmp_path.glob("*before*")) == [backup]
+
+
+def test_without_room_the_migration_goes_on_and_says_so(tmp_path, backup, monkeypatch):
+    url = restored("sqlite", "0037", tmp_path)
+    monkeypatch.setattr(automatic_backups.shutil, "disk_usage", lambda _: SimpleNamespace(free=1))
+    assert (migrate(url), backup.exists()) == (["no_backup"], False)
+
+
+def test_a_new_database_gets_none(tmp_path, backup):
+    assert (migrate(f"sqlite:///{tmp_path}/tocsin.db"), backup.exists()) == ([], False)
