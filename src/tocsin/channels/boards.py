@@ -9,7 +9,7 @@ import structlog
 from tocsin.channels.notifier import find_enabled_channel
 from tocsin.channels.port import NotificationError
 from tocsin.channels.resolved_settings import ResolvedSettings
-from tocsin.channels.slack_board_message import SlackBoard
+from tocsin.channels.slack.board_message import SlackBoard
 from tocsin.channels.transport import TransportFactory
 from tocsin.domain.alerts.notification import NotificationType
 from tocsin.domain.alerts.summaries.board import BoardRow, BoardState, plan_board_update

@@ -9,8 +9,8 @@ from tocsin.channels.opsgenie import Opsgenie
 from tocsin.channels.pagerduty import PagerDuty
 from tocsin.channels.port import ChannelKind
 from tocsin.channels.settings import Setting, SettingType
-from tocsin.channels.slack import Slack
-from tocsin.channels.slack_webhook import SlackWebhook
+from tocsin.channels.slack.channel import Slack
+from tocsin.channels.slack.webhook import SlackWebhook
 from tocsin.channels.teams import Teams
 from tocsin.channels.telegram import Telegram
 from tocsin.channels.webhook import Webhook

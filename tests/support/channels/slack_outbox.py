@@ -6,7 +6,7 @@ from typing import Any
 from tests.support.alerts.alerts import NOW, incident, notice, subject
 from tests.support.channels.slack import TOKEN, FakeSlack
 from tocsin.channels.port import Channel, NotificationError, Transport
-from tocsin.channels.slack import Slack
+from tocsin.channels.slack.channel import Slack
 from tocsin.domain.alerts.incident import Closing, Incident
 from tocsin.domain.alerts.notification import NotificationType
 from tocsin.domain.instant import MINUTE, SECOND

@@ -10,7 +10,7 @@ from tests.support.alerts.alerts import HOSTILE
 from tests.support.channels.slack import TOKEN, FakeSlack, Post
 from tests.support.channels.slack_blocks import links
 from tocsin.channels.port import NotificationError, Transport
-from tocsin.channels.slack_board_message import SlackBoard
+from tocsin.channels.slack.board_message import SlackBoard
 from tocsin.domain.alerts.summaries.board import (
     Board,
     BoardRow,

@@ -9,7 +9,7 @@ from tests.support.channels.slack import TOKEN, FakeSlack
 from tests.support.channels.slack_outbox import DOWN, Outbox, failing, made, recovered
 from tests.support.scale import seeds
 from tocsin.channels.port import Channel, NotificationError, Transport
-from tocsin.channels.slack import ThreadState
+from tocsin.channels.slack.channel import ThreadState
 from tocsin.domain.alerts.notification import NotificationType
 from tocsin.domain.instant import SECOND
 

@@ -10,7 +10,7 @@ from tests.support.channels.slack import TOKEN, FakeSlack
 from tests.support.channels.slack_blocks import links
 from tests.support.channels.slack_outbox import DOWN, Outbox, failing, made, recovered
 from tocsin.channels.port import Channel, Transport
-from tocsin.channels.slack import Slack
+from tocsin.channels.slack.channel import Slack
 from tocsin.domain.alerts.incident import AlertType, Closing, Link, Severity
 from tocsin.domain.alerts.notification import NotificationType
 from tocsin.domain.instant import SECOND

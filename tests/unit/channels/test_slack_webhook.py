@@ -8,7 +8,7 @@ import pytest
 from tests.support.alerts.alerts import HOSTILE, NOW, incident, notice, subject
 from tests.support.channels.slack import HOOK, FakeSlack, fake_slack
 from tocsin.channels.port import Channel, NotificationError, Transport
-from tocsin.channels.slack_webhook import SlackWebhook
+from tocsin.channels.slack.webhook import SlackWebhook
 from tocsin.domain.alerts.incident import Closing
 from tocsin.domain.alerts.notification import NotificationType
 from tocsin.domain.instant import SECOND

@@ -8,7 +8,7 @@ import pytest
 from tests.support.alerts.alerts import HOSTILE, NOW, notice, subject
 from tocsin.channels import alert_body, texts
 from tocsin.channels.links import collect_links
-from tocsin.channels.slack_message import brief_message, thread_update_reply
+from tocsin.channels.slack.message import brief_message, thread_update_reply
 from tocsin.channels.webhook import build_payload
 from tocsin.domain.alerts.incident import AlertType, Closing, Link, SubjectKind
 from tocsin.domain.alerts.notification import NotificationType

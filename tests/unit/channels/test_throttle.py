@@ -8,8 +8,8 @@ from tests.support.alerts.alerts import notice
 from tests.support.channels.slack import TOKEN
 from tests.support.engine.engine_lab import play
 from tocsin.channels.port import ChannelKind, NotificationError
-from tocsin.channels.slack import Slack
-from tocsin.channels.slack_webhook import SlackWebhook
+from tocsin.channels.slack.channel import Slack
+from tocsin.channels.slack.webhook import SlackWebhook
 from tocsin.channels.transport import TransportFactory
 from tocsin.domain.alerts.notification import NotificationType
 

@@ -11,8 +11,8 @@ from urllib.parse import urlencode
 from tocsin.channels.json_client import encode_json
 from tocsin.channels.port import NotificationError, Transport
 from tocsin.channels.settings import SettingValues
-from tocsin.channels.slack_errors import SlackError, transport_error
-from tocsin.channels.slack_text import Message
+from tocsin.channels.slack.errors import SlackError, transport_error
+from tocsin.channels.slack.text import Message
 from tocsin.delivery.http.message import HttpRequest
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.model import Json

@@ -6,7 +6,7 @@ from typing import Final
 
 from tocsin.channels.port import ChannelKind
 from tocsin.channels.settings import Setting, SettingType, SettingValues
-from tocsin.channels.slack_text import parse_mention
+from tocsin.channels.slack.text import parse_mention
 from tocsin.domain.errors import FieldProblem
 from tocsin.domain.jobs.model import Json
 

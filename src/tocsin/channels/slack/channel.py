@@ -13,17 +13,17 @@ from msgspec.structs import replace
 
 from tocsin.channels.port import NotificationError, Transport
 from tocsin.channels.settings import SettingValues, daily_summary_setting
-from tocsin.channels.slack_api import MESSAGE_GONE, MessageRef, SlackApi, slack_timestamp
-from tocsin.channels.slack_errors import SlackError
-from tocsin.channels.slack_message import (
+from tocsin.channels.slack.api import MESSAGE_GONE, MessageRef, SlackApi, slack_timestamp
+from tocsin.channels.slack.errors import SlackError
+from tocsin.channels.slack.message import (
     brief_message,
     error_details_reply,
     follow_up_message,
     incident_message,
     thread_update_reply,
 )
-from tocsin.channels.slack_settings import API_URL, CHANNEL, MENTION, TOKEN, SlackKind
-from tocsin.channels.slack_text import Message, parse_mention
+from tocsin.channels.slack.settings import API_URL, CHANNEL, MENTION, TOKEN, SlackKind
+from tocsin.channels.slack.text import Message, parse_mention
 from tocsin.channels.style import needs_attention
 from tocsin.domain.alerts.incident import Incident, Subject
 from tocsin.domain.alerts.notification import Notification, NotificationType

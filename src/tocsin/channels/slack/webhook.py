@@ -9,11 +9,11 @@ import re
 from tocsin.channels.json_client import encode_json
 from tocsin.channels.port import NotificationError, Transport
 from tocsin.channels.settings import SettingValues, daily_summary_setting
-from tocsin.channels.slack_api import BAD_BLOCKS, JSON_CONTENT_TYPE, TIMEOUT
-from tocsin.channels.slack_errors import SlackError, transport_error
-from tocsin.channels.slack_message import brief_message, follow_up_message, incident_message
-from tocsin.channels.slack_settings import MENTION, WEBHOOK_URL, SlackKind
-from tocsin.channels.slack_text import Message, parse_mention
+from tocsin.channels.slack.api import BAD_BLOCKS, JSON_CONTENT_TYPE, TIMEOUT
+from tocsin.channels.slack.errors import SlackError, transport_error
+from tocsin.channels.slack.message import brief_message, follow_up_message, incident_message
+from tocsin.channels.slack.settings import MENTION, WEBHOOK_URL, SlackKind
+from tocsin.channels.slack.text import Message, parse_mention
 from tocsin.channels.style import needs_attention
 from tocsin.delivery.http.message import HttpRequest
 from tocsin.domain.alerts.notification import Notification, NotificationType

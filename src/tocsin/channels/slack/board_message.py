@@ -11,10 +11,10 @@ from typing import Final
 from tocsin.channels import texts
 from tocsin.channels.port import Transport
 from tocsin.channels.settings import SettingValues
-from tocsin.channels.slack import NOT_EDITABLE, Slack
-from tocsin.channels.slack_api import MESSAGE_GONE, MessageRef, SlackApi, slack_timestamp
-from tocsin.channels.slack_errors import SlackError
-from tocsin.channels.slack_text import (
+from tocsin.channels.slack.api import MESSAGE_GONE, MessageRef, SlackApi, slack_timestamp
+from tocsin.channels.slack.channel import NOT_EDITABLE, Slack
+from tocsin.channels.slack.errors import SlackError
+from tocsin.channels.slack.text import (
     MAX_MARKUP_BYTES,
     BulletList,
     Hyperlink,

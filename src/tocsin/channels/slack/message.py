@@ -6,7 +6,7 @@ from typing import Final
 
 from tocsin.channels import alert_body, texts
 from tocsin.channels.links import collect_links
-from tocsin.channels.slack_text import (
+from tocsin.channels.slack.text import (
     BulletList,
     Hyperlink,
     Line,

@@ -1,0 +1,1 @@
+"""Slack: its channel kinds, API, messages and boards."""
