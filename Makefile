@@ -2,7 +2,7 @@
 # `make` alone lists the targets.
 
 .DEFAULT_GOAL := help
-.PHONY: help run quick test test-slow test-all fuzz programs lint check audit bench bench-tools profile format docs clean \
+.PHONY: help run quick test test-slow test-all fuzz mutate programs lint check audit bench bench-tools profile format docs clean \
 	ui client screenshots compose-up compose-logs compose-down
 
 # The recipes and the tests use the POSIX utilities.
@@ -76,6 +76,10 @@ test-all: $(SYNCED)  ## Run both, with every fault, store and seed: ARGS=tests/c
 fuzz: $(SYNCED)  ## Fuzz the parsers and the API: ARGS="icalendar --seconds 300"
 	@$(UV) pip install --quiet --python $(BIN)/python "atheris>=3,<4"
 	$(BIN)/python -m tests.growth.inputs.fuzz $(ARGS)
+
+mutate: $(SYNCED)  ## Plant faults that the unit tests must catch: ARGS="--seed 2"
+	@$(UV) pip install --quiet --python $(BIN)/python "cosmic-ray>=8.4,<9"
+	$(BIN)/python tools/mutate.py $(ARGS)
 
 programs: $(SYNCED)  ## Install programs that tests need: ARGS="postgres etcd"
 	@$(PROGRAMS) $(ARGS)
