@@ -75,7 +75,7 @@ def list_places(path: Path) -> Iterator[list[Change]]:
 
 def run_tests(subject: str, source: Path, selection: str) -> bool:
     """Return whether a subject's fast unit tests pass on a copy of the source."""
-    command = [sys.executable, "-m", "pytest", "-qx", "--tier=fast", "-p", "no:cacheprovider"]
+    command = [sys.executable, "-m", "pytest", "-qx", "--tier=fast"]
     command += ["--tb=no", selection or f"tests/unit/{subject}"]
     env = os.environ | {"PYTHONPATH": str(source), "PYTHONDONTWRITEBYTECODE": "1"}
     try:
