@@ -1,11 +1,11 @@
-"""Real processes for attacks."""
+"""Real nodes for the tests that start their own."""
 
 import pytest
 
-from tests.chaos.conftest import NodeFactory, cluster, node, receiver
 from tests.support.postgres.postgres import PostgresServer, shared_server
+from tests.support.processes.fixtures import cluster, node, receiver
 
-__all__ = ["NodeFactory", "cluster", "node", "receiver"]
+__all__ = ["cluster", "node", "receiver"]
 
 
 @pytest.fixture

@@ -17,9 +17,9 @@ from typing import Any
 import pytest
 import trustme
 
-from tests.chaos.conftest import ClusterFactory, NodeFactory
 from tests.support.delivery.simple_targets import CASES, create_jobs, lost_attempts, serve
 from tests.support.processes.cluster import LONG_LEASES
+from tests.support.processes.fixtures import ClusterFactory, NodeFactory
 from tests.support.processes.process import Tocsin, now_ms, rfc3339, wait_until
 from tests.support.scale import sampled
 

@@ -6,9 +6,9 @@ from pathlib import Path
 
 import pytest
 
-from tests.chaos.conftest import NodeFactory
 from tests.support.delivery.squid import Squid
 from tests.support.processes.cluster import LONG_LEASES
+from tests.support.processes.fixtures import NodeFactory
 from tests.support.processes.process import Receiver, wait_until
 from tests.support.scale import sampled
 

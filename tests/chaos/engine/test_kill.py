@@ -10,7 +10,6 @@ from typing import Any
 import httpx
 import pytest
 
-from tests.chaos.conftest import NodeFactory
 from tests.chaos.engine.evidence import (
     Interruption,
     check_gapless,
@@ -21,6 +20,7 @@ from tests.chaos.engine.evidence import (
     wait_one_shots_ended,
 )
 from tests.chaos.engine.random_jobs import shots
+from tests.support.processes.fixtures import NodeFactory
 from tests.support.processes.process import AUTHORIZED, WAIT_TIMEOUT, Receiver, Tocsin, wait_until
 from tests.support.scale import scaled, seeds
 

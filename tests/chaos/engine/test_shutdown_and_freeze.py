@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from tests.chaos.conftest import FULL, NodeFactory
+from tests.chaos.conftest import FULL
 from tests.chaos.engine.evidence import (
     OneShot,
     check_gapless,
@@ -18,6 +18,7 @@ from tests.chaos.engine.evidence import (
     wait_all_ended,
     wait_one_shots_ended,
 )
+from tests.support.processes.fixtures import NodeFactory
 from tests.support.processes.process import Receiver, wait_until
 from tests.support.scale import seeds
 

@@ -12,7 +12,7 @@ from typing import Self
 import orjson
 import pytest
 
-from tests.chaos.conftest import NodeFactory
+from tests.support.processes.fixtures import NodeFactory
 from tests.support.processes.process import KEY, WAIT_TIMEOUT, Tocsin
 
 LINES = 100_000

@@ -9,7 +9,7 @@ from typing import Any
 
 import pytest
 
-from tests.chaos.conftest import NodeFactory
+from tests.support.processes.fixtures import NodeFactory
 from tests.support.processes.process import (
     KEY,
     Tocsin,

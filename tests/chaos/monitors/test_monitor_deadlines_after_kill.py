@@ -6,12 +6,12 @@ from typing import Any
 
 import pytest
 
-from tests.chaos.conftest import ClusterFactory
 from tests.chaos.engine.random_jobs import sleep_until
 from tests.support.build import HOUR, MINUTE, SECOND, every
 from tests.support.monitors.monitors import monitor
 from tests.support.monitors.watched import fill
 from tests.support.processes.cluster import SHORT_LEASES
+from tests.support.processes.fixtures import ClusterFactory
 from tests.support.processes.process import Receiver, now_ms, wait_until
 from tests.support.scale import scaled
 from tocsin.domain.instant import Millis

@@ -22,7 +22,6 @@ from typing import Any
 import httpx
 import pytest
 
-from tests.chaos.conftest import NodeFactory
 from tests.chaos.engine.evidence import (
     LOST,
     Interruption,
@@ -35,6 +34,7 @@ from tests.chaos.engine.evidence import (
     wait_one_shots_ended,
 )
 from tests.support.processes.cluster import LONG_LEASES
+from tests.support.processes.fixtures import NodeFactory
 from tests.support.processes.forked_children import fork_children
 from tests.support.processes.preludes import prelude
 from tests.support.processes.process import (

@@ -6,8 +6,8 @@ from pathlib import Path
 
 import pytest
 
-from tests.chaos.conftest import NodeFactory
 from tests.support.delivery.refused import REFUSED
+from tests.support.processes.fixtures import NodeFactory
 from tests.support.processes.process import wait_until
 
 LONG_LEASE = {"TOCSIN_LEASE_TTL": "60s"}

@@ -5,10 +5,11 @@ from typing import Any
 
 import pytest
 
-from tests.chaos.conftest import FULL, ClusterFactory
+from tests.chaos.conftest import FULL
 from tests.chaos.engine.cluster_evidence import check_cluster, wait_ended
 from tests.chaos.engine.random_jobs import create, first, last, shots, sleep_until
 from tests.support.processes.cluster import SHORT_LEASES, Cluster
+from tests.support.processes.fixtures import ClusterFactory
 from tests.support.processes.process import Receiver
 from tests.support.scale import scaled, seeds
 

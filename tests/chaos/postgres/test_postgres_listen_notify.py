@@ -5,9 +5,9 @@ from typing import Any
 
 import pytest
 
-from tests.chaos.conftest import ClusterFactory
 from tests.chaos.engine.evidence import leads, soon
 from tests.support.processes.cluster import LONG_LEASES, Cluster, ClusterNode
+from tests.support.processes.fixtures import ClusterFactory
 from tests.support.processes.process import WAIT_TIMEOUT, Receiver, rfc3339, wait_until
 
 RARELY = 30

@@ -9,11 +9,12 @@ from typing import Any
 import psycopg
 import pytest
 
-from tests.chaos.conftest import FULL, ClusterFactory
+from tests.chaos.conftest import FULL
 from tests.chaos.engine.cluster_evidence import check_cluster, nothing_was_lost, wait_ended
 from tests.chaos.engine.random_jobs import create, first, last, shots, sleep_until
 from tests.support.postgres.postgres import PostgresServer
 from tests.support.processes.cluster import LONG_LEASES, SHORT_LEASES, Cluster
+from tests.support.processes.fixtures import ClusterFactory
 from tests.support.processes.process import WAIT_TIMEOUT, Receiver, WaitTimeout, wait_until
 from tests.support.processes.proxy import Proxy
 from tests.support.scale import scaled, seeds

@@ -5,7 +5,7 @@ from typing import Any
 
 import pytest
 
-from tests.chaos.conftest import FULL, ClusterFactory
+from tests.chaos.conftest import FULL
 from tests.chaos.engine.cluster_evidence import (
     check_cluster,
     nothing_was_lost,
@@ -15,6 +15,7 @@ from tests.chaos.engine.cluster_evidence import (
 from tests.chaos.engine.evidence import by_execution, check_gapless
 from tests.chaos.engine.random_jobs import create, every_second, shots
 from tests.support.processes.cluster import LONG_LEASES, Cluster
+from tests.support.processes.fixtures import ClusterFactory
 from tests.support.processes.process import Receiver, now_ms
 from tests.support.scale import seeds
 

@@ -6,12 +6,13 @@ from typing import Any
 
 import pytest
 
-from tests.chaos.conftest import FULL, ClusterFactory
+from tests.chaos.conftest import FULL
 from tests.chaos.engine.cluster_evidence import wait_ended, wait_kept
 from tests.chaos.engine.evidence import by_execution, check_gapless
 from tests.chaos.engine.random_jobs import create, first, last, shots, sleep_until
 from tests.support.postgres.postgres import PostgresServer
 from tests.support.processes.cluster import SHORT_LEASES, Cluster
+from tests.support.processes.fixtures import ClusterFactory
 from tests.support.processes.process import Receiver, Row, now_ms, wait_until
 from tests.support.processes.receiver import Arrival
 from tests.support.scale import seeds

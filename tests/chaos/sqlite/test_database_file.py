@@ -18,8 +18,8 @@ from typing import Any
 
 import pytest
 
-from tests.chaos.conftest import NodeFactory
 from tests.chaos.engine.evidence import check_gapless, check_once, delete_ticking
+from tests.support.processes.fixtures import NodeFactory
 from tests.support.processes.preludes import drop_capabilities, prelude
 from tests.support.processes.process import Ended, Receiver, Tocsin, wait_until
 from tests.support.scale import sampled, scaled, seeds

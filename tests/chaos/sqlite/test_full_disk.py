@@ -11,8 +11,8 @@ from typing import Any, Protocol
 
 import pytest
 
-from tests.chaos.conftest import NodeFactory
 from tests.chaos.engine.evidence import check_gapless, check_once, delete_ticking
+from tests.support.processes.fixtures import NodeFactory
 from tests.support.processes.preludes import limit_file_size, prelude
 from tests.support.processes.process import Receiver, Tocsin, wait_until
 from tests.support.scale import scaled

@@ -5,9 +5,9 @@ import json
 import httpx
 import pytest
 
-from tests.chaos.conftest import NodeFactory
 from tests.integration.nodes import ended, job
 from tests.support.delivery.listener import listening
+from tests.support.processes.fixtures import NodeFactory
 from tests.support.processes.process import Receiver
 
 DEFAULT = {"TOCSIN_EGRESS_ALLOW": ""}

@@ -15,9 +15,9 @@ import pytest
 from standardwebhooks import Webhook
 from tools import ui
 
-from tests.chaos.conftest import NodeFactory
 from tests.integration.nodes import ENV, cli, ended, job
 from tests.project.manual.pages import section
+from tests.support.processes.fixtures import NodeFactory
 from tests.support.processes.process import die_together
 from tests.support.suite.needs import require
 from tocsin.delivery.signing import Signer

@@ -12,9 +12,9 @@ import psycopg
 import pytest
 from standardwebhooks import Webhook
 
-from tests.chaos.conftest import ClusterFactory, NodeFactory
 from tests.integration.nodes import ENV, MASTER, cli, ended, job
 from tests.support.delivery.listener import Listener, listening
+from tests.support.processes.fixtures import ClusterFactory, NodeFactory
 from tests.support.processes.process import KEY, Tocsin, wait_until
 from tests.support.queues.redis import RedisServer
 from tocsin.cluster.messages import SubscribeItem, encode_item

@@ -17,7 +17,7 @@ import pytest
 import trustme
 import uvicorn
 
-from tests.chaos.conftest import NodeFactory
+from tests.support.processes.fixtures import NodeFactory
 from tests.support.processes.preludes import limit_open_files, prelude
 from tests.support.processes.process import AUTHORIZED, Receiver, wait_until
 from tests.support.stories.manual_clock import ManualClock, manual_clock, real_timeout, until

@@ -7,7 +7,7 @@ from collections.abc import Iterator
 
 import pytest
 
-from tests.chaos.conftest import ClusterFactory
+from tests.support.processes.fixtures import ClusterFactory
 from tests.support.processes.process import Receiver, Tocsin, wait_until
 from tests.support.queues.redis import RedisServer
 from tocsin.api.auth.rate_limit_counters import REDIS_PAUSE

@@ -13,7 +13,7 @@ import pytest
 import trustme
 from cryptography import x509
 
-from tests.chaos.conftest import NodeFactory
+from tests.support.processes.fixtures import NodeFactory
 from tests.support.processes.process import (
     AUTHORIZED,
     KEY,

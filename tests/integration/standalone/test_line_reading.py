@@ -4,7 +4,7 @@ import pytest
 
 from tests.integration.standalone.cron_host import HTTP, cron_host
 from tests.simulation.alerts.detection.hourly import HOURLY, report_hourly
-from tests.simulation.alerts.detection.site import run
+from tests.support.stories.installation import simulate_with_email
 from tocsin.standalone.runner.check import check_files
 
 pytestmark = pytest.mark.needs("linux")
@@ -95,7 +95,7 @@ def test_watching_and_adopting_show_the_same_failures_of_common_lines(cron):
         assert {warning["severity"] for warning in warnings} == {"warning"}
         assert len(warnings) <= 4
 
-    run(story)
+    simulate_with_email(story)
 
 
 @pytest.mark.parametrize(

@@ -13,7 +13,6 @@ from tests.simulation.alerts.oracle import Namespace, Oracle
 from tests.support.stories import caps
 from tests.support.stories.clock import MINUTE, from_rfc3339, now, to_rfc3339
 from tests.support.stories.deployment import Deployment
-from tests.support.stories.virtual_loop import VirtualLoop
 
 TICK = 2.5
 """Seconds between two checks of the channels."""
@@ -33,35 +32,23 @@ class World:
         self.jobs = {}
         self.backfills = Backfills(self)
         self.restarting = False
-        self._tasks = []
+        self.spawn = self.deployment.spawn
         self._attempts = {}
 
     def log(self, *words):
         self.trace.append(f"{now():9.2f} {' '.join(map(str, words))}")
-
-    def spawn(self, coroutine):
-        self._tasks.append(asyncio.create_task(coroutine))
 
     def run(self, scenario):
         """Run a scenario and return the violations by kind."""
 
         async def main():
             self.log("lowered limits:", self.caps)
-            try:
-                await self.deployment.start("node-1")
-                self.spawn(self._observe())
-                await scenario()
-                for task in self._tasks:
-                    if not task.cancel():
-                        task.result()
-                for error in (*self.deployment.errors, *loop.errors):
-                    self.oracle.violated("exception", error)
-            finally:
-                await self.deployment.close()
+            await self.deployment.start("node-1")
+            self.spawn(self._observe())
+            await scenario()
 
-        loop = VirtualLoop()
-        with self.deployment.installed(self.caps):
-            loop.run(main(), lambda: self.deployment.processes)
+        for error in self.deployment.run(main, self.caps):
+            self.oracle.violated("exception", error)
         return self.oracle.violations
 
     async def api(self, namespace, method, url, body=None, *, may_conflict=False):

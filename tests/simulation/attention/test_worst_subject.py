@@ -5,10 +5,9 @@ import asyncio
 import pytest
 
 from tests.simulation.alerts.announcements.beginnings import lose_second_ping
-from tests.simulation.alerts.detection import site as proof
 from tests.simulation.components.office import run
 from tests.support.stories.clock import DAY, HOUR
-from tests.support.stories.installation import STORES
+from tests.support.stories.installation import STORES, simulate_with_email
 
 
 async def get_leaders(site):
@@ -75,4 +74,4 @@ def test_a_failure_does_not_hide_behind_a_report_that_was_lost_in_an_outage():
         assert item["title"].startswith("backup")
         assert site.subjects()[-1].startswith("Daily summary: backup (failed)")
 
-    proof.run(story)
+    simulate_with_email(story)

@@ -4,8 +4,7 @@ from asyncio import sleep
 
 import pytest
 
-from tests.simulation.alerts.detection.site import run
-from tests.support.stories.installation import MINUTE, STORES
+from tests.support.stories.installation import MINUTE, STORES, simulate_with_email
 
 
 async def check_in(site, slug, cron, status="ok"):
@@ -48,7 +47,7 @@ def test_one_warning_names_the_monitors_without_a_schedule_until_they_have_one(s
         await sleep(3 * MINUTE)
         assert await site.open_incidents() == []
 
-    run(story, store)
+    simulate_with_email(story, store)
 
 
 @pytest.mark.slow
@@ -62,7 +61,7 @@ def test_the_warning_stays_if_an_edit_keeps_the_corrected_schedule_from_applying
         assert len(await site.open_incidents()) == 1
         assert "does not apply" in (await monitor(site, "mail"))["advice"]
 
-    run(story)
+    simulate_with_email(story)
 
 
 @pytest.mark.slow
@@ -73,4 +72,4 @@ def test_a_miss_of_the_earlier_schedule_names_the_refused_one():
         await site.jump(40 * MINUTE, stay=MINUTE)
         assert "`noon` is refused" in site.inbox[0][2]
 
-    run(story)
+    simulate_with_email(story)

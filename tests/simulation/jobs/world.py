@@ -11,7 +11,6 @@ from tests.simulation.jobs.history import Action, History, Job, Run, instant
 from tests.simulation.jobs.targets import Targets
 from tests.support.stories.clock import now
 from tests.support.stories.deployment import SLOW_POLLING, TARGET_FIELDS, Deployment
-from tests.support.stories.virtual_loop import VirtualLoop
 
 LISTING_INTERVAL = 15
 
@@ -32,35 +31,23 @@ class World:
         self.used = Counter()
         """The declared items that accepted requests have contained."""
         self._calendars = {}
-        self._tasks = []
+        self.spawn = self.deployment.spawn
 
     def log(self, *words):
         self.trace.append(f"{now():8.2f} {' '.join(map(str, words))}")
-
-    def spawn(self, coroutine):
-        self._tasks.append(asyncio.create_task(coroutine))
 
     def run(self, scenario):
         """Run a scenario and return its history."""
 
         async def main():
-            try:
-                await self.deployment.start("node-1")
-                await self.put("/channels/ops", {"kind": "webhook", "settings": {"url": CHANNEL}})
-                self.spawn(self._observe())
-                self.spawn(self.targets.run_runner())
-                await scenario()
-                await self._read_results()
-                for task in self._tasks:
-                    if not task.cancel():
-                        task.result()
-                self.history.errors += map(str, (*self.deployment.errors, *loop.errors))
-            finally:
-                await self.deployment.close()
+            await self.deployment.start("node-1")
+            await self.put("/channels/ops", {"kind": "webhook", "settings": {"url": CHANNEL}})
+            self.spawn(self._observe())
+            self.spawn(self.targets.run_runner())
+            await scenario()
+            await self._read_results()
 
-        loop = VirtualLoop()
-        with self.deployment.installed({}):
-            loop.run(main(), lambda: self.deployment.processes)
+        self.history.errors += self.deployment.run(main)
         return self.history
 
     async def restart(self, downtime):
@@ -81,16 +68,11 @@ class World:
         url = path if path.startswith("/api/") else f"/api/v1{path}"
         return await self.deployment.request(method, url, body)
 
-    async def _require(self, method, path, body=None):
-        status, response = await self._request(method, path, body)
-        assert status < 300, (method, path, response)
-        return response
-
     async def get(self, path):
-        return await self._require("GET", path)
+        return await self.deployment.call("GET", path)
 
     async def put(self, path, body):
-        return await self._require("PUT", path, body)
+        return await self.deployment.call("PUT", path, body)
 
     async def send(self, operation, ref=None, body=None, query=None):
         """Make a user's request and record its effect; return the status and the response."""

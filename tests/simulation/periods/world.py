@@ -12,7 +12,6 @@ from urllib.parse import parse_qsl, urlsplit
 
 from tests.support.stories.clock import EPOCH, from_rfc3339
 from tests.support.stories.deployment import SLOW_POLLING, Deployment
-from tests.support.stories.virtual_loop import VirtualLoop
 
 POLL = 16
 """Seconds in which a node notices that its clock was set forward."""
@@ -67,24 +66,17 @@ class World:
         self.namespaces = {}
         self.errors = []
         """Exceptions in the node."""
-        self.loop = VirtualLoop()
 
     def run(self, story):
         async def main():
-            try:
-                await self.deployment.start("node-1")
-                await story()
-                self.errors += map(str, (*self.deployment.errors, *self.loop.errors))
-            finally:
-                await self.deployment.close()
+            await self.deployment.start("node-1")
+            await story()
 
-        with self.deployment.installed({}):
-            self.loop.run(main(), lambda: self.deployment.processes)
+        self.errors += self.deployment.run(main)
 
     @property
     def now(self):
-        """The node's time, which other threads may read too."""
-        return round(self.loop.time() - 1_000 + self.deployment.clock.skipped / 1_000, 6)
+        return self.deployment.time
 
     async def go(self, time):
         """Go to a time. Scheduled times on the way are noticed late, as after an outage."""

@@ -1,6 +1,8 @@
 """Real nodes on a real database, in virtual time. Only their sockets and clock are replaced."""
 
 import asyncio
+import email
+import email.policy
 import json
 import logging
 import uuid
@@ -18,7 +20,8 @@ from tests.support.store.stores import _ByCallersClock
 from tests.support.stories.caps import lower
 from tests.support.stories.clock import EPOCH, now
 from tests.support.stories.database import NodeStore, SimDatabase
-from tests.support.stories.virtual_loop import PROCESS, Process
+from tests.support.stories.virtual_loop import PROCESS, Process, VirtualLoop
+from tocsin.channels.email_smtp import MailServer
 from tocsin.delivery.executors.base import Outcome
 from tocsin.delivery.executors.registry import ExecutorRouter
 from tocsin.delivery.http import HttpOutcome
@@ -178,14 +181,58 @@ class Deployment:
         self.clock = _Clock()
         self.warning = ""
         """The latest response's ``Tocsin-Warning`` header."""
+        self.loop = VirtualLoop()
+        self.tasks = []
+        """What runs beside the story, such as programs that report. They end with it."""
+        self.on_email = None
+        """A function of an email's recipient, subject and text, in place of an SMTP server."""
         self._kind = store
         self._rng = rng
         self._respond = respond
         self._stores = []
         self._database = None
 
+    @property
+    def time(self):
+        """The seconds since the story began, with those skipped. Other threads may read it too."""
+        return round(self.loop.time() - 1_000 + self.clock.skipped / 1_000, 6)
+
+    def run(self, story, caps=None):
+        """Run a coroutine function, and return the exceptions that nodes and callbacks have had."""
+
+        async def main():
+            try:
+                await story()
+                for task in self.tasks:
+                    if task.done() and not task.cancelled():
+                        task.result()
+                return [*map(str, (*self.errors, *self.loop.errors))]
+            finally:
+                for task in self.tasks:
+                    task.cancel()
+                await self.close()
+
+        with self._installed(caps or {}):
+            return self.loop.run(main(), lambda: self.processes)
+
+    def spawn(self, coroutine):
+        self.tasks.append(task := asyncio.create_task(coroutine))
+        return task
+
+    async def call(self, method, path, body=None, *, namespace="default", key=None, status=None):
+        """Return the body of a response, which must have a status, by default that of a success."""
+        url = path if path.startswith(("/api/", "/metrics")) else f"/api/v1{path}"
+        found, response = await self.request(method, url, body, namespace, key)
+        assert found == status if status else found < 300, (method, path, found, response)
+        return response
+
+    async def _send_email(self, mail, *_, **__):
+        message = email.message_from_bytes(mail.content, policy=email.policy.default)
+        self.on_email(mail.to[0], message["Subject"], message.get_body(["plain"]).get_content())
+        return {}
+
     @contextmanager
-    def installed(self, caps):
+    def _installed(self, caps):
         """Create the database, and replace sockets, logs and sources of randomness."""
 
         def new_uuid():
@@ -202,6 +249,8 @@ class Deployment:
                 "uuid.uuid4": new_uuid,
             }.items():
                 stack.enter_context(patch(target, value))
+            if self.on_email:
+                stack.enter_context(patch.object(MailServer, "send", self._send_email))
             stack.callback(setattr, Uuid7.__init__, "__defaults__", Uuid7.__init__.__defaults__)
             Uuid7.__init__.__defaults__ = (self._rng.randbytes,)
             stack.callback(structlog.configure, **structlog.get_config())

@@ -4,10 +4,9 @@ from asyncio import sleep
 
 import pytest
 
-from tests.simulation.alerts.detection.site import run
 from tests.simulation.components.sources import Instance, report
 from tests.support.stories.clock import DAY, HOUR, MINUTE
-from tests.support.stories.installation import STORES
+from tests.support.stories.installation import STORES, simulate_with_email
 
 pytestmark = pytest.mark.slow
 
@@ -40,7 +39,7 @@ def test_a_backup_that_keeps_failing_is_repeated_once_a_day_after_the_quiet_hour
         assert (site.inbox[0][0] // HOUR, site.subjects()[0]) == (11, "Failed: backup")
         assert [hour for hour, _ in summaries(site)] == [24 + 11, 48 + 11, 72 + 11]
 
-    run(story, store)
+    simulate_with_email(story, store)
 
 
 def test_undone_work_of_the_night_is_heard_of_although_the_next_run_has_succeeded():
@@ -54,7 +53,7 @@ def test_undone_work_of_the_night_is_heard_of_although_the_next_run_has_succeede
         ((time, _, text),) = site.inbox
         assert (time // HOUR, "payout" in text) == (24 + 11, True)
 
-    run(story)
+    simulate_with_email(story)
 
 
 def test_what_has_healed_or_still_waits_for_its_next_run_is_left_out():
@@ -72,7 +71,7 @@ def test_what_has_healed_or_still_waits_for_its_next_run_is_left_out():
         await site.jump(DAY + 11 * HOUR, stay=5 * MINUTE)
         assert site.inbox == []
 
-    run(story)
+    simulate_with_email(story)
 
 
 @pytest.mark.parametrize(
@@ -96,7 +95,7 @@ def test_a_source_that_is_off_in_its_quiet_hours_leaves_the_headline_green(silen
         await sleep(20)
         assert (await headline())["level"] != "ok"
 
-    run(story)
+    simulate_with_email(story)
 
 
 @pytest.mark.parametrize(
@@ -119,4 +118,4 @@ def test_a_day_has_one_summary_however_the_silences_fall(silences, hours):
                 await site.jump(day * DAY + hour * HOUR, stay=3 * MINUTE)
         assert [hour for hour, _ in summaries(site)] == hours
 
-    run(story)
+    simulate_with_email(story)

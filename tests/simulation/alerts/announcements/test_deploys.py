@@ -3,9 +3,8 @@
 import pytest
 
 from tests.simulation.alerts.announcements.beginnings import Application
-from tests.simulation.alerts.detection.site import run
 from tests.support.stories.clock import DAY, HOUR, MINUTE
-from tests.support.stories.installation import STORES
+from tests.support.stories.installation import STORES, simulate_with_email
 
 
 @pytest.mark.slow
@@ -18,7 +17,7 @@ def test_an_interval_counts_from_the_restart_and_a_run_that_is_missed_then_alert
         assert await site.health("shop.sync") == "up"
         assert "restart" not in await app.assert_alert(106 * MINUTE)
 
-    run(story, store)
+    simulate_with_email(story, store)
 
 
 @pytest.mark.slow
@@ -31,7 +30,7 @@ def test_a_rolling_deploy_counts_from_the_last_worker_that_starts():
         await app.run_at(105 * MINUTE)
         await app.assert_alert(171 * MINUTE)
 
-    run(story)
+    simulate_with_email(story)
 
 
 @pytest.mark.slow
@@ -48,7 +47,7 @@ def test_frequent_restarts_alert_after_three_intervals_and_name_the_cure(has_run
         assert "The latest restart came 2h5" in text
         assert "Use a cron schedule" in text
 
-    run(story)
+    simulate_with_email(story)
 
 
 def test_a_crash_loop_that_goes_on_does_not_hold_the_alert():
@@ -58,7 +57,7 @@ def test_a_crash_loop_that_goes_on_does_not_hold_the_alert():
             await app.restart_at(minute * MINUTE)
         assert site.subjects() == ["Missed: sync (shop)"]
 
-    run(story)
+    simulate_with_email(story)
 
 
 @pytest.mark.slow
@@ -68,7 +67,7 @@ def test_a_daily_interval_keeps_its_deadline_and_the_alert_names_the_restart():
         await app.restart_at(10 * HOUR)
         assert "The latest restart came 10h" in await app.assert_alert(DAY + HOUR)
 
-    run(story)
+    simulate_with_email(story)
 
 
 def test_the_restart_of_a_watcher_is_not_that_of_its_scheduler():
@@ -77,7 +76,7 @@ def test_the_restart_of_a_watcher_is_not_that_of_its_scheduler():
         await app.restart_at(40 * MINUTE)
         assert "restart" not in await app.assert_alert(66 * MINUTE)
 
-    run(story)
+    simulate_with_email(story)
 
 
 @pytest.mark.slow
@@ -92,4 +91,4 @@ def test_a_restart_after_a_reboot_of_tocsin_at_the_due_time_is_quiet_too(restart
         await app.restart_at(restart * MINUTE)
         await app.assert_alert(deadline * MINUTE)
 
-    run(story)
+    simulate_with_email(story)

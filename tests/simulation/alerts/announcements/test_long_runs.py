@@ -3,8 +3,8 @@
 import pytest
 
 from tests.simulation.alerts.announcements.beginnings import start_after_five_successes
-from tests.simulation.alerts.detection.site import run
 from tests.support.stories.clock import DAY, HOUR
+from tests.support.stories.installation import simulate_with_email
 
 LOST = "so this one counts as lost"
 
@@ -30,7 +30,7 @@ def test_a_run_past_its_learned_limit_is_longer_than_usual(has_successor):
         monitor = await site.api("GET", "/monitors/etl?include=condition")
         assert monitor["condition"]["summary"] == "Longer than usual"
 
-    run(story)
+    simulate_with_email(story)
 
 
 @pytest.mark.slow
@@ -43,4 +43,4 @@ def test_a_limit_that_the_user_has_set_is_no_estimate_and_loses_no_run():
         assert "did not end within 1h30m" in text
         assert "lost" not in text
 
-    run(story)
+    simulate_with_email(story)

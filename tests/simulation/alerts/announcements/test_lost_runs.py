@@ -2,9 +2,8 @@
 
 import pytest
 
-from tests.simulation.alerts.detection.site import run
 from tests.support.stories.clock import HOUR, MINUTE
-from tests.support.stories.installation import STORES
+from tests.support.stories.installation import STORES, simulate_with_email
 
 pytestmark = pytest.mark.slow
 
@@ -30,7 +29,7 @@ def test_a_lost_run_is_forgiven_after_a_later_success():
         assert (site.inbox, monitor["health"], monitor["runs"]) == ([], "up", [])
         assert [lost["run"] for lost in monitor["condition"]["lost_runs"]] == ["killed"]
 
-    run(story)
+    simulate_with_email(story)
 
 
 @pytest.mark.parametrize(
@@ -41,7 +40,7 @@ def test_a_run_that_lives_or_is_past_its_own_limit_is_not_forgiven(how):
         await lose_a_run(site, **how)
         assert site.subjects() == ["Running too long: sync"]
 
-    run(story)
+    simulate_with_email(story)
 
 
 @pytest.mark.parametrize("way", ["lost", "missed"])
@@ -57,7 +56,7 @@ def test_a_monitor_that_loses_every_second_run_is_heard_of(way):
             await site.jump(hour * HOUR + 20 * MINUTE)
         assert site.subjects()[0] == "Too many runs fail: sync"
 
-    run(story)
+    simulate_with_email(story)
 
 
 async def live(site, runs, *, has_ids=True, first_hour=1):
@@ -82,7 +81,7 @@ def test_three_days_of_every_third_run_killed_send_one_to_five_emails(has_ids, s
         assert len(site.inbox) <= 5
         assert len(await site.open_incidents()) == 1
 
-    run(story, store)
+    simulate_with_email(story, store)
 
 
 def test_the_warning_lasts_until_twenty_runs_have_passed_without_a_loss():
@@ -93,7 +92,7 @@ def test_the_warning_lasts_until_twenty_runs_have_passed_without_a_loss():
         await live(site, ".", first_hour=25)
         assert site.subjects()[1].startswith("Recovered: sync")
 
-    run(story)
+    simulate_with_email(story)
 
 
 @pytest.mark.parametrize(
@@ -119,7 +118,7 @@ def test_what_opens_the_warning(runs, fields, rule, warns):
         await live(site, runs)
         assert (WARNING in site.subjects()) == warns
 
-    run(story)
+    simulate_with_email(story)
 
 
 @pytest.mark.parametrize("has_ids", [True, False])
@@ -131,7 +130,7 @@ def test_a_run_that_was_only_slow_is_no_loss(has_ids):
         await live(site, ".x.", has_ids=has_ids, first_hour=4)
         assert site.inbox == []
 
-    run(story)
+    simulate_with_email(story)
 
 
 def test_the_end_of_a_slow_run_ends_the_warning_that_it_has_opened():
@@ -143,7 +142,7 @@ def test_the_end_of_a_slow_run_ends_the_warning_that_it_has_opened():
         await site.until(site.time + 5)
         assert await site.open_incidents() == []
 
-    run(story)
+    simulate_with_email(story)
 
 
 def test_the_warning_is_repeated_only_after_a_further_bad_run():
@@ -155,4 +154,4 @@ def test_the_warning_is_repeated_only_after_a_further_bad_run():
         await live(site, "x.....", first_hour=10)
         assert len(site.inbox) == 2
 
-    run(story)
+    simulate_with_email(story)

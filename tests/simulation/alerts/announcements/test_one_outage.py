@@ -7,9 +7,8 @@ import pytest
 
 from tests.simulation.alerts.announcements.outages import advance, fail_at, refuse
 from tests.simulation.alerts.announcements.pager import add_pager
-from tests.simulation.alerts.detection.site import run
 from tests.support.stories.clock import HOUR, MINUTE
-from tests.support.stories.installation import STORES
+from tests.support.stories.installation import STORES, simulate_with_email
 
 pytestmark = pytest.mark.slow
 
@@ -36,7 +35,7 @@ def test_a_nights_outage_of_25_jobs_sends_at_most_eight_emails(apart, store):
         assert site.subjects()[-1].startswith("Recovered")
         assert len(site.inbox) <= 8
 
-    run(story, store)
+    simulate_with_email(story, store)
 
 
 @pytest.mark.parametrize("track", [None, "latest"])
@@ -55,7 +54,7 @@ def test_that_night_sends_at_most_twelve_emails_if_a_poll_succeeds_hourly(track)
         assert all(any(f"job-{n}" in text for _, _, text in site.inbox) for n in range(65, 315, 10))
         assert len(site.inbox) <= 12
 
-    run(story)
+    simulate_with_email(story)
 
 
 @pytest.mark.parametrize("store", STORES)
@@ -77,7 +76,7 @@ def test_a_second_outage_pages_although_a_nightly_job_keeps_the_first_open(healt
         await advance(site, (45 + healthy_minutes) * MINUTE)
         assert len(pager.pages) == before + 1
 
-    run(story, store)
+    simulate_with_email(story, store)
 
 
 @pytest.mark.parametrize(
@@ -92,7 +91,7 @@ def test_a_later_failure_needs_the_same_status(first, second, minutes, incidents
             await site.jump(time * MINUTE, stay=30)
         assert len(await site.incidents()) == incidents
 
-    run(story)
+    simulate_with_email(story)
 
 
 def test_the_six_hours_count_from_the_opening():
@@ -101,7 +100,7 @@ def test_the_six_hours_count_from_the_opening():
             await fail_at(site, f"job-{hour}", hour * HOUR)
         assert [incident["subject_count"] for incident in await site.incidents()] == [1, 2]
 
-    run(story)
+    simulate_with_email(story)
 
 
 @pytest.mark.parametrize("minutes", [2, 260])
@@ -119,7 +118,7 @@ def test_another_teams_job_neither_pages_nor_keeps_the_page_open(minutes):
         assert (len(pager.pages), pager.open) == (1, set())
         assert "Failed: report" in site.subjects()
 
-    run(story)
+    simulate_with_email(story)
 
 
 @pytest.mark.parametrize("why", ["six hours", "acknowledged", "other error"])
@@ -136,7 +135,7 @@ def test_what_separates_incidents(why):
         )
         assert len(await site.incidents()) == 2
 
-    run(story)
+    simulate_with_email(story)
 
 
 @pytest.mark.parametrize("why", ["never repeats", "higher severity"])
@@ -152,7 +151,7 @@ def test_urgent_growth_is_announced_within_a_minute(why):
         await site.until(2 * HOUR + 26 * MINUTE + 5)
         assert any("payout" in text for _, _, text in site.inbox)
 
-    run(story)
+    simulate_with_email(story)
 
 
 def test_a_child_that_waits_for_a_failed_parent_sends_nothing_more():
@@ -165,4 +164,4 @@ def test_a_child_that_waits_for_a_failed_parent_sends_nothing_more():
         (incident,) = await site.incidents()
         assert (incident["subject_count"], site.subjects()) == (2, ["Failed: extract"])
 
-    run(story)
+    simulate_with_email(story)

@@ -2,9 +2,8 @@
 
 import pytest
 
-from tests.simulation.alerts.detection.site import run
 from tests.support.stories.clock import DAY, HOUR, MINUTE
-from tests.support.stories.installation import STORES
+from tests.support.stories.installation import STORES, simulate_with_email
 
 END = 7 * HOUR
 SILENCES = {
@@ -52,7 +51,7 @@ def test_a_machine_that_returns_sends_nothing(silence, store):
         await site.jump(END + HOUR)
         assert (site.inbox, await site.open_incidents()) == ([], [])
 
-    run(story, store)
+    simulate_with_email(story, store)
 
 
 @pytest.mark.exhaustive(except_for=["schedule2-deleted-36"])
@@ -71,7 +70,7 @@ def test_a_machine_that_stays_off_alerts_at_its_next_deadline(schedule, silence,
         await spend_the_night(site, schedule, silence)
         await assert_alert_at(site, END + minutes * MINUTE)
 
-    run(story)
+    simulate_with_email(story)
 
 
 @pytest.mark.slow(except_for=["30 * * * *-failed-Failed: laptop"])
@@ -84,7 +83,7 @@ def test_a_distant_run_or_a_failure_is_not_waited_for(cron, status, headline):
         await spend_the_night(site, {"cron": cron}, status=status)
         assert headlines(site) == [headline]
 
-    run(story)
+    simulate_with_email(story)
 
 
 @pytest.mark.slow
@@ -95,7 +94,7 @@ def test_a_failure_during_the_wait_alerts_at_once():
         await site.until(END + 10)
         assert headlines(site) == ["Failed: laptop"]
 
-    run(story)
+    simulate_with_email(story)
 
 
 @pytest.mark.slow(except_for=["True"])
@@ -115,7 +114,7 @@ def test_a_run_that_starts_in_time_may_take_as_long_as_any_other(ends):
             await site.jump(END + 66 * MINUTE)
             assert len(site.inbox) == 1
 
-    run(story)
+    simulate_with_email(story)
 
 
 @pytest.mark.slow
@@ -135,7 +134,7 @@ def test_a_run_that_was_due_in_the_silence_does_not_alert_just_after_it(first_ho
             await site.jump(END + minutes * MINUTE)
         await assert_alert_at(site, END + 64 * MINUTE)
 
-    run(story)
+    simulate_with_email(story)
 
 
 def test_silences_that_cover_every_deadline_do_not_hide_a_program_that_has_stopped():
@@ -148,7 +147,7 @@ def test_silences_that_cover_every_deadline_do_not_hide_a_program_that_has_stopp
             await site.jump(minutes * MINUTE)
         await assert_alert_at(site, 110 * MINUTE)
 
-    run(story)
+    simulate_with_email(story)
 
 
 @pytest.mark.slow
@@ -162,4 +161,4 @@ def test_every_night_ends_quietly():
             await site.jump(DAY + hour * HOUR)
         await assert_alert_at(site, DAY + END + 90 * MINUTE)
 
-    run(story)
+    simulate_with_email(story)

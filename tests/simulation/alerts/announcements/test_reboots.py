@@ -3,9 +3,8 @@
 import pytest
 
 from tests.simulation.alerts.announcements.beginnings import lose_second_ping, reboot
-from tests.simulation.alerts.detection.site import run
 from tests.support.stories.clock import DAY, HOUR, MINUTE
-from tests.support.stories.installation import STORES
+from tests.support.stories.installation import STORES, simulate_with_email
 
 WARNING = "No report while Tocsin was down: backup"
 
@@ -34,7 +33,7 @@ def test_a_lost_ping_waits_for_a_run_that_is_due_within_an_hour(cron, gap, grace
         await site.until(site.time + 15)
         assert site.subjects() == ["Missed: backup"] * has_stopped
 
-    run(story)
+    simulate_with_email(story)
 
 
 @pytest.mark.slow
@@ -47,7 +46,7 @@ def test_a_miss_below_the_threshold_does_not_bring_the_warning_back():
         await site.jump(7 * HOUR + 6 * MINUTE)
         assert site.subjects() == ["Missed: backup, 2 in a row"]
 
-    run(story)
+    simulate_with_email(story)
 
 
 def test_reboots_at_every_run_do_not_hide_a_program_that_has_stopped():
@@ -58,7 +57,7 @@ def test_reboots_at_every_run_do_not_hide_a_program_that_has_stopped():
         await site.jump(6 * HOUR + 6 * MINUTE)
         assert site.subjects() == [WARNING]
 
-    run(story)
+    simulate_with_email(story)
 
 
 @pytest.mark.parametrize("store", STORES)
@@ -87,7 +86,7 @@ def test_a_rare_run_warns_once_with_the_times_of_the_outage_and_closing_ends_tha
         await site.jump(2 * DAY + 5 * HOUR)
         assert site.subjects() == ["Missed: backup"]
 
-    run(story, store)
+    simulate_with_email(story, store)
 
 
 @pytest.mark.slow
@@ -102,7 +101,7 @@ def test_a_warning_that_nobody_closes_is_the_only_message_until_the_next_run():
         await site.until(site.time + 10)
         assert (site.subjects(), await site.open_incidents()) == ([WARNING], [])
 
-    run(story)
+    simulate_with_email(story)
 
 
 @pytest.mark.slow
@@ -116,7 +115,7 @@ def test_a_miss_after_the_warning_alerts_and_gets_its_recovery():
         assert len(site.inbox) == 3
         assert site.subjects()[-1].startswith("Recovered: backup")
 
-    run(story)
+    simulate_with_email(story)
 
 
 @pytest.mark.slow(except_for=["True"])
@@ -137,4 +136,4 @@ def test_a_long_run_whose_start_was_lost_has_time_to_end(ends):
         await site.jump(DAY + 7 * HOUR + 2 * MINUTE)
         assert site.subjects() == [WARNING] * (not ends)
 
-    run(story)
+    simulate_with_email(story)

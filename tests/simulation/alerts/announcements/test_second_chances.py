@@ -6,11 +6,10 @@ from asyncio import sleep
 import pytest
 
 from tests.simulation.alerts.announcements.pager import add_pager
-from tests.simulation.alerts.detection.site import run
 from tests.simulation.components.runners import add_runner
 from tests.simulation.components.sources import Instance
 from tests.support.stories.clock import DAY, HOUR, MINUTE, to_rfc3339
-from tests.support.stories.installation import STORES
+from tests.support.stories.installation import STORES, simulate_with_email
 
 pytestmark = pytest.mark.slow
 
@@ -41,7 +40,7 @@ def test_a_poll_that_heals_itself_is_known_only_to_programs(store):
         await site.jump(15 * MINUTE, stay=10 * MINUTE)
         assert (site.inbox, site.events()) == ([], ["opened", "closed"])
 
-    run(story, store)
+    simulate_with_email(story, store)
 
 
 @pytest.mark.parametrize("store", STORES)
@@ -54,7 +53,7 @@ def test_the_second_failure_is_announced_at_once_and_so_is_its_recovery(store):
         await site.jump(20 * MINUTE, stay=3 * MINUTE)
         assert site.subjects()[1].startswith("Recovered: poll")
 
-    run(story, store)
+    simulate_with_email(story, store)
 
 
 def test_a_failed_trigger_is_announced_at_once():
@@ -64,7 +63,7 @@ def test_a_failed_trigger_is_announced_at_once():
         await sleep(20)
         assert len(site.inbox) == 1
 
-    run(story)
+    simulate_with_email(story)
 
 
 def test_a_next_run_that_hangs_is_announced_after_seventy_minutes():
@@ -76,7 +75,7 @@ def test_a_next_run_that_hangs_is_announced_after_seventy_minutes():
         await sleep(90)
         assert len(site.inbox) == 1
 
-    run(story)
+    simulate_with_email(story)
 
 
 @pytest.mark.parametrize(
@@ -96,7 +95,7 @@ def test_other_jobs_are_announced_at_their_first_failure(cron, every, fields, ru
         await add_poll(site, cron, every, **fields)
         assert site.inbox
 
-    run(story)
+    simulate_with_email(story)
 
 
 def test_a_poll_that_has_never_succeeded_gets_no_second_chance():
@@ -106,7 +105,7 @@ def test_a_poll_that_has_never_succeeded_gets_no_second_chance():
         await site.jump(5 * MINUTE, stay=30)
         assert len(site.inbox) == 1
 
-    run(story)
+    simulate_with_email(story)
 
 
 def test_a_threshold_is_not_followed_by_a_wait():
@@ -117,7 +116,7 @@ def test_a_threshold_is_not_followed_by_a_wait():
         await site.jump(15 * MINUTE, stay=20)
         assert len(site.inbox) == 1
 
-    run(story)
+    simulate_with_email(story)
 
 
 def test_a_job_that_may_not_wait_releases_the_incident():
@@ -129,7 +128,7 @@ def test_a_job_that_may_not_wait_releases_the_incident():
         ((_, _, text),) = site.inbox
         assert ("bill" in text, "poll" in text) == (True, True)
 
-    run(story)
+    simulate_with_email(story)
 
 
 def test_a_job_that_waits_is_no_growth_of_an_announced_incident():
@@ -142,7 +141,7 @@ def test_a_job_that_waits_is_no_growth_of_an_announced_incident():
         await site.jump(15 * MINUTE, stay=90)
         assert "poll" in site.inbox[1][2]
 
-    run(story)
+    simulate_with_email(story)
 
 
 @pytest.mark.parametrize("store", STORES)
@@ -155,7 +154,7 @@ def test_a_poll_that_fails_every_second_run_is_heard_of(store):
         ((_, subject, text),) = site.inbox
         assert ("Too many runs fail" in subject, "9 of the last 20" in text) == (True, True)
 
-    run(story, store)
+    simulate_with_email(story, store)
 
 
 def test_a_poll_that_fails_two_runs_of_three_gets_no_warning_beside_its_alerts():
@@ -166,7 +165,7 @@ def test_a_poll_that_fails_two_runs_of_three_gets_no_warning_beside_its_alerts()
             await site.jump(number * 20 * MINUTE, stay=30)
         assert [title.partition(":")[0] for title in site.subjects()] == ["Failed", "Recovered"] * 8
 
-    run(story)
+    simulate_with_email(story)
 
 
 async def remind(site, count, *, fails=False, host="app.example.com", **fields):
@@ -196,7 +195,7 @@ def test_the_third_lost_call_among_twenty_is_announced(store):
         await remind(site, 1, fails=True)
         assert (len(site.inbox), await level(site)) == (1, "critical")
 
-    run(story, store)
+    simulate_with_email(story, store)
 
 
 @pytest.mark.parametrize(
@@ -218,7 +217,7 @@ def test_other_lost_calls_are_announced_at_once(before, lost):
         await remind(site, 1, fails=True, **lost)
         assert site.inbox
 
-    run(story)
+    simulate_with_email(story)
 
 
 def test_each_failed_end_of_a_trial_is_announced_beside_reminders_that_work():
@@ -230,7 +229,7 @@ def test_each_failed_end_of_a_trial_is_announced_beside_reminders_that_work():
             assert (len(alerts), await level(site)) == (half_day, "critical")
             await site.jump(half_day * 12 * HOUR)
 
-    run(story)
+    simulate_with_email(story)
 
 
 def test_a_call_that_is_lost_every_five_hours_keeps_no_incident_open():
@@ -248,7 +247,7 @@ def test_a_call_that_is_lost_every_five_hours_keeps_no_incident_open():
         retry = await site.api("POST", f"/incidents/{number}/retry", {"dry_run": True})
         assert retry["found"] <= 3
 
-    run(story)
+    simulate_with_email(story)
 
 
 @pytest.mark.parametrize(
@@ -268,7 +267,7 @@ def test_the_alert_about_a_single_call_names_the_declaration(fields, count, is_a
         await sleep(MINUTE)
         assert ("`track: latest`" in site.inbox[-1][2]) == is_advised
 
-    run(story)
+    simulate_with_email(story)
 
 
 DATED = {"target": {"url": "https://app.example.com/poll", "body": {"at": "{{ fire_time }}"}}}
@@ -297,7 +296,7 @@ def test_a_jobs_recovery_names_the_declaration(cron, every, bad_runs, fields, is
         advised = ["`tocsin jobs update poll --track latest`" in text for _, _, text in site.inbox]
         assert advised == [False, is_advised]
 
-    run(story)
+    simulate_with_email(story)
 
 
 def test_the_recovery_from_a_first_run_names_no_declaration():
@@ -309,7 +308,7 @@ def test_the_recovery_from_a_first_run_names_no_declaration():
         await site.jump(10 * MINUTE, stay=30)
         assert "latest" not in site.inbox[1][2]
 
-    run(story)
+    simulate_with_email(story)
 
 
 @pytest.mark.parametrize("is_sent_anyway", [True, False])
@@ -325,7 +324,7 @@ def test_mondays_summary_counts_the_lost_calls_if_it_is_sent_anyway(is_sent_anyw
         counted = [time // DAY for time, _, text in site.inbox if "2 untracked one-off" in text]
         assert (counted, bool(site.inbox)) == ([6] * is_sent_anyway, is_sent_anyway)
 
-    run(story)
+    simulate_with_email(story)
 
 
 @pytest.mark.parametrize(("minutes", "emails"), [(10, 0), (17, 2)])
@@ -339,7 +338,7 @@ def test_an_offline_runner_has_fifteen_minutes(minutes, emails):
         await sleep(4 * MINUTE)
         assert (len(site.inbox), site.events()) == (emails, ["opened", "closed"])
 
-    run(story)
+    simulate_with_email(story)
 
 
 @pytest.mark.parametrize(
@@ -356,7 +355,7 @@ def test_only_a_watched_host_has_the_fifteen_minutes_of_a_runner(kind, minutes, 
             await sleep(seconds)
         assert (len(site.inbox), site.events()) == (emails, ["opened", "closed"])
 
-    run(story)
+    simulate_with_email(story)
 
 
 def test_a_run_that_a_host_has_missed_alerts_after_its_return():
@@ -372,7 +371,7 @@ def test_a_run_that_a_host_has_missed_alerts_after_its_return():
         await sleep(6 * MINUTE)
         assert site.subjects() == ["Never reported: backup (shop)"]
 
-    run(story)
+    simulate_with_email(story)
 
 
 def test_an_offline_runner_is_announced_when_a_command_waits_for_it():
@@ -386,7 +385,7 @@ def test_an_offline_runner_is_announced_when_a_command_waits_for_it():
         await sleep(MINUTE)
         assert "db-1 offline" in site.subjects()[0]
 
-    run(story)
+    simulate_with_email(story)
 
 
 @pytest.mark.parametrize(
@@ -410,7 +409,7 @@ def test_a_monitor_alerts_at_once_and_its_recovery_names_the_tolerance(bad, runs
         named = re.findall("monitors update sync (.*?)`", site.inbox[1][2])
         assert named == [option] * bool(option)
 
-    run(story)
+    simulate_with_email(story)
 
 
 ESCALATE = {"remind": "20m", "escalate": {"after": "20m", "channels": ["boss"]}}
@@ -426,7 +425,7 @@ def test_the_team_has_the_whole_time_before_an_escalation():
             await site.jump(minutes * MINUTE, stay=30)
         assert [len(site.inboxes["boss"]), site.inbox[0][0] // MINUTE] == [1, 90]
 
-    run(story)
+    simulate_with_email(story)
 
 
 def test_a_job_that_waits_causes_no_reminder_after_the_announced_one_has_recovered():
@@ -448,7 +447,7 @@ def test_a_job_that_waits_causes_no_reminder_after_the_announced_one_has_recover
         assert last.startswith("Recovered: bill and 1 more")
         assert site.inboxes["boss"] == []
 
-    run(story)
+    simulate_with_email(story)
 
 
 def test_a_runner_that_keeps_dropping_out_is_heard_of():
@@ -458,4 +457,4 @@ def test_a_runner_that_keeps_dropping_out_is_heard_of():
             await sleep(seconds)
         assert "db-1 offline" in site.subjects()[0]
 
-    run(story)
+    simulate_with_email(story)

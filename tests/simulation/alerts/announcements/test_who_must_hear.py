@@ -6,11 +6,10 @@ import pytest
 
 from tests.simulation.alerts.announcements.outages import advance, fail_at, refuse
 from tests.simulation.alerts.announcements.pager import add_pager
-from tests.simulation.alerts.detection.site import run
 from tests.simulation.components.runners import add_runner
 from tests.simulation.components.sources import Instance
 from tests.support.stories.clock import DAY, HOUR, MINUTE, to_rfc3339
-from tests.support.stories.installation import STORES
+from tests.support.stories.installation import STORES, simulate_with_email
 
 pytestmark = pytest.mark.slow
 
@@ -48,7 +47,7 @@ def test_a_child_that_fails_after_its_parents_repair_is_announced(store):
         await sleep(2 * MINUTE)
         assert site.subjects()[1:] == pager.pages[1:] == ["Failed: load"]
 
-    run(story, store)
+    simulate_with_email(story, store)
 
 
 def test_a_child_that_runs_long_after_its_parents_repair_raises_no_alert():
@@ -61,7 +60,7 @@ def test_a_child_that_runs_long_after_its_parents_repair_raises_no_alert():
         assert [title.partition(":")[0] for title in site.subjects()[1:]] == ["Recovered"] * 2
         assert (len(pager.pages), pager.open) == (1, set())
 
-    run(story)
+    simulate_with_email(story)
 
 
 @pytest.mark.parametrize("track", [None, "latest"])
@@ -77,7 +76,7 @@ def test_a_nightly_child_is_announced_when_its_hourly_parent_recovers_without_it
         await site.jump(4 * HOUR, stay=7 * MINUTE)
         assert site.subjects()[1:] == ["Late: export"]
 
-    run(story)
+    simulate_with_email(story)
 
 
 @pytest.mark.parametrize("store", STORES)
@@ -91,7 +90,7 @@ def test_a_nightly_job_behind_two_frequent_ones_is_announced_at_once(store):
         await advance(site, 2 * HOUR + 15 * MINUTE)
         assert len(alerts_about(site, "export")) == 1
 
-    run(story, store)
+    simulate_with_email(story, store)
 
 
 def test_a_child_is_announced_when_its_run_is_missed():
@@ -103,7 +102,7 @@ def test_a_child_is_announced_when_its_run_is_missed():
         await sleep(5 * MINUTE)
         assert [time // MINUTE for time in alerts_about(site, "load")] == [155]
 
-    run(story)
+    simulate_with_email(story)
 
 
 @pytest.mark.parametrize("minute", [0, 10])
@@ -118,7 +117,7 @@ def test_one_failed_run_of_an_hourly_chain_pages_once(minute):
         assert (len(pager.pages), pager.open) == (1, set())
         assert site.subjects()[-1].startswith("Recovered: extract and 2 more")
 
-    run(story)
+    simulate_with_email(story)
 
 
 def test_runs_that_are_missed_behind_an_acknowledged_parent_are_announced_without_a_page():
@@ -133,7 +132,7 @@ def test_runs_that_are_missed_behind_an_acknowledged_parent_are_announced_withou
         await site.jump(2 * HOUR + 30 * MINUTE, stay=7 * MINUTE)
         assert (len(alerts_about(site, "load")), len(pager.pages)) == (1, 1)
 
-    run(story)
+    simulate_with_email(story)
 
 
 async def enter_a_long_gap(site, **fields):
@@ -163,7 +162,7 @@ def test_what_no_message_has_named_is_announced_once_when_a_person_acts(action, 
         assert len(pager.pages) == pages + 1
         assert len(pager.open) == (0 if action == "close" else 1)
 
-    run(story)
+    simulate_with_email(story)
 
 
 @pytest.mark.parametrize("action", ["acknowledge", "silence", "close"])
@@ -177,7 +176,7 @@ def test_an_action_pages_nobody_about_a_child_that_only_waits(action):
         assert (len(pager.pages), len(site.inbox)) == (1, 3 if action == "close" else 2)
         assert "load" in site.inbox[1][2]
 
-    run(story)
+    simulate_with_email(story)
 
 
 def test_closing_an_incident_in_maintenance_announces_nothing():
@@ -189,7 +188,7 @@ def test_closing_an_incident_in_maintenance_announces_nothing():
         await sleep(2 * MINUTE)
         assert site.inbox == []
 
-    run(story)
+    simulate_with_email(story)
 
 
 def test_what_heals_during_a_gap_is_announced_under_its_own_name():
@@ -204,7 +203,7 @@ def test_what_heals_during_a_gap_is_announced_under_its_own_name():
             site.subjects()[-1] == pager.pages[-1] == "Failed and recovered: billing; 5 still down"
         )
 
-    run(story)
+    simulate_with_email(story)
 
 
 def test_a_pager_logs_what_has_healed_with_its_whole_incident_and_pages_nobody():
@@ -219,7 +218,7 @@ def test_a_pager_logs_what_has_healed_with_its_whole_incident_and_pages_nobody()
         assert logged["payload"]["summary"] == "Failed and recovered: billing"
         assert (resolved["event_action"], len(pager.pages), pager.open) == ("resolve", pages, set())
 
-    run(story)
+    simulate_with_email(story)
 
 
 @pytest.mark.parametrize("store", STORES)
@@ -239,7 +238,7 @@ def test_a_recovery_is_announced_while_another_job_stays_down(store):
         timeline = (await site.api("GET", "/incidents/1/timeline"))["items"]
         assert (timeline[-1]["summary"], timeline[-1]["detail"]) == ("Notified team", "recovered")
 
-    run(story, store)
+    simulate_with_email(story, store)
 
 
 def test_a_relapse_after_an_announced_recovery_waits_for_no_gap():
@@ -259,7 +258,7 @@ def test_a_relapse_after_an_announced_recovery_waits_for_no_gap():
         await advance(site, 7 * HOUR + 10 * MINUTE)
         assert site.subjects()[-1].startswith("Failed: billing")
 
-    run(story)
+    simulate_with_email(story)
 
 
 async def add_host(site, *minutes):
@@ -289,7 +288,7 @@ def test_a_dead_host_is_one_incident(first_script, store):
         assert len(site.inbox) <= 5
         assert "script" not in site.subjects()[-1]
 
-    run(story, store)
+    simulate_with_email(story, store)
 
 
 def test_a_script_escalates_although_its_dead_host_was_acknowledged():
@@ -303,7 +302,7 @@ def test_a_script_escalates_although_its_dead_host_was_acknowledged():
         await site.until(43 * MINUTE)
         assert "script-30" in site.inboxes["boss"][0][1]
 
-    run(story)
+    simulate_with_email(story)
 
 
 def test_a_script_with_other_channels_has_its_own_incident():
@@ -316,7 +315,7 @@ def test_a_script_with_other_channels_has_its_own_incident():
         assert [incident["subject_count"] for incident in await site.incidents()] == [1, 2]
         assert "script-10" in site.inboxes["data"][0][1]
 
-    run(story)
+    simulate_with_email(story)
 
 
 def test_an_incident_says_when_its_alert_is_sent():
@@ -335,7 +334,7 @@ def test_an_incident_says_when_its_alert_is_sent():
         await site.jump(90 * MINUTE, stay=30)
         assert (await describe(site, "poll"))["status"] == "sent"
 
-    run(story)
+    simulate_with_email(story)
 
 
 @pytest.mark.parametrize("count", [3, 60])
@@ -352,4 +351,4 @@ def test_children_of_any_number_are_covered_until_their_parent_is_paused(count):
         await sleep(6 * MINUTE)
         assert site.subjects()[1].endswith(f"and {count - 1} more")
 
-    run(story)
+    simulate_with_email(story)

@@ -4,8 +4,8 @@ import re
 
 import pytest
 
-from tests.simulation.alerts.detection.site import run
 from tests.support.stories.clock import HOUR, MINUTE
+from tests.support.stories.installation import simulate_with_email
 from tocsin.cli.jobs.presets import apply_preset
 
 START = 2 * HOUR
@@ -39,7 +39,7 @@ def test_a_preset_loses_no_run_and_sends_nothing(preset, failure, seconds):
         await deploy(site, apply_preset(preset, NIGHTLY), failure, seconds)
         assert (len(site.ledger["work"]), site.inbox) == (1, [])
 
-    run(story)
+    simulate_with_email(story)
 
 
 @pytest.mark.slow
@@ -51,7 +51,7 @@ def test_a_call_that_must_never_repeat_alerts_at_any_response(status):
         assert (site.ledger["work"], sent_at < START + 20) == ([], True)
         assert "--" not in text
 
-    run(story)
+    simulate_with_email(story)
 
 
 @pytest.mark.parametrize(
@@ -73,4 +73,4 @@ def test_an_alert_after_brief_retries_gives_the_options_for_longer_ones(failure,
         assert advice in text if advice else not re.search("--[a-z]", text)
         assert "--preset" not in text
 
-    run(story)
+    simulate_with_email(story)

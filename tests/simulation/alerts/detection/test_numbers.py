@@ -5,9 +5,8 @@ import json
 
 import pytest
 
-from tests.simulation.alerts.detection.site import run
 from tests.support.stories.clock import HOUR, MINUTE
-from tests.support.stories.installation import STORES
+from tests.support.stories.installation import STORES, simulate_with_email
 
 DAY = 24 * HOUR
 NIGHTLY = "0 2 * * *"
@@ -67,7 +66,7 @@ def test_a_dump_that_is_small_for_two_weeks_gives_one_warning_that_stays_open(st
         await back_up(site, 12_000_000)
         assert await closings(site) == ["recovered"]
 
-    run(story, store)
+    simulate_with_email(story, store)
 
 
 @pytest.mark.slow
@@ -83,7 +82,7 @@ def test_closing_the_incident_accepts_the_new_level(store):
         await back_up(site, 300_000)
         assert "bytes is 300,000, usually about 3 million" in alerts(site)[-1][1]
 
-    run(story, store)
+    simulate_with_email(story, store)
 
 
 @pytest.mark.slow
@@ -97,7 +96,7 @@ def test_closing_the_incident_after_a_repair_keeps_what_was_learned():
         assert set(await closings(site)) == {"by_hand", None}
         assert "bytes is 20, usually 11 to 12 million" in alerts(site)[-1][1]
 
-    run(story)
+    simulate_with_email(story)
 
 
 def test_a_bound_can_exclude_its_limit():
@@ -109,7 +108,7 @@ def test_a_bound_can_exclude_its_limit():
         error = (await site.api("GET", "/monitors/import"))["error"]
         assert error == "rows is 0, expected more than 0; errors is 5, expected less than 5"
 
-    run(story)
+    simulate_with_email(story)
 
 
 @pytest.mark.slow
@@ -126,7 +125,7 @@ def test_an_import_of_50_minutes_warns_if_it_takes_far_less_or_more(minutes, too
         ((_, text),) = alerts(site)
         assert f"duration is {took}, usually 48m to 1h10m" in text
 
-    run(story)
+    simulate_with_email(story)
 
 
 @pytest.mark.parametrize(
@@ -151,7 +150,7 @@ def test_an_ambiguous_number_warns_at_once_and_only_a_run_is_a_recovery(request_
         await asyncio.sleep(60)
         assert await closings(site) == ["paused"]
 
-    run(story)
+    simulate_with_email(story)
 
 
 def test_each_monitor_has_its_own_incident_so_closing_one_accepts_no_other():
@@ -165,7 +164,7 @@ def test_each_monitor_has_its_own_incident_so_closing_one_accepts_no_other():
         (incident,) = await site.open_incidents()
         assert [subject["name"] for subject in incident["subjects"]] == ["monitor/import"]
 
-    run(story)
+    simulate_with_email(story)
 
 
 @pytest.mark.slow
@@ -200,7 +199,7 @@ def test_a_job_warns_of_its_scheduled_runs_and_a_run_by_hand_can_only_end_that(s
         await asyncio.sleep(60)
         assert await closings(site) == ["recovered"]
 
-    run(story, store)
+    simulate_with_email(story, store)
 
 
 @pytest.mark.slow
@@ -234,7 +233,7 @@ def test_a_rejected_payout_alerts_and_is_repeated_only_on_request(store, track):
         await asyncio.sleep(20)
         assert (len(calls), len(site.ledger["report"])) == (2, 1)
 
-    run(story, store)
+    simulate_with_email(story, store)
 
 
 @pytest.mark.parametrize("store", STORES)
@@ -254,7 +253,7 @@ def test_the_next_window_does_not_repeat_a_run_that_broke_a_bound(store):
         (period,) = (period for period in periods if period["status"] == "check")
         assert "rejected is 2" in period["description"]
 
-    run(story, store)
+    simulate_with_email(story, store)
 
 
 @pytest.mark.slow
@@ -272,7 +271,7 @@ def test_an_empty_dump_alerts_and_old_backups_are_not_pruned():
         await asyncio.sleep(20)
         assert (await site.health("backup"), len(site.ledger["prune"])) == ("up", 1)
 
-    run(story)
+    simulate_with_email(story)
 
 
 @pytest.mark.slow
@@ -287,7 +286,7 @@ def test_the_incident_of_a_prune_that_sat_out_two_nights_closes_with_the_next_go
         await back_up(site, 2_000_000)
         assert (await closings(site), len(site.ledger["prune"])) == (["recovered"], 2)
 
-    run(story)
+    simulate_with_email(story)
 
 
 def test_every_part_of_a_response_must_meet_a_bound_and_the_last_is_charted():
@@ -302,4 +301,4 @@ def test_every_part_of_a_response_must_meet_a_bound_and_the_last_is_charted():
         (attempt,) = (await site.api("GET", f"/executions/{execution['id']}"))["attempts"]
         assert attempt["details"]["numbers"] == {"failed": 0}
 
-    run(story)
+    simulate_with_email(story)

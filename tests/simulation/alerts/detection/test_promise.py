@@ -5,7 +5,6 @@ import random
 
 import pytest
 
-from tests.simulation.alerts.detection.site import run
 from tests.simulation.alerts.detection.ways import (
     CRON,
     JOB_WAYS,
@@ -14,6 +13,7 @@ from tests.simulation.alerts.detection.ways import (
     PROGRAM_WAYS,
 )
 from tests.support.stories.clock import DAY, HOUR, MINUTE
+from tests.support.stories.installation import simulate_with_email
 from tocsin.domain.executions.model import Reason
 
 pytestmark = pytest.mark.slow
@@ -66,7 +66,7 @@ def test_people_hear_of_a_program_that_stops_doing_its_work(seed):
             site.tasks.append(asyncio.create_task(program))
         await assert_announced(site, thresholds)
 
-    run(story)
+    simulate_with_email(story)
 
 
 @pytest.mark.parametrize("seed", SEEDS[:4])
@@ -88,7 +88,7 @@ def test_people_hear_of_a_job_that_stops_doing_its_work(seed):
         assert {job["name"] for job in unhealthy["items"]} >= set(thresholds)
         await assert_announced(site, thresholds)
 
-    run(story)
+    simulate_with_email(story)
 
 
 @pytest.mark.parametrize("seed", SEEDS[:4])
@@ -125,4 +125,4 @@ def test_a_healthy_month_sends_nothing(seed):
         assert len(site.ledger["bill"]) == 23
         assert site.subjects() == []
 
-    run(story)
+    simulate_with_email(story)

@@ -5,10 +5,9 @@ import asyncio
 import pytest
 
 from tests.simulation.alerts.detection.hourly import HOURLY, headlines, report_hourly
-from tests.simulation.alerts.detection.site import run
 from tests.simulation.alerts.detection.ways import JOB_WAYS
 from tests.support.stories.clock import DAY, HOUR, MINUTE
-from tests.support.stories.installation import STORES
+from tests.support.stories.installation import STORES, simulate_with_email
 from tocsin.engine.maintenance.format_upgrade import FormatUpgrade
 
 
@@ -30,7 +29,7 @@ def test_the_third_unknown_result_warns_once_until_a_success(store):
         assert headlines(site)[1:] == ["Recovered: backup"]
         assert await site.health("backup") == "up"
 
-    run(story, store)
+    simulate_with_email(story, store)
 
 
 def test_a_ping_with_an_unknown_word_warns_with_a_hint_that_names_it():
@@ -41,7 +40,7 @@ def test_a_ping_with_an_unknown_word_warns_with_a_hint_that_names_it():
         ((_, _, text),) = site.inbox
         assert "Instead of status=partial, send status=ok or status=failed." in text
 
-    run(story)
+    simulate_with_email(story)
 
 
 def test_a_weekly_monitor_warns_at_the_first_deadline_and_is_not_up_after_a_start():
@@ -54,7 +53,7 @@ def test_a_weekly_monitor_warns_at_the_first_deadline_and_is_not_up_after_a_star
         await site.report("backup", "started")
         assert await site.health("backup") == "unknown"
 
-    run(story)
+    simulate_with_email(story)
 
 
 @pytest.mark.slow
@@ -75,7 +74,7 @@ def test_monitors_with_one_reason_share_a_warning_and_leave_it_when_they_fail():
             "warning",
         ]
 
-    run(story)
+    simulate_with_email(story)
 
 
 @pytest.mark.slow(except_for=["mark"])
@@ -97,7 +96,7 @@ def test_a_person_ends_the_warning_without_a_recovery(action):
         assert await site.open_incidents() == []
         assert len(site.inbox) == 1
 
-    run(story)
+    simulate_with_email(story)
 
 
 @pytest.mark.slow
@@ -121,7 +120,7 @@ def test_rules_thresholds_and_silences_are_respected(path, body, quiet_for):
             await report_hourly(site, ["backup"], ["ended"])
             assert site.subjects() == ["No proven success: backup"]
 
-    run(story)
+    simulate_with_email(story)
 
 
 @pytest.mark.slow
@@ -137,7 +136,7 @@ def test_lock_skips_count_only_when_no_run_is_within_its_limit():
         await report_hourly(site, ["index"], ["skipped"], skip_reason="locked")
         assert "found its lock taken" in site.inbox[0][2]
 
-    run(story)
+    simulate_with_email(story)
 
 
 def test_a_restart_in_each_grace_period_only_delays_the_warning():
@@ -154,7 +153,7 @@ def test_a_restart_in_each_grace_period_only_delays_the_warning():
         await site.jump(3 * HOUR + 10 * MINUTE)
         assert site.subjects() == ["No proven success: backup"]
 
-    run(story)
+    simulate_with_email(story)
 
 
 def test_a_program_may_report_only_that_its_run_has_ended():
@@ -165,7 +164,7 @@ def test_a_program_may_report_only_that_its_run_has_ended():
         await site.jump(HOUR + 30 * MINUTE)
         assert site.inbox == []
 
-    run(story)
+    simulate_with_email(story)
 
 
 @pytest.mark.slow
@@ -188,7 +187,7 @@ def test_a_jobs_times_count_from_the_upgrade_to_format_7(monkeypatch):
                 await site.api("PUT", "/rules/r", {"on": ["unproven"]})
 
     monkeypatch.setattr(FormatUpgrade, "has_work", lambda *_: False)
-    run(story)
+    simulate_with_email(story)
 
 
 @pytest.mark.slow
@@ -206,7 +205,7 @@ def test_a_run_that_is_alive_keeps_its_alert_until_it_is_lost(sign):
                 assert headlines(site) == ["Running too long: sync"]
         assert headlines(site)[1:] == ["Recovered: sync"]
 
-    run(story)
+    simulate_with_email(story)
 
 
 def test_a_killed_nightly_run_is_announced_on_its_own_day():
@@ -224,7 +223,7 @@ def test_a_killed_nightly_run_is_announced_on_its_own_day():
         assert "since Sun 05:00" in text
         assert "counts as lost" in text
 
-    run(story)
+    simulate_with_email(story)
 
 
 @pytest.mark.exhaustive(
@@ -270,7 +269,7 @@ def test_a_high_share_of_failures_warns_once_and_ends_at_half(kind, rule, result
             await end_runs("S")
             assert headlines(site)[1:] == ["Recovered: sync"]
 
-    run(story)
+    simulate_with_email(story)
 
 
 @pytest.mark.slow
@@ -300,4 +299,4 @@ def test_a_job_that_no_alert_covers_is_warned_of_until_there_is_proof(proof, sto
             await site.jump(5 * HOUR, stay=20)
         assert await site.open_incidents() == []
 
-    run(story, store)
+    simulate_with_email(story, store)

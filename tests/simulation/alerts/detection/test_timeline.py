@@ -3,9 +3,8 @@
 import pytest
 
 from tests.simulation.alerts.detection.hourly import HOURLY, report_hourly
-from tests.simulation.alerts.detection.site import run
 from tests.support.stories.clock import EPOCH, HOUR
-from tests.support.stories.installation import STORES
+from tests.support.stories.installation import STORES, simulate_with_email
 from tocsin.domain.instant import format_instant, parse_instant
 
 RESULTS = ("succeeded", "failed", "skipped", "unknown")
@@ -43,7 +42,7 @@ def test_a_lane_has_the_results_the_time_without_a_run_and_what_is_due(store):
         assert [hours(span["since"]) for span in lane["ahead"]] == [7, 8, 9]
         assert "reports_since" not in lane
 
-    run(story, store)
+    simulate_with_email(story, store)
 
 
 def test_lanes_follow_the_search_and_the_limit():
@@ -57,7 +56,7 @@ def test_lanes_follow_the_search_and_the_limit():
         assert set(await read_lanes(site)) == {"a-backup", "b-backup", "c-report"}
         assert set(await read_lanes(site, "&text=backup")) == {"a-backup", "b-backup"}
 
-    run(story)
+    simulate_with_email(story)
 
 
 def test_an_ignored_report_is_no_success_and_deleted_reports_are_no_silence():
@@ -75,4 +74,4 @@ def test_an_ignored_report_is_no_success_and_deleted_reports_are_no_silence():
         assert [hours(span["since"]) for span in lane["past"]] == [1]
         assert (hours(lane["reports_since"]), lane["ahead"]) == (1, [])
 
-    run(story)
+    simulate_with_email(story)

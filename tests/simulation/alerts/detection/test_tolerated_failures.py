@@ -2,9 +2,8 @@
 
 import pytest
 
-from tests.simulation.alerts.detection.site import run
 from tests.support.stories.clock import DAY, HOUR, MINUTE
-from tests.support.stories.installation import STORES
+from tests.support.stories.installation import STORES, simulate_with_email
 
 NIGHTLY = "0 2 * * *"
 RULES = [{"failures": 3, "severity": "critical"}, {"on": ["missed"]}]
@@ -35,7 +34,7 @@ def test_the_failure_is_listed_and_summarized_but_opens_no_incident(rule, store)
         ((_, _, summary),) = site.inbox
         assert "bill" in summary
 
-    run(story, store)
+    simulate_with_email(story, store)
 
 
 @pytest.mark.slow
@@ -49,7 +48,7 @@ def test_the_third_failure_alerts():
         (incident,) = await site.incidents()
         assert [subject["name"] for subject in incident["subjects"]] == ["bill"]
 
-    run(story)
+    simulate_with_email(story)
 
 
 @pytest.mark.slow(except_for=["on"])
@@ -63,4 +62,4 @@ def test_work_that_is_undone_for_another_reason_still_warns(rule):
         (incident,) = await site.incidents()
         assert [subject["name"] for subject in incident["subjects"]] == ["undone/bill"]
 
-    run(story)
+    simulate_with_email(story)

@@ -6,9 +6,8 @@ from unittest.mock import patch
 import pytest
 
 from tests.simulation.alerts.detection.hourly import HOURLY, headlines, report_hourly
-from tests.simulation.alerts.detection.site import run
 from tests.support.stories.clock import DAY, HOUR
-from tests.support.stories.installation import STORES
+from tests.support.stories.installation import STORES, simulate_with_email
 from tocsin.standalone.watch import server
 from tocsin.standalone.watch.entries import Entry, Report
 from tocsin.standalone.watch.settings import Settings
@@ -53,7 +52,7 @@ def test_status_1_warns_once_and_counts_as_skipped_after_it_is_accepted(store):
         await report_hourly(site, ["payouts"], ["failed"], exit_status=2)
         assert site.subjects()[1:] == ["Failed: payouts"]
 
-    run(story, store)
+    simulate_with_email(story, store)
 
 
 @pytest.mark.slow
@@ -70,7 +69,7 @@ def test_a_line_whose_guard_is_often_false_warns_once_a_day():
         await exit_with_1(site, "import")
         assert site.subjects()[-1] == "No proven success: import"
 
-    run(story)
+    simulate_with_email(story)
 
 
 def test_only_the_same_line_on_other_hosts_is_accepted_with_it():
@@ -84,7 +83,7 @@ def test_only_the_same_line_on_other_hosts_is_accepted_with_it():
             for incident in await site.incidents()
         ) == [["web-1.close", "web-2.close"], ["web-1.pay"]]
 
-    run(story)
+    simulate_with_email(story)
 
 
 def test_accepted_unknown_results_do_not_cover_status_1():
@@ -99,7 +98,7 @@ def test_accepted_unknown_results_do_not_cover_status_1():
         await report_hourly(site, ["dump", "other"], ["ended"], **PIPE)
         assert len(await site.open_incidents()) == 2
 
-    run(story)
+    simulate_with_email(story)
 
 
 def test_a_warning_shows_the_reason_and_cure_and_is_shared_only_for_the_same_cure():
@@ -118,7 +117,7 @@ def test_a_warning_shows_the_reason_and_cure_and_is_shared_only_for_the_same_cur
         assert len(await site.open_incidents()) == 2
         assert f"{cure}If that is as intended, accept unproven results on" in site.inbox[1][2]
 
-    run(story)
+    simulate_with_email(story)
 
 
 def test_a_monitor_is_not_up_after_a_false_condition():
@@ -128,7 +127,7 @@ def test_a_monitor_is_not_up_after_a_false_condition():
         await report_hourly(site, ["backup"], ["skipped"], skip_reason="inferred")
         assert (await site.health("backup"), site.inbox) == ("unknown", [])
 
-    run(story)
+    simulate_with_email(story)
 
 
 @pytest.mark.slow
@@ -144,7 +143,7 @@ def test_status_0_ends_the_failure_of_a_line_that_can_prove_no_success():
         await report_hourly(site, ["dump"], ["failed"], exit_status=2)
         assert site.subjects()[2:] == ["Failed: dump, 2 in a row"]
 
-    run(story)
+    simulate_with_email(story)
 
 
 async def add_line(site, name):
@@ -170,7 +169,7 @@ def test_the_watchers_status_0_ends_the_failure_of_a_first_run():
         assert await site.health("db.dump") == "unknown"
         assert site.subjects() == ["Failed: db.dump", "No proven success: db.dump"]
 
-    run(story)
+    simulate_with_email(story)
 
 
 @pytest.mark.slow
@@ -196,7 +195,7 @@ def test_a_released_watchers_run_without_a_result_is_neither_proof_nor_failure(s
         await report_hourly(site, ["db.dump"], [status], error=error)
         assert await site.health("db.dump") == "down"
 
-    run(story)
+    simulate_with_email(story)
 
 
 async def stop_timer(site, key):
@@ -233,4 +232,4 @@ def test_a_packages_stopped_timer_is_unknown_and_sends_nothing_for_weeks(store):
         assert await site.health("db.certbot.timer") == "down"
         assert "summary" in site.subjects()[-1], "this site does send daily summaries"
 
-    run(story, store)
+    simulate_with_email(story, store)

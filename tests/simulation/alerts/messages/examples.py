@@ -5,8 +5,8 @@ from functools import partial
 from pathlib import Path
 from typing import NamedTuple
 
-from tests.simulation.alerts.detection.site import run
 from tests.simulation.alerts.messages.stories import STORIES
+from tests.support.stories.installation import simulate_with_email
 
 SNAPSHOT = Path(__file__).with_name("emails.txt")
 
@@ -40,7 +40,7 @@ def collect_examples():
             for incident in await site.incidents():
                 examples.subjects.extend(incident["subjects"])
 
-        run(record)
+        simulate_with_email(record)
     return examples
 
 

@@ -5,9 +5,9 @@ import re
 
 import pytest
 
-from tests.simulation.alerts.detection.site import run
 from tests.simulation.alerts.messages.stories import BERLIN, DATED, respond, run_jobs_at
 from tests.support.stories.clock import DAY, HOUR
+from tests.support.stories.installation import simulate_with_email
 from tocsin.cli.alerts import display, status
 from tocsin.cli.display import health
 
@@ -58,7 +58,7 @@ def test_a_monitor_that_stops_after_a_failure_says_so_first_every_day(capfd):
             health.format_health(await site.api("GET", "/monitors/backup")).plain == "down failed"
         )
 
-    run(story)
+    simulate_with_email(story)
 
 
 @pytest.mark.slow
@@ -77,7 +77,7 @@ def test_a_job_that_misses_its_run_after_a_failure_says_so_first():
         assert job["health"]["missed_since"].startswith("2027-01-13T02:00")
         assert list_alerts(site) == ["Failed: load"]
 
-    run(story)
+    simulate_with_email(story)
 
 
 @pytest.mark.slow(except_for=["True"])
@@ -97,7 +97,7 @@ def test_a_failed_run_is_listed_once_and_at_the_time_of_its_alert(has_neighbour)
         assert f"failed since {since}; 1 run listed as undone work" in line
         assert ("times in UTC" if has_neighbour else "times in Europe/Berlin") in summary
 
-    run(story)
+    simulate_with_email(story)
 
 
 def test_a_warning_about_undone_work_and_its_entry_are_one_line():
@@ -112,7 +112,7 @@ def test_a_warning_about_undone_work_and_its_entry_are_one_line():
         assert incident["subjects"][0]["title"] == "Work of invoices may not be done"
         assert (await read_summary(site, 1)).count("•") == 1
 
-    run(story)
+    simulate_with_email(story)
 
 
 def test_a_reminder_gives_the_time_of_the_missed_run_and_not_of_its_alert():
@@ -124,4 +124,4 @@ def test_a_reminder_gives_the_time_of_the_missed_run_and_not_of_its_alert():
             await site.jump(hour * HOUR)
         assert site.subjects() == ["Missed: backup", "Still down: backup, since Tue 02:00"]
 
-    run(story)
+    simulate_with_email(story)

@@ -1,16 +1,12 @@
 """One node in virtual time, the application that it calls, and the inbox."""
 
 import asyncio
-import email
-import email.policy
 import heapq
 import json
 import random
-from contextlib import ExitStack
 from contextvars import Context
 from functools import partial
 from itertools import count
-from unittest.mock import patch
 
 from msgspec.structs import replace
 
@@ -18,8 +14,6 @@ from tests.simulation.alerts.month.clients import Clients
 from tests.simulation.alerts.month.record import Email, Event, Record
 from tests.support.stories import deployment
 from tests.support.stories.clock import EPOCH, MINUTE
-from tests.support.stories.virtual_loop import VirtualLoop
-from tocsin.channels.email_smtp import MailServer
 from tocsin.engine.maintenance_poller import RULES
 
 LONGEST_SKIP = 60 * MINUTE
@@ -32,7 +26,8 @@ class World:
         """The called application: a coroutine function from a job's name to a status."""
         self._deployment = deployment.Deployment("sqlite", random.Random(seed), self._receive)
         self._deployment.clock.skipped = round(start - EPOCH) * 1_000
-        self._loop = VirtualLoop()
+        self._deployment.on_email = self._receive_email
+        self._loop = self._deployment.loop
         self.monotonic = self._loop.time
         self._tasks, self._errors = set(), []
         self._sleepers, self._order, self._alarm = [], count(), None
@@ -41,7 +36,7 @@ class World:
 
     @property
     def time(self):
-        return EPOCH + self._loop.time() - 1_000 + self._deployment.clock.skipped / 1_000
+        return EPOCH + self._deployment.time
 
     def rng(self, purpose):
         """Return random numbers that depend neither on the product nor on the rest of the story."""
@@ -164,32 +159,22 @@ class World:
             return 200, None
         return await self.respond(url.rpartition("/")[2]), None
 
-    async def _receive_email(self, mail, *_, **__):
-        message = email.message_from_bytes(mail.content, policy=email.policy.default)
-        text = message.get_body(["plain"]).get_content().replace("\r\n", "\n")
-        self.record.emails.append(Email(self.time, str(message["Subject"]), text))
-        return {}
+    def _receive_email(self, _recipient, subject, text):
+        self.record.emails.append(Email(self.time, str(subject), text.replace("\r\n", "\n")))
 
     def run(self, story):
         """Run a coroutine function with one email channel, and a webhook beside it."""
 
         async def main():
-            try:
-                await self._start_node()
-                mail = {"host": "mail.example.com", "from": "a@example.com", "to": ["b@b.example"]}
-                await self.put("/channels/team", {"kind": "email", "settings": mail})
-                hook = {"kind": "webhook", "settings": {"url": "https://hooks.example.com/"}}
-                await self.put("/channels/hook", hook | {"default": True})
-                tasks = [asyncio.create_task(work()) for work in (story, self._skip_idle_time)]
-                done, _ = await asyncio.wait(tasks, return_when=asyncio.FIRST_COMPLETED)
-                done.pop().result()
-                errors = [*self._errors, *self._deployment.errors, *self._loop.errors]
-                assert not errors, errors
-            finally:
-                await self._deployment.close()
+            await self._start_node()
+            mail = {"host": "mail.example.com", "from": "a@example.com", "to": ["b@b.example"]}
+            await self.put("/channels/team", {"kind": "email", "settings": mail})
+            hook = {"kind": "webhook", "settings": {"url": "https://hooks.example.com/"}}
+            await self.put("/channels/hook", hook | {"default": True})
+            tasks = [asyncio.create_task(work()) for work in (story, self._skip_idle_time)]
+            done, _ = await asyncio.wait(tasks, return_when=asyncio.FIRST_COMPLETED)
+            done.pop().result()
 
-        with ExitStack() as stack:
-            stack.enter_context(patch.object(MailServer, "send", self._receive_email))
-            stack.enter_context(self._deployment.installed({}))
-            stack.enter_context(self.clients.installed())
-            self._loop.run(main(), lambda: self._deployment.processes)
+        with self.clients.installed():
+            errors = [*self._deployment.run(main), *self._errors]
+        assert not errors, errors

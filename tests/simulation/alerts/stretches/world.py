@@ -8,15 +8,15 @@ from asyncio import sleep
 from functools import partial
 
 from tests.simulation.alerts.announcements.pager import add_pager
-from tests.simulation.alerts.detection.site import Site, run
 from tests.simulation.alerts.stretches.messages import read_email, read_pager_event
 from tests.simulation.alerts.stretches.people import People
 from tests.simulation.alerts.stretches.record import GRACE, WAKE_UP, Record, Result, Run
 from tests.simulation.alerts.stretches.scenario import Scenario
 from tests.support.stories.clock import MINUTE, from_rfc3339, to_rfc3339
+from tests.support.stories.installation import Installation, simulate_with_email
 
 
-class World(Site):
+class World(Installation):
     def __init__(self, seed, store):
         super().__init__(store)
         self.scenario = Scenario(random.Random(f"scenario {seed}"))
@@ -127,5 +127,5 @@ def _describe_job(job):
 def simulate(seed, store="sqlite"):
     """Play the world of a seed, and return its record."""
     world = World(seed, store)
-    run(World.play, site=world)
+    simulate_with_email(World.play, site=world)
     return world.record
