@@ -1,7 +1,7 @@
 // Runs the manual's search. Reads {sections, queries} from standard input, and prints each query's
 // results. Run it in ui/.
 import { json } from "node:stream/consumers";
-import { runnerImport } from "../../ui/node_modules/vite/dist/node/index.js";
+import { runnerImport } from "../../../ui/node_modules/vite/dist/node/index.js";
 
 const { module } = await runnerImport("./src/manual/search.ts");
 const { sections, queries } = await json(process.stdin);
