@@ -7,7 +7,7 @@ from tests.project.manual.pages import ROOT
 ABOUT_THE_API = {"api", "library", "glossary", "concepts", "metrics", "observability"}
 
 
-def test_the_glossary_does_not_repeat_the_concepts():
+def test_the_glossary_repeats_only_period_and_repair_from_the_concepts():
     concepts, glossary = (
         {term.removesuffix("s") for term in re.findall(r"\*\*([\w ]+)\*\*", text.lower())}
         for text in (
@@ -17,7 +17,9 @@ def test_the_glossary_does_not_repeat_the_concepts():
     )
     assert {"job", "run", "monitor", "incident"} <= concepts
     assert "misfire" in glossary
-    assert concepts & glossary == set()
+    # The web UI uses these two everywhere, so people look them up before they read the concepts.
+    assert {"period", "repair"} <= glossary
+    assert concepts & glossary <= {"period", "repair"}
 
 
 def test_the_guides_say_run_and_silence():
