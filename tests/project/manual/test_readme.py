@@ -2,6 +2,7 @@
 
 import re
 import shlex
+import shutil
 import subprocess
 from contextlib import ExitStack, closing, contextmanager
 
@@ -24,6 +25,9 @@ EVENTUALLY = {
     "tocsin channels history demo": r"(?m)opened +1 *$",
 }
 """What the two pages say that a command shows. A reader would repeat it until it does."""
+
+LISTED_BY = {"ID": "tocsin runners tokens", "NAME": "tocsin runners list"}
+"""The placeholders that a reader replaces with the first word of a list's only row."""
 
 
 class Terminals(Sandbox):
@@ -57,6 +61,11 @@ class Terminals(Sandbox):
             return  # It changes the machine, so tests/project/hosts/test_replace_cron.py runs it.
         elif command == "make test":
             return  # This test is part of it.
+        elif command.startswith("rm -r "):
+            self.run(shutil.which("rm"), *command.split()[1:])
+        elif (placeholder := command.split()[-1]) in LISTED_BY:
+            _header, row = self.shell(LISTED_BY[placeholder]).splitlines()
+            self.shell(command.replace(placeholder, row.split()[0]))
         elif command in EVENTUALLY:
             wait_until(lambda: re.search(EVENTUALLY[command], self.shell(command)), command, poll=1)
         elif command != "source .venv/bin/activate":  # `tocsin` is on the path already.
@@ -91,6 +100,7 @@ def test_the_readme_and_the_tutorial_work_from_top_to_bottom(tmp_path):
     assert EVENTUALLY.keys() <= set(typed)
     with ExitStack() as stack:
         terminals = Terminals(tmp_path, stack)
+        files_before = set(tmp_path.iterdir())
         for command in typed:
             terminals.type(command)
 
@@ -102,17 +112,25 @@ def test_the_readme_and_the_tutorial_work_from_top_to_bottom(tmp_path):
         assert {seen.target for seen in terminals.receiver.seen} == {"/cleanup", "/invoices"}
         assert terminals.get("/monitors/backup")["health"] == "up"
 
-        # It ends with nothing red, and with nothing that would turn red without the reader's work.
+        # The demo has a chain and a calendar.
+        assert terminals.get("/jobs/orders-report")["after"]
+        assert terminals.get("/jobs/payday")["schedule"]["calendar"] == "demo-office"
+
+        # The clean-up leaves nothing but the history and the server's own data.
         for command in cleanup:
             terminals.type(command)
         (incident,) = terminals.get("/incidents")["items"]
         assert [subject["name"] for subject in incident["subjects"]] == ["broken"]
         assert incident["closed_at"]
-        assert all("demo" in monitor["tags"] for monitor in terminals.get("/monitors")["items"])
-        jobs = terminals.get("/jobs")["items"]
-        assert {job["name"] for job in jobs if "demo" not in job["tags"]} == {"hello", "disk"}
+        for kind in "jobs", "monitors", "channels", "calendars", "runners", "enrolment-tokens":
+            assert terminals.get(f"/{kind}")["items"] == [], kind
+        keys = terminals.get("/keys")["items"]
+        assert [key["name"] for key in keys if not key["revoked_at"]] == ["first-admin"]
+        new_files = {path.name for path in set(tmp_path.iterdir()) - files_before}
+        assert new_files <= {".config", ".local", "output"}  # The login, and the sandbox's own.
 
         # The reader's own channel gets the alerts, without an option that says so.
+        terminals.type('make run ARGS="--egress-allow localhost:3000"')
         terminals.shell("tocsin channels create ops --url http://localhost:3000/alerts")
         terminals.shell("tocsin exec --monitor backup --every 1d -- echo done")
         terminals.shell("tocsin monitors trigger backup --status failed")
@@ -123,7 +141,3 @@ def test_the_readme_and_the_tutorial_work_from_top_to_bottom(tmp_path):
             ),
             "the new channel has the alert",
         )
-
-        # The demo has a chain and a calendar.
-        assert terminals.get("/jobs/orders-report")["after"]
-        assert terminals.get("/jobs/payday")["schedule"]["calendar"] == "demo-office"
