@@ -149,7 +149,7 @@ async def test_a_handler_that_also_runs_after_the_job_does_not_wait_for_it(quick
     [
         (("POST", "/pause", None), "paused", "it was paused"),
         (("POST", "/cancel", None), "requested", "a user had cancelled it"),
-        (("PATCH", "", {"params": {"x": {}}}), "changed", "had no valid value"),
+        (("PATCH", "", {"params": {"failed_job": {"pattern": "x"}}}), "changed", "no valid value"),
     ],
 )
 async def test_the_failed_run_says_why_its_handler_did_not_start(quick, request_, reason, words):

@@ -34,6 +34,20 @@ async def test_a_handler_must_exist_be_another_job_and_need_no_other_value(serve
     assert refused == [("on_failure", code)]
 
 
+@pytest.mark.parametrize(
+    ("field", "edit"),
+    [
+        ("params", {"schedule": {"on_demand": True}, "params": {"host": {}}}),
+        ("schedule", {"schedule": {"at": "2099-01-01T00:00:00Z"}, "delivery": "at_most_once"}),
+    ],
+)
+async def test_an_edit_cannot_make_a_handler_unfit(server, field, edit):
+    path = f"{JOBS}/vault-cleanup"
+    assert await server.api.problems("PATCH", path, json=edit) == [(field, "conflict")]
+    await server.admin.patch(USER, json={"on_failure": None})
+    await server.api.ask("PATCH", path, json=edit)
+
+
 async def test_jobs_follow_a_rename_and_the_audit_log_says_why(server):
     await server.admin.patch(f"{JOBS}/vault-cleanup", json={"name": "tidy"})
     assert await handler_of(server) == "tidy"

@@ -3,7 +3,7 @@
 import pytest
 
 from tests.api.harness import EXECUTIONS, JOBS
-from tests.api.runners.commands import lab, quick
+from tests.api.runners.commands import RUNNERS, lab, quick
 from tocsin.domain.instant import HOUR, MINUTE, SECOND, format_instant
 
 __all__ = ["lab", "quick"]
@@ -157,6 +157,35 @@ async def test_a_trigger_for_a_date_makes_up_only_for_the_hosts_that_failed(quic
     for expected in ("b", "abc"):
         await trigger(quick, fire_time=time)
         assert await work(quick, hosts) == expected
+
+
+@pytest.mark.parametrize(("method", "action"), [("DELETE", ""), ("POST", "/drain")])
+async def test_a_retry_succeeds_once_the_host_that_failed_is_out_of_service(quick, method, action):
+    hosts = await set_up(quick, HOURLY)
+    failed = await fail_on(quick, hosts, HOURLY, "b")
+    assert (await quick.api.client.request(method, f"{RUNNERS}/b{action}")).is_success
+    del hosts["b"]
+    retry = await quick.api.ask("POST", f"{EXECUTIONS}/{failed['id']}/retry", status=202)
+    assert await work(quick, hosts) == ""
+    await quick.advance(MINUTE)
+    done = await quick.get(retry.json()["id"])
+    assert (done["state"], await quick.troubles()) == ("succeeded", [])
+    assert done["latest_attempt"]["warning"].startswith("nothing ran")
+
+
+@pytest.mark.parametrize(("fixed", "expected"), [("b", "c"), ("bc", "")])
+async def test_a_repair_leaves_out_a_host_on_which_a_narrowed_run_did_that_date(
+    lab, fixed, expected
+):
+    hosts = await set_up(lab, HOURLY, delivery="at_most_once")
+    time = (await fail_on(lab, hosts, HOURLY, "bc"))["fire_time"]
+    await trigger(lab, fixed, fire_time=time)
+    assert await work(lab, hosts) == fixed
+    await lab.api.ask("POST", f"{JOBS}/export/repairs", status=202, json={})
+    await advance_backfills(lab)
+    assert await work(lab, hosts) == expected
+    await lab.advance(MINUTE)
+    assert (await lab.api.get("/api/v1/undone"))["total"] == 0
 
 
 async def advance_backfills(lab):

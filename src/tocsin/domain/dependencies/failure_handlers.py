@@ -11,12 +11,12 @@ from msgspec.structs import replace
 
 from tocsin.domain.dependencies.graph import MAX_NAMED
 from tocsin.domain.dependencies.waits import await_parents
-from tocsin.domain.errors import Conflict, InvalidInput
+from tocsin.domain.errors import Conflict
 from tocsin.domain.executions.model import Execution, Reason, State, TriggerKind, close_execution
 from tocsin.domain.executions.run_context import update_context
 from tocsin.domain.executions.triggered_runs import manual_execution
 from tocsin.domain.instant import Millis, format_instant
-from tocsin.domain.jobs.model import Job, JobStatus
+from tocsin.domain.jobs.model import DeliveryMode, Job, JobSpec, JobStatus
 from tocsin.domain.jobs.parameter_patterns import matches
 from tocsin.domain.jobs.parameters import (
     MAX_VALUE,
@@ -70,15 +70,17 @@ def _describe_failure(failed: Execution, declared: Mapping[str, Parameter]) -> d
     return values
 
 
-def require_fit_handler(handler: Job) -> None:
-    """Raise ``InvalidInput`` if a job needs a parameter that no failure supplies."""
-    declared = handler.spec.params
+def find_unfitness(spec: JobSpec) -> str | None:
+    """Say why a job cannot be a failure handler, in words that follow its name."""
+    declared = spec.params
     for name in sorted(declared.keys() - with_defaults(declared, None).keys() - {*PARAMETERS}):
-        message = (
-            f"{handler.name} requires the parameter {name}; give that a default, since a failure "
-            f"supplies only {', '.join(PARAMETERS)}"
+        return (
+            f"requires the parameter {name}; give that a default, since a failure supplies only "
+            f"{', '.join(PARAMETERS)}"
         )
-        raise InvalidInput.of("on_failure", message, "conflict")
+    if spec.schedule.is_once and spec.delivery is DeliveryMode.AT_MOST_ONCE:
+        return "must run only once, but each failure would trigger it; use a job without a schedule"
+    return None
 
 
 def used_handler_error(name: str, users: Sequence[str]) -> Conflict:

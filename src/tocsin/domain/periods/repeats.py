@@ -176,7 +176,8 @@ def find_done_runners(period: Period) -> tuple[str, ...]:
     """Return the runners that have done their share of a period since its last whole success."""
     runs = takewhile(lambda run: run.state is not State.SUCCEEDED, period.runs)
     shares = (share for run in runs for attempt in run.attempts for share in attempt.shares.items())
-    return tuple(sorted({name for name, share in shares if share.get("status") == "succeeded"}))
+    done = {name for name, share in shares if share.get("status") == "succeeded"}
+    return tuple(sorted(done.union(period.done_singly)))
 
 
 def is_range_lost(execution: Execution, job: Job) -> bool:

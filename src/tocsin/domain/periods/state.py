@@ -150,6 +150,8 @@ class Period(Value, frozen=True, kw_only=True):
     """Whether the overlap policy dropped it, and no other run will do its work."""
     doubt: Doubt | None = None
     """Why its work may be done all the same. See ``doubts``."""
+    done_singly: tuple[str, ...] = ()
+    """The runners on which a narrowed trigger for its time has succeeded, while it is not done."""
     former_timezone: str | None = None
     """The time zone that gives it its date, if an edit has since given the job another."""
 

@@ -4,7 +4,8 @@ from collections.abc import Sequence
 
 from msgspec.structs import replace
 
-from tocsin.domain.deferred.attempts import DeferredRun, Phase, update_attempt
+from tocsin.domain.deferred.attempts import DeferredRun, Phase, WorkerResult, finish, update_attempt
+from tocsin.domain.executions.run_context import NO_CONTEXT
 from tocsin.domain.instant import SECOND, Millis
 from tocsin.domain.runners import command_runs
 from tocsin.domain.runners.command_runs import CommandResult, command_target, progress_by_runner
@@ -21,6 +22,7 @@ _RECENTLY: Millis = 15 * SECOND
 """A runner that is short of slots polls every second, so it was seen within this time."""
 
 _NAMED_RUNNERS = 3
+_NOT_RUN = "nothing ran, because every runner that is in service had already done this work"
 
 
 def unconfirmed_claims(run: DeferredRun, now: Millis) -> dict[str, str]:
@@ -74,6 +76,9 @@ def review_runners(run: DeferredRun, registered: Sequence[Runner], now: Millis) 
     if run.attempt.phase is Phase.WAITING:
         selected = [runner for runner in registered if runner.is_selected_by(target)]
         absent = [runner for runner in selected if command_runs.is_wanted_on(run, runner.name)]
+        if _is_done_on_the_rest(run, [runner.name for runner in selected if not runner.drained]):
+            result = WorkerResult(finished_at=run.attempt.started_at, details={"warning": _NOT_RUN})
+            return finish(run, result, now)
         if selected and not absent:
             waits_for = "a runner that was removed, or has lost the job's labels"
     else:
@@ -86,6 +91,13 @@ def review_runners(run: DeferredRun, registered: Sequence[Runner], now: Millis) 
             named[_NAMED_RUNNERS:] = [f"{more} more"]
         waits_for = f"the runner {(' and ' if target.all_runners else ' or ').join(named)}"
     return update_attempt(run, deferral=replace(run.attempt.deferral, waits_for=waits_for))
+
+
+def _is_done_on_the_rest(run: DeferredRun, in_service: Sequence[str]) -> bool:
+    """Whether the hosts that still lack a run's work have all left, and the others have done it."""
+    allowed = (run.execution.context or NO_CONTEXT).runners
+    names = [name for name in in_service if not allowed or name in allowed]
+    return bool(names) and not any(command_runs.is_wanted_on(run, name) for name in names)
 
 
 def _obstacle(runner: Runner, run: DeferredRun, target: CommandTarget, now: Millis) -> str:

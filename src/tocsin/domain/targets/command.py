@@ -144,9 +144,8 @@ class CommandTarget(Target, frozen=True, kw_only=True):
             # Without an exit status, the command has not started or was lost. The error says why.
             status = result or f"{key} {fingerprint(described.cause or '')}"
             key = program_failure_key(status, last_line)
-        warning = next(
-            (str(share["warning"]) for share in shares.values() if "warning" in share), None
-        )
+        reports = shares.values() or [attempt.details or {}]
+        warning = next((str(report["warning"]) for report in reports if "warning" in report), None)
         host = _format_hosts(shown)
         return replace(
             described,

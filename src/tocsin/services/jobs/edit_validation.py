@@ -73,8 +73,9 @@ class EditValidator(ScopedService):
             spec = await ParentFinder(self._store, self._scope).resolve(definition.spec, job)
             require_inherited_interval(spec, self._defaults.min_interval, job)
             definition = replace(definition, spec=spec)
+        handlers = HandlerFinder(self._store, self._scope)
+        await handlers.require_still_fit(job, definition.spec)
         if definition.spec.on_failure:
-            handlers = HandlerFinder(self._store, self._scope)
             spec = await handlers.resolve(definition.name, definition.spec, job)
             definition = replace(definition, spec=spec)
         limits = await self._namespace_limits.get()

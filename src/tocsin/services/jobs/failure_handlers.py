@@ -6,7 +6,7 @@ from typing import Protocol
 from msgspec.structs import replace
 
 from tocsin.domain.access.permissions import Action
-from tocsin.domain.dependencies.failure_handlers import require_fit_handler, used_handler_error
+from tocsin.domain.dependencies.failure_handlers import find_unfitness, used_handler_error
 from tocsin.domain.dependencies.graph import MAX_NAMED
 from tocsin.domain.errors import Forbidden, InvalidInput
 from tocsin.domain.jobs.model import Job, JobSpec, JobStatus
@@ -57,6 +57,13 @@ class HandlerFinder:
             names = sorted(job.name for job in users if self._scope.can_see(job))
             raise used_handler_error(handler.name, names)
 
+    async def require_still_fit(self, job: Job, spec: JobSpec) -> None:
+        """Raise ``InvalidInput`` if an edit would leave a handler unable to handle failures."""
+        reason = None if find_unfitness(job.spec) else find_unfitness(spec)
+        if reason and await self._store.list_handled_jobs(job, limit=1):
+            field = "schedule" if spec.params == job.spec.params else "params"
+            raise InvalidInput.of(field, f"this job is a failure handler, and {reason}", "conflict")
+
     async def _find(self, ref: str) -> Job | None:
         if ref not in self._found:
             job = (await self._store.resolve_jobs(self._scope.namespace, [ref])).get(ref)
@@ -74,7 +81,8 @@ class HandlerFinder:
             message = f"there is no job {ref!r}; create it first"
             raise InvalidInput.of("on_failure", message, "not_found")
         require_reach(scope, handler)
-        require_fit_handler(handler)
+        if reason := find_unfitness(handler.spec):
+            raise InvalidInput.of("on_failure", f"{handler.name} {reason}", "conflict")
         if handler.spec.schedule.is_on_demand and not scope.sees_all_jobs:
             # Its success starts its followers.
             walk = FollowerWalk(self._store, handler, None, unscheduled=True)

@@ -70,6 +70,7 @@ _OF_PERIODS = union_all(
     _RERUNS.where(_run.original_fire_time.in_(bindparam("times", expanding=True))),
     _RERUNS.where(_run.original_fire_time.is_(None)),  # The retries of 0.1.0.
 )
+_WHOLE = select(executions).where(in_ids(_run.id))
 _FIRST_BY_ID = _RUNS.where(in_ids(_run.id), *_IS_FIRST)
 _RERUNS_OF_JOBS = _RUNS.where(in_ids(_run.job_id), *_IS_RERUN)
 _RECENT_RERUNS = union_all(
@@ -170,6 +171,13 @@ def load_runs(conn: Connection, job_id: str, keys: Collection[PeriodKey]) -> lis
         times = sorted({key.time for key in part})
         found += _fetch(conn, _OF_PERIODS, job_id, times[0], ids=ids, times=times)
     return found
+
+
+def load_whole_runs(conn: Connection, ids: Collection[str]) -> list[Execution]:
+    """Load runs by id, with the attempts that the other queries omit from a success."""
+    return [
+        run for part in sorted_chunks(ids) for run in _decode(conn.execute(_WHOLE, {"ids": part}))
+    ]
 
 
 def load_runs_of_jobs(

@@ -13,7 +13,7 @@ from tocsin.domain.executions.run_context import NO_CONTEXT
 from tocsin.domain.executions.since_windows import period_start, window_includes
 from tocsin.domain.instant import HOUR, MAX_INSTANT, SECOND, Millis
 from tocsin.domain.jobs.model import Job
-from tocsin.domain.periods.identity import PeriodKey, group_by_period
+from tocsin.domain.periods.identity import PeriodKey, group_by_period, params_variant
 from tocsin.domain.periods.marks import Pause
 from tocsin.domain.periods.starts import PastSchedule, find_schedule_at, was_scheduled
 from tocsin.domain.periods.state import (
@@ -33,6 +33,7 @@ from tocsin.store.sql.executions.period_runs import (
     load_earliest_period,
     load_scheduled_runs,
     load_skipped_ranges,
+    load_whole_runs,
     load_windows,
 )
 from tocsin.store.sql.executions.tables import job_windows
@@ -94,13 +95,33 @@ def load_periods(
         for key in set(list_unstarted(job)).intersection(orphans):
             evidence[key] = replace(evidence[key], unplanned=True)
     _add_causes_of_drops(conn, job, evidence, [key for key in undecided if key.is_regular])
+    narrowed = [run for run in runs if run.is_narrowed]
     for key in undecided:
         period = derive_period(job, key, evidence[key])
         if period.reason is Cause.EXPECTED:
             due = key.time + job.spec.schedule.jitter
             period = replace(period, check_at=max(now, due) + UNPLANNED_RECHECK)
+        if not key.variant and (singly := _find_done_singly(conn, job, period, narrowed)):
+            period = replace(period, done_singly=singly)
         periods[key] = period
     return periods
+
+
+def _find_done_singly(
+    conn: Connection, job: Job, period: Period, narrowed: Sequence[Execution]
+) -> tuple[str, ...]:
+    """Return the runners on which narrowed runs have done a period's usual work since it ran."""
+    began = min((run.fire_time for run in period.runs), default=0)
+    ids = [
+        run.id
+        for run in narrowed
+        if run.original_fire_time == period.key.time
+        and run.fire_time >= began
+        and not params_variant(job.spec, (run.context or NO_CONTEXT).params)
+    ]
+    attempts = (attempt for run in load_whole_runs(conn, ids) for attempt in run.attempts)
+    shares = (share for attempt in attempts for share in attempt.shares.items())
+    return tuple(sorted({name for name, share in shares if share.get("status") == "succeeded"}))
 
 
 def _omit_records_of_pauses(
