@@ -27,7 +27,8 @@ NOT_AGED = {
     "filled by test_old_jobs.py": "jobs job_tags health",
     "rows of a job, deleted with it": (
         "timers job_capabilities job_deadlines job_hooks job_parents job_windows history_marks "
-        "success_gaps past_schedules past_pauses period_marks expired_undone_periods"
+        "success_gaps past_schedules past_pauses period_marks expired_undone_periods "
+        "failure_handlers"
     ),
     "rows of another resource, deleted with it": (
         "number_histories "

@@ -81,7 +81,7 @@ def released_code(release, folder):
 def _extract(release, folder):
     archive = subprocess.run(
         ["git", "archive", COMMITS[release], "src"],
-        cwd=HERE.parents[1],
+        cwd=HERE.parents[2],
         capture_output=True,
         check=False,
     )

@@ -91,6 +91,17 @@ async def parent_edit(site, api):
     return request, observe, ([(["renamed"], "2027-01-12T00:30:00Z")] * 5, 6)
 
 
+async def handler_rename(site, api):
+    async def observe():
+        handlers = [(await api.get(f"{JOBS}/{name}"))["on_failure"] for name in "abcde"]
+        return handlers, await count_audited(api, "job.update")
+
+    await site.job("alarm")
+    for name in "abcde":
+        await site.job(name, on_failure="alarm")
+    return site.patch("alarm", name="renamed"), observe, (["renamed"] * 5, 6)
+
+
 async def audit(site, api):
     async def observe():
         entries = await items(api, f"{API}/audit", action="job.update")
