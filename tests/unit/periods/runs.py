@@ -22,7 +22,7 @@ JOB = job("bill", every(HOUR), created_at=NOW - DAY, delivery=DeliveryMode.AT_MO
 KEY = PeriodKey(NOW)
 TIMEOUT = attempt(error_kind=ErrorKind.TIMEOUT)
 
-_ENDINGS = {
+ENDINGS = {
     "succeeded": {"state": State.SUCCEEDED},
     "failed": {"state": State.FAILED, "attempts": (failed_attempt(),)},
     "timed_out": {"state": State.FAILED, "attempts": (TIMEOUT,)},
@@ -39,7 +39,7 @@ def run(ending, minute=0, **fields):
     start = NOW + minute * MINUTE
     retry = {"trigger": TriggerKind.RETRY, "original_fire_time": NOW} if minute else {}
     return execution(
-        JOB, start, **{"finished_at": start + SECOND, **retry, **_ENDINGS[ending], **fields}
+        JOB, start, **{"finished_at": start + SECOND, **retry, **ENDINGS[ending], **fields}
     )
 
 
