@@ -218,7 +218,7 @@ class Facts(PeriodReader):
 
     def find_periods_of(self, job, runs):
         groups = group_by_period(job.spec, [*runs, *self._records[job.id].runs])
-        return {run.id: key for key, group in groups.items() for run in group}
+        return {run.id: key for key, group in groups.items() for run in group if run in runs}
 
     def find_keys(self, job, first, last, *, limit, unsettled=False):
         stored = self._records[job.id].runs

@@ -52,3 +52,18 @@ def test_a_long_range_lists_its_newest_times():
         last - MINUTE,
         last,
     ]
+
+
+@pytest.mark.parametrize(
+    ("times", "packed"),
+    [
+        ([5], ((5, 1, 1),)),
+        ([5, 8], ((5, 3, 2),)),
+        ([5, 8, 11, 14], ((5, 3, 4),)),
+        ([5, 8, 10], ((5, 3, 2), (10, 1, 1))),
+        ([5, 8, 12, 14, 16], ((5, 3, 2), (12, 2, 3))),
+        ([5, 5], ((5, 1, 1), (5, 1, 1))),
+    ],
+)
+def test_evenly_spaced_times_share_a_series(times, packed):
+    assert pack_times(times) == packed

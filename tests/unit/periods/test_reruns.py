@@ -1,0 +1,201 @@
+"""Which periods a retry, backfill or repair takes, and what their new runs keep."""
+
+import pytest
+
+from tests.support.build import HOUR, MINUTE, SECOND, failed_attempt
+from tests.unit.periods.facts import (
+    DAILY,
+    EVERY,
+    HOURLY,
+    LATEST,
+    NOW,
+    STRICT,
+    TOMORROW,
+    YESTERDAY,
+    Facts,
+    T,
+    job,
+    key_of,
+    marked,
+    ran,
+    retried,
+    triggered,
+)
+from tocsin.domain.executions.model import TriggerKind
+from tocsin.domain.executions.run_context import RunContext
+from tocsin.domain.periods.identity import PeriodKey
+from tocsin.domain.periods.repeats import (
+    Repeat,
+    find_covering_run,
+    find_done_runners,
+    find_duplicate_run,
+    find_repeats,
+    omit_further_tries,
+    repeat_context,
+)
+from tocsin.domain.periods.reruns import Consent, build_rerun, find_exclusion_reason, join_period
+
+C = T + HOUR
+EXTRA, HELD = triggered("succeeded", NOW), marked("moved", at=T - 1)
+
+
+def period(*runs, **values):
+    return Facts(job(DAILY, *runs, **values)).period()
+
+
+@pytest.mark.parametrize(
+    ("found", "consent", "reason"),
+    [
+        (period(ran("running")), {"settled": True}, "IN_PROGRESS"),
+        (period(ran("succeeded")), {}, "SETTLED"),
+        (period(ran("succeeded")), {"settled": True, "at": T}, None),
+        (period(ran("skipped")), {}, "SETTLED"),
+        (period(ran("timed_out"), **STRICT), {}, "UNCERTAIN"),
+        (period(ran("timed_out"), **STRICT), {"uncertain": True}, None),
+        (period(ran("skipped"), marks=HELD), {}, "UNCERTAIN"),
+        (period(ran("skipped"), marks=HELD), {"uncertain": True}, None),
+        (period(evidence={"expired": True}), {}, "UNKNOWN"),
+        (period(evidence={"expired": True}), {"unknown": True}, None),
+        (period(ran("misfired")), {}, None),
+        (period(ran("failed")), {"in_doubt": False, "at": T}, None),
+        (period(ran("failed"), EXTRA, **EVERY), {}, None),
+        (period(ran("failed"), EXTRA, **EVERY), {"at": T}, None),
+        (period(ran("failed"), EXTRA, **EVERY), {"in_doubt": False}, "IN_DOUBT"),
+        (period(ran("failed"), EXTRA, **EVERY), {"later_doubts": False}, None),
+        (period(ran("failed"), EXTRA, **EVERY), {"later_doubts": False, "at": NOW + 1}, None),
+        (period(ran("failed"), EXTRA, **EVERY), {"later_doubts": False, "at": NOW - 1}, "IN_DOUBT"),
+        (period(ran("timed_out")), {"later_doubts": False, "at": T}, None),
+    ],
+)
+def test_a_period_is_left_out_unless_the_request_consents(found, consent, reason):
+    excluded = find_exclusion_reason(found, Consent(**{"at": NOW, **consent}))
+    assert (excluded and excluded.name) == reason
+
+
+@pytest.mark.parametrize("before", [None, ran("failed", input="{}")])
+def test_a_rerun_is_due_now_and_has_the_body_of_the_run_before_it(before):
+    options = {"trigger": TriggerKind.RETRY, "context": None, "salt": "", "now": NOW}
+    run = build_rerun(job().subject, period(), before, **options)
+    assert (run.due, run.logical_time) == (NOW, T)
+    assert (run.retry_of, run.input) == ((before.id, "{}") if before else (None, None))
+
+
+@pytest.mark.parametrize(
+    ("earlier", "key"),
+    [
+        ([], ran("failed").id),
+        ([ran("failed", period_key="first")], "first"),
+        ([ran("misfired", period_key="range", skipped_count=2)], ran("failed").id),
+        ([ran("succeeded")], retried("pending").id),
+    ],
+)
+def test_a_rerun_keeps_the_periods_key_unless_it_repeats_a_success(earlier, key):
+    assert join_period(retried("pending"), period(*earlier), job().subject, []).period_key == key
+
+
+def test_a_retry_takes_each_period_once_with_its_newest_run():
+    first, second = ran("failed"), retried("failed", NOW)
+    skipped = ran("misfired", C, skipped_until=C + HOUR, skipped_count=2)
+    lost = ran("misfired", YESTERDAY, skipped_until=T - HOUR, skipped_count=2)
+    facts = Facts(job(HOURLY, first, second, skipped))
+    found = find_repeats(facts, [second, skipped, lost, first], {"pay": facts.job})
+    assert [(run, own.key.time) for run, own in found] == [
+        (second, T),
+        (skipped, C),
+        (skipped, C + HOUR),
+    ]
+
+
+@pytest.mark.parametrize(
+    ("runs", "values", "with_period", "is_kept"),
+    [
+        ([ran("failed")], EVERY, False, False),
+        ([ran("failed")], LATEST, False, True),
+        ([ran("succeeded")], EVERY, True, True),
+        ([ran("failed", finished_at=C)], EVERY, False, False),
+        ([ran("failed", finished_at=C + 1)], EVERY, False, True),
+        ([ran("running")], EVERY, False, True),
+        ([ran("failed"), retried("succeeded", C - MINUTE)], EVERY, False, True),
+        ([ran("misfired")], EVERY, False, True),
+        ([ran("misfired")], EVERY, True, False),
+    ],
+)
+def test_an_extra_run_after_a_failure_is_a_further_try_of_it(runs, values, with_period, is_kept):
+    extra = triggered("failed", C)
+    facts = Facts(job(DAILY, *runs, extra, **values))
+    own = [Repeat(runs[0], facts.period())] if with_period else []
+    repeats = [*own, Repeat(extra, facts.period(key_of(extra)))]
+    assert omit_further_tries(facts, repeats, {"pay": facts.job}) == (repeats if is_kept else own)
+
+
+def test_the_run_that_excludes_a_period_is_the_deciding_one_or_else_the_newest():
+    done, failed, consent = ran("succeeded"), retried("cancelled"), Consent(NOW)
+    assert find_covering_run(period(done, failed), consent) == done
+    assert find_covering_run(period(failed, marks=marked("done")), consent) == failed
+    assert find_covering_run(period(ran("failed")), consent) is None
+
+
+@pytest.mark.parametrize(
+    ("before", "other", "is_duplicate"),
+    [
+        (ran("failed"), retried("running"), True),
+        (ran("failed"), retried("waiting"), False),
+        (ran("failed"), retried("failed"), False),
+        (ran("succeeded"), retried("succeeded"), False),
+        (ran("failed", finished_at=C + SECOND), retried("succeeded"), True),
+    ],
+)
+def test_a_retry_duplicates_a_run_under_way_or_a_success_since(before, other, is_duplicate):
+    assert find_duplicate_run(before, period(before, other)) == (other if is_duplicate else None)
+
+
+def shares(**statuses):
+    runners = {name: {"status": status} for name, status in statuses.items()}
+    return (failed_attempt(details={"runners": runners}),)
+
+
+HALF_DONE, PARAMS = shares(a="succeeded", b="failed", c="unsent"), {"region": "eu"}
+VARIANT = PeriodKey(T, variant="abc")
+
+
+@pytest.mark.parametrize(
+    ("before", "key", "context"),
+    [
+        (ran("failed"), T, None),
+        (ran("failed", repair=True, covers=(), at_most_once=True, handler_run="1"), T, None),
+        (
+            ran("failed", since=YESTERDAY, nominal_time=C),
+            T,
+            RunContext(since=YESTERDAY, nominal_time=C),
+        ),
+        (ran("failed", attempts=HALF_DONE), T, RunContext(done_runners=("a",))),
+        (ran("succeeded", attempts=HALF_DONE), T, None),
+        (ran("failed", params=PARAMS), T, RunContext(params=PARAMS, for_children=True)),
+        (
+            ran("failed", params=PARAMS, partial=True, variant="abc"),
+            VARIANT,
+            RunContext(params=PARAMS, partial=True, variant="abc"),
+        ),
+        (ran("failed", input="{}"), VARIANT, None),
+        (ran("failed", partial=True), T, None),
+        (
+            ran("failed", trigger_id="1", origin="load"),
+            PeriodKey(T, "1"),
+            RunContext(trigger_id="1", origin="load"),
+        ),
+        (ran("misfired", skipped_count=2, nominal_time=C), T, RunContext(nominal_time=C)),
+        (ran("misfired", skipped_count=2, nominal_time=C), TOMORROW, None),
+        (ran("misfired", skipped_count=2, since=C), TOMORROW, RunContext(since=C)),
+    ],
+)
+def test_what_a_new_run_keeps_from_an_earlier_one(before, key, context):
+    facts = Facts(job(DAILY, before))
+    assert repeat_context(facts.job, before, facts.period(key)) == context
+
+
+def test_runners_count_as_done_only_since_the_last_whole_success():
+    whole, half = (
+        ran("succeeded", attempts=shares(b="succeeded")),
+        retried("failed", attempts=HALF_DONE),
+    )
+    assert find_done_runners(period(whole, half)) == ("a",)

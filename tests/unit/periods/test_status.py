@@ -1,0 +1,178 @@
+"""The status of a period whose run was dropped, held back or done by a window (``state``)."""
+
+import pytest
+
+from tests.support.build import HOUR, MINUTE, SECOND, every, failed_attempt
+from tests.unit.periods.facts import (
+    DAILY,
+    NOW,
+    ON_DEMAND,
+    ONCE,
+    POLLS,
+    SINCE,
+    YESTERDAY,
+    Facts,
+    T,
+    daily,
+    job,
+    key_of,
+    marked,
+    need,
+    ran,
+    retried,
+    triggered,
+)
+from tocsin.domain.dependencies.model import ParentWait
+from tocsin.domain.executions.model import Reason
+from tocsin.domain.periods.state import creation_order
+
+C = T + HOUR
+OWED, HELD = {"evidence": {"owed_since": YESTERDAY}}, {"marks": marked("moved", at=T - 1)}
+
+
+def waited(minutes, extra=0):
+    return ran("overlap", wait=ParentWait(since=T + minutes * MINUTE + extra))
+
+
+@pytest.mark.parametrize(
+    ("record", "state", "status", "reason"),
+    [
+        (job(), "dropped", "skipped", "no_run"),
+        (job(created_at=T - 1), "dropped", "skipped", "no_run"),
+        (job(created_at=T), "dropped", "skipped", "before_creation"),
+        (job(created_at=C, **OWED), "dropped", "skipped", "before_creation"),
+        (job(**OWED), "dropped", "check", "paused"),
+        (job(ON_DEMAND), "dropped", "not_done", "not_started"),
+        (job(daily(7)), "unknown", "check", "schedule_changed"),
+        (job(evidence={"unplanned": True}, skipped_fire_at=T), "waived", "skipped", "requested"),
+        (
+            job(evidence={"unplanned": True}, skipped_fire_at=C),
+            "in_progress",
+            "in_progress",
+            "expected",
+        ),
+        (
+            job(evidence={"unplanned": True}, skipped_fire_at=T - 1),
+            "in_progress",
+            "in_progress",
+            "expected",
+        ),
+        (job(DAILY, ran("skipped")), "waived", "skipped", "requested"),
+        (job(DAILY, ran("not_needed")), "waived", "skipped", "not_needed"),
+        (job(DAILY, ran("misfired")), "dropped", "check", "misfire"),
+        (job(DAILY, ran("changed")), "dropped", "check", "changed"),
+        (job(DAILY, ran("paused", finished_at=T)), "dropped", "not_done", "paused"),
+        (job(DAILY, ran("restored")), "uncertain", "check", "restored"),
+        (job(DAILY, ran("gave_up")), "open", "not_done", "upstream"),
+        (
+            job(DAILY, retried("gave_up"), evidence={"expired": True}),
+            "open",
+            "not_done",
+            "upstream",
+        ),
+        (job(DAILY, ran("succeeded"), retried("gave_up")), "open", "check", "upstream"),
+        (job(DAILY, ran("succeeded"), retried("skipped")), "done", "done", "succeeded"),
+        (job(DAILY, ran("cancelled")), "open", "check", "cancelled"),
+        (
+            job(DAILY, ran("cancelled", attempts=(failed_attempt(),))),
+            "open",
+            "not_done",
+            "cancelled",
+        ),
+        (job(DAILY, ran("queue_full")), "dropped", "not_done", "queue_full"),
+        (job(DAILY, retried("queue_full")), "open", "not_done", "queue_full"),
+        (job(ON_DEMAND, ran("queue_full")), "open", "not_done", "queue_full"),
+        (job(DAILY, ran("waiting")), "in_progress", "in_progress", "waiting"),
+        (job(DAILY, ran("blocked")), "in_progress", "in_progress", "blocked"),
+        (job(DAILY, ran("running"), retried("waiting")), "in_progress", "in_progress", "running"),
+        (job(DAILY, ran("skipped"), **HELD), "dropped", "check", "moved"),
+        (job(DAILY, ran("failed"), **HELD), "open", "not_done", "failed"),
+        (job(DAILY, ran("misfired"), **HELD), "dropped", "check", "misfire"),
+        (job(DAILY, ran("skipped"), marks=marked("moved", at=T)), "waived", "skipped", "requested"),
+        (job(DAILY, ran("paused"), marks=marked("extra_run")), "open", "check", "extra_run"),
+        (job(marks=marked("restored")), "uncertain", "check", "restored"),
+        (
+            job(DAILY, ran("failed", finished_at=C), marks=marked("done", at=C)),
+            "done",
+            "done",
+            "marked",
+        ),
+        (
+            job(DAILY, ran("failed", finished_at=C), marks=marked("done", at=C - 1)),
+            "open",
+            "not_done",
+            "failed",
+        ),
+        (job(DAILY, ran("failed"), ran("succeeded", C, since=T - 1)), "done", "done", "window"),
+        (
+            job(
+                DAILY,
+                retried("failed", C + MINUTE),
+                ran("succeeded", C, since=T - 1, finished_at=NOW),
+            ),
+            "done",
+            "done",
+            "window",
+        ),
+        (
+            job(DAILY, retried("failed", NOW), ran("succeeded", C, since=T - 1)),
+            "open",
+            "not_done",
+            "failed",
+        ),
+    ],
+)
+def test_the_evidence_gives_a_period_its_state_status_and_reason(record, state, status, reason):
+    period = Facts(record).period()
+    assert (period.state, period.status, period.reason) == (state, status, reason)
+
+
+@pytest.mark.parametrize(
+    ("record", "status"),
+    [
+        (job(DAILY, ran("overlap")), "not_done"),
+        (job(every(HOUR), ran("overlap")), "not_done"),
+        (job(every(HOUR - 1), ran("overlap")), "skipped"),
+        (job(ONCE, ran("overlap")), "not_done"),
+        (job(DAILY, ran("overlap"), evidence={"schedule": POLLS}), "skipped"),
+        (job(DAILY, ran("overlap"), **SINCE), "skipped"),
+        (job(ON_DEMAND, ran("overlap"), **SINCE), "not_done"),
+        (job(DAILY, ran("aborted", reason=Reason.REPLACED)), "skipped"),
+        (job(POLLS, ran("overlap", finished_at=T + MINUTE)), "skipped"),
+        (job(POLLS, ran("overlap", finished_at=T + MINUTE + 1)), "check"),
+        (job(POLLS, ran("cancelled", reason=Reason.REPLACED, finished_at=C)), "skipped"),
+        (job(POLLS, waited(10)), "skipped"),
+        (job(POLLS, waited(10, 1)), "check"),
+    ],
+)
+def test_an_overlap_skips_a_period_only_if_the_next_run_makes_up_for_it(record, status):
+    assert Facts(record).period().status == status
+
+
+@pytest.mark.parametrize(("extra", "status"), [(True, "skipped"), (False, "not_done")])
+def test_an_overlap_loses_a_delivery_but_not_an_extra_run(extra, status):
+    run = triggered("overlap", T, extra=extra)
+    again = retried("overlap", retry_of=run.id)
+    assert Facts(job(POLLS, run, again)).period(key_of(run)).status == status
+
+
+@pytest.mark.parametrize(
+    ("upgraded_at", "status"), [(None, "skipped"), (T + 1, "skipped"), (T, "not_done")]
+)
+def test_an_overlap_from_before_the_upgrade_keeps_its_status(upgraded_at, status):
+    assert Facts(job(DAILY, ran("overlap")), upgraded_at=upgraded_at).period().status == status
+
+
+@pytest.mark.parametrize(("ending", "is_unmet"), [("gave_up", True), ("failed", False)])
+def test_a_period_has_the_needs_of_its_newest_run_that_recorded_any(ending, is_unmet):
+    needs = (need(period=T, met=not is_unmet),)
+    first = ran(ending, wait=ParentWait(since=T, needs=needs), origin="load")
+    period = Facts(job(DAILY, first, retried("paused", wait=ParentWait(since=C)))).period()
+    assert (period.needs, period.origin) == (needs, "load")
+    assert period.unmet == (needs if is_unmet else ())
+
+
+def test_a_run_that_a_parent_starts_is_as_new_as_its_wait():
+    late = ran("failed", wait=ParentWait(since=NOW), finished_at=NOW + SECOND)
+    earlier = retried("succeeded", C)
+    assert sorted([late, earlier], key=creation_order) == [earlier, late]
