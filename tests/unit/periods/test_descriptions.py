@@ -21,9 +21,8 @@ from tocsin.domain.executions.model import ErrorKind
 from tocsin.domain.periods.descriptions import describe_period, format_period
 
 C = T + HOUR
-BROKEN = {
-    "attempts": (failed_attempt(), attempt(2, error_kind=ErrorKind.EXPECT, error="rows is 0"))
-}
+OUT_OF_BOUNDS = attempt(3, error_kind=ErrorKind.EXPECT, error="rows is 0")
+BROKEN = {"attempts": (failed_attempt(), failed_attempt(2), OUT_OF_BOUNDS)}
 OWED = {"owed_since": YESTERDAY}
 
 

@@ -14,6 +14,7 @@ from tests.unit.periods.facts import (
     YESTERDAY,
     Facts,
     T,
+    daily,
     job,
     key_of,
     marked,
@@ -30,6 +31,7 @@ from tocsin.domain.periods.repeats import (
     find_done_runners,
     find_duplicate_run,
     find_repeats,
+    is_range_lost,
     omit_further_tries,
     repeat_context,
 )
@@ -199,3 +201,7 @@ def test_runners_count_as_done_only_since_the_last_whole_success():
         retried("failed", attempts=HALF_DONE),
     )
     assert find_done_runners(period(whole, half)) == ("a",)
+
+
+def test_a_single_run_is_no_lost_range_whatever_the_schedule():
+    assert not is_range_lost(ran("misfired"), job(daily(7)).subject)
