@@ -4,8 +4,22 @@ import pytest
 
 from tests.support.build import DAY, HOUR, MINUTE, NOW, cron, every
 from tests.support.monitors.monitors import Watching
+from tests.support.monitors.states import (
+    ADAPTER,
+    CHECK_IN,
+    assert_update,
+    down_with,
+    hourly,
+    minute,
+    monitor_state,
+    open_run,
+    sent,
+    unproven,
+    unresolved,
+)
 from tocsin.domain.alerts.incident import AlertType
 from tocsin.domain.alerts.signal import SignalKind
+from tocsin.domain.monitors.apply_report import apply_report
 from tocsin.domain.monitors.model import Health
 from tocsin.domain.monitors.state import ReportStatus
 
@@ -140,3 +154,299 @@ def test_a_run_that_waits_for_its_retry_needs_no_heartbeats():
     )
     assert watching.look(NOW + HOUR).health == "up"
     assert watching.start(NOW + HOUR, "a").look(NOW + HOUR + MINUTE).state.trouble == "stale"
+
+
+def apply_to(state, report, **fields):
+    return apply_report(hourly(**fields), monitor_state(**state), report)
+
+
+@pytest.mark.parametrize(
+    ("earlier", "report", "expected"),
+    [
+        (None, sent("failed", error="crash"), unresolved(since=NOW, error="crash")),
+        (unresolved(), sent("failed"), unresolved(count=2)),
+        (unresolved("missed", count=4), sent("failed"), unresolved(since=NOW)),
+        (unresolved(), sent("succeeded"), None),
+        (unresolved(), sent("started"), unresolved()),
+        (unresolved(), sent("ended"), unresolved()),
+        (unresolved("missed"), sent("ended"), None),
+        (unresolved("missed"), sent("started"), unresolved("missed")),
+    ],
+)
+def test_a_paused_monitor_remembers_only_whether_its_problem_lasts(earlier, report, expected):
+    assert_update(
+        apply_to({"health": "paused", "unresolved": earlier}, report),
+        {"health": "paused", "unresolved": expected, "report.ignored": True},
+    )
+
+
+@pytest.mark.parametrize(
+    ("fields", "state", "report", "expected"),
+    [
+        (
+            {"resume_on_report": True},
+            {"health": "paused"},
+            sent("succeeded"),
+            {"changes": ["unknown", "up"], "due_at": minute(60)},
+        ),
+        (CHECK_IN, {}, sent("succeeded", hint="bad zone"), {"advice": "bad zone"}),
+        (CHECK_IN, {"advice": "old"}, sent("succeeded", hint=""), {"advice": None}),
+        (CHECK_IN, {"advice": "old"}, sent("succeeded"), {"advice": "old"}),
+        ({}, {}, sent("succeeded", hint="bad zone"), {"advice": None, "report": None}),
+        ({}, {}, sent("started", hint="a pipe"), {"advice": "a pipe"}),
+        (
+            {"post_only": True},
+            {},
+            sent("failed", method="GET"),
+            {"health": "up", "report.ignored": True},
+        ),
+        (
+            {"success_codes": (3,), "shortest_run": HOUR},
+            {},
+            sent("failed", exit_status=3, duration=1),
+            {"report.status": "failed"},
+        ),
+        (
+            {"expect": ("rows>=1",)},
+            {},
+            sent("succeeded", body=b"rows=1"),
+            {"measurement.succeeded": True},
+        ),
+        ({}, {"details": "old"}, sent("log", pending=True), {"pending_at": NOW, "details": "old"}),
+        (
+            {},
+            {"details": "old"},
+            sent("log", pending=True, client_time=minute(-1), details="new"),
+            {"pending_at": minute(-1), "details": "new"},
+        ),
+        ({}, {}, sent("log"), {"pending_at": None}),
+        ({}, {"health": "paused"}, sent("log", pending=True), {"pending_at": None}),
+        (
+            {},
+            {"seen_at": NOW},
+            sent("log", pending=True, queued=True, delay=1),
+            {"pending_at": None},
+        ),
+        ({}, {"health": "new"}, sent("started"), {"health": "up"}),
+        (ADAPTER, {"health": "new"}, sent("started"), {"health": "new"}),
+        (
+            {},
+            {"health": "unknown", "unresolved": unresolved(), "wait_until": minute(9)},
+            sent("started"),
+            {"health": "unknown", "wait_until": None},
+        ),
+        (
+            {},
+            {},
+            sent("log", run="a", will_retry=True),
+            {"runs.0.awaits_retry": True, "runs.0.has_heartbeat": False, "failures": 0},
+        ),
+        ({}, {}, sent("log", run="a", part="b", will_retry=True), {"runs": ()}),
+        (
+            {},
+            {"health": "unknown", "unproven": unproven(has_warned=True)},
+            sent("succeeded"),
+            {"health": "up", "warning_signs": ["up"]},
+        ),
+    ],
+)
+def test_a_report_changes_only_what_it_is_about(fields, state, report, expected):
+    assert_update(apply_to(state, report, **fields), expected)
+
+
+@pytest.mark.parametrize(
+    ("fields", "run", "report", "expected"),
+    [
+        (
+            {},
+            {},
+            sent("started", minute(2) - 1, run="a"),
+            {"runs.0.has_heartbeat": False, "runs.0.seen_at": minute(2) - 1},
+        ),
+        ({}, {}, sent("started", minute(2), run="a"), {"runs.0.has_heartbeat": True}),
+        (
+            {},
+            {},
+            sent("started", minute(3), run="a"),
+            {"runs.0.has_heartbeat": True, "runs.0.started_at": NOW},
+        ),
+        ({}, {"has_heartbeat": True}, sent("started", minute(1), run="a"), {"beat_at": minute(1)}),
+        (
+            {},
+            {"expired": True},
+            sent("started", minute(1), run="a"),
+            {"beat_at": minute(1), "runs.0.expired": False},
+        ),
+        (
+            ADAPTER,
+            {},
+            sent("started", minute(3), run="a"),
+            {"beat_at": None, "obstacle": "no quota"},
+        ),
+        (
+            {},
+            {"awaits_retry": True},
+            sent("started", minute(3), run="a"),
+            {"beat_at": None, "runs.0.awaits_retry": False},
+        ),
+        (
+            {},
+            {"blocked_at": minute(1)},
+            sent("started", minute(3), run="a"),
+            {"beat_at": None, "obstacle": None},
+        ),
+        (
+            {},
+            {"id": ""},
+            sent("started", minute(3)),
+            {"runs.0.restarted_at": minute(3), "began_at": minute(3)},
+        ),
+        (ADAPTER, {"id": ""}, sent("started", minute(3)), {"runs.0.restarted_at": minute(3)}),
+        ({}, {"id": ""}, sent("started", minute(3), continues=True), {"beat_at": minute(3)}),
+        ({"stale_after": HOUR}, {"id": ""}, sent("started", minute(3)), {"beat_at": minute(3)}),
+        (
+            {},
+            {"expired": True},
+            sent("heartbeat", minute(66) - 1, run="a"),
+            {"runs.0.expired": False},
+        ),
+        ({}, {"expired": True}, sent("heartbeat", minute(66), run="a"), {"runs.0.expired": True}),
+        ({}, {"expired": True}, sent("heartbeat", minute(67), run="a"), {"runs.0.expired": True}),
+        (
+            {},
+            {"awaits_retry": True},
+            sent("heartbeat", minute(67), run="a"),
+            {"runs.0.expired": False, "runs.0.awaits_retry": False},
+        ),
+    ],
+)
+def test_a_second_start_is_a_resend_an_attempt_a_restart_or_a_heartbeat(
+    fields, run, report, expected
+):
+    assert_update(
+        apply_to({"runs": (open_run(**run),), "obstacle": "no quota"}, report, **fields), expected
+    )
+
+
+@pytest.mark.parametrize(
+    ("trouble", "other_seen_at", "health"),
+    [
+        ("stale", minute(-1), "up"),
+        ("stale", NOW, "down"),
+        ("stale", minute(1), "down"),
+        ("silent", minute(-1), "up"),
+        ("overrun", minute(-1), "down"),
+    ],
+)
+def test_a_heartbeat_recovers_unless_another_run_of_the_alert_is_stale(
+    trouble, other_seen_at, health
+):
+    runs = tuple(
+        open_run(at, id=name, expired=True, has_heartbeat=True)
+        for name, at in (("b", other_seen_at), ("a", NOW))
+    )
+    assert (
+        apply_to(
+            down_with(trouble, since=minute(10), runs=runs), sent("heartbeat", minute(20), run="a")
+        ).state.health
+        == health
+    )
+
+
+@pytest.mark.parametrize(
+    ("state", "report", "expected"),
+    [
+        (
+            {},
+            sent("succeeded", duration=MINUTE),
+            {
+                "began_at": minute(-1),
+                "duration": MINUTE,
+                "durations.longest": MINUTE,
+                "warning_signs": [],
+            },
+        ),
+        ({"duration": 9}, sent("succeeded"), {"began_at": NOW, "duration": 9, "durations": None}),
+        (
+            {},
+            sent("failed", duration=MINUTE),
+            {"durations": None, "failed_runs": 1, "warning_signs": ["down"]},
+        ),
+        ({"failed_runs": 1}, sent("succeeded"), {"failed_runs": 2}),
+        ({"succeeded_at": minute(9)}, sent("succeeded"), {"succeeded_at": NOW}),
+        ({"succeeded_at": minute(-1)}, sent("succeeded", delay=HOUR), {"succeeded_at": minute(-1)}),
+        ({"failed_at": minute(9)}, sent("failed"), {"failed_at": NOW}),
+        ({}, sent("failed", manual=True), {"unproven": None, "began_at": None}),
+        ({"due_at": NOW}, sent("failed", host="web1"), {"unproven.count": 1, "hosts.failed": ("web1",)}),
+        (
+            down_with("failed", failed_at=NOW, failures=2, misses=2),
+            sent("succeeded"),
+            {"health": "up", "failures": 0, "misses": 0, "alerting": False},
+        ),
+        (
+            down_with("failed", failed_at=minute(-1)),
+            sent("succeeded", duration=MINUTE + 1),
+            {"health": "down"},
+        ),
+        (
+            down_with("missed", due_at=minute(-60)),
+            sent("succeeded", minute(6), delay=HOUR),
+            {"health": "up"},
+        ),
+        (
+            down_with("missed", due_at=minute(-60)),
+            sent("succeeded", minute(6) + 1, delay=HOUR),
+            {"health": "down"},
+        ),
+        (
+            down_with("overrun", runs=(open_run(minute(-90), expired=True, named_at=NOW),)),
+            sent("succeeded", run="b"),
+            {"health": "down"},
+        ),
+        (
+            down_with("failed", runs=(open_run(minute(-1)),)),
+            sent("succeeded", run="b"),
+            {"runs.0.expired": True, "runs.0.is_overtaken": True},
+        ),
+        (
+            down_with("failed", runs=(open_run(),)),
+            sent("succeeded", run="b"),
+            {"runs.0.expired": False, "runs.0.is_overtaken": False},
+        ),
+        (
+            down_with("failed", runs=(open_run(minute(-1), has_heartbeat=True),)),
+            sent("succeeded", run="b"),
+            {"runs.0.expired": False},
+        ),
+        (
+            {"runs": (open_run(),)},
+            sent("succeeded", run="b", duration=1),
+            {"runs.0.is_overtaken": False},
+        ),
+    ],
+)
+def test_a_result_records_its_run_and_recovers_only_if_nothing_else_is_wrong(
+    state, report, expected
+):
+    assert_update(apply_to(state, report), expected)
+
+
+@pytest.mark.parametrize(
+    ("state", "offsets"),
+    [
+        ({}, ()),
+        ({"succeeded_at": None}, (2,)),
+        ({"misses": 1}, (2,)),
+        ({"offsets": (2,)}, (2, 2)),
+        (down_with("missed"), (2,)),
+    ],
+)
+def test_a_success_is_compared_with_whole_hours_only_after_a_sign_of_trouble(state, offsets):
+    assert (
+        apply_to(
+            {"succeeded_at": NOW - DAY} | state,
+            sent("succeeded", minute(120)),
+            schedule=cron("0 0 * * *"),
+        ).state.offsets
+        == offsets
+    )

@@ -4,14 +4,27 @@ from dataclasses import replace
 
 import pytest
 
+from tests.support import build
 from tests.support.build import DAY, HOUR, MINUTE, NOW, SECOND, at, cron, every
 from tests.support.monitors.monitors import Watching, outage
+from tests.support.monitors.states import (
+    ADAPTER,
+    CHECK_IN,
+    assert_update,
+    down_with,
+    hourly,
+    minute,
+    monitor_state,
+    open_run,
+    unproven,
+)
 from tocsin.domain.alerts.incident import AlertType
 from tocsin.domain.alerts.signal import SignalKind
 from tocsin.domain.instant import parse_instant
-from tocsin.domain.monitors.deadlines import check_unless_queued, miss_deadline
+from tocsin.domain.monitors.deadlines import check_deadlines, check_unless_queued, miss_deadline
 from tocsin.domain.monitors.due_times import report_deadline
 from tocsin.domain.monitors.model import Health, MonitorSpec
+from tocsin.domain.monitors.state import Outage
 from tocsin.domain.schedule import Schedule
 
 NIGHTLY = cron("0 2 * * *")
@@ -335,3 +348,377 @@ def test_a_miss_does_not_wait_for_the_end_of_the_wait_after_an_outage():
     watching = Watching(every(HOUR), outage_wait=DAY).succeed(NOW)
     watching.look(NOW + 2 * HOUR, outage(NOW, NOW + 2 * HOUR)).look(NOW + 4 * HOUR)
     assert [signal.trouble for signal in watching.signals] == ["missed"]
+
+
+def check_at(now, fields, state, *outages):
+    before = monitor_state(**{"check_at": now} | state)
+    return check_deadlines(
+        hourly(**fields),
+        before,
+        now,
+        [Outage(start=minute(start), end=minute(end)) for start, end in outages],
+    )
+
+
+@pytest.mark.parametrize(
+    ("now", "fields", "state", "expected"),
+    [
+        (minute(6) - 1, {}, {}, {"health": "up", "check_at": minute(6)}),
+        (
+            minute(6),
+            {},
+            {},
+            {
+                "health": "down",
+                "misses": 1,
+                "missed_at": NOW,
+                "signals.0.since": NOW,
+                "overdue.since": NOW,
+            },
+        ),
+        (
+            minute(6),
+            {"misses": 2},
+            {},
+            {"health": "up", "misses": 1, "due_at": minute(60), "warning_signs": ["down"]},
+        ),
+        (minute(6), {"misses": 2}, {"misses": 2}, {"health": "down"}),
+        (minute(10), {"misses": 2, "schedule": build.at(NOW)}, {}, {"health": "down"}),
+        (
+            minute(6),
+            {},
+            {"health": "new"},
+            {"health": "new", "alerting": True, "signals.0.trouble": "never_reported"},
+        ),
+        (minute(6), {}, {"health": "new", "alerting": True}, {"signs": []}),
+        (minute(6), {}, {"health": "unknown", "alerting": True}, {"health": "down"}),
+        (
+            minute(6),
+            {"longest_run": DAY},
+            {"began_at": minute(-60), "runs": (open_run(minute(-60)),)},
+            {"health": "up", "due_at": minute(60)},
+        ),
+        (
+            minute(6),
+            {"longest_run": DAY},
+            {"began_at": minute(-70), "runs": (open_run(minute(-60)),)},
+            {"health": "down"},
+        ),
+        (
+            minute(126),
+            {},
+            down_with("failed"),
+            {
+                "misses": 3,
+                "missed_at": minute(120),
+                "signals.0.trouble": "missed",
+                "signals.0.since": NOW,
+            },
+        ),
+        (
+            minute(126) - 1,
+            {},
+            down_with("missed", misses=1, missed_at=NOW),
+            {"misses": 2, "signals.0.since": NOW},
+        ),
+        (minute(6), {"misses": 2}, down_with("failed"), {"misses": 1, "signs": []}),
+        (minute(6), {}, down_with("failed"), {"signs": ["down"]}),
+        (minute(6), ADAPTER, down_with("overrun", began_at=minute(-60)), {"signs": []}),
+        (
+            minute(6),
+            ADAPTER,
+            down_with("overrun", began_at=minute(-60), missed_at=minute(-60)),
+            {"signs": ["down"]},
+        ),
+        (minute(6), ADAPTER, down_with("failed", began_at=minute(-60)), {"signs": ["down"]}),
+        (minute(6), {}, down_with("overrun", began_at=minute(-60)), {"signs": ["down"]}),
+        (
+            minute(2),
+            {},
+            {"health": "unknown", "wait_until": minute(2)},
+            {"alerting": True, "signs": ["down"], "health": "unknown"},
+        ),
+        (minute(2), {}, {"health": "unknown", "wait_until": minute(1)}, {"signs": ["down"]}),
+        (minute(2), {}, {"health": "unknown", "wait_until": minute(3)}, {"signs": []}),
+        (
+            minute(2),
+            {},
+            {"health": "unknown", "wait_until": minute(2), "alerting": True},
+            {"signs": []},
+        ),
+        (
+            minute(6),
+            {},
+            {"health": "unknown", "wait_until": minute(6)},
+            {"health": "down", "signs": ["down"]},
+        ),
+        (
+            minute(7),
+            {},
+            {"health": "unknown", "wait_until": minute(7)},
+            {"signs": ["down", "down"]},
+        ),
+        (minute(2), {}, {"unproven": unproven(warn_at=minute(2))}, {"has_warned": True}),
+        (minute(2), {}, {"unproven": unproven(warn_at=minute(1))}, {"has_warned": True}),
+        (minute(2), {}, {"unproven": unproven(warn_at=minute(3))}, {"has_warned": False}),
+        (minute(2), {}, {"unproven": unproven()}, {"has_warned": False}),
+    ],
+)
+def test_each_deadline_applies_from_its_very_instant(now, fields, state, expected):
+    assert_update(check_at(now, fields, {"due_at": NOW} | state), expected)
+
+
+@pytest.mark.parametrize(
+    ("now", "fields", "run", "state", "expected"),
+    [
+        (minute(66) - 1, {}, {}, {}, {"health": "up"}),
+        (
+            minute(66),
+            {},
+            {},
+            {},
+            {
+                "trouble": "overrun",
+                "error": "a run did not end within 1h6m",
+                "failures": 1,
+                "failed_at": NOW,
+                "runs.0.is_counted": True,
+                "signals.0.since": NOW,
+                "is_estimate": False,
+                "failed_runs": 0,
+            },
+        ),
+        (
+            minute(66),
+            {},
+            {},
+            {"failures": 2, "failed_at": minute(5)},
+            {"failures": 2, "failed_at": minute(5), "runs.0.is_counted": False},
+        ),
+        (
+            minute(66),
+            {},
+            {},
+            down_with("failed", error="crash"),
+            {"error": "crash", "trouble": "failed", "signals.0.trouble": "overrun"},
+        ),
+        (
+            minute(66),
+            {},
+            {},
+            {"began_at": minute(5)},
+            {
+                "failed_runs": 1,
+                "error": "a run did not end within 1h6m; "
+                "another run has started, so it counts as lost",
+            },
+        ),
+        (minute(66), {}, {"named_at": minute(65)}, {}, {"signals.0.since": minute(66)}),
+        (minute(1), {"longest_run": 42_400}, {}, {}, {"error": "a run did not end within 42s"}),
+        (minute(1), {"longest_run": 400}, {}, {}, {"error": "a run did not end within 400ms"}),
+        (
+            minute(12),
+            {},
+            {"has_heartbeat": True, "seen_at": minute(2)},
+            {},
+            {"trouble": "stale", "error": "no heartbeat for 10m"},
+        ),
+        (
+            minute(8),
+            {},
+            {"blocked_at": minute(2), "obstacle": "no quota", "is_overtaken": True},
+            {},
+            {"trouble": "failed", "error": "no quota"},
+        ),
+        (
+            minute(63),
+            {},
+            {"usual_limit": 63 * MINUTE},
+            {},
+            {"is_estimate": True, "signals.0.since": NOW},
+        ),
+        (
+            minute(66),
+            {},
+            {"usual_limit": 2 * HOUR},
+            {},
+            {"is_estimate": False, "error": "a run did not end within 1h6m"},
+        ),
+        (
+            minute(63),
+            {"longest_run": 63 * MINUTE},
+            {"usual_limit": 63 * MINUTE},
+            {},
+            {"is_estimate": False},
+        ),
+        (
+            minute(63),
+            {},
+            {"usual_limit": 63 * MINUTE},
+            {"obstacle": "no quota"},
+            {"is_estimate": False},
+        ),
+        (
+            minute(121),
+            {"max_duration": 2 * HOUR},
+            {"usual_limit": HOUR},
+            {},
+            {"is_estimate": False},
+        ),
+        (
+            minute(66),
+            {},
+            {"is_overtaken": True},
+            {},
+            {"health": "up", "forgiven_runs": 1, "runs.0.expired": True},
+        ),
+        (minute(60), {"longest_run": HOUR}, {"is_overtaken": True}, {}, {"health": "down"}),
+        (minute(66), {"max_duration": HOUR}, {"is_overtaken": True}, {}, {"health": "down"}),
+        (minute(1), {"stale_after": MINUTE}, {"is_overtaken": True}, {}, {"health": "down"}),
+        (minute(66), {"stale_after": DAY}, {"is_overtaken": True}, {}, {"health": "up"}),
+        (minute(10), {}, {"is_overtaken": True, "has_heartbeat": True}, {}, {"health": "up"}),
+        (minute(66), {}, {"is_overtaken": True, "awaits_retry": True}, {}, {"health": "down"}),
+        (
+            minute(66),
+            CHECK_IN | {"misses": 2},
+            {},
+            {},
+            {"health": "up", "misses": 1, "unproven.outcome": "unfinished", "forgiven_runs": 0},
+        ),
+        (minute(66), CHECK_IN | {"misses": 2}, {}, {"misses": 1}, {"health": "down", "misses": 2}),
+        (minute(66), CHECK_IN | {"misses": 2}, {}, {"misses": 2}, {"health": "down"}),
+        (
+            minute(66),
+            CHECK_IN | {"misses": 2},
+            {},
+            down_with("failed"),
+            {"misses": 0, "signs": ["down"]},
+        ),
+    ],
+)
+def test_a_run_past_its_deadline_is_forgiven_tolerated_or_named_by_its_problem(
+    now, fields, run, state, expected
+):
+    assert_update(check_at(now, fields, {"runs": (open_run(**run),)} | state), expected)
+
+
+@pytest.mark.parametrize(
+    ("now", "fields", "state", "outages", "expected"),
+    [
+        (minute(6), {}, {}, [(-9, -6)], {"health": "down"}),
+        (
+            minute(6),
+            {},
+            {},
+            [(-9, -5)],
+            {
+                "health": "unknown",
+                "trouble": "silent",
+                "wait_until": minute(66),
+                "due_at": minute(60),
+            },
+        ),
+        (minute(9), {}, {}, [(6, 9)], {"health": "unknown"}),
+        (minute(9), {}, {}, [(7, 9)], {"health": "down"}),
+        (
+            minute(6),
+            {"outage_wait": 20 * MINUTE},
+            {"duration": HOUR},
+            [(0, 1), (2, 4)],
+            {"wait_until": minute(24)},
+        ),
+        (minute(6), {"outage_wait": MINUTE}, {}, [(2, 4)], {"wait_until": minute(10)}),
+        (
+            minute(6),
+            {"schedule": every(DAY), "grace": MINUTE},
+            {"duration": HOUR},
+            [(0, 4)],
+            {"wait_until": minute(69)},
+        ),
+        (
+            minute(6),
+            {"schedule": every(DAY), "grace": MINUTE},
+            {},
+            [(0, 4)],
+            {"wait_until": minute(9)},
+        ),
+        (
+            minute(6),
+            {"schedule": every(HOUR), "grace": MINUTE},
+            {},
+            [(0, 4)],
+            {"wait_until": minute(67)},
+        ),
+        (
+            minute(6),
+            {"schedule": every(HOUR + 1), "grace": MINUTE},
+            {},
+            [(0, 4)],
+            {"wait_until": minute(9)},
+        ),
+        (
+            minute(6),
+            {},
+            {"health": "unknown", "wait_until": minute(20)},
+            [(0, 4)],
+            {"wait_until": minute(20)},
+        ),
+        (
+            minute(6),
+            {},
+            {"health": "unknown", "wait_until": minute(6)},
+            [(0, 4)],
+            {"health": "unknown", "signs": ["down"]},
+        ),
+        (
+            minute(6),
+            {},
+            {"due_at": None, "unproven": unproven(at=NOW, warn_at=minute(6))},
+            [(0, 4)],
+            {"unproven.warn_at": minute(10), "unproven.has_waited": True, "has_warned": False},
+        ),
+        (
+            minute(6),
+            {},
+            {"due_at": None, "unproven": unproven(at=NOW, warn_at=minute(6), has_waited=True)},
+            [(0, 4)],
+            {"has_warned": True},
+        ),
+    ],
+)
+def test_an_outage_around_a_due_time_gives_the_report_more_time(
+    now, fields, state, outages, expected
+):
+    assert_update(check_at(now, fields, {"due_at": NOW} | state, *outages), expected)
+
+
+@pytest.mark.parametrize(
+    ("state", "expected"),
+    [
+        ({}, {"health": "unknown", "excused_at": minute(9), "wait_until": minute(66), "signs": []}),
+        ({"began_at": NOW}, {"health": "unknown"}),
+        ({"began_at": minute(1)}, {"health": "up"}),
+        (down_with("failed"), {"health": "down", "signs": []}),
+        ({"excused_at": minute(-9)}, {"excused_at": minute(-9), "signs": ["down"]}),
+        ({"excused_at": NOW}, {"signs": []}),
+        ({"excused_at": minute(1)}, {"signs": []}),
+        (
+            {"excused_at": minute(-9), "succeeded_at": minute(-9)},
+            {"excused_at": minute(9), "signs": []},
+        ),
+        ({"excused_at": minute(-9), "failed_at": minute(-8)}, {"excused_at": minute(9)}),
+        (down_with("failed", excused_at=minute(-9)), {"health": "down"}),
+        (
+            {
+                "runs": (open_run(minute(-5), restarted_at=minute(6), seen_at=minute(6)),),
+                "began_at": minute(6),
+            },
+            {"health": "up", "runs.0.started_at": minute(6), "runs.0.expired": False},
+        ),
+    ],
+)
+def test_an_outage_during_a_run_excuses_one_missing_result(state, expected):
+    assert_update(
+        check_at(minute(10), {"longest_run": 10 * MINUTE}, {"runs": (open_run(),)} | state, (2, 9)),
+        expected,
+    )

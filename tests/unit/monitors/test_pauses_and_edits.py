@@ -6,9 +6,28 @@ import pytest
 
 from tests.support import build
 from tests.support.build import DAY, HOUR, MINUTE, NOW, cron, every
+from tests.support.fields import assert_fields
 from tests.support.monitors.monitors import Watching
+from tests.support.monitors.states import (
+    assert_update,
+    down_with,
+    hourly,
+    minute,
+    monitor_state,
+    open_run,
+    unproven,
+    unresolved,
+)
 from tocsin.domain.alerts.signal import SignalKind
 from tocsin.domain.monitors.model import Health
+from tocsin.domain.monitors.pauses_and_edits import (
+    apply_clock_reset,
+    apply_edit,
+    apply_moved_due_time,
+    cancel_runs,
+    pause,
+)
+from tocsin.domain.monitors.state import Overdue
 
 NIGHTLY = cron("0 2 * * *")
 DUE = NOW + 2 * HOUR
@@ -158,3 +177,337 @@ def test_a_lowered_threshold_that_is_reached_alerts_at_once(fields, troubles):
     assert [
         signal.trouble for signal in watching.revise(NOW + 2 * HOUR, **fields).signals
     ] == troubles
+
+
+@pytest.mark.parametrize(
+    ("state", "expected"),
+    [
+        ({}, {"unresolved": None, "signs": [], "warning_signs": []}),
+        (
+            {"health": "paused", "failures": 2, "unresolved": unresolved("missed")},
+            {"unresolved": unresolved("missed")},
+        ),
+        (
+            {"health": "unknown", "trouble": "silent", "unresolved": unresolved()},
+            {"unresolved": unresolved()},
+        ),
+        (
+            down_with(
+                "failed", since=minute(-60), failures=2, error="crash", overdue=Overdue(since=NOW)
+            ),
+            {
+                "unresolved": unresolved(count=2, error="crash"),
+                "signs": ["set_aside"],
+                "alerting": False,
+            },
+        ),
+        (
+            down_with(
+                "missed",
+                since=minute(-60),
+                misses=3,
+                obstacle="no quota",
+                overdue=Overdue(since=minute(-66)),
+            ),
+            {"unresolved": unresolved("missed", count=3, error="no quota", due_at=minute(-66))},
+        ),
+        (down_with("missed"), {"unresolved.due_at": None}),
+        (
+            {"failures": 1, "failed_at": minute(-60), "failed_runs": 3, "forgiven_runs": 2},
+            {
+                "unresolved": unresolved(),
+                "failed_runs": 0,
+                "forgiven_runs": 0,
+                "warning_signs": ["set_aside"],
+            },
+        ),
+        (
+            {"unproven": unproven(has_warned=True)},
+            {"unproven": None, "warning_signs": ["set_aside"]},
+        ),
+    ],
+)
+def test_a_pause_ends_alerts_and_warnings_but_remembers_the_problem(state, expected):
+    assert_update(pause(hourly(), monitor_state(**state), NOW, until=None), expected)
+
+
+@pytest.mark.parametrize(
+    ("by", "expected"),
+    [
+        ("ana", {"by": "ana", "detail": "paused by ana"}),
+        ("", {"by": None, "detail": None}),
+    ],
+)
+def test_the_history_names_who_has_paused_a_monitor(by, expected):
+    assert_fields(pause(hourly(), monitor_state(), NOW, until=None, by=by).transitions[0], expected)
+
+
+@pytest.mark.parametrize(
+    ("run_id", "due_at", "expected"),
+    [
+        ("other", NOW, None),
+        ("a", NOW, {"due_at": minute(60), "ended": ("a",)}),
+        ("a", NOW - 1, {"due_at": minute(60)}),
+        ("a", NOW + 1, {"due_at": NOW + 1}),
+        ("dead", NOW, {"due_at": NOW}),
+        (None, None, {"runs": (), "ended": ("dead", "a")}),
+    ],
+)
+def test_a_cancellation_ends_the_chosen_runs(run_id, due_at, expected):
+    state = monitor_state(
+        due_at=due_at, runs=(open_run(minute(-90), id="dead", expired=True), open_run(minute(-9)))
+    )
+    assert_update(cancel_runs(hourly(), state, NOW, run_id), expected)
+
+
+def edit(old, new, state, now=NOW):
+    return apply_edit(hourly(**new), hourly(**old).spec, monitor_state(**state), now)
+
+
+@pytest.mark.parametrize(
+    ("count", "threshold", "is_reached"),
+    [
+        (1, 2, False),
+        (2, 2, True),
+        (2, 1, True),
+        (3, 2, False),
+        (4, 2, False),
+    ],
+)
+def test_an_edit_alerts_only_if_it_lowers_a_threshold_to_the_count(count, threshold, is_reached):
+    for field, trouble in (("failures", "failed"), ("misses", "missed")):
+        update = edit({field: 3}, {field: threshold}, {field: count})
+        assert update.state.trouble == (trouble if is_reached else None)
+
+
+@pytest.mark.parametrize(
+    ("old", "new", "last", "expected"),
+    [
+        (
+            {},
+            {"schedule": None},
+            unproven(has_warned=True),
+            {"unproven": None, "warnings.0.dismissal": "rescheduled", "no_result": None},
+        ),
+        ({"schedule": None}, {"schedule": None}, unproven(), {"unproven": unproven()}),
+        ({}, {}, unproven(), {"unproven": unproven()}),
+        (
+            {},
+            {"accept_unproven": True},
+            unproven(has_warned=True),
+            {"warnings.0.dismissal": "accepted", "no_result": "unproven runs are accepted"},
+        ),
+        (
+            {},
+            {"accept_unproven": True},
+            unproven(),
+            {"unproven": None, "no_result": None, "warning_signs": []},
+        ),
+        ({}, {"accept_unproven": True}, unproven("guarded"), {"unproven": unproven("guarded")}),
+        (
+            {},
+            {"accept_status_1": True},
+            unproven("guarded", has_warned=True),
+            {"no_result": "status 1 is accepted"},
+        ),
+    ],
+)
+def test_an_edit_drops_missing_proof_that_the_monitor_no_longer_needs(old, new, last, expected):
+    assert_update(edit(old, new, {"health": "unknown", "unproven": last}), expected)
+
+
+HALF_PAST = {"schedule": cron("30 * * * *")}
+MISSED_AT_NOW = down_with("missed", due_at=NOW, missed_at=NOW, misses=1, succeeded_at=minute(-60))
+
+
+@pytest.mark.parametrize(
+    ("old", "new", "state", "now", "expected"),
+    [
+        ({"schedule": None}, {"schedule": every(HOUR)}, {}, NOW, {"due_at": minute(60)}),
+        (
+            {"schedule": None},
+            {"schedule": every(HOUR)},
+            {"began_at": minute(-20)},
+            NOW,
+            {"due_at": minute(40)},
+        ),
+        ({}, {"schedule": every(HOUR)}, {}, NOW, {"due_at": NOW}),
+        (
+            {},
+            {"schedule": every(HOUR)},
+            {"began_at": minute(-30), "succeeded_at": minute(-20)},
+            NOW,
+            {"due_at": minute(40)},
+        ),
+        (
+            {},
+            {"schedule": every(HOUR)},
+            {"failed_at": minute(-20), "counted_from": minute(-10)},
+            NOW,
+            {"due_at": minute(50)},
+        ),
+        (
+            {},
+            {"schedule": every(HOUR)},
+            {"failed_at": minute(-20), "counted_from": minute(-30)},
+            NOW,
+            {"due_at": minute(40)},
+        ),
+        (
+            {},
+            {"schedule": every(HOUR), "created_at": minute(-10)},
+            {"succeeded_at": minute(-20)},
+            NOW,
+            {"due_at": minute(40)},
+        ),
+        (
+            {},
+            {"schedule": every(HOUR)},
+            {"health": "unknown", "since": minute(-10)},
+            NOW,
+            {"due_at": minute(50)},
+        ),
+        ({}, HALF_PAST, {"health": "paused"}, NOW, {"due_at": None}),
+        ({}, {"title": "Backup"}, {"due_at": minute(7)}, NOW, {"due_at": minute(7)}),
+        (
+            {},
+            HALF_PAST,
+            MISSED_AT_NOW,
+            minute(36) - 1,
+            {
+                "health": "unknown",
+                "signs": ["set_aside"],
+                "signals.0.dismissal": "rescheduled",
+                "misses": 0,
+                "due_at": minute(30),
+                "alerting": False,
+            },
+        ),
+        (
+            {},
+            HALF_PAST,
+            MISSED_AT_NOW,
+            minute(36),
+            {"health": "down", "misses": 1, "missed_at": minute(30)},
+        ),
+        ({}, HALF_PAST, MISSED_AT_NOW, minute(96), {"misses": 2}),
+        ({}, HALF_PAST, MISSED_AT_NOW, minute(95), {"misses": 1}),
+        ({}, HALF_PAST | {"misses": 2}, MISSED_AT_NOW, minute(36), {"health": "unknown"}),
+        ({}, {"schedule": None}, MISSED_AT_NOW, minute(36), {"health": "unknown", "due_at": None}),
+        (
+            {},
+            HALF_PAST,
+            down_with("failed", due_at=NOW),
+            minute(36),
+            {"health": "down", "misses": 0},
+        ),
+        (
+            {},
+            HALF_PAST | {"misses": 3},
+            {"due_at": minute(60), "misses": 1, "overdue": Overdue(since=NOW)},
+            minute(36),
+            {"misses": 0},
+        ),
+        (
+            {},
+            HALF_PAST,
+            {"health": "new", "alerting": True, "due_at": NOW},
+            minute(10),
+            {"health": "new", "signs": ["set_aside"]},
+        ),
+        (
+            {},
+            HALF_PAST | {"misses": 2},
+            {"health": "new", "alerting": True, "due_at": NOW},
+            minute(36),
+            {"signs": []},
+        ),
+    ],
+)
+def test_a_new_schedule_counts_from_the_last_run_and_recounts_the_misses(
+    old, new, state, now, expected
+):
+    assert_update(edit(old, new, state, now), expected)
+
+
+@pytest.mark.parametrize(
+    ("new", "trouble", "now", "is_excused"),
+    [
+        (HALF_PAST, "missed", minute(36) - 1, True),
+        (HALF_PAST, "missed", minute(36), False),
+        (HALF_PAST, "missed", minute(37), False),
+        (HALF_PAST, "failed", minute(1), False),
+        ({}, "missed", minute(1), False),
+        ({"schedule": None}, "missed", minute(99), True),
+    ],
+)
+def test_a_new_schedule_can_excuse_a_miss_from_before_a_pause(new, trouble, now, is_excused):
+    update = edit({}, new, {"health": "paused", "unresolved": unresolved(trouble, due_at=NOW)}, now)
+    assert (update.state.unresolved is None) is is_excused
+
+
+@pytest.mark.parametrize(
+    ("state", "due", "expected"),
+    [
+        (MISSED_AT_NOW, NOW, {"health": "down"}),
+        (MISSED_AT_NOW, minute(10), {"health": "down", "due_at": minute(10)}),
+        (MISSED_AT_NOW, minute(9), {"health": "down"}),
+        (MISSED_AT_NOW, minute(11), {"health": "unknown", "misses": 0, "signs": ["set_aside"]}),
+        (MISSED_AT_NOW, None, {"health": "unknown"}),
+        (MISSED_AT_NOW | {"due_at": minute(60)}, minute(60), {"health": "down"}),
+        (
+            MISSED_AT_NOW | {"due_at": minute(60)},
+            minute(30),
+            {"health": "unknown", "due_at": minute(30)},
+        ),
+        (down_with("failed", due_at=NOW), minute(60), {"health": "down", "check_at": minute(66)}),
+        ({"due_at": NOW, "overdue": Overdue(since=NOW)}, NOW, {"overdue": Overdue(since=NOW)}),
+    ],
+)
+def test_a_calendar_edit_ends_an_alert_only_if_no_missed_run_is_still_expected(
+    state, due, expected
+):
+    assert_update(apply_moved_due_time(hourly(), monitor_state(**state), due, minute(10)), expected)
+
+
+@pytest.mark.parametrize(
+    ("state", "expected"),
+    [
+        ({}, None),
+        ({"seen_at": NOW}, None),
+        ({"seen_at": NOW + 1, "misses": 0}, {"seen_at": NOW, "due_at": minute(60), "changes": []}),
+        ({"misses": 1}, {"misses": 0}),
+        (down_with("missed", misses=1), None),
+        (
+            down_with("missed", misses=2, since=NOW, missed_at=minute(9)),
+            {"health": "down", "misses": 2, "missed_at": None, "changes": []},
+        ),
+        (
+            down_with("missed", misses=2, since=minute(9)),
+            {"health": "unknown", "misses": 0, "signals.0.dismissal": "clock_reset"},
+        ),
+        (
+            down_with("failed", since=minute(9)),
+            {"health": "down", "changes": ["down"], "since": NOW},
+        ),
+        ({"since": minute(9)}, {"health": "up", "changes": ["up"]}),
+        ({"health": "new", "alerting": True, "due_at": minute(-6)}, None),
+        ({"health": "new", "alerting": True, "due_at": minute(-7)}, None),
+        ({"health": "new", "due_at": minute(9)}, None),
+        (
+            {"health": "new", "alerting": True, "due_at": minute(-5)},
+            {"health": "new", "alerting": False},
+        ),
+        (down_with("failed", due_at=minute(9)), None),
+        (
+            {
+                "seen_at": minute(9),
+                "unproven": unproven(count=3, warn_at=minute(9)),
+                "runs": (open_run(minute(9), wait_until=minute(9)),),
+            },
+            {"unproven": unproven(count=0, at=NOW), "runs": (open_run(),)},
+        ),
+    ],
+)
+def test_a_clock_reset_corrects_only_what_lies_in_the_future(state, expected):
+    assert_update(apply_clock_reset(hourly(grace=6 * MINUTE), monitor_state(**state), NOW), expected)

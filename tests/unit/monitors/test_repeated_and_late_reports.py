@@ -4,8 +4,15 @@ import pytest
 
 from tests.support.build import DAY, HOUR, MINUTE, NOW, SECOND, cron, every
 from tests.support.monitors.monitors import Watching
+from tests.support.monitors.states import hourly, minute, monitor_state, open_run, sent
 from tocsin.domain.alerts.signal import SignalKind
 from tocsin.domain.monitors.model import Health
+from tocsin.domain.monitors.repeated_and_late_reports import (
+    is_duplicate,
+    is_superseded,
+    update_client_times,
+)
+from tocsin.domain.monitors.state import ReportStatus, RunEnd
 
 HOURLY = cron("0 * * * *")
 NIGHTLY = cron("0 2 * * *")
@@ -130,3 +137,109 @@ def test_a_run_from_before_the_creation_makes_nothing_due_before_an_edit(version
 
 def test_an_old_failure_waits_a_minute_for_the_runs_that_followed_it():
     assert Watching(every(HOUR)).fail(NOW, delay=5 * HOUR).state.check_at == NOW + MINUTE
+
+
+def ended_as(status, **fields):
+    return {
+        "ended": ("a",),
+        "ends": {"a": RunEnd(status=status and ReportStatus(status), at=NOW, **fields)},
+    }
+
+
+STAMPED = {"seen_at": NOW, "client_times": {ReportStatus.SUCCEEDED: NOW}}
+
+
+@pytest.mark.parametrize(
+    ("state", "report", "expected"),
+    [
+        ({}, sent("failed", run="a"), False),
+        (ended_as("failed") | {"runs": (open_run(),)}, sent("failed", run="a"), False),
+        (ended_as("failed"), sent("heartbeat", minute(9), run="a"), True),
+        ({"ended": ("a",)}, sent("failed", run="a"), False),
+        (ended_as(None), sent("failed", minute(9), run="a"), True),
+        (ended_as("failed"), sent("failed", NOW + 30_000, run="a"), True),
+        (ended_as("failed"), sent("failed", NOW + 30_001, run="a"), False),
+        (ended_as("failed"), sent("started", run="a"), False),
+        (ended_as("succeeded"), sent("started", run="a"), True),
+        (ended_as("succeeded"), sent("failed", run="a"), False),
+        (ended_as("failed") | {"due_at": minute(5)}, sent("failed", run="a"), False),
+        (ended_as("failed") | {"due_at": minute(4)}, sent("failed", run="a"), False),
+        (ended_as("failed") | {"due_at": minute(5) + 1}, sent("failed", run="a"), True),
+        (
+            ended_as("failed", client_time=NOW),
+            sent("failed", minute(9), run="a", client_time=NOW),
+            True,
+        ),
+        (
+            ended_as("failed", client_time=NOW),
+            sent("started", minute(9), run="a", client_time=NOW - 1),
+            True,
+        ),
+        (ended_as("failed", client_time=NOW), sent("failed", run="a", client_time=NOW + 1), False),
+        (ended_as("failed", client_time=NOW), sent("succeeded", run="a", client_time=NOW), False),
+        (ended_as("failed", client_time=NOW), sent("failed", run="a"), True),
+        ({"failed_at": NOW}, sent("started", queued=True, delay=1), True),
+        ({"failed_at": NOW}, sent("started", queued=True), False),
+        ({"failed_at": NOW}, sent("started", delay=1), False),
+        ({"failed_at": NOW}, sent("failed", queued=True, delay=1), False),
+        (STAMPED, sent("succeeded", client_time=NOW), True),
+        (STAMPED, sent("succeeded", client_time=NOW - 1), False),
+        (STAMPED, sent("succeeded", client_time=NOW + 1), False),
+        (STAMPED, sent("succeeded", client_time=NOW, host="other"), False),
+        (STAMPED, sent("started", minute(15), client_time=NOW - 1), True),
+        (STAMPED, sent("started", minute(1), client_time=NOW - 1), True),
+        (STAMPED, sent("started", minute(15) + 1, client_time=NOW - 1), False),
+        (STAMPED, sent("started", client_time=NOW), False),
+        (STAMPED, sent("started", client_time=NOW + 1), False),
+        (STAMPED | {"due_at": NOW}, sent("started", client_time=NOW - 1), False),
+        (STAMPED | {"seen_at": None}, sent("started", client_time=NOW - 1), False),
+    ],
+)
+def test_a_report_is_a_duplicate_only_by_its_id_or_its_time(state, report, expected):
+    assert is_duplicate(hourly().spec, monitor_state(**state), report) is expected
+
+
+@pytest.mark.parametrize(
+    ("state", "report", "expected"),
+    [
+        ({}, sent("failed", queued=True, delay=HOUR), False),
+        ({"succeeded_at": NOW}, sent("failed", delay=HOUR), False),
+        ({"succeeded_at": NOW}, sent("failed", queued=True, delay=1), True),
+        ({"succeeded_at": NOW}, sent("failed", queued=True, delay=0), False),
+        ({"succeeded_at": minute(9)}, sent("failed", queued=True, delay=0), False),
+        ({"succeeded_at": minute(-9)}, sent("failed", queued=True, delay=1), False),
+        ({"succeeded_at": NOW}, sent("failed", client_time=NOW, delay=1), False),
+        ({"succeeded_at": NOW, "duration": 9}, sent("failed", queued=True, delay=9), False),
+        ({"succeeded_at": NOW, "duration": 9}, sent("failed", queued=True, delay=10), True),
+        ({"failed_at": NOW, "duration": 9}, sent("succeeded", queued=True, delay=1), True),
+        ({"succeeded_at": NOW}, sent("failed", client_time=minute(-15)), False),
+        ({"succeeded_at": NOW}, sent("failed", client_time=minute(-15) - 1), True),
+        ({"succeeded_at": NOW}, sent("failed", client_time=minute(-60), host="other"), False),
+        ({"succeeded_at": NOW}, sent("failed", queued=True), False),
+        (STAMPED | {"succeeded_at": NOW}, sent("failed", client_time=minute(-9)), False),
+        (
+            {"failed_at": NOW, "client_times": {ReportStatus.FAILED: minute(-1)}},
+            sent("succeeded", client_time=minute(-1)),
+            False,
+        ),
+        (
+            {"failed_at": NOW, "client_times": {ReportStatus.FAILED: minute(-1)}},
+            sent("succeeded", client_time=minute(-1) - 1),
+            True,
+        ),
+    ],
+)
+def test_a_result_is_superseded_only_by_a_certainly_newer_opposite_one(state, report, expected):
+    assert is_superseded(monitor_state(**state), report, was_live=False) is expected
+
+
+@pytest.mark.parametrize(
+    ("report", "expected"),
+    [
+        (sent("failed", client_time=9), {"succeeded": NOW, "failed": 9}),
+        (sent("failed"), {"succeeded": NOW}),
+        (sent("succeeded"), {}),
+    ],
+)
+def test_a_report_replaces_or_clears_the_client_time_of_its_status(report, expected):
+    assert update_client_times(monitor_state(**STAMPED), report) == expected

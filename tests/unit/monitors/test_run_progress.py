@@ -5,9 +5,12 @@ from itertools import permutations
 import pytest
 
 from tests.support.build import NOW
+from tests.support.fields import assert_fields
 from tests.support.monitors.monitors import monitor
+from tests.support.monitors.states import minute, monitor_state, open_run, sent
 from tocsin.domain.monitors.apply_report import apply_report
 from tocsin.domain.monitors.pauses_and_edits import initial_state
+from tocsin.domain.monitors.run_progress import end_part, record_naming, record_obstacle
 from tocsin.domain.monitors.state import Report, ReportStatus
 
 TREE = {"": ("a", "b"), "a": ("c",), "b": (), "c": ()}
@@ -30,3 +33,52 @@ def test_a_run_succeeds_only_when_all_its_parts_have(failing, has_start):
                 state = apply_report(watched, state, report).state
         assert (state.runs, state.failures) == ((), int(bool(failing))), order
         assert (state.succeeded_at is None) == bool(failing), order
+
+
+@pytest.mark.parametrize(
+    ("report", "expected"),
+    [
+        (sent("log", minute(2), run="a"), {"named_at": minute(2), "is_overtaken": False}),
+        (sent("log", run="a"), {"named_at": minute(1)}),
+        (sent("log", minute(2), run="b"), {"named_at": minute(1), "is_overtaken": True}),
+    ],
+)
+def test_a_log_shows_that_the_run_which_it_names_is_alive(report, expected):
+    assert_fields(
+        record_naming(
+            monitor_state(runs=(open_run(named_at=minute(1), is_overtaken=True),)), report
+        ).runs[0],
+        expected,
+    )
+
+
+@pytest.mark.parametrize(
+    ("blocked", "before", "expected"),
+    [
+        (True, None, {"blocked_at": minute(2), "obstacle": "no quota"}),
+        (True, minute(1), {"blocked_at": minute(1)}),
+        (False, None, {"blocked_at": None, "obstacle": ""}),
+    ],
+)
+def test_a_run_is_blocked_from_the_first_report_that_says_so(blocked, before, expected):
+    after = record_obstacle(
+        monitor_state(runs=(open_run(blocked_at=before),)),
+        sent("log", minute(2), run="a", error="no quota", blocked=blocked),
+    )
+    assert_fields(after.runs[0], expected)
+
+
+@pytest.mark.parametrize(
+    ("children", "kept"),
+    [
+        (998, ["old", "new"]),
+        (999, ["new"]),
+    ],
+)
+def test_the_oldest_early_parts_are_dropped_beyond_two_thousand_ids(children, kept):
+    state = monitor_state(early_parts={"old": ("part",) * 1_000})
+    after, is_complete = end_part(
+        state, sent("succeeded", run="a", part="new", new_parts=("part",) * children)
+    )
+    assert list(after.early_parts) == kept
+    assert not is_complete

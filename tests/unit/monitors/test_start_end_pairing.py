@@ -1,14 +1,26 @@
 """Starts are paired with ends, so that a dead run alerts and a healthy one never does."""
 
+from dataclasses import replace
 from random import Random
 
 import pytest
 
 from tests.support.build import DAY, HOUR, MINUTE, NOW, SECOND, at, cron, every
+from tests.support.fields import assert_fields
 from tests.support.monitors.monitors import Watching, outage
+from tests.support.monitors.states import hourly, minute, monitor_state, open_run, sent
 from tocsin.domain.alerts.incident import AlertType
 from tocsin.domain.alerts.signal import SignalKind
-from tocsin.domain.monitors.model import Health
+from tocsin.domain.monitors.model import Health, MonitorSpec
+from tocsin.domain.monitors.start_end_pairing import (
+    add_run,
+    count_failure,
+    end_run,
+    find_continued_run,
+    is_delayed,
+    record_run_ends,
+)
+from tocsin.domain.monitors.state import ReportStatus, RunEnd
 
 HOURLY = cron("0 * * * *")
 NIGHTLY = cron("0 2 * * *")
@@ -166,9 +178,9 @@ def test_slow_runs_are_not_taken_for_dead_ones(rid, minutes):
     one = Watching(HOURLY, longest_run=3 * HOUR).succeed(NOW - HOUR, rid)
     starts = [(hour * 60, "start") for hour in range(len(minutes))]
     ends = [(hour * 60 + took, "succeed") for hour, took in enumerate(minutes) if took]
-    for minute, event in sorted(starts + ends):
-        if minute < len(minutes) * 60:
-            getattr(one.look(NOW + minute * MINUTE), event)(NOW + minute * MINUTE, rid)
+    for elapsed, event in sorted(starts + ends):
+        if elapsed < len(minutes) * 60:
+            getattr(one.look(NOW + elapsed * MINUTE), event)(NOW + elapsed * MINUTE, rid)
     assert one.signs == []
 
 
@@ -226,3 +238,182 @@ def test_a_heartbeat_of_a_program_that_does_not_run_its_job_is_no_run() -> None:
     one = Watching(NIGHTLY).beat(DUE - MINUTE)
     assert (one.state.runs, one.state.due_at) == ((), DUE)
     assert one.look(DUE + HOUR).state.trouble is AlertType.MISSED
+
+
+@pytest.mark.parametrize(
+    ("fields", "expected"),
+    [
+        ({}, False),
+        ({"queued": True}, True),
+        ({"delay": 5_000}, False),
+        ({"delay": 5_001}, True),
+    ],
+)
+def test_a_report_is_delayed_after_five_seconds_or_if_it_was_queued(fields, expected):
+    assert is_delayed(sent("started", **fields)) is expected
+
+
+@pytest.mark.parametrize(
+    ("fields", "run", "ended", "at", "is_continued"),
+    [
+        ({}, {}, (), minute(60), True),
+        ({}, {}, ("a",), minute(55), False),
+        ({}, {}, ("a",), minute(56), False),
+        ({}, {}, ("a",), minute(55) - 1, True),
+        ({}, {"expired": True}, (), minute(60), False),
+        ({}, {"expired": True}, (), minute(9), True),
+        ({}, {"id": "", "expired": True}, (), minute(9), False),
+        ({}, {"id": ""}, (), minute(60), False),
+        ({}, {"seen_at": minute(30)}, ("a",), minute(60), True),
+        ({}, {"seen_at": minute(30)}, ("a",), minute(60) + 1, False),
+        ({}, {"seen_at": minute(40)}, ("a",), minute(60), True),
+        ({"schedule": None}, {}, ("a",), minute(60), True),
+        ({"longest_run": DAY, "grace": HOUR}, {}, ("a",), minute(60), True),
+        ({"longest_run": DAY, "grace": HOUR}, {}, ("a",), minute(59), True),
+        ({"longest_run": DAY, "grace": HOUR}, {}, ("a",), minute(60) + 1, False),
+        ({"longest_run": DAY}, {"has_heartbeat": True}, ("a",), minute(60), True),
+    ],
+)
+def test_a_start_begins_a_new_run_if_one_is_due_and_the_last_may_have_died(
+    fields, run, ended, at, is_continued
+):
+    earlier = open_run(**run)
+    found = find_continued_run(
+        hourly(**fields).spec,
+        monitor_state(runs=(earlier,), ended=ended),
+        sent("started", at, run=earlier.id),
+    )
+    assert found is (earlier if is_continued else None)
+
+
+@pytest.mark.parametrize(
+    ("report", "expected"),
+    [
+        (sent("started"), {"has_heartbeat": False, "wait_until": 0}),
+        (sent("heartbeat"), {"has_heartbeat": True}),
+        (
+            sent("started", delay=SECOND),
+            {"started_at": NOW - SECOND, "seen_at": NOW, "wait_until": NOW + SECOND},
+        ),
+        (sent("started", delay=HOUR), {"wait_until": minute(1)}),
+    ],
+)
+def test_a_delayed_start_gets_up_to_a_minute_for_its_end(report, expected):
+    assert_fields(add_run(monitor_state(), report).runs[0], expected)
+
+
+@pytest.mark.parametrize(
+    ("expired", "count", "new_id", "kept"),
+    [
+        (False, 99, "new", range(99)),
+        (False, 100, "new", range(99)),
+        (True, 11, "new", range(1, 11)),
+        (True, 3, "1", [0, 2]),
+    ],
+)
+def test_a_monitor_keeps_its_oldest_live_runs_and_its_newest_expired_ones(
+    expired, count, new_id, kept
+):
+    runs = tuple(open_run(id=str(number), expired=expired) for number in range(count))
+    after = add_run(monitor_state(runs=runs), sent("started", run=new_id))
+    assert [run.id for run in after.runs] == [*map(str, kept), new_id]
+
+
+TWO_RUNS = (open_run(minute(-60), id=""), open_run(id=""))
+
+
+@pytest.mark.parametrize(
+    ("fields", "state", "report", "left", "overlapped"),
+    [
+        ({}, {"runs": (open_run(),)}, sent("failed", run="b"), 1, False),
+        ({}, {"runs": (open_run(),)}, sent("failed"), 0, False),
+        ({}, {"runs": (open_run(expired=True),)}, sent("failed"), 1, False),
+        ({}, {"runs": (open_run(),)}, sent("failed", run="a", delay=HOUR), 0, False),
+        ({}, {"runs": (open_run(id=""),)}, sent("failed", delay=HOUR), 1, False),
+        ({}, {"runs": (open_run(id=""),)}, sent("failed", minute(60), delay=HOUR), 0, False),
+        ({}, {"runs": (open_run(id=""),)}, sent("failed", minute(61), delay=HOUR), 0, False),
+        ({}, {"runs": TWO_RUNS}, sent("failed", minute(9)), 1, False),
+        (
+            {},
+            {"runs": (open_run(minute(-60)), open_run())},
+            sent("failed", minute(9), run="a"),
+            1,
+            False,
+        ),
+        (
+            {},
+            {"runs": (open_run(minute(-60), id="", expired=True), open_run(id=""))},
+            sent("failed", minute(9)),
+            0,
+            False,
+        ),
+        ({"longest_run": DAY}, {"runs": TWO_RUNS}, sent("failed", minute(9)), 0, True),
+        (
+            {"longest_run": DAY},
+            {"runs": TWO_RUNS, "duration": 3 * MINUTE},
+            sent("failed", minute(9)),
+            1,
+            False,
+        ),
+        (
+            {"longest_run": DAY},
+            {"runs": TWO_RUNS, "duration": 3 * MINUTE},
+            sent("failed", minute(3)),
+            1,
+            False,
+        ),
+        (
+            {"longest_run": DAY},
+            {"runs": TWO_RUNS, "duration": 3 * MINUTE},
+            sent("failed", minute(9) + 1),
+            0,
+            True,
+        ),
+        (
+            {"longest_run": DAY},
+            {"runs": TWO_RUNS, "duration": 3 * MINUTE, "overlapped": True},
+            sent("failed", minute(3)),
+            0,
+            True,
+        ),
+    ],
+)
+def test_a_result_ends_its_own_run_or_all_that_it_may_belong_to(
+    fields, state, report, left, overlapped
+):
+    _, after = end_run(hourly(**fields).spec, monitor_state(**state), report)
+    assert len(after.runs) == left
+    assert after.overlapped is overlapped
+
+
+def test_the_last_ten_ends_are_remembered_each_once():
+    state = monitor_state()
+    for name in "abcdefghijkc":
+        state = record_run_ends(state, {name: RunEnd(status=None, at=NOW)})
+    assert state.ended == tuple(state.ends) == tuple("bdefghijkc")
+
+
+@pytest.mark.parametrize(
+    ("schedule", "until", "run", "failures", "counted_until"),
+    [
+        (HOURLY, 0, {}, 3, minute(55)),
+        (None, 0, {}, 3, NOW + DAY),
+        (HOURLY, NOW, {}, 3, minute(55)),
+        (HOURLY, NOW + 1, {}, 2, NOW + 1),
+        (HOURLY, 0, {"expired": True, "is_counted": True}, 2, minute(55)),
+        (HOURLY, 0, {"expired": True}, 3, minute(55)),
+        (HOURLY, 0, {"is_counted": True}, 3, minute(55)),
+    ],
+)
+def test_the_failure_of_one_run_counts_once(schedule, until, run, failures, counted_until):
+    end = RunEnd(status=ReportStatus.FAILED, at=minute(-1), counted_until=until)
+    before = monitor_state(failures=2, runs=(open_run(**run),), ends={"a": end})
+    after = count_failure(
+        MonitorSpec(schedule=schedule),
+        before,
+        replace(before, runs=()),
+        sent("failed", run="a"),
+        NOW,
+    )
+    assert after.failures == failures
+    assert after.ends["a"].counted_until == counted_until

@@ -1,0 +1,158 @@
+"""The history entries, the signals and the next check that follow from a monitor's health."""
+
+from dataclasses import replace
+
+import pytest
+
+from tests.support.build import DAY, HOUR, NOW, every
+from tests.support.fields import assert_fields
+from tests.support.monitors.states import (
+    ADAPTER,
+    HOURLY,
+    assert_update,
+    hourly,
+    minute,
+    monitor_state,
+    open_run,
+    unproven,
+    unresolved,
+)
+from tocsin.domain.alerts.signal import SignalKind
+from tocsin.domain.monitors.diagnosis import OUTAGE_HINT, RESTART_HINT
+from tocsin.domain.monitors.model import Health
+from tocsin.domain.monitors.state import Outage
+from tocsin.domain.monitors.transitions import build_signal, next_check, set_health
+
+
+@pytest.mark.parametrize(
+    ("before", "due_at", "health", "at", "expected"),
+    [
+        ({}, None, "up", NOW, {"changes": [], "since": NOW - DAY}),
+        ({}, None, "down", NOW, {"changes": ["down"], "since": NOW}),
+        ({"since": NOW}, None, "down", minute(-5), {"since": NOW + 1}),
+        ({"due_at": NOW}, minute(60), "up", minute(1), {"changes": ["late", "up"]}),
+        ({"due_at": NOW}, minute(60), "up", minute(1) - 1, {"changes": []}),
+        ({"due_at": NOW}, minute(-60), "up", minute(2), {"changes": ["late", "up"]}),
+        ({"due_at": NOW}, NOW, "up", minute(2), {"changes": []}),
+        ({"due_at": NOW}, NOW, "down", minute(2), {"changes": ["late", "down"]}),
+        ({"due_at": NOW, "since": NOW}, NOW, "down", minute(2), {"changes": ["down"]}),
+        ({"due_at": NOW, "since": NOW + 1}, NOW, "down", minute(2), {"changes": ["down"]}),
+        ({"due_at": NOW, "health": "new"}, NOW, "down", minute(2), {"changes": ["down"]}),
+        (
+            {"health": "unknown", "unproven": unproven(has_warned=True)},
+            None,
+            "up",
+            NOW,
+            {"health": "unknown"},
+        ),
+        ({"unproven": unproven(has_warned=True)}, None, "down", NOW, {"health": "down"}),
+        ({"unresolved": unresolved()}, None, "down", NOW, {"unresolved": None}),
+        ({"unresolved": unresolved()}, None, "unknown", NOW, {"unresolved": unresolved()}),
+    ],
+)
+def test_the_history_gets_each_change_and_a_lateness_of_a_minute(
+    before, due_at, health, at, expected
+):
+    state = monitor_state(**before)
+    assert_update(
+        set_health(hourly(), state, replace(state, due_at=due_at), Health(health), at), expected
+    )
+
+
+@pytest.mark.parametrize(
+    ("trouble", "fields", "expected"),
+    [
+        ("failed", {}, {"count": 2, "error": "crash", "output": "trace", "hint": None}),
+        ("failed", {"failures": 0, "error": None, "output": None}, {"count": 1, "cause": None}),
+        (
+            "missed",
+            {},
+            {"count": 3, "error": "no quota", "output": None, "cause": "monitor:missed"},
+        ),
+        ("never_reported", {}, {"error": "no quota", "hint": None}),
+        ("overrun", {}, {"cause": None, "error": "crash"}),
+        ("silent", {}, {"outage_end": None}),
+        (
+            "silent",
+            {"outage": Outage(start=minute(-9), end=minute(-2))},
+            {"since": minute(-9), "outage_end": minute(-2), "output": None, "hint": OUTAGE_HINT},
+        ),
+        ("failed", {"outage": Outage(start=minute(-9), end=minute(-2))}, {"outage_end": None}),
+    ],
+)
+def test_a_signal_has_the_details_that_fit_its_problem(trouble, fields, expected):
+    known = {
+        "failures": 2,
+        "misses": 3,
+        "error": "crash",
+        "output": "trace",
+        "obstacle": "no quota",
+        "offsets": (1, 1),
+    }
+    assert_fields(
+        build_signal(
+            hourly(), SignalKind.DOWN, NOW, monitor_state("down", trouble, **known | fields)
+        ),
+        expected,
+    )
+
+
+@pytest.mark.parametrize(
+    ("fields", "state", "is_blamed"),
+    [
+        (ADAPTER, {}, True),
+        ({}, {}, False),
+        (ADAPTER | {"schedule": HOURLY}, {}, False),
+        (ADAPTER | {"schedule": None}, {}, False),
+        (ADAPTER, {"restarted_at": None}, False),
+        (ADAPTER, {"restarted_at": minute(-60)}, False),
+        (ADAPTER, {"restarted_at": minute(-61)}, False),
+        (ADAPTER, {"obstacle": "no quota"}, False),
+        (ADAPTER, {"trouble": "failed"}, False),
+    ],
+)
+def test_a_restart_is_blamed_if_it_has_postponed_the_missed_interval(fields, state, is_blamed):
+    known = {
+        "trouble": "missed",
+        "since": NOW,
+        "due_at": NOW,
+        "restarted_at": minute(-50),
+        "succeeded_at": minute(-70),
+    }
+    signal = build_signal(
+        hourly(**{"schedule": every(HOUR)} | fields),
+        SignalKind.DOWN,
+        minute(6),
+        monitor_state("down", **known | state),
+    )
+    assert_fields(
+        signal,
+        {"hint": RESTART_HINT, "since": minute(-10)} if is_blamed else {"hint": None, "since": NOW},
+    )
+    assert ("came 20m after" in (signal.error or "")) is is_blamed
+
+
+@pytest.mark.parametrize(
+    ("state", "check_at"),
+    [
+        ({}, None),
+        ({"due_at": NOW}, minute(6)),
+        ({"due_at": NOW, "backlog_until": minute(9)}, minute(9)),
+        ({"health": "paused", "due_at": NOW, "wait_until": minute(90)}, minute(90)),
+        ({"runs": (open_run(),)}, minute(66)),
+        ({"runs": (open_run(expired=True),)}, None),
+        ({"health": "new", "due_at": NOW}, minute(6)),
+        ({"health": "new", "due_at": NOW, "alerting": True}, None),
+        ({"health": "unknown", "due_at": NOW, "alerting": True}, minute(6)),
+        ({"health": "down"}, None),
+        ({"health": "down", "due_at": NOW}, minute(6)),
+        ({"health": "down", "due_at": NOW, "missed_at": minute(10)}, minute(76)),
+        ({"health": "down", "due_at": NOW, "missed_at": minute(-90)}, minute(6)),
+        ({"wait_until": NOW}, NOW),
+        ({"wait_until": NOW, "alerting": True}, None),
+        ({"unproven": unproven(warn_at=NOW)}, NOW),
+        ({"unproven": unproven()}, None),
+    ],
+)
+def test_the_next_check_is_at_the_earliest_deadline(state, check_at):
+    assert next_check(hourly().spec, monitor_state(**state)) == check_at
