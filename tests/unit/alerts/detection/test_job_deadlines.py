@@ -4,6 +4,8 @@ from dataclasses import replace
 
 import pytest
 
+from tests.support import build
+from tests.support.alerts.activity import deferred_attempt
 from tests.support.build import (
     DAY,
     HOUR,
@@ -11,21 +13,26 @@ from tests.support.build import (
     NOW,
     SECOND,
     URL,
+    every,
     execution,
     failed_attempt,
     job,
     spec,
 )
 from tests.support.monitors.monitors import outage
+from tests.support.monitors.states import minute
 from tocsin.domain.alerts.detection.job_deadlines import (
     LostPeriods,
     TimeBudget,
     grace_after_outage,
+    list_losses,
     needs_deadline,
+    was_replaced_by_newer_run,
 )
 from tocsin.domain.executions.model import Reason, State, TriggerKind, close_execution
 from tocsin.domain.executions.retry_policy import RetryPolicy
 from tocsin.domain.jobs.model import Misfire, Overlap
+from tocsin.domain.targets.command import CommandTarget
 from tocsin.domain.targets.http import HttpTarget
 
 RETRY = RetryPolicy(max_attempts=3, initial=10 * SECOND, jitter=0.5)
@@ -88,3 +95,67 @@ def test_a_lost_period_waits_as_long_as_another_run_can_take(overlap, allowed):
 )
 def test_an_outage_postpones_deadlines_less_in_a_crash_loop(length, uptime, grace):
     assert grace_after_outage(outage(NOW, NOW + length), outage(0, NOW - uptime)) == grace
+
+
+@pytest.mark.parametrize(
+    ("run", "is_loss"),
+    [
+        ({"finished_at": minute(1)}, True),
+        ({"finished_at": minute(2)}, True),
+        ({"finished_at": minute(1) - 1}, False),
+        ({"reason": Reason.MISFIRE}, True),
+        ({"reason": Reason.PAUSED}, False),
+        ({"state": State.FAILED}, False),
+    ],
+)
+def test_the_losses_are_the_runs_dropped_since_the_first_lost_period(run, is_loss):
+    dropped = build.execution(
+        JOB, **{"state": State.SKIPPED, "reason": Reason.OVERLAP, "finished_at": minute(1)} | run
+    )
+    assert list_losses([dropped], LostPeriods(due=NOW, ended_at=minute(1))) == [dropped] * is_loss
+
+
+@pytest.mark.parametrize(
+    ("state", "reason", "expected"),
+    [
+        (State.CANCELLED, Reason.REPLACED, True),
+        (State.SKIPPED, Reason.REPLACED, False),
+        (State.CANCELLED, Reason.REQUESTED, False),
+    ],
+)
+def test_only_a_cancelled_run_was_replaced(state, reason, expected):
+    assert was_replaced_by_newer_run(build.execution(JOB, state=state, reason=reason)) is expected
+
+
+@pytest.mark.parametrize(
+    ("state", "started_at", "longest", "deadline"),
+    [
+        (State.CLAIMED, None, None, NOW),
+        (State.CLAIMED, minute(9), None, minute(9)),
+        (State.CLAIMED, None, 3 * DAY, NOW + 2 * DAY - MINUTE),
+    ],
+)
+def test_a_command_without_a_timeout_gets_one_attempts_time_from_its_start(
+    state, started_at, longest, deadline
+):
+    target = CommandTarget(runner=("web",), command="sync", timeout=None, start_timeout=MINUTE)
+    budget = TimeBudget(spec=build.spec(target=target), longest_run=longest)
+    attempt = started_at and deferred_attempt(started_at=started_at)
+    assert (
+        budget.run_deadline(build.execution(JOB, state=state), attempt)
+        == deadline + DAY + 6 * MINUTE
+    )
+
+
+@pytest.mark.parametrize(
+    ("schedule", "deadline"),
+    [
+        (every(2 * MINUTE), minute(3)),
+        (every(2 * MINUTE, jitter=SECOND), minute(3) + SECOND),
+        (every(HOUR), minute(1) + ALL_ATTEMPTS),
+        (build.at(NOW), minute(1) + ALL_ATTEMPTS),
+    ],
+)
+def test_a_replacing_run_has_time_only_until_it_is_replaced_itself(schedule, deadline):
+    budget = TimeBudget(spec=replace(JOB.spec, schedule=schedule, overlap=Overlap.REPLACE))
+    assert budget.loss_deadline(LostPeriods(due=NOW, ended_at=NOW), running=False) == deadline

@@ -5,8 +5,12 @@ from dataclasses import replace
 import pytest
 
 from tests.support import build
-from tests.support.build import HOUR, MINUTE, NOW, SECOND
+from tests.support.alerts.states import POLICY, signal_of
+from tests.support.build import DAY, HOUR, MINUTE, NOW, SECOND, every
+from tests.support.fields import assert_fields
+from tests.support.monitors.states import minute
 from tocsin.domain.alerts.detection.job_signals import (
+    describe_signal,
     failure_signal,
     is_miss,
     late_or_slow_signal,
@@ -19,9 +23,10 @@ from tocsin.domain.alerts.policy.routing import AlertPolicy
 from tocsin.domain.alerts.policy.rules import Rule, RunLimits
 from tocsin.domain.alerts.subjects import job_info
 from tocsin.domain.dependencies.model import ParentWait
-from tocsin.domain.executions.model import Reason, TriggerKind
+from tocsin.domain.executions.model import ErrorKind, Reason, State, Timings, TriggerKind
 from tocsin.domain.executions.run_context import RunContext
 from tocsin.domain.jobs.model import JobStatus, Overlap
+from tocsin.domain.targets.description import AttemptDescription
 from tocsin.domain.targets.http import HttpTarget
 
 JOB = build.job("sync")
@@ -135,3 +140,105 @@ def test_a_run_that_gave_up_is_grouped_by_its_remotest_cause():
         build.execution(JOB, reason=Reason.UPSTREAM, context=RunContext(wait=wait))
     )
     assert (signal.cause, signal.blocked_by) == ("upstream:grandparent", wait.causes)
+
+
+def call(kind=None, status=None, **fields):
+    return build.failed_attempt(
+        **{"error_kind": kind or ErrorKind.HTTP_STATUS, "http_status": status, "timings": Timings()}
+        | fields
+    )
+
+
+TIMED_OUT = call(ErrorKind.TIMEOUT)
+ONCE = "The target was called once, and that call may have worked."
+
+
+@pytest.mark.parametrize(
+    ("attempts", "hint"),
+    [
+        ([call(status=500)], "Look."),
+        ([TIMED_OUT], f"{ONCE} If it needs longer, raise the job's timeout."),
+        ([call(status=504)], f"{ONCE} If it needs longer, raise the proxy's timeout."),
+        ([call(ErrorKind.KEYWORD, 200)], f"{ONCE} Look."),
+        ([call(ErrorKind.TIMEOUT, 202)], f"{ONCE} Look."),
+        ([call(ErrorKind.TIMEOUT, timings=None)], f"{ONCE} Look."),
+        ([call(sent=False), call(ErrorKind.KEYWORD)], f"{ONCE} Look."),
+        (
+            [call(ErrorKind.KEYWORD)] * 2,
+            "The target was called 2 times, and each call may have worked. Look.",
+        ),
+        (
+            [call(status=500), TIMED_OUT],
+            "The target was called 2 times, and 1 of them may have worked. If it needs longer, "
+            "raise the job's timeout. If a repeat is not safe, remove timeout from the job's "
+            "retry conditions (retry.on).",
+        ),
+    ],
+)
+def test_the_hint_says_which_calls_may_have_worked_and_whose_timeout_to_raise(attempts, hint):
+    run = build.execution(JOB, attempts=tuple(attempts))
+    assert (
+        describe_signal(
+            signal_of(hint="Look."), run, attempts[-1], JOB.spec.target.describe(attempts[-1])
+        ).hint
+        == hint
+    )
+
+
+@pytest.mark.parametrize(
+    ("signal", "described", "kind", "expected"),
+    [
+        (
+            {"attempt": 1},
+            {"cause": "disk full", "grouping_key": "exit"},
+            None,
+            {"error": "disk full; still waiting", "cause": "exit", "lacks_worker": False},
+        ),
+        (
+            {},
+            {"cause": "disk full"},
+            None,
+            {"error": "answered 503; still waiting", "cause": "failed"},
+        ),
+        ({"attempt": 1}, {}, None, {"error": "answered 503; still waiting"}),
+        ({"trouble": "stale"}, {}, None, {"lacks_worker": True}),
+        ({}, {"waiting_for": "a runner"}, None, {"lacks_worker": True}),
+        ({}, {}, ErrorKind.NOT_STARTED, {"lacks_worker": True}),
+    ],
+)
+def test_a_targets_description_replaces_only_the_attempts_own_error(
+    signal, described, kind, expected
+):
+    given = signal_of(error="answered 503; still waiting", cause="failed", **signal)
+    assert_fields(
+        describe_signal(
+            given,
+            build.execution(JOB),
+            call(kind),
+            AttemptDescription(kind="http", host=None, started_at=NOW, **described),
+        ),
+        expected,
+    )
+
+
+@pytest.mark.parametrize(
+    ("fields", "expected"),
+    [
+        ({}, {"count": 1, "at": NOW}),
+        ({"skipped_count": 4, "finished_at": minute(9)}, {"count": 4, "at": minute(9)}),
+        ({"reason": Reason.UPSTREAM}, {"error": "skipped after waiting for its parents"}),
+    ],
+)
+def test_a_miss_counts_all_the_times_that_its_run_stands_for(fields, expected):
+    assert_fields(miss_signal(build.execution(JOB, state=State.SKIPPED, **fields)), expected)
+
+
+@pytest.mark.parametrize(
+    ("now", "expected"),
+    [
+        (NOW + 90_000, None),
+        (NOW + 90_001, {"since": NOW + 90_000, "error": "it has been running for more than 1m30s"}),
+    ],
+)
+def test_a_call_overruns_a_minute_after_its_timeout(now, expected):
+    assert_fields(overrun_signal(build.job("sync", every(DAY)), NOW, POLICY, now), expected)

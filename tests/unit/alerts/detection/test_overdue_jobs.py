@@ -5,49 +5,28 @@ from dataclasses import replace
 import pytest
 
 from tests.support import build
+from tests.support.alerts.activity import JOB, activity, deferred_attempt, ended
 from tests.support.alerts.alerts import subject
 from tests.support.build import DAY, HOUR, MINUTE, NOW, SECOND
+from tests.support.fields import assert_fields
 from tocsin.domain.alerts.detection.job_deadlines import LostPeriods, TimeBudget
-from tocsin.domain.alerts.detection.overdue_jobs import JobActivity, check_job
+from tocsin.domain.alerts.detection.overdue_jobs import check_job, prevents_recovery
 from tocsin.domain.alerts.detection.unproven_jobs import ProofHistory, check_proof
 from tocsin.domain.alerts.incident import AlertType, SubjectKind
 from tocsin.domain.alerts.policy.rules import Rule
 from tocsin.domain.deferred.attempts import DeferredAttempt, Phase
 from tocsin.domain.deferred.settings import Deferral
 from tocsin.domain.dependencies.model import ParentWait
-from tocsin.domain.executions.model import Reason, State
+from tocsin.domain.executions.model import ErrorKind, Reason, State
 from tocsin.domain.executions.run_context import RunContext
+from tocsin.domain.pools.model import WaitReason, describe_wait
 
-JOB = build.job("sync")
 LATER = NOW + DAY
 DOWN = subject(kind=SubjectKind.JOB, last_at=NOW)
 
 
-def activity(**facts):
-    healthy = JobActivity(
-        job_id=JOB.id,
-        job=JOB,
-        rule=Rule(),
-        time_budget=TimeBudget(spec=JOB.spec),
-        subject=None,
-        dismissed_at=0,
-        failures=0,
-        lost=None,
-        replaced=0,
-        unclaimed_due=None,
-        unfinished=(),
-        recent=(),
-    )
-    return replace(healthy, **facts)
-
-
 def check(now=LATER, **facts):
     return check_job(activity(**facts), now)
-
-
-def ended(minute, state, **fields):
-    due = NOW + minute * MINUTE
-    return build.execution(JOB, due, state=state, finished_at=due + SECOND, **fields)
 
 
 def succeeded(minute):
@@ -260,3 +239,216 @@ def test_the_safety_net_checks_again_when_the_last_time_that_a_rule_tolerates_ha
     assert early is None
     warning, _ = check_proof(JOB, tolerant, history, check_at)
     assert (warning.trouble, warning.count) == (AlertType.UNPROVEN, 4)
+
+
+WAITING = build.execution(JOB)
+POOLED = TimeBudget(spec=replace(JOB.spec, pool="gpu"), max_wait=MINUTE)
+FIRST_LOSS = LostPeriods(due=NOW, ended_at=NOW + SECOND)
+LOSS_DEADLINE = NOW + 154 * SECOND
+"""A second until the loss, 93 for three attempts, and a minute of grace."""
+
+
+@pytest.mark.parametrize(
+    ("run", "facts", "expected"),
+    [
+        (
+            {},
+            {},
+            {
+                "trouble": "missed",
+                "error": "no node has started the run",
+                "at": NOW + 5 * MINUTE,
+                "unfinished": 1,
+                "cause": "missed",
+            },
+        ),
+        ({"state": State.CLAIMED}, {}, {"error": "the run has not finished"}),
+        ({"queued": True}, {}, {"error": "waiting for the previous run to finish"}),
+        (
+            {"available_at": None},
+            {"time_budget": POOLED},
+            {"error": "waiting for the pool gpu", "cause": "pool:gpu"},
+        ),
+        (
+            {"available_at": None},
+            {"time_budget": POOLED, "pool_explanation": "it is full"},
+            {"error": "waiting for the pool gpu: it is full"},
+        ),
+        (
+            {"attempts": (build.failed_attempt(),), "available_at": NOW + 42_400},
+            {"failures": 2},
+            {
+                "trouble": "failed",
+                "count": 3,
+                "unfinished": 1,
+                "error": "answered 503; waiting for a retry, 42s after the run was due",
+            },
+        ),
+        (
+            {"attempts": (build.failed_attempt(error_kind=ErrorKind.CANCELLED),)},
+            {},
+            {"trouble": "missed", "error": "waiting for a retry, 0s after the run was due"},
+        ),
+        ({"attempts": (build.failed_attempt(), build.attempt(2))}, {}, {"trouble": "missed"}),
+        (
+            {},
+            {
+                "attempts": {
+                    WAITING.id: deferred_attempt(
+                        silent=True, deferral=Deferral(heartbeat_timeout=MINUTE)
+                    )
+                }
+            },
+            {"trouble": "stale", "at": NOW + MINUTE},
+        ),
+        (
+            {},
+            {"attempts": {WAITING.id: deferred_attempt(silent=True)}},
+            {"trouble": "stale", "at": NOW},
+        ),
+        ({}, {"attempts": {WAITING.id: deferred_attempt()}}, {"trouble": "missed"}),
+    ],
+)
+def test_an_overdue_run_says_what_it_waits_for(run, facts, expected):
+    assert_fields(check(unfinished=[build.execution(JOB, **run)], **facts).signal, expected)
+
+
+def test_a_long_wait_for_a_paused_pool_is_late_and_names_the_command_that_ends_it():
+    paused = describe_wait(WaitReason.PAUSED, ())
+    signal = check(
+        NOW + 2 * MINUTE,
+        unfinished=[replace(WAITING, available_at=None)],
+        time_budget=POOLED,
+        pool_waits={WAITING.id: NOW + MINUTE},
+        pool_explanation=paused,
+    ).signal
+    assert_fields(signal, {"trouble": "late", "since": NOW + MINUTE, "at": NOW + 2 * MINUTE})
+    assert signal.error.endswith("`tocsin pools resume gpu`")
+
+
+@pytest.mark.parametrize(
+    ("facts", "expected"),
+    [
+        (
+            {"recent": [cancelled(0)]},
+            {
+                "trouble": "missed",
+                "at": LOSS_DEADLINE,
+                "error": "the run was cancelled",
+                "execution_id": WAITING.id,
+            },
+        ),
+        (
+            {"recent": [cancelled(1), ended(0, State.SKIPPED, reason=Reason.OVERLAP)]},
+            {"error": "the run was cancelled", "execution_id": cancelled(1).id},
+        ),
+        ({"recent": [ended(0, State.SKIPPED, reason=Reason.MISFIRE)]}, {"at": NOW + SECOND}),
+        (
+            {"recent": [ended(1, State.FAILED), ended(0, State.SKIPPED, reason=Reason.MISFIRE)]},
+            {"at": LOSS_DEADLINE},
+        ),
+        (
+            {"recent": [ended(1, State.FAILED), ended(0, State.SKIPPED, reason=Reason.UPSTREAM)]},
+            {"at": NOW + SECOND},
+        ),
+        (
+            {"recent": [ended(1, State.SKIPPED, reason=Reason.MISFIRE), cancelled(0)]},
+            {"at": NOW + 61 * SECOND},
+        ),
+        (
+            {"recent": [replace(cancelled(0), attempts=(build.failed_attempt(),))]},
+            {"trouble": "failed", "count": 1, "error": "answered 503; the run was cancelled"},
+        ),
+        (
+            {"replaced": 2, "failures": 1},
+            {"trouble": "failed", "count": 3, "cause": "failed", "error": None},
+        ),
+        ({"replaced": 1, "time_budget": POOLED}, {"error": "waiting for the pool gpu"}),
+        ({"time_budget": POOLED}, {"error": None}),
+        (
+            {"time_budget": POOLED, "pool_waits": {"other": NOW}},
+            {"error": "waiting for the pool gpu"},
+        ),
+        (
+            {"replaced": 1, "time_budget": POOLED, "recent": [replace(cancelled(0), owner="node")]},
+            {"error": "the run was cancelled"},
+        ),
+        ({"dismissed_at": LOSS_DEADLINE}, None),
+        ({"dismissed_at": LOSS_DEADLINE - 1}, {"at": LOSS_DEADLINE}),
+        ({"recent": [replace(succeeded(-1), finished_at=NOW)]}, None),
+        ({"recent": [replace(succeeded(-1), finished_at=NOW - 1)]}, {"trouble": "missed"}),
+    ],
+)
+def test_a_lost_period_is_reported_with_its_latest_reason(facts, expected):
+    assert_fields(check(lost=FIRST_LOSS, **facts).signal, expected)
+
+
+@pytest.mark.parametrize(
+    ("now", "facts", "expected"),
+    [
+        (NOW, {"unclaimed_due": NOW}, {"signal": None, "check_at": NOW + 5 * MINUTE}),
+        (NOW - 1, {"unclaimed_due": NOW}, {"check_at": None}),
+        (
+            NOW + 5 * MINUTE,
+            {"unclaimed_due": NOW},
+            {"signal.after_success": False, "check_at": NOW + 10 * MINUTE},
+        ),
+        (
+            NOW + MINUTE,
+            {"unclaimed_due": NOW, "rule": Rule(late=MINUTE)},
+            {"signal.trouble": "late"},
+        ),
+        (
+            LATER,
+            {"unclaimed_due": NOW, "subject": DOWN, "recent": [succeeded(1)]},
+            {"signal.after_success": True},
+        ),
+        (NOW, {"lost": FIRST_LOSS}, {"check_at": LOSS_DEADLINE}),
+        (
+            LATER,
+            {"subject": replace(DOWN, last_at=NOW + SECOND), "recent": [succeeded(0)]},
+            {"signal": None},
+        ),
+        (
+            LATER,
+            {"unclaimed_due": NOW, "dismissed_at": NOW + 5 * MINUTE},
+            {"signal.since": NOW + MINUTE},
+        ),
+    ],
+)
+def test_a_check_reports_what_is_overdue_and_returns_while_anything_can_become_so(
+    now, facts, expected
+):
+    assert_fields(check(now, **facts), expected)
+
+
+@pytest.mark.parametrize(
+    ("wait", "expected"),
+    [
+        (None, {"trouble": "missed", "at": NOW + 5 * MINUTE}),
+        (ParentWait(since=NOW, until=LATER), None),
+        (
+            ParentWait(since=NOW, until=LATER, blocked_at=NOW + 9),
+            {"trouble": "late", "at": NOW + 9},
+        ),
+    ],
+)
+def test_a_run_that_awaits_its_parents_is_late_only_if_one_is_blocked(wait, expected):
+    assert_fields(
+        check(awaiting_parents=[replace(WAITING, context=RunContext(wait=wait))]).signal, expected
+    )
+
+
+@pytest.mark.parametrize(
+    ("facts", "now", "expected"),
+    [
+        ({}, NOW + 5 * MINUTE, True),
+        ({}, LATER, True),
+        ({}, NOW + 5 * MINUTE - 1, False),
+        ({"subject": replace(DOWN, execution_id=WAITING.id)}, NOW, True),
+        ({"subject": replace(DOWN, execution_id="other")}, NOW, False),
+        ({"subject": replace(DOWN, execution_id="0")}, NOW, False),
+    ],
+)
+def test_an_overdue_or_reported_run_prevents_a_recovery(facts, now, expected):
+    assert prevents_recovery(activity(unfinished=[WAITING], **facts), now) is expected

@@ -3,8 +3,11 @@
 import pytest
 
 from tests.support.alerts.alerts import incident, subject
+from tests.support.alerts.states import closed_as, failing, incident_state
 from tests.support.build import NOW
+from tests.support.fields import assert_fields
 from tocsin.domain.alerts.incident import Closing, Severity
+from tocsin.domain.alerts.incident_state import build_incident
 from tocsin.domain.alerts.outbox.channel_rate_limit import ChannelState, MessageBatch, next_batch
 from tocsin.domain.alerts.outbox.combined_notification import sort_rarest_first, summarize_incidents
 from tocsin.domain.alerts.outbox.entry import MessagePriority
@@ -52,3 +55,24 @@ def test_a_backlog_of_over_ten_messages_or_twelve_seconds_is_merged(
 ):
     due = {MessagePriority.SUMMARY: 1, priority: count}
     assert next_batch(ChannelState(duration=duration), due, NOW) == MessageBatch(priority, combined)
+
+
+@pytest.mark.parametrize(
+    ("states", "expected"),
+    [
+        ([{}, {}], {"number": 0, "closing": None, "closed_at": None, "more": 1, "more_down": 1}),
+        (
+            [closed_as("recovered", closed_by="ana")] * 2,
+            {"closing": "marked", "closed_at": NOW, "more_down": 0},
+        ),
+        (
+            [closed_as("recovered", closed_by="ana"), closed_as("recovered")],
+            {"closing": "recovered"},
+        ),
+    ],
+)
+def test_a_combined_message_counts_what_it_does_not_list_and_is_marked_only_if_all_are(
+    states, expected
+):
+    incidents = [build_incident(incident_state(**state), [failing()]) for state in states]
+    assert_fields(summarize_incidents("c", "default", incidents, NOW, listed=1), expected)

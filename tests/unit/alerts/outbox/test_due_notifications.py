@@ -5,8 +5,17 @@ from dataclasses import replace
 import pytest
 
 from tests.support.alerts.alerts import incident
+from tests.support.alerts.states import (
+    POLICY,
+    closed_as,
+    failing,
+    incident_state,
+    notified,
+    outbox_entry,
+)
 from tests.support.build import DAY, HOUR, MINUTE, NOW, SECOND
-from tocsin.domain.alerts.incident import Closing, Severity
+from tests.support.monitors.states import minute
+from tocsin.domain.alerts.incident import AlertType, Closing, Severity
 from tocsin.domain.alerts.incident_lifecycle import close_incident
 from tocsin.domain.alerts.incident_state import IncidentState
 from tocsin.domain.alerts.notification import NotificationType
@@ -17,7 +26,13 @@ from tocsin.domain.alerts.outbox.channel_rate_limit import (
     release_channel,
 )
 from tocsin.domain.alerts.outbox.combined_notification import summarize_incidents
-from tocsin.domain.alerts.outbox.due_notifications import schedule_notification
+from tocsin.domain.alerts.outbox.due_notifications import (
+    adds_only_consequences,
+    find_growth_time,
+    find_recovery_time,
+    reconcile_outbox,
+    schedule_notification,
+)
 from tocsin.domain.alerts.outbox.entry import (
     MessagePriority,
     OutboxEntry,
@@ -205,3 +220,306 @@ def test_turning_recoveries_off_still_resolves_alerts(closing, needs_resolve, pe
     state = replace(RECOVERED, closing=closing, notify_recovery=False)
     entry = schedule(state, received=ALERTED, needs_resolve=needs_resolve)
     assert (entry.pending, entry.priority) == (pending, priority)
+
+
+TOLD = {"received": notified(), "has_message": True, "alerted_at": NOW, "updated_at": NOW}
+GROWN = {"subjects": 2, "joined_at": minute(-1)}
+ESCALATED = {"escalate_to": ("email",), "escalated_at": NOW}
+
+
+def next_message(state, entry):
+    after = schedule_notification(incident_state(**state), outbox_entry(**entry), POLICY, NOW)
+    return after.pending and (after.pending, after.due_at)
+
+
+@pytest.mark.parametrize(
+    ("state", "entry", "expected"),
+    [
+        ({}, {}, ("opened", NOW)),
+        ({}, {"channel": "chat"}, None),
+        (ESCALATED, {}, ("escalated", NOW)),
+        ({"silenced_until": minute(9)}, {}, None),
+        ({"is_unannounced": True}, {}, None),
+        ({"is_unannounced": True}, {"unconfirmed": notified()}, ("opened", NOW)),
+        ({"is_unannounced": True, "reminded_at": NOW}, TOLD, ("reminder", NOW)),
+        ({}, TOLD, None),
+        (ESCALATED, TOLD, ("escalated", NOW)),
+        (ESCALATED, {"received": notified(escalated_at=NOW)}, None),
+        (ESCALATED, {"received": notified(escalated_at=NOW + 1)}, None),
+        (ESCALATED | {"escalate_to": ("chat",)}, TOLD, None),
+        ({}, {"received": notified("closed", open=False)}, ("reopened", NOW)),
+        ({}, TOLD | {"unconfirmed": notified("closed", open=False)}, ("reopened", NOW)),
+        (
+            {"silenced_until": minute(9), "acknowledged_at": NOW},
+            {"received": notified(open=False)},
+            None,
+        ),
+        ({}, {"received": notified(severity="warning")}, ("reminder", NOW)),
+        ({"severity": "warning"}, TOLD, None),
+        ({}, {"received": notified(acknowledged_at=minute(-1))}, ("reopened", NOW)),
+        ({"acknowledged_at": NOW}, TOLD, ("acknowledged", NOW)),
+        ({"acknowledged_at": NOW}, {"received": notified(acknowledged_at=NOW)}, None),
+        ({}, TOLD | {"unconfirmed": notified("reminder")}, ("reminder", NOW)),
+        ({}, TOLD | {"unconfirmed": notified("acknowledged")}, ("changed", NOW)),
+        ({"unreached": (("chat", "gone"),)}, TOLD, ("grew", NOW)),
+        ({"unreached": (("email", "gone"),)}, TOLD, None),
+        ({"unreached": (("chat", "gone"),)}, {"received": notified(unreached=("chat",))}, None),
+        ({}, {"received": notified(reminded_at=NOW)}, None),
+        ({"revision": 1}, TOLD, ("changed", minute(1))),
+        ({}, TOLD | {"received": notified(revision=1)}, ("changed", minute(1))),
+        ({"revision": 1}, {"received": notified()}, None),
+        ({"revision": 1, "silenced_until": minute(9)}, TOLD, None),
+        ({"revision": 1}, TOLD | {"updated_at": minute(1)}, ("changed", minute(2))),
+        ({"revision": 1}, TOLD | {"updated_at": minute(1) + 1}, ("changed", NOW)),
+        (GROWN | {"revision": 1}, TOLD | {"growths": 1}, ("changed", minute(1))),
+        ({"joined_at": NOW}, TOLD, None),
+        (
+            {"joined_at": NOW, "newest_owed": (NOW, 1), "silenced_until": minute(9)},
+            {"received": notified(open=False)},
+            ("reopened", NOW),
+        ),
+        (
+            {"newest_owed": (minute(-60), 1), "silenced_until": minute(9)},
+            {"received": notified(open=False)},
+            None,
+        ),
+    ],
+)
+def test_an_open_incident_sends_the_most_urgent_news_that_a_channel_lacks(state, entry, expected):
+    assert next_message(state, entry) == expected
+
+
+@pytest.mark.parametrize(
+    ("state", "entry", "expected"),
+    [
+        (closed_as("recovered"), {}, None),
+        (closed_as("recovered"), TOLD, ("closed", NOW)),
+        (closed_as("recovered"), {"pending": "opened"}, ("closed", NOW)),
+        (closed_as("recovered"), {"unconfirmed": notified()}, ("closed", NOW)),
+        (closed_as("recovered"), {"received": notified(open=False)}, None),
+        (closed_as("recovered", NOW - DAY), {"unconfirmed": notified()}, ("closed", NOW)),
+        (closed_as("recovered", NOW - DAY - 1), {"unconfirmed": notified()}, None),
+        (closed_as("recovered", notify_recovery=False), TOLD, None),
+        (
+            closed_as("recovered", notify_recovery=False),
+            TOLD | {"needs_resolve": True},
+            ("changed", NOW),
+        ),
+        (closed_as("paused"), TOLD, None),
+        (closed_as("paused"), {"unconfirmed": notified()}, None),
+        (closed_as("paused"), TOLD | {"needs_resolve": True, "reopened_at": NOW}, ("closed", NOW)),
+        (closed_as("paused", closed_note="web1 stopped"), TOLD, ("closed", NOW)),
+        (closed_as("by_hand"), TOLD, ("closed", NOW)),
+        (closed_as("recovered"), TOLD | {"reopened_at": NOW}, ("closed", minute(10))),
+        (closed_as("recovered"), TOLD | {"reopened_at": minute(-25)}, ("closed", minute(5))),
+        (
+            closed_as("recovered"),
+            {"reopened_at": NOW, "received": notified(acknowledged_at=NOW)},
+            ("closed", NOW),
+        ),
+        (
+            closed_as("recovered"),
+            {"reopened_at": NOW, "received": notified(open=False), "unconfirmed": notified()},
+            ("closed", NOW),
+        ),
+        (closed_as("by_hand", NOW - DAY), {}, ("opened", NOW)),
+        (closed_as("by_hand", NOW - DAY - 1), {}, None),
+        (closed_as("by_hand"), {"channel": "chat"}, None),
+        (closed_as("by_hand", is_unannounced=True), {}, None),
+        (closed_as("paused"), {}, None),
+        (closed_as("paused", **GROWN), TOLD, ("grew", NOW)),
+    ],
+)
+def test_a_closed_incident_tells_the_channels_that_know_or_are_owed_it(state, entry, expected):
+    assert next_message(state, entry) == expected
+
+
+@pytest.mark.parametrize(
+    ("state", "entry", "priority"),
+    [
+        ({}, {}, "ALERT"),
+        ({"reminded_at": NOW}, TOLD, "REMINDER"),
+        ({}, {"received": notified(severity="info")}, "ALERT"),
+        ({"revision": 1}, TOLD, "UPDATE"),
+        ({"acknowledged_at": NOW}, TOLD, "RESOLVE"),
+        (closed_as("recovered"), TOLD, "RECOVERY"),
+        (closed_as("recovered"), TOLD | {"needs_resolve": True}, "RESOLVE"),
+        (closed_as("paused", closed_note="web1 stopped"), TOLD, "RESOLVE"),
+        (closed_as("by_hand"), {}, "ALERT"),
+        (ESCALATED, TOLD, "ALERT"),
+    ],
+)
+def test_a_messages_priority_follows_from_its_news(state, entry, priority):
+    assert (
+        schedule_notification(incident_state(**state), outbox_entry(**entry), POLICY, NOW).priority
+        is MessagePriority[priority]
+    )
+
+
+@pytest.mark.parametrize(
+    ("fields", "due_at"),
+    [
+        ({}, minute(-1)),
+        ({"due_at": NOW}, NOW),
+        ({"due_at": minute(1)}, NOW),
+        ({"due_at": minute(1), "tries": 1}, minute(1)),
+        ({"priority": MessagePriority.UPDATE}, NOW),
+        ({"pending": None, "tries": 1}, NOW),
+    ],
+)
+def test_a_waiting_message_keeps_its_place_and_a_failed_one_its_retry_time(fields, due_at):
+    assert next_message(
+        {}, {"pending": "opened", "priority": MessagePriority.ALERT, "due_at": minute(-1)} | fields
+    ) == ("opened", due_at)
+
+
+@pytest.mark.parametrize(
+    ("state", "entry", "time"),
+    [
+        ({}, {}, minute(1)),
+        ({}, {"growths": 1}, minute(4)),
+        ({}, {"growths": 3}, minute(64)),
+        ({}, {"growths": 4}, minute(120)),
+        ({}, {"growths": 3, "channel": "webhook"}, minute(1)),
+        ({"newest_urgent": (minute(-1), 2)}, {"growths": 3}, minute(1)),
+        ({"newest_urgent": (minute(-60), 1)}, {"growths": 3}, minute(64)),
+        ({}, {"growths": 3, "recovery_at": NOW}, minute(64)),
+        ({}, {"growths": 3, "recovery_at": NOW + 1}, minute(1)),
+        ({"silenced_until": minute(9)}, {}, None),
+        ({"newest_announced": (minute(-60), 1)}, {}, None),
+        ({}, {"received": None}, None),
+        ({}, {"received": notified(open=False)}, None),
+        ({"subjects": 1}, {"channel": "webhook"}, None),
+    ],
+)
+def test_the_gap_between_alerts_about_new_subjects_grows_fourfold(state, entry, time):
+    assert (
+        find_growth_time(incident_state(**GROWN | state), outbox_entry(**TOLD | entry), POLICY, NOW)
+        == time
+    )
+
+
+@pytest.mark.parametrize(
+    ("state", "entry", "time"),
+    [
+        ({}, {}, NOW + 315_000),
+        ({}, {"growths": 1, "recoveries": 1}, minute(15)),
+        ({}, {"channel": "pager"}, None),
+        ({}, {"channel": "webhook"}, None),
+        ({}, {"has_message": False}, None),
+        ({"silenced_until": minute(9)}, {}, None),
+        (closed_as("recovered"), {}, None),
+        (GROWN, {}, None),
+        ({}, {"received": notified(last_recovery=NOW)}, None),
+        ({}, {"received": notified(last_recovery=NOW + 1)}, None),
+        ({"last_recovery": None}, {"received": notified(last_recovery=0)}, None),
+    ],
+)
+def test_people_hear_of_a_new_recovery_once_it_has_lasted(state, entry, time):
+    assert (
+        find_recovery_time(
+            incident_state(**{"last_recovery": NOW} | state),
+            outbox_entry(**TOLD | {"alerted_at": minute(-1)} | entry),
+            POLICY,
+            NOW,
+        )
+        == time
+    )
+
+
+PARENT = failing(name="parent", joined=(minute(-60), 1))
+CHILD = failing("missed", caused_by=("parent",), joined=(minute(-1), 2))
+HEALED_CHILD = replace(CHILD, recovered_at=NOW)
+
+
+@pytest.mark.parametrize(
+    ("state", "entry", "listed", "expected"),
+    [
+        ({}, {}, [PARENT, HEALED_CHILD], True),
+        ({}, {}, [replace(PARENT, joined=(0, 0)), HEALED_CHILD], True),
+        ({}, {"pending": "reminder"}, [PARENT, HEALED_CHILD], False),
+        ({}, {"received": None}, [PARENT, HEALED_CHILD], False),
+        ({"subjects": 3}, {}, [PARENT, HEALED_CHILD], False),
+        ({}, {}, [PARENT, replace(HEALED_CHILD, caused_by=())], False),
+        ({}, {}, [PARENT, CHILD], False),
+        ({"acknowledged_at": NOW}, {}, [PARENT, CHILD], True),
+        ({"newest_owed": (NOW, 2)}, {}, [PARENT, CHILD], True),
+        ({"acknowledged_at": NOW}, {}, [replace(PARENT, recovered_at=NOW), CHILD], False),
+        ({}, {}, [PARENT, replace(HEALED_CHILD, trouble=AlertType.LATE)], False),
+        ({"acknowledged_at": NOW, "newest_announced": (0, 0)}, {}, [], True),
+        ({"newest_announced": (0, 0)}, {}, [], False),
+    ],
+)
+def test_runs_lost_to_a_known_cause_page_nobody_if_they_healed_or_a_person_acted(
+    state, entry, listed, expected
+):
+    assert (
+        adds_only_consequences(
+            incident_state(**GROWN | state),
+            outbox_entry(**TOLD | {"pending": "grew"} | entry),
+            listed,
+        )
+        is expected
+    )
+
+
+@pytest.mark.parametrize(
+    ("entry", "errors", "channels", "review_at"),
+    [
+        ({}, {}, ("email",), minute(2)),
+        ({"since": minute(-2)}, {}, ("email",), NOW + 30_000),
+        ({"since": minute(-3)}, {}, ("email",), NOW + 30_000),
+        ({"since": minute(-2) + 1, "error": "gone"}, {}, ("email",), NOW + 1),
+        ({"since": minute(-2), "error": "gone"}, {}, ("email", "chat"), minute(2)),
+        ({"since": minute(-3)}, {"email": "gone"}, ("email", "chat"), minute(2)),
+        ({"error": "gone", "permanent_error": True}, {}, ("email", "chat"), minute(2)),
+        (
+            {"since": minute(-3), "error": "gone", "priority": MessagePriority.UPDATE},
+            {},
+            ("email", "chat"),
+            minute(2),
+        ),
+        (
+            TOLD | {"pending": None, "priority": None, "since": minute(-3), "error": "gone"},
+            {},
+            ("email",),
+            minute(60),
+        ),
+    ],
+)
+def test_a_failing_channel_gets_a_fallback_once_its_alert_is_two_minutes_overdue(
+    entry, errors, channels, review_at
+):
+    waiting = outbox_entry(
+        **{"pending": "opened", "priority": MessagePriority.ALERT, "since": NOW} | entry
+    )
+    state, entries, next_review = reconcile_outbox(
+        incident_state(), {"email": waiting}, POLICY, errors, NOW
+    )
+    assert state.channels == tuple(entry.channel for entry in entries) == channels
+    assert next_review == review_at
+
+
+@pytest.mark.parametrize(
+    ("revision", "review_at"),
+    [
+        (1, minute(4)),
+        (0, minute(6)),
+    ],
+)
+def test_an_alert_about_new_subjects_does_not_wait_behind_an_update(revision, review_at):
+    entries = {"email": outbox_entry(growths=1, **TOLD)}
+    assert (
+        reconcile_outbox(incident_state(revision=revision, **GROWN), entries, POLICY, {}, NOW)[2]
+        == review_at
+    )
+
+
+def test_an_incident_that_opens_and_closes_in_one_transaction_is_reported():
+    closed = incident_state(channels=(), **closed_as("recovered"))
+    _, entries, review_at = reconcile_outbox(
+        closed, {}, POLICY, {}, NOW, last_open=incident_state(channels=())
+    )
+    assert [(entry.channel, entry.pending) for entry in entries] == [("email", "closed")]
+    assert review_at is None
+    assert reconcile_outbox(incident_state(**closed_as("by_hand")), {}, POLICY, {}, NOW)[1] == []

@@ -3,7 +3,9 @@
 import pytest
 
 from tests.support.alerts.alerts import subject
-from tests.support.build import DAY, HOUR, NOW, cron, every
+from tests.support.alerts.states import failing
+from tests.support.build import DAY, HOUR, MINUTE, NOW, cron, every
+from tests.support.monitors.states import HOURLY
 from tocsin.domain.alerts.incident import AlertType, Severity, SubjectKind
 from tocsin.domain.alerts.policy.channel_selection import find_unselected_channels
 from tocsin.domain.alerts.policy.routing import AlertPolicy, BoardRoute, RoutableChannel
@@ -175,3 +177,58 @@ def test_a_rule_for_everything_selects_only_its_channels_and_its_escalation(name
         list(find_unselected_channels(AlertPolicy(rules=(rule,), channels=channels), ()))
         == unselected
     )
+
+
+LAYERED = AlertPolicy(
+    rules=(Rule(name="minor", scope=SubjectSelector(names=("minor",)), severity=Severity.INFO),),
+    silences=(
+        Silence(name="all", ends_at=NOW + HOUR, passes=Severity.CRITICAL),
+        Silence(
+            name="hourly", scope=SubjectSelector(tags=("batch",)), recurring=HOURLY, duration=MINUTE
+        ),
+    ),
+)
+
+
+@pytest.mark.parametrize(
+    ("fields", "rule", "until"),
+    [
+        ({}, "", None),
+        ({"trouble": "late"}, "", NOW + HOUR),
+        ({"name": "minor"}, "minor", NOW + HOUR),
+        ({"tags": ("batch",)}, "", NOW + MINUTE),
+    ],
+)
+def test_a_silence_applies_by_the_severity_that_the_subjects_rule_gives(fields, rule, until):
+    alert = LAYERED.evaluate(failing(**fields), None, NOW)
+    assert alert.rule.name == rule
+    assert alert.subject.severity is alert.rule.severity
+    assert alert.silenced_until == LAYERED.find_silence_end(alert.subject, NOW) == until
+
+
+def test_remembered_silence_times_are_renewed_at_each_change_and_for_an_earlier_time():
+    for now, ends in [
+        (NOW, {NOW + MINUTE}),
+        (NOW + MINUTE, set()),
+        (NOW + MINUTE - 1, {NOW + MINUTE}),
+    ]:
+        assert LAYERED.list_quiet_ends(now) == ends
+
+
+@pytest.mark.parametrize(
+    ("names", "expected"),
+    [
+        (["chat"], ["chat"]),
+        (["chat", "off", "chat"], ["chat"]),
+        (["off"], ["email"]),
+        (None, ["email"]),
+        ([], []),
+    ],
+)
+def test_named_channels_fall_back_to_the_first_enabled_one_unless_none_is_named(names, expected):
+    channels = (
+        RoutableChannel(name="off", enabled=False, default=True),
+        RoutableChannel(name="email"),
+        RoutableChannel(name="chat"),
+    )
+    assert AlertPolicy(channels=channels).resolve_channels(names) == tuple(expected)

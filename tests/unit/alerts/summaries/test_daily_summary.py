@@ -5,8 +5,17 @@ from dataclasses import replace
 import pytest
 
 from tests.support.alerts.alerts import NOW, subject
+from tests.support.fields import assert_fields
 from tocsin.domain.alerts.incident import AlertType, Severity
-from tocsin.domain.alerts.summaries.daily_summary import is_summarized, select_items, summary_time
+from tocsin.domain.alerts.summaries.daily_summary import (
+    delay_quiet_items,
+    gets_daily_summary,
+    is_summarized,
+    local_day_of,
+    select_items,
+    starts_week,
+    summary_time,
+)
 from tocsin.domain.attention.items import AttentionItem, AttentionKind, add_subjects
 from tocsin.domain.instant import DAY, parse_instant
 
@@ -42,3 +51,103 @@ def test_a_day_recorded_by_a_clock_far_ahead_stops_no_summary():
 @pytest.mark.parametrize("time", ["2027-03-27T07:00:00Z", "2027-03-28T06:00:00Z"])
 def test_the_summary_stays_at_eight_when_the_clocks_change(time):
     assert summary_time(parse_instant(time) // DAY, "Europe/Berlin") == parse_instant(time)
+
+
+@pytest.mark.parametrize(
+    ("channel", "expected"),
+    [
+        ({"kind": "email"}, True),
+        ({"kind": "webhook", "settings": None}, False),
+        ({"kind": "email", "settings": {"daily_summary": False}}, False),
+        ({"kind": "webhook", "settings": {"daily_summary": True}}, True),
+    ],
+)
+def test_channels_that_people_read_get_the_summary_unless_they_choose(channel, expected):
+    assert gets_daily_summary(channel) is expected
+
+
+MONDAY = parse_instant("2027-01-04T00:00:00Z") // DAY
+
+
+@pytest.mark.parametrize(
+    ("day", "last", "expected"),
+    [
+        (MONDAY, None, True),
+        (MONDAY, MONDAY - 1, True),
+        (MONDAY - 1, MONDAY, True),
+        (MONDAY + 1, MONDAY, False),
+        (MONDAY + 6, MONDAY, False),
+        (MONDAY - 1, MONDAY - 2, False),
+    ],
+)
+def test_a_week_begins_on_monday(day, last, expected):
+    assert starts_week(day, last) is expected
+
+
+def test_a_local_day_begins_at_local_midnight():
+    assert local_day_of(MONDAY * DAY - 1, "UTC") == MONDAY - 1
+    assert local_day_of(MONDAY * DAY - 1, "Europe/Berlin") == MONDAY
+
+
+@pytest.mark.parametrize(
+    ("last", "expected"),
+    [
+        (None, False),
+        (102, False),
+    ],
+)
+def test_a_day_without_a_near_summary_needs_one(last, expected):
+    assert is_summarized(100, last) is expected
+
+
+@pytest.mark.parametrize(
+    ("fields", "alerted", "options", "is_repeated"),
+    [
+        ({}, None, {}, True),
+        ({"channels": ("other",)}, None, {}, False),
+        ({}, NOW - DAY, {}, True),
+        ({}, NOW - DAY + 1, {}, False),
+        ({"since": NOW}, None, {}, False),
+        ({"since": NOW}, None, {"is_delayed": True}, True),
+        ({"problem": "silent"}, NOW - 7 * DAY + 1, {}, False),
+        ({"problem": "silent"}, NOW - 7 * DAY, {}, True),
+        ({"acknowledged": True}, None, {}, False),
+        ({"silenced_until": NOW}, None, {}, False),
+        ({"silenced_until": NOW, "quiet_until": NOW}, None, {}, True),
+        ({"is_excused": True}, None, {}, False),
+        ({"muted": True}, None, {}, False),
+        ({"changed_at": NOW - 7 * DAY}, None, {}, False),
+        ({"changed_at": NOW - 7 * DAY + 1}, None, {}, True),
+        ({"kind": AttentionKind.CHANNEL, "id": "ops"}, None, {}, False),
+        ({"kind": AttentionKind.CHANNEL, "id": "pager", "since": NOW}, None, {}, True),
+        ({"kind": AttentionKind.CHANNEL, "id": "chat", "channels": ()}, None, {}, True),
+    ],
+)
+def test_an_item_is_repeated_from_a_day_after_its_alert_until_it_is_a_week_old(
+    fields, alerted, options, is_repeated
+):
+    item = replace(INCIDENT, **{"changed_at": NOW} | fields)
+    assert (
+        select_items([item], "ops", {"1": alerted} if alerted else {}, NOW, weekly=False, **options)
+        == [item] * is_repeated
+    )
+
+
+@pytest.mark.parametrize(
+    ("ends", "expected"),
+    [
+        ([None], None),
+        ([NOW + DAY], None),
+        ([NOW + DAY + 1], None),
+        ([NOW + DAY - 1], {"at": NOW + DAY - 1 + 120_000}),
+        ([NOW, NOW + 9, NOW + DAY, None], {"at": NOW + 120_009, "ids": {"0", "1", "2"}}),
+    ],
+)
+def test_a_further_summary_follows_the_last_silence_that_ends_within_a_day(ends, expected):
+    assert_fields(
+        delay_quiet_items(
+            [replace(INCIDENT, id=str(number), quiet_until=end) for number, end in enumerate(ends)],
+            NOW,
+        ),
+        expected,
+    )

@@ -1,0 +1,207 @@
+"""Which incident a subject may join, and which incidents a transaction finds for it."""
+
+import pytest
+
+from tests.support.alerts.states import (
+    alert_about,
+    closed_as,
+    failing,
+    incident_state,
+    signal_of,
+    subject_info,
+)
+from tests.support.build import DAY, HOUR, MINUTE, NOW
+from tests.support.fields import assert_fields
+from tests.support.monitors.states import minute
+from tocsin.domain.alerts.grouping.incident_choice import (
+    can_join_incident,
+    choose_by_cause,
+    choose_by_outage,
+)
+from tocsin.domain.alerts.grouping.known_incidents import KnownIncidents
+from tocsin.domain.alerts.incident_state import IncidentMembership
+from tocsin.domain.alerts.policy.rules import Rule
+
+
+def known_with(state, *subjects):
+    return KnownIncidents(
+        [state], [IncidentMembership(incident_id=state.id, subject=subject) for subject in subjects]
+    )
+
+
+ESCALATES = {"escalate_after": HOUR, "escalate_to": ("pager",)}
+
+
+@pytest.mark.parametrize(
+    ("state", "alert", "expected"),
+    [
+        ({}, {}, True),
+        (closed_as("recovered"), {}, False),
+        ({"cause": "failed_share"}, {}, False),
+        ({"cause": "failed_share"}, {"subject": failing("degraded")}, True),
+        ({"acknowledged_at": NOW}, {}, False),
+        ({"silenced_until": minute(9)}, {}, False),
+        ({"silenced_until": minute(9)}, {"silenced_until": minute(5)}, True),
+        ({"muted": True}, {}, False),
+        ({"remind": HOUR}, {}, True),
+        ({}, {"rule": Rule(remind=HOUR)}, False),
+        (ESCALATES, {}, True),
+        (ESCALATES, {"rule": Rule(**ESCALATES)}, True),
+        (ESCALATES | {"escalate_after": DAY}, {"rule": Rule(**ESCALATES)}, False),
+        (ESCALATES | {"escalate_after": MINUTE}, {"rule": Rule(**ESCALATES)}, False),
+        ({"notify_recovery": False}, {}, False),
+        ({"notify_recovery": False}, {"rule": Rule(recovered=False)}, True),
+    ],
+)
+def test_an_alert_joins_only_where_it_loses_no_message(state, alert, expected):
+    assert can_join_incident(incident_state(**state), alert_about(**alert)) is expected
+
+
+@pytest.mark.parametrize(
+    ("state", "signal", "joins"),
+    [
+        ({}, {}, False),
+        ({}, {"blocked_by": ("cause",)}, True),
+        ({"route": ("chat",)}, {"blocked_by": ("cause",)}, True),
+        ({"acknowledged_at": NOW}, {"blocked_by": ("cause",)}, True),
+        ({"acknowledged_at": NOW, "route": ("chat",)}, {"blocked_by": ("cause",)}, False),
+        ({"subjects": 9_999}, {"blocked_by": ("cause",)}, True),
+        ({"subjects": 10_000}, {"blocked_by": ("cause",)}, False),
+        ({"subjects": 10_001}, {"blocked_by": ("cause",)}, False),
+        ({}, {"offline_runners": ("cause",)}, True),
+        ({"route": ("email", "chat")}, {"offline_runners": ("cause",)}, False),
+        ({"route": ()}, {"offline_runners": ("cause",)}, False),
+        ({"acknowledged_at": NOW}, {"offline_runners": ("cause",)}, False),
+        ({"cause": "upstream:sync"}, {}, True),
+        ({"cause": "upstream:other"}, {"blocked_by": ("other",)}, True),
+    ],
+)
+def test_a_job_joins_the_incident_of_its_parent_its_runner_or_its_children(state, signal, joins):
+    incident = incident_state(**state)
+    assert choose_by_cause(
+        known_with(incident, failing(name="cause")),
+        signal_of(**signal),
+        subject_info(),
+        alert_about(),
+    ) is (incident if joins else None)
+
+
+TWINS = failing("degraded", "component", tags=("twin_hosts",))
+
+
+@pytest.mark.parametrize(
+    ("state", "info", "alert", "joins"),
+    [
+        ({}, {}, {}, True),
+        ({"cause": "other"}, {}, {}, False),
+        ({"joined_at": minute(-6)}, {}, {}, False),
+        ({"joined_at": minute(-6)}, {}, {"subject": failing("silent")}, True),
+        ({"severity": "warning"}, {}, {}, True),
+        ({"expires_at": minute(9)}, {}, {}, False),
+        ({"expires_at": minute(9)}, {"one_off": True}, {}, True),
+        ({"route": ("email", "chat")}, {}, {}, False),
+        ({}, {}, {"channels": ("email", "chat")}, False),
+        ({"remind": HOUR}, {}, {}, False),
+        ({"subjects": 9_999}, {}, {}, True),
+        ({"subjects": 10_000}, {}, {}, False),
+        ({"subjects": 10_000}, {"id": "parent"}, {}, True),
+        ({}, {}, {"subject": TWINS}, True),
+        ({}, {}, {"subject": TWINS, "severity": "warning"}, False),
+        ({"cause": "other"}, {"parent": "parent"}, {}, True),
+        ({"cause": "failed_share"}, {"parent": "parent"}, {"subject": failing("degraded")}, False),
+    ],
+)
+def test_a_subject_joins_a_recent_outage_with_its_very_routing_or_its_parent(
+    state, info, alert, joins
+):
+    incident = incident_state(**{"cause": "5xx", "joined_at": minute(-5)} | state)
+    found, _ = choose_by_outage(
+        known_with(incident, failing(name="parent")),
+        subject_info(**info),
+        alert_about(**alert),
+        "5xx",
+        previous=None,
+        now=NOW,
+    )
+    assert found is (incident if joins else None)
+
+
+@pytest.mark.parametrize(
+    ("parents_cause", "trouble", "cause"),
+    [
+        (None, "failed", "parent:parent"),
+        ("failed_share", "failed", "own"),
+        (None, "unproven", "own"),
+    ],
+)
+def test_monitors_that_cannot_join_their_parent_share_a_cause_unless_it_is_a_warning(
+    parents_cause, trouble, cause
+):
+    known = known_with(
+        incident_state(cause=parents_cause, acknowledged_at=NOW), failing(name="parent")
+    )
+    assert choose_by_outage(
+        known,
+        subject_info(parent="parent"),
+        alert_about(failing(trouble)),
+        "own",
+        previous=None,
+        now=NOW,
+    ) == (None, cause)
+
+
+@pytest.mark.parametrize(
+    ("trouble", "opened_at", "joins"),
+    [
+        ("failed", minute(-60), True),
+        ("failed", minute(-360), False),
+        ("late", minute(-360), True),
+    ],
+)
+def test_a_relapse_returns_to_its_open_incident_unless_it_is_a_second_outage(
+    trouble, opened_at, joins
+):
+    incident = incident_state(opened_at=opened_at)
+    found, _ = choose_by_outage(
+        known_with(incident),
+        subject_info(),
+        alert_about(failing(trouble)),
+        None,
+        previous=incident,
+        now=NOW,
+    )
+    assert found is (incident if joins else None)
+
+
+@pytest.mark.parametrize(
+    ("state", "recovered_at", "is_recent"),
+    [
+        ({}, minute(-10), True),
+        ({}, minute(-10) - 1, False),
+        (closed_as("recovered"), minute(-1), True),
+        (closed_as("by_hand"), minute(-1), False),
+        ({"namespace": "a"}, minute(-1), False),
+        ({"namespace": "z"}, minute(-1), False),
+        ({"updated_at": NOW}, minute(-11), False),
+    ],
+)
+def test_an_incident_is_recent_for_ten_minutes_after_a_recovery(state, recovered_at, is_recent):
+    incident = incident_state(**state)
+    known = known_with(incident, failing(recovered_at=recovered_at))
+    assert known.find_recent(subject_info(), NOW) is (incident if is_recent else None)
+    assert known.find_open("sync") is None
+
+
+@pytest.mark.parametrize(
+    ("options", "key", "expected"),
+    [
+        ({}, "new", {"revision": 1, "failure_keys": ("old", "other", "new")}),
+        ({"visible": False}, "old", {"revision": 0, "failure_keys": ("old", "other")}),
+        ({}, None, {"failure_keys": ("old", "other")}),
+    ],
+)
+def test_saving_counts_visible_changes_and_remembers_new_failure_keys(options, key, expected):
+    state = incident_state(failure_keys=("old", "other"))
+    known = known_with(state)
+    known.save(state, failing(failure_key=key), NOW, **options)
+    assert_fields(known.changed["1"], expected)

@@ -1,0 +1,300 @@
+"""What changes in an incident when a subject opens it, joins it, fails again or leaves it."""
+
+import pytest
+
+from tests.support.alerts.states import (
+    alert_about,
+    closed_as,
+    failing,
+    incident_state,
+    signal_of,
+    subject_info,
+)
+from tests.support.build import DAY, MINUTE, NOW
+from tests.support.fields import assert_fields
+from tests.support.monitors.states import minute
+from tocsin.domain.alerts.grouping.membership import (
+    join_incident,
+    leave_incident,
+    open_incident,
+    record_pause,
+    record_relapse,
+    reopen_incident,
+    repeat_problem,
+)
+from tocsin.domain.alerts.incident import Closing
+
+
+@pytest.mark.parametrize(
+    ("one_off", "expires_at"),
+    [
+        (False, None),
+        (True, NOW + DAY),
+    ],
+)
+def test_an_opened_incident_has_one_subject_down_and_expires_only_for_a_one_off(
+    one_off, expires_at
+):
+    state, _ = open_incident(
+        incident_state(down=0), subject_info(one_off=one_off), alert_about(), NOW
+    )
+    assert_fields(state, {"down": 1, "expires_at": expires_at})
+
+
+@pytest.mark.parametrize(
+    ("kind", "waits_until", "expected"),
+    [
+        ("component", minute(9), minute(-5)),
+        ("component", None, None),
+        ("job", minute(9), minute(9)),
+    ],
+)
+def test_only_a_component_keeps_its_first_wait_when_it_reopens_an_incident(
+    kind, waits_until, expected
+):
+    state, subject = reopen_incident(
+        incident_state(**closed_as("recovered")),
+        failing(waits_until=minute(-5)),
+        subject_info(kind),
+        alert_about(failing(waits_until=waits_until)),
+        NOW,
+    )
+    assert_fields(state, {"open": True, "reopened_at": NOW})
+    assert_fields(subject, {"waits_until": expected, "joined": (NOW, 1)})
+
+
+@pytest.mark.parametrize(
+    ("subjects", "since", "offset"),
+    [
+        (1, minute(-60), -10),
+        (1, minute(-90), 20),
+        (2, minute(-90), -5),
+        (0, minute(-90), -5),
+    ],
+)
+def test_a_relapse_leaves_the_healthy_time_out_of_the_downtime(subjects, since, offset):
+    state = incident_state(subjects=subjects, closed_at=minute(-5), relapse_offset=7)
+    assert (
+        record_relapse(
+            state, failing(since=since, recovered_at=minute(-10)), failing()
+        ).relapse_offset
+        == offset * MINUTE + 7
+    )
+
+
+@pytest.mark.parametrize(
+    ("state", "one_off", "alert", "is_member", "expected"),
+    [
+        (
+            {},
+            False,
+            {},
+            False,
+            {"down": 2, "subjects": 2, "joined_at": NOW, "newest": ("sync",), "expires_at": None},
+        ),
+        ({}, False, {}, True, {"down": 2, "subjects": 1}),
+        ({"joined_at": NOW}, False, {}, True, {"joined_at": NOW + 1}),
+        ({"joined_at": NOW}, False, {}, False, {"joined_at": NOW}),
+        ({"expires_at": minute(9)}, True, {}, False, {"expires_at": NOW + DAY}),
+        ({"expires_at": minute(9)}, False, {}, False, {"expires_at": None}),
+        ({}, True, {}, False, {"expires_at": None}),
+        ({"newest": ("old",) * 20}, False, {}, False, {"newest": ("old",) * 19 + ("sync",)}),
+        (
+            {"silenced_until": minute(9), "severity": "info"},
+            False,
+            {"channels": ("chat", "email")},
+            False,
+            {"silenced_until": None, "severity": "critical", "route": ("email", "chat")},
+        ),
+        (
+            {"silenced_until": minute(9), "route": None},
+            False,
+            {"silenced_until": minute(5)},
+            False,
+            {"silenced_until": minute(9), "route": None},
+        ),
+    ],
+)
+def test_a_subject_that_joins_gets_the_newest_position_and_adds_its_routing(
+    state, one_off, alert, is_member, expected
+):
+    after, subject = join_incident(
+        incident_state(**state),
+        subject_info(one_off=one_off),
+        alert_about(**alert),
+        NOW,
+        is_member=is_member,
+    )
+    assert_fields(after, expected)
+    assert subject.joined == after.joined
+
+
+def earlier(trouble="failed", **fields):
+    return failing(trouble, **{"since": minute(-9), "last_at": minute(-5)} | fields)
+
+
+@pytest.mark.parametrize(
+    ("stored", "new", "succeeded", "expected"),
+    [
+        (earlier(), failing(count=2), False, {"since": minute(-9), "count": 2, "joined": (0, 0)}),
+        (earlier("late"), failing("late"), False, {"since": minute(-9), "joined": (0, 0)}),
+        (
+            earlier("late"),
+            failing(),
+            False,
+            {"trouble": "failed", "since": minute(-9), "joined": (NOW, 1)},
+        ),
+        (
+            earlier(),
+            failing("missed", since=minute(-1), waits_until=minute(9)),
+            False,
+            {
+                "trouble": "failed",
+                "missed_since": minute(-1),
+                "missed_at": NOW,
+                "waits_until": minute(9),
+            },
+        ),
+        (earlier(), failing("missed", since=minute(-5)), False, {"missed_since": None}),
+        (earlier(), failing("missed", since=minute(-6)), False, {"missed_since": None}),
+        (
+            earlier(missed_since=minute(-3)),
+            failing("missed", since=minute(-6)),
+            False,
+            {"missed_since": minute(-3), "missed_at": NOW},
+        ),
+        (earlier(), failing("late"), False, {"trouble": "failed", "missed_since": None}),
+        (earlier(), failing("missed"), True, {"trouble": "missed", "since": NOW}),
+        (earlier("missed"), failing("late"), False, {"trouble": "missed"}),
+        (earlier("missed"), failing("stale"), False, {"trouble": "stale"}),
+        (earlier("late"), failing("missed"), False, {"trouble": "missed"}),
+        (
+            earlier("missed", kind="monitor"),
+            failing("overrun", "monitor"),
+            False,
+            {"trouble": "overrun"},
+        ),
+        (
+            earlier("missed"),
+            failing("missed", offline_runners=("web1",)),
+            False,
+            {"offline_runners": ()},
+        ),
+        (
+            earlier("missed"),
+            failing("missed", offline_runners=("web1",)),
+            True,
+            {"offline_runners": ("web1",)},
+        ),
+        (
+            earlier("late"),
+            failing("missed", offline_runners=("web1",)),
+            False,
+            {"offline_runners": ("web1",), "joined": (0, 0)},
+        ),
+        (
+            earlier(is_paused=True, changed="paused"),
+            failing(),
+            False,
+            {"is_paused": True, "changed": "paused"},
+        ),
+        (earlier(is_paused=True), failing("late"), True, {"trouble": "failed"}),
+    ],
+)
+def test_a_further_problem_replaces_the_entry_unless_the_old_one_says_more(
+    stored, new, succeeded, expected
+):
+    assert_fields(
+        repeat_problem(
+            incident_state(),
+            stored,
+            subject_info(stopped_at=NOW),
+            alert_about(new),
+            NOW,
+            succeeded=succeeded,
+        )[1],
+        expected,
+    )
+
+
+@pytest.mark.parametrize(
+    ("incident_until", "alert_until", "is_merged"),
+    [
+        (None, None, True),
+        (minute(9), None, True),
+        (minute(9), minute(9), True),
+        (None, minute(9), False),
+    ],
+)
+def test_a_silenced_alert_changes_only_a_silenced_incident(incident_until, alert_until, is_merged):
+    state, alert = (
+        incident_state("warning", silenced_until=incident_until, newest=("old",) * 20),
+        alert_about(silenced_until=alert_until),
+    )
+    repeated, _ = repeat_problem(state, failing(), subject_info(), alert, NOW, succeeded=False)
+    paused, _ = record_pause(state, alert, NOW)
+    assert repeated.severity == paused.severity == ("critical" if is_merged else "warning")
+    assert paused.newest == ("old",) * 19 + ("sync" if is_merged else "old",)
+
+
+@pytest.mark.parametrize(
+    ("state", "trouble", "closing", "expected"),
+    [
+        (
+            {},
+            "failed",
+            "recovered",
+            {
+                "down": 0,
+                "closing": "recovered",
+                "has_recovery": True,
+                "closed_by": "ana",
+                "closed_note": "by hand",
+                "notify_recovery": True,
+            },
+        ),
+        ({"down": 0}, "failed", "recovered", {"open": False}),
+        ({"down": 2}, "failed", "recovered", {"down": 1, "open": True, "closed_note": None}),
+        (
+            {},
+            "failed",
+            "paused",
+            {"closing": "paused", "has_recovery": False, "closed_by": None, "closed_note": None},
+        ),
+        ({"has_recovery": True}, "failed", "paused", {"has_recovery": True}),
+        ({"severity": "warning"}, "silent", "recovered", {"notify_recovery": False}),
+        ({}, "silent", "recovered", {"notify_recovery": True}),
+        ({"severity": "warning"}, "late", "recovered", {"notify_recovery": True}),
+    ],
+)
+def test_the_last_subject_to_leave_closes_its_incident(state, trouble, closing, expected):
+    after, subject = leave_incident(
+        incident_state(**state),
+        failing(trouble),
+        signal_of(marked_by="ana", note="by hand"),
+        Closing(closing),
+        NOW,
+    )
+    assert_fields(after, expected)
+    assert subject.set_aside is (closing == "paused")
+
+
+@pytest.mark.parametrize(
+    ("notes", "note", "expected"),
+    [
+        (None, None, None),
+        (None, "a stopped.", "a stopped."),
+        ("a stopped.", None, "a stopped."),
+        ("a stopped.", "a stopped.", "a stopped."),
+        ("ba stopped.", "a stopped.", "ba stopped. a stopped."),
+    ],
+)
+def test_an_incident_collects_each_note_of_its_components_once(notes, note, expected):
+    after, _ = leave_incident(
+        incident_state(down=2, closed_note=notes),
+        failing(),
+        signal_of(kind="component", note=note),
+        Closing.PAUSED,
+        NOW,
+    )
+    assert after.closed_note == expected
