@@ -5,7 +5,7 @@ from dataclasses import replace
 import pytest
 
 from tests.support.alerts.alerts import notice
-from tests.support.alerts.states import closed_as, failing, incident_state
+from tests.support.alerts.states import closed_as, failing, incident_state, signal_of
 from tests.support.build import HOUR, MINUTE, NOW
 from tests.support.fields import assert_fields
 from tests.support.monitors.states import minute
@@ -254,3 +254,19 @@ def test_the_worst_subjects_are_only_those_that_are_down(subject, names):
 )
 def test_a_component_has_only_its_types_severity_and_what_its_problem_declares(subject, expected):
     assert_fields(kind_of(subject), expected)
+
+
+@pytest.mark.parametrize(
+    ("signal", "subject", "applies"),
+    [
+        ({}, {}, True),
+        ({"ends": (AlertType.LATE,)}, {}, False),
+        ({"ends": (AlertType.FAILED,)}, {"execution_id": "1"}, True),
+        ({"ends": (AlertType.FAILED,), "execution_id": "2"}, {"execution_id": "1"}, False),
+        ({}, {"trouble": "degraded"}, False),
+        ({"failed_runs": 0}, {"trouble": "degraded"}, True),
+        ({"sign": "set_aside"}, {"trouble": "degraded"}, True),
+    ],
+)
+def test_a_recovery_ends_only_the_problems_that_it_concerns(signal, subject, applies):
+    assert signal_of(None, **{"sign": "up"} | signal).applies_to(failing(**subject)) is applies

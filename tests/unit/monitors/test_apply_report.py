@@ -377,7 +377,11 @@ def test_a_heartbeat_recovers_unless_another_run_of_the_alert_is_stale(
         ({"succeeded_at": minute(-1)}, sent("succeeded", delay=HOUR), {"succeeded_at": minute(-1)}),
         ({"failed_at": minute(9)}, sent("failed"), {"failed_at": NOW}),
         ({}, sent("failed", manual=True), {"unproven": None, "began_at": None}),
-        ({"due_at": NOW}, sent("failed", host="web1"), {"unproven.count": 1, "hosts.failed": ("web1",)}),
+        (
+            {"due_at": NOW},
+            sent("failed", host="web1"),
+            {"unproven.count": 1, "hosts.failed": ("web1",)},
+        ),
         (
             down_with("failed", failed_at=NOW, failures=2, misses=2),
             sent("succeeded"),

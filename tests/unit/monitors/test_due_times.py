@@ -251,7 +251,10 @@ def test_a_failed_monitor_has_stopped_once_a_deadline_passes_without_a_live_run(
     trouble, fields, expected
 ):
     assert (
-        find_missed_since(hourly(grace=6 * MINUTE).spec, monitor_state("down", trouble, **fields), NOW) == expected
+        find_missed_since(
+            hourly(grace=6 * MINUTE).spec, monitor_state("down", trouble, **fields), NOW
+        )
+        == expected
     )
 
 
@@ -305,3 +308,7 @@ def test_a_run_shows_life_by_heartbeats_logs_or_a_wait(run, at, expected):
 )
 def test_a_warning_waits_for_a_run_that_started_in_time(run, expected):
     assert find_warning_time(monitor_state(unproven=unproven(warn_at=NOW), runs=(run,))) == expected
+
+
+def test_a_monitor_without_a_schedule_has_no_grace():
+    assert report_deadline(MonitorSpec(), NOW) == NOW

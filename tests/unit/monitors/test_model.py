@@ -102,3 +102,8 @@ def test_the_limits_of_a_source_are_stored_but_are_no_part_of_the_definition():
 )
 def test_a_monitor_is_saved_after_its_parent(parents, order):
     assert order_by_parent(parents) == list(order)
+
+
+def test_an_edited_definition_keeps_the_limits_of_its_source():
+    edited = MonitorSpec(title="Backup").with_limits_of(MonitorSpec(max_wait=MINUTE))
+    assert_fields(edited, {"title": "Backup", "max_wait": MINUTE})

@@ -510,4 +510,6 @@ def test_a_calendar_edit_ends_an_alert_only_if_no_missed_run_is_still_expected(
     ],
 )
 def test_a_clock_reset_corrects_only_what_lies_in_the_future(state, expected):
-    assert_update(apply_clock_reset(hourly(grace=6 * MINUTE), monitor_state(**state), NOW), expected)
+    assert_update(
+        apply_clock_reset(hourly(grace=6 * MINUTE), monitor_state(**state), NOW), expected
+    )

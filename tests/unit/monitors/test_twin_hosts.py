@@ -3,11 +3,14 @@
 import pytest
 
 from tests.support import build
-from tests.support.build import HOUR, MINUTE, NOW, SECOND
+from tests.support.build import HOUR, MINUTE, NOW, SECOND, every
+from tests.support.fields import assert_fields
 from tests.support.monitors.monitors import Watching
+from tests.support.monitors.states import HOURLY, hourly, minute
 from tocsin.domain.components.twin_hosts import find_problem
 from tocsin.domain.monitors.model import SourceEntry
 from tocsin.domain.monitors.state import ReportStatus, SkipReason
+from tocsin.domain.monitors.twin_hosts import HostResult, ReportingHosts, add_host
 
 SCHEDULES = {"cron": build.cron("0 * * * *"), "every": build.every(HOUR)}
 FIRST = NOW - NOW % HOUR + HOUR
@@ -121,3 +124,95 @@ def test_the_advice_fits_how_the_hosts_report(hosts, source, advice):
     _, problem = first_warning(Watching(SCHEDULES["cron"]), f"{hosts} | " * 3, source=source)
     assert advice in problem.remedy
     assert ("--monitor" in problem.remedy) is ("exec" in advice)
+
+
+BOTH = {"a": 2, "b": 2}
+
+
+def add_result(known, host="a", *, began=NOW, due=NOW, schedule=HOURLY, failed=False):
+    result = HostResult(host, "192.0.2.1 curl/8", began, began, failed)
+    return add_host(hourly(schedule=schedule), ReportingHosts(time=NOW, **known), result, due)
+
+
+@pytest.mark.parametrize(
+    ("elapsed", "current"),
+    [
+        (54 * MINUTE - 1, BOTH),
+        (54 * MINUTE, {"a": 3}),
+        (-HOUR, {"a": 3}),
+        (90 * MINUTE - 1, {"a": 3}),
+        (90 * MINUTE, {"a": 1}),
+        (2 * HOUR, {"a": 1}),
+    ],
+)
+def test_an_intervals_next_time_is_from_nine_tenths_to_one_and_a_half_intervals_away(
+    elapsed, current
+):
+    assert (
+        add_result({"current": BOTH}, began=NOW + elapsed, schedule=every(HOUR)).current == current
+    )
+
+
+@pytest.mark.parametrize(
+    ("known", "options", "expected"),
+    [
+        ({}, {"due": None}, None),
+        ({}, {"host": None}, {"current": {}}),
+        ({}, {}, {"current": {"a": 1}, "joined_at": None, "failed": ()}),
+        ({}, {"failed": True}, {"failed": ("a",)}),
+        ({"current": {"b": 3}}, {}, {"joined_at": NOW}),
+        ({"current": {"b": 2}, "previous": {"a": 1}}, {}, {"joined_at": None, "twins": {}}),
+        (
+            {"current": {"b": 3}, "previous": {"a": 3}},
+            {},
+            {
+                "current": {"a": 3, "b": 3},
+                "twins": {"a": 0, "b": 0},
+                "user_agent": "curl",
+                "twins_since": NOW,
+            },
+        ),
+        (
+            {"current": BOTH, "ignores_addresses": 2},
+            {"due": minute(60)},
+            {"current": {"a": 3}, "ignores_addresses": 1},
+        ),
+        ({"current": BOTH}, {"due": minute(120)}, {"current": {"a": 1}, "ignores_addresses": 0}),
+        ({"current": BOTH}, {"due": minute(-60)}, {"current": {"a": 1}}),
+        ({"current": {"a": 2}}, {"due": minute(60)}, {"current": {"a": 1}}),
+        ({"current": BOTH}, {}, {"ignores_addresses": 0}),
+        ({"current": {"192.0.2.1": 1}}, {"host": "192.0.2.1"}, {"ignores_addresses": 10}),
+        (
+            {"current": dict.fromkeys("abcdefgh", 1)},
+            {"host": "z", "failed": True},
+            {"current": dict.fromkeys("abcdefgh", 1), "failed": ()},
+        ),
+        (
+            {"twins": {"b": 2, "c": 9}},
+            {"due": minute(60)},
+            {"twins": {"b": 3, "c": 4}, "gone": ["c"]},
+        ),
+        ({"twins": {"a": 3, "b": 0}, "twins_since": minute(-9)}, {}, {"twins_since": minute(-9)}),
+        ({"twins": {"a": 4, "b": 0}, "twins_since": minute(-9)}, {}, {"twins_since": None}),
+        (
+            {"current": {"b": 3}, "previous": {"a": 3}, "twins": {"b": 0, "c": 1}},
+            {},
+            {"twins": {"b": 0, "c": 1}},
+        ),
+        (
+            {"current": {"b": 3}, "previous": {"a": 3}, "twins": {"b": 0, "c": 2}},
+            {},
+            {"twins": {"a": 0, "b": 0}},
+        ),
+        ({"current": {"b": 3}, "previous": {"a": 3}}, {"failed": True}, {"failing_twin": "a"}),
+        (
+            {"current": {"b": 3}, "previous": {"a": 3}, "failed": ("b",)},
+            {"failed": True},
+            {"failing_twin": None},
+        ),
+    ],
+)
+def test_a_result_counts_its_hosts_times_in_a_row_and_keeps_track_of_the_twins(
+    known, options, expected
+):
+    assert_fields(add_result(known, **options), expected)

@@ -13,6 +13,7 @@ from tests.support.build import (
     NOW,
     SECOND,
     URL,
+    cron,
     every,
     execution,
     failed_attempt,
@@ -27,6 +28,7 @@ from tocsin.domain.alerts.detection.job_deadlines import (
     grace_after_outage,
     list_losses,
     needs_deadline,
+    next_fire_time,
     was_replaced_by_newer_run,
 )
 from tocsin.domain.executions.model import Reason, State, TriggerKind, close_execution
@@ -159,3 +161,7 @@ def test_a_command_without_a_timeout_gets_one_attempts_time_from_its_start(
 def test_a_replacing_run_has_time_only_until_it_is_replaced_itself(schedule, deadline):
     budget = TimeBudget(spec=replace(JOB.spec, schedule=schedule, overlap=Overlap.REPLACE))
     assert budget.loss_deadline(LostPeriods(due=NOW, ended_at=NOW), running=False) == deadline
+
+
+def test_an_unknown_time_zone_gives_no_next_fire_time_instead_of_an_error():
+    assert next_fire_time(cron("0 * * * *", "Nowhere/City"), NOW) is None

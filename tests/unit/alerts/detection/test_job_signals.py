@@ -242,3 +242,7 @@ def test_a_miss_counts_all_the_times_that_its_run_stands_for(fields, expected):
 )
 def test_a_call_overruns_a_minute_after_its_timeout(now, expected):
     assert_fields(overrun_signal(build.job("sync", every(DAY)), NOW, POLICY, now), expected)
+
+
+def test_a_success_without_an_attempt_is_neither_late_nor_slow():
+    assert late_or_slow_signal(build.execution(JOB), LIMITS) is None

@@ -1,0 +1,58 @@
+"""A filter selects the same subjects alone, from a list, and through the index."""
+
+from dataclasses import replace
+
+import pytest
+
+from tests.support.alerts.states import POLICY, failing
+from tocsin.domain.alerts.incident import SubjectKind
+from tocsin.domain.alerts.policy.channel_selection import find_unselected_channels
+from tocsin.domain.alerts.policy.rules import Rule
+from tocsin.domain.alerts.policy.selectors import SelectorIndex, SubjectSelector
+
+SUBJECTS = [
+    failing(name="load", tags=("prod",)),
+    failing(kind="monitor", name="db-eu"),
+    failing(kind="component", name="backfill/load"),
+    failing(name="backfill/load"),
+]
+
+
+@pytest.mark.parametrize(
+    ("fields", "positions"),
+    [
+        ({}, [0, 1, 2, 3]),
+        ({"tags": ("prod", "test")}, [0]),
+        ({"names": ("load",)}, [0, 2]),
+        ({"names": ("db-*",)}, [1]),
+        ({"names": ("db-e?", "none")}, [1]),
+        ({"names": ("load",), "tags": ("test",)}, []),
+        ({"kinds": (SubjectKind.MONITOR,)}, [1]),
+        ({"kinds": (SubjectKind.JOB,)}, [0, 2, 3]),
+    ],
+)
+def test_a_filter_selects_by_all_its_fields_and_includes_a_jobs_components(fields, positions):
+    selector = SubjectSelector(**fields)
+    index, expected = SelectorIndex([selector]), [SUBJECTS[position] for position in positions]
+    assert selector.select(SUBJECTS) == expected
+    assert [subject for subject in SUBJECTS if index.find_matching(subject)] == expected
+
+
+@pytest.mark.parametrize(
+    ("rules", "unselected"),
+    [
+        ((), {"pager": "it is not a default channel", "webhook": "it is not a default channel"}),
+        (
+            (Rule(name="db", scope=SubjectSelector(names=("db-*",)), channels=("pager",)),),
+            {"webhook": "it is not a default channel"},
+        ),
+        (
+            (Rule(name="all", channels=("pager",)), Rule(channels=("webhook",))),
+            {"email": "the rule all matches", "webhook": "the rule all matches"},
+        ),
+    ],
+)
+def test_a_channel_is_unselected_if_no_rule_in_use_or_monitor_names_it(rules, unselected):
+    found = find_unselected_channels(replace(POLICY, rules=rules), ["chat"])
+    assert found.keys() == unselected.keys()
+    assert all(found[name].startswith(reason) for name, reason in unselected.items())
