@@ -178,8 +178,9 @@ def each_operation(schema: Any) -> Callable[[Callable[..., None]], Callable[...,
 def test_responses_match_the_schema_for_unknown_references(case: schemathesis.Case) -> None:
     response = case.call(headers=KEY)
     checks = checks_for(response)
-    # This operation rejects jobs one by one, within a response of status 200.
-    is_batch = case.operation.label == f"PUT {JOBS}:batch" and response.status_code == 200
+    # These operations reject jobs one by one, within a response of status 200.
+    batches = (f"PUT {JOBS}:batch", f"POST {JOBS}:compare")
+    is_batch = case.operation.label in batches and response.status_code == 200
     if is_batch and any(item["status"] in REFUSED for item in response.json()["items"]):
         checks = ACCEPTING
     case.validate_response(response, checks=checks, headers=KEY)

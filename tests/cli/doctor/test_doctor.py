@@ -299,9 +299,9 @@ def test_read_only_postgresql_is_reported_locally_and_by_the_server(tmp_path, do
         shared_server().execute(
             f"SELECT pg_terminate_backend(pid, 9000) FROM pg_stat_activity WHERE datname = '{name}'"
         )
-        for where in places:
+        for where, of_server in zip(places, (None, ["store"]), strict=True):
             codes, text = doctor(where)
-            assert (codes["database"], codes.get("server")) == (["unwritable"], None)
+            assert (codes["database"], codes.get("server")) == (["unwritable"], of_server)
             assert "is read-only" in text
 
 
