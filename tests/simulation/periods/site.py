@@ -144,13 +144,13 @@ class Site(Namespace):
         }
 
 
-def story(test):
-    """Run an async test whose first argument is a `Site`."""
+def story(test, site_class=Site):
+    """Run an async test whose first argument is a `Site`, on its ``store`` or SQLite."""
 
     @functools.wraps(test)
     def run(**parameters):
-        world = World()
-        world.run(lambda: test(Site(world), **parameters))
+        world = World(parameters.get("store", "sqlite"))
+        world.run(lambda: test(site_class(world), **parameters))
         assert not world.errors
 
     run.__signature__ = inspect.Signature([*inspect.signature(test).parameters.values()][1:])

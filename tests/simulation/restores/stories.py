@@ -5,13 +5,12 @@ became due meanwhile, the lost installation may have done, so any call for it is
 """
 
 import asyncio
-import functools
-import inspect
+from functools import partial
 
 import pytest
 
-from tests.simulation.periods.site import Site
-from tests.simulation.periods.world import STEP, World, at
+from tests.simulation.periods import site
+from tests.simulation.periods.world import STEP, at
 from tests.support.stories.deployment import STORES
 from tocsin.domain.restores.model import RestoreKind
 from tocsin.services.common.ids import Uuid7
@@ -28,7 +27,7 @@ ON_STORES = [
 ]
 
 
-class RestoredSite(Site):
+class RestoredSite(site.Site):
     async def restore(self, time, kind="command"):
         """Take a backup now, and start a node on it at a later time."""
         world, deployment = self.world, self.world.deployment
@@ -73,14 +72,4 @@ class RestoredSite(Site):
         return [message["type"] for message in self.messages]
 
 
-def story(test):
-    """Run an async test whose first argument is a `RestoredSite`, on its ``store`` or SQLite."""
-
-    @functools.wraps(test)
-    def run(**parameters):
-        world = World(parameters.get("store", "sqlite"))
-        world.run(lambda: test(RestoredSite(world), **parameters))
-        assert not world.errors
-
-    run.__signature__ = inspect.Signature([*inspect.signature(test).parameters.values()][1:])
-    return run
+story = partial(site.story, site_class=RestoredSite)
