@@ -2,7 +2,7 @@
 
 import base64
 from collections.abc import Iterable, Iterator, Mapping, MappingView
-from datetime import UTC, date, datetime, timedelta, tzinfo
+from datetime import date, datetime, timedelta, timezone, tzinfo
 from typing import Any, Literal, TypeAlias, TypedDict, cast
 
 from .presets import Preset
@@ -264,7 +264,7 @@ def _resolve_delay(fields: Mapping[str, Any]) -> dict[str, Any]:
         delay = timedelta(seconds=delay)
     if not isinstance(delay, timedelta):
         raise TypeError(f"delay is {delay!r}; give a timedelta or a number of seconds")
-    return resolved | {"at": datetime.now(UTC) + delay}
+    return resolved | {"at": datetime.now(timezone.utc) + delay}
 
 
 def _nest_schedule(fields: Mapping[str, Any]) -> dict[str, Any]:

@@ -3,7 +3,7 @@
 from enum import Enum
 
 
-class Skipped(str, Enum):  # noqa: UP042  # Python 3.10 has no StrEnum.
+class Skipped(str, Enum):  # Python 3.10 has no StrEnum.
     """Return one from a monitored function, a Celery task or an APScheduler job that did no work.
 
     ::

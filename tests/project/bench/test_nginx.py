@@ -3,6 +3,7 @@
 from pathlib import Path
 
 import pytest
+
 from bench.nginx import configuration, read_line, read_log
 
 ID = "019ac5d3-f400-8000-8000-000000000007"

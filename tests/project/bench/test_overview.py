@@ -3,7 +3,6 @@
 import re
 
 from bench.browsing import FIRST_LOAD
-
 from tests.support.suite.needs import ROOT
 
 

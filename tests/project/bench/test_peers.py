@@ -3,12 +3,12 @@
 from pathlib import Path
 
 import pytest
+
 from bench.peers import workloads
 from bench.peers.__main__ import PEERS
 from bench.peers.peer import Seconds
 from bench.peers.program import PeerError, memory_mb, tree
 from bench.peers.results import PeerResult, Results, markdown, merge, read, report
-
 from tests.support.processes.receiver import Arrival
 
 START = 1_764_276_000_000

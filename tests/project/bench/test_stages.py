@@ -5,10 +5,10 @@ from functools import cache
 from pathlib import Path
 
 import pytest
-from bench import stages
-from bench.profiles import LOOP, STORE, Samples, read_samples
 
 import tocsin
+from bench import stages
+from bench.profiles import LOOP, STORE, Samples, read_samples
 
 ROOT = Path(tocsin.__file__).parent
 

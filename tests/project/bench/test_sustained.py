@@ -3,6 +3,7 @@
 from collections.abc import Callable
 
 import pytest
+
 from bench.jobs import Steady
 from bench.peers.program import PeerError
 from bench.peers.results import PeerResult, Results, report
