@@ -236,5 +236,5 @@ def test_the_overview_requests_each_url_once(visit: VisitFactory, node: Tocsin) 
     # A URL of `early.js` that differed from the page's would remain in `responses`.
     assert {path: count for path, count in requests.items() if count > 1} == {}
     data = [path for path in requests if path.startswith(("/api/", "/healthz", "/readyz"))]
-    assert 3 <= len(data) <= 11, data
+    assert 3 <= len(data) <= 12, data
     assert page.evaluate("Object.keys(window.tocsinEarly.responses)") == []

@@ -17,6 +17,7 @@ def test_every_stretch_is_heard_on_sqlite(seed):
 
 
 @pytest.mark.exhaustive
+@pytest.mark.needs("postgres")
 @pytest.mark.parametrize("seed", range(1, 1 + scaled(4)))
 def test_every_stretch_is_heard_on_postgres(seed):
     assert Oracle(simulate(seed, "postgres")).violations == {}
