@@ -90,6 +90,7 @@ async def test_an_unanswered_renewal_ends_what_waits_for_the_server(store, proxy
     await renew(store)
     proxy.hold()
     renewal = asyncio.create_task(renew(store))
+    assert await asyncio.to_thread(proxy.has_blocked.wait, WAIT_TIMEOUT)
     await pass_an_hour()
     await assert_fails(statement)
     await assert_fails(renewal)

@@ -38,6 +38,8 @@ class Proxy:
         self._open.set()
         self.connections = 0
         """How many were ever made through it."""
+        self.has_blocked = threading.Event()
+        """Set once data has arrived while the network is cut."""
         self.port: int = self._run(self._listen())
 
     # --- what is wrong with the network
@@ -121,6 +123,8 @@ class Proxy:
                     again *= 2
                 if pause:
                     await asyncio.sleep(pause)
+                if not self._open.is_set():
+                    self.has_blocked.set()
                 await self._open.wait()
                 writer.write(data)
                 await writer.drain()
