@@ -6,6 +6,7 @@ import re
 from pathlib import Path
 
 import certifi
+import fastapi.dependencies.models
 import pytest
 import structlog
 from hypothesis import HealthCheck, settings
@@ -88,6 +89,11 @@ def cold_start(monkeypatch: pytest.MonkeyPatch) -> None:
 @pytest.fixture(autouse=True, scope="module")
 def _short_collections() -> None:
     """Keep what outlives a module out of later collections, which would stall its tests."""
+    # FastAPI's caches keep every node whose routes it has built, and with it the node's tasks.
+    # Thousands of those slow down `asyncio.all_tasks`, which the stores of tests call often.
+    for function in vars(fastapi.dependencies.models).values():
+        if hasattr(function, "cache_clear"):
+            function.cache_clear()
     gc.collect()
     gc.freeze()
 

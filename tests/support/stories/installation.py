@@ -170,7 +170,7 @@ def simulate(story, store="sqlite", *, channel=True, site=None, **settings):
     assert not errors, errors
 
 
-def simulate_with_email(story, store="sqlite", *, site=None):
+def simulate_with_email(story, store="sqlite", *, site=None, **settings):
     """Run a story in which the email channel ``team`` is the default."""
     site = site or Installation(store)
     site.deployment.on_email = site._receive_email
@@ -179,4 +179,4 @@ def simulate_with_email(story, store="sqlite", *, site=None):
         await site.add_inbox("team")
         await story(site)
 
-    simulate(main, site=site, channel=False, public_status="default")
+    simulate(main, site=site, channel=False, **settings)

@@ -86,7 +86,7 @@ def test_a_rare_run_warns_once_with_the_times_of_the_outage_and_closing_ends_tha
         await site.jump(2 * DAY + 5 * HOUR)
         assert site.subjects() == ["Missed: backup"]
 
-    simulate_with_email(story, store)
+    simulate_with_email(story, store, public_status="default")
 
 
 @pytest.mark.slow
