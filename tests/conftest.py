@@ -49,6 +49,8 @@ WorkerProcess._start = _fork_worker
 share_compiled_statements()
 
 ON_EACH_STORE = re.compile(r"tests/(api|store)/(?!postgres/|replicated/)")
+SAMPLED_STORES = {"replicated", "upgrading"}
+"""These run the same SQL as SQLite does."""
 
 pytest_plugins = ["tests.support.suite.plugin"]
 
@@ -70,12 +72,12 @@ def pytest_collection():
 
 
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
-    """Where each test runs on each store, CI takes an eighth of the replicated cases."""
+    """Where each test runs on each store, CI takes an eighth of the cases on ``SAMPLED_STORES``."""
     for item in items:
         params = item.callspec.params.values() if hasattr(item, "callspec") else ()
-        is_replicated = "replicated" in (value for value in params if isinstance(value, str))
+        is_variant = any(isinstance(value, str) and value in SAMPLED_STORES for value in params)
         is_matrix = ON_EACH_STORE.match(item.nodeid) and "state_machine" not in item.nodeid
-        if is_replicated and is_matrix and not is_in_sample(item.name, 8):
+        if is_variant and is_matrix and not is_in_sample(item.name, 8):
             item.add_marker(pytest.mark.exhaustive)
 
 

@@ -66,6 +66,7 @@ def test_on_sqlite(node, receiver):
     check(tocsin.rows(), receiver)
 
 
+@pytest.mark.exhaustive
 @pytest.mark.needs("postgres")
 def test_on_two_nodes_with_a_handler_that_queues(cluster, receiver):
     nodes = cluster().start(2)

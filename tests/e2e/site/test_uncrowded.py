@@ -7,6 +7,7 @@ import pytest
 from playwright.sync_api import expect
 
 from tests.support.processes.process import now_ms, rfc3339, wait_until
+from tests.support.scale import sampled
 
 PARENT = "warehouse-extract-orders"
 IS_WHOLE = "one => one.scrollWidth <= one.clientWidth && one.scrollHeight <= one.clientHeight + 1"
@@ -50,14 +51,14 @@ def test_a_row_names_a_time_zone_only_if_it_is_not_the_viewers(visit, node):
     expect(page.locator("[data-job=here] .list-next")).to_have_text(re.compile("every day$"))
 
 
-@pytest.mark.parametrize("width", [1366, 1024, 390])
+@pytest.mark.parametrize("width", sampled([1366, 1024, 390], 1024))
 def test_a_row_shows_the_whole_name_of_the_job_that_it_waits_for(visit, failed_chain, width):
     look = visit(viewport={"width": width, "height": 800})
     label = look.open("/jobs").locator("[data-job=load]").get_by_text(f"Waiting for {PARENT}")
     assert label.evaluate(IS_WHOLE)
 
 
-@pytest.mark.parametrize("width", [390, 360])
+@pytest.mark.parametrize("width", sampled([390, 360], 360))
 def test_a_row_on_a_phone_shows_both_of_its_times_whole(visit, node, width):
     node.create([daily("report")])
     node.post("/jobs/report/trigger", expect=202)

@@ -8,6 +8,7 @@ from tests.simulation.alerts.announcements.outages import advance, fail_at, refu
 from tests.simulation.alerts.announcements.pager import add_pager
 from tests.simulation.components.runners import add_runner
 from tests.simulation.components.sources import Instance
+from tests.support.scale import sampled
 from tests.support.stories.clock import DAY, HOUR, MINUTE, to_rfc3339
 from tests.support.stories.installation import STORES, simulate_with_email
 
@@ -275,7 +276,7 @@ async def add_host(site, *minutes):
 
 
 @pytest.mark.parametrize("store", STORES)
-@pytest.mark.parametrize("first_script", [3, 10, 25])
+@pytest.mark.parametrize("first_script", sampled([3, 10, 25], 10))
 def test_a_dead_host_is_one_incident(first_script, store):
     async def story(site):
         runner, watcher = await add_host(site, first_script, 35, 45)
