@@ -90,7 +90,8 @@ def sign(
     content = body.encode() if isinstance(body, str) else body
     signing_key = decode_signing_keys([key] if key else [])[0]
     instant = (fire_time or datetime.now(UTC)).astimezone(UTC)
-    fired = instant.isoformat(timespec="milliseconds").replace("+00:00", "Z")
+    fired = instant.isoformat(timespec="milliseconds").removesuffix("+00:00")
+    fired = fired.removesuffix(".000") + "Z"  # The server omits zero milliseconds.
     return {
         "webhook-id": execution_id,
         "webhook-timestamp": sent,

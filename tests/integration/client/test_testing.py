@@ -24,14 +24,20 @@ def test_a_temporary_server_calls_this_machine_and_signs_as_sign_does():
         with Client() as application:
             url = f"http://localhost:{receiver.port}/"
             application.jobs.put("report", on_demand=True, url=url, body={"customer": 6})
-        run = client.executions.wait(client.jobs.trigger("report").id, timeout=60)
-        ((_, sent, body),) = receiver.seen
-        call = receive(body, sent)
-        signed = sign(body, job="report", execution_id=run.id, fire_time=run.fire_time)
-        assert receive(body, signed) == call
-        for name, value in signed.items():
-            if name not in {"webhook-timestamp", "webhook-signature"}:
-                assert sent[name.lower()] == value, name
+        for whole_second in (None, datetime(2020, 1, 31, 9, tzinfo=UTC)):
+            run = client.jobs.trigger("report", fire_time=whole_second)
+            run = client.executions.wait(run.id, timeout=60)
+            ((_, sent, body),) = receiver.seen
+            receiver.seen.clear()
+            call = receive(body, sent)
+            given = {"fire_time": run.fire_time}
+            if whole_second:
+                given = {"fire_time": whole_second, "period_key": call.period_key}
+            signed = sign(body, job="report", execution_id=run.id, **given)
+            assert receive(body, signed) == call
+            for name, value in signed.items():
+                if name not in {"webhook-timestamp", "webhook-signature"}:
+                    assert sent[name.lower()] == value, name
 
 
 @pytest.mark.slow
@@ -68,3 +74,18 @@ def test_sign_needs_no_server():
     assert sign(b"", SIGNING_KEY)["webhook-id"] != call.id
     with pytest.raises(BadSignature):
         receive(b"{}", headers, SIGNING_KEY)
+
+
+@pytest.mark.parametrize(
+    ("time", "header"),
+    [
+        ("2027-01-31T09:00:00+00:00", "2027-01-31T09:00:00Z"),
+        ("2027-01-31T10:00:00+01:00", "2027-01-31T09:00:00Z"),
+        ("2027-01-31T09:00:00.000999+00:00", "2027-01-31T09:00:00Z"),
+        ("2027-01-31T09:00:00.001+00:00", "2027-01-31T09:00:00.001Z"),
+        ("2027-01-31T09:00:00.500+00:00", "2027-01-31T09:00:00.500Z"),
+    ],
+)
+def test_sign_omits_zero_milliseconds_as_the_server_does(time, header):
+    headers = sign(b"", SIGNING_KEY, fire_time=datetime.fromisoformat(time))
+    assert (headers["Tocsin-Fire-Time"], headers["Tocsin-Period"]) == (header, header)
