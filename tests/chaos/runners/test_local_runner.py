@@ -37,16 +37,6 @@ def runner_file(folder):
     return str(path)
 
 
-def runner_pids(folder):
-    def is_runner(path):
-        try:
-            return str(folder / "runner.toml").encode() in path.read_bytes()
-        except OSError:
-            return False
-
-    return [path for path in Path("/proc").glob("[0-9]*/cmdline") if is_runner(path)]
-
-
 def online(node):
     return [one["name"] for one in node.get("/runners")["items"] if one["status"] == "online"]
 
@@ -98,8 +88,9 @@ def test_a_node_runs_named_commands_if_its_operator_turns_that_on(tmp_path):
         assert "server-node-1" in cli("runners", "list")
         assert node.get("/runners/server-node-1")["free_form"] is False
 
+        assert node.runner_pids()
         node.kill()
-        wait_until(lambda: not runner_pids(tmp_path), "the runner ends with its node")
+        wait_until(lambda: not node.runner_pids(), "the runner ends with its node")
         node.env["TOCSIN_NODE_NAME"] = "new-container"
         node.start()
         assert run()[0]["state"] == "succeeded"
@@ -109,7 +100,7 @@ def test_a_node_runs_named_commands_if_its_operator_turns_that_on(tmp_path):
         cli("runners", "label", "db-1", "")
         assert node.get("/runners/db-1")["labels"] == []
         assert node.terminate() == 0
-        wait_until(lambda: not runner_pids(tmp_path), "the runner stops with its node")
+        wait_until(lambda: not node.runner_pids(), "the runner stops with its node")
         assert "Traceback" not in node.whole_log()
 
 
@@ -218,16 +209,24 @@ def test_a_stop_ends_long_scripts_and_their_runs_name_it(tmp_path):
             (tmp_path / "release").touch()
 
 
-def test_by_default_a_script_outlives_the_server_and_reports_to_the_next(tmp_path):
+@pytest.mark.parametrize("killed", [False, pytest.param(True, marks=pytest.mark.exhaustive)])
+def test_by_default_a_script_outlives_the_server_and_reports_to_the_next(tmp_path, killed):
     options = ["--run-commands", "--shutdown-grace", "0s", "--port", str(free_port())]
     with closing(Tocsin(tmp_path, options=options)) as node:
         node.start()
         run = start_script(node, f"echo; {UNTIL_RELEASED}", "0")
-        assert node.terminate() == 0
+        if killed:
+            node.kill()
+        else:
+            assert node.terminate() == 0
+        wait_until(lambda: "runner.stopped" in node.log(), "the runner ends")
+        supervisors = set(node.runner_pids())
+        assert supervisors
         (tmp_path / "release").touch()
         node.start()
         wait_until(lambda: node.get(run)["finished_at"], "the result arrives")
         assert node.get(run)["state"] == "succeeded"
+        wait_until(lambda: supervisors.isdisjoint(node.runner_pids()), "the supervisor ends")
 
 
 def test_neither_the_demonstration_nor_the_older_switch_starts_a_runner(tmp_path):

@@ -316,11 +316,27 @@ class Tocsin:
             ) from None
 
     def close(self) -> None:
-        """End it, whatever it does."""
+        """End it, whatever it does, and the supervisors that would wait for its next start."""
         self._forget_client()
         if self.alive:
             self.send(signal.SIGKILL)
             self.running.wait()
+        while pids := self.runner_pids():
+            for pid in pids:
+                with contextlib.suppress(ProcessLookupError):
+                    os.kill(pid, signal.SIGKILL)
+            time.sleep(POLL)
+
+    def runner_pids(self) -> list[int]:
+        """Its own runner and the supervisors of that runner's commands, which share its log."""
+        found = []
+        for path in Path("/proc").glob("[0-9]*"):
+            with contextlib.suppress(OSError):
+                if (path / "fd/2").samefile(self.log_path) and (
+                    b"\0tocsin\0runner\0" in (path / "cmdline").read_bytes()
+                ):
+                    found.append(int(path.name))
+        return found
 
     # --- what it says
 
