@@ -377,7 +377,8 @@ def _summarize_recovered(notice: Notification, subjects: Sequence[Subject]) -> s
     elif not notice.is_recovery:
         text = "More failed and recovered"
     down = notice.incident.down_count
-    return f"{text}; {down:,} still down" if down else text
+    left = sum(subject.open_periods for subject in subjects) if notice.is_recovery else 0
+    return (f"{text}; {down:,} still down" if down else text) + _describe_open_periods(left)
 
 
 def format_incident_label(notice: Notification) -> str:

@@ -272,6 +272,37 @@ async def test_a_recovery_beside_a_subject_that_stays_down_notifies_but_pages_no
         assert any("Recovered: billing; 1 still down" in text for text in texts)
 
 
+people = pytest.mark.parametrize(
+    "recipient", sorted(KINDS.keys() - {"webhook", *ON_CALL_KINDS}), indirect=True
+)
+
+
+def read_texts(recipient, notified):
+    """All that was sent, including edits and replies in a thread."""
+    return " ".join([*notified, *(json.dumps(one.body) for one in recipient.service.asked)])
+
+
+@people
+async def test_a_recovery_names_a_subject_that_no_alert_has_named(recipient):
+    await recipient.receives(notice(NotificationType.OPENED, subject("billing")))
+    recipient.service.asked.clear()
+    healed = [subject(name, recovered_at=NOW) for name in ("billing", "payroll")]
+    texts = await recipient.receives(notice(NotificationType.CLOSED, *healed, closed_at=NOW))
+    assert "payroll" in read_texts(recipient, texts)
+
+
+@people
+async def test_a_partial_recovery_says_what_is_undone_and_what_stays_down(recipient):
+    report, billing = subject("weekly"), subject("billing")
+    await recipient.receives(notice(NotificationType.OPENED, report, billing))
+    recipient.service.asked.clear()
+    healed = replace(billing, recovered_at=NOW, open_periods=1)
+    update = notice(NotificationType.CHANGED, report, healed, recovered=(healed,))
+    texts = await recipient.receives(update)
+    assert_mentions(texts, "1 earlier run is still listed as undone work")
+    assert "weekly" in read_texts(recipient, texts)
+
+
 async def test_a_skipped_update_does_not_count_as_a_delivery(recipient):
     await recipient.receives(notice())
     recipient.service.asked.clear()

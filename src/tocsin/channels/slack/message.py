@@ -21,7 +21,7 @@ from tocsin.channels.slack.text import (
     parse_member,
     render_mrkdwn,
 )
-from tocsin.channels.style import EMOJI, MessageStyle, get_status_emoji
+from tocsin.channels.style import EMOJI, MessageStyle, choose_style, get_status_emoji
 from tocsin.channels.subject_groups import SubjectGroup, group_subjects
 from tocsin.domain.alerts.incident import Severity, Subject
 from tocsin.domain.alerts.notification import Notification, NotificationType
@@ -58,9 +58,22 @@ def incident_message(notice: Notification, default_mention: Mention | None) -> M
 
 
 def brief_message(notice: Notification) -> Message:
-    """Render the headline of a recovery, closing or acknowledgement, and the person's note."""
+    """Render the headline of a recovery, closing or acknowledgement, and the person's note.
+
+    A recovery in a shared incident lists the subjects, because no alert may have named some.
+    """
     headline = [*_render_headline(notice), *_render_links(notice, first=" · ", limit=1)]
-    return build_message([Paragraph([headline, *_render_note(notice)])])
+    parts: list[Part] = [Paragraph([headline, *_render_note(notice)])]
+    if choose_style(notice) is MessageStyle.RECOVERED and len(notice.incident.subjects) > 1:
+        parts.append(_render_subjects(notice))
+    return build_message(parts)
+
+
+def _render_subjects(notice: Notification) -> BulletList:
+    subjects, omitted = texts.subjects_to_list(notice, MAX_SUBJECTS)
+    groups = group_subjects(subjects, notice, error=_MAX_LISTED_ERROR, size=MAX_SUBJECTS)
+    listed = [_render_status_line(group, notice) for group in groups]
+    return BulletList([*listed, [Text(f"and {omitted:,} more")]] if omitted else listed)
 
 
 def _render_note(notice: Notification) -> list[Line]:
@@ -100,10 +113,7 @@ def _render_open_incident(
             head.append(_render_failing_since(down[0], notice))
         parts.append(Quote(_error_preview(texts.error_text(down[0], notice))))
     else:
-        subjects, omitted = texts.subjects_to_list(notice, MAX_SUBJECTS)
-        groups = group_subjects(subjects, notice, error=_MAX_LISTED_ERROR, size=MAX_SUBJECTS)
-        listed = [_render_status_line(group, notice) for group in groups]
-        parts.append(BulletList([*listed, [Text(f"and {omitted:,} more")]] if omitted else listed))
+        parts.append(_render_subjects(notice))
     if labelled := alert_body.get_output_excerpt(notice, _MAX_OUTPUT):
         label, output = labelled
         parts += [Paragraph([[Text(f"{label}:")]]), Quote(output)]
