@@ -38,7 +38,7 @@ def test_a_seed_replays_exactly_in_another_process() -> None:
     world.run(Chance(world).story)
     for hash_seed in ("1", "2"):
         replayed = subprocess.run(
-            [sys.executable, "-m", "tests.simulation", "7"],
+            [sys.executable, "-m", "tests.simulation.engine", "7"],
             env=os.environ | {"PYTHONHASHSEED": hash_seed},
             capture_output=True,
             text=True,
