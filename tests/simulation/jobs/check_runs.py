@@ -28,7 +28,7 @@ def check_runs(history, require):
                 _check_limits(history, job, run, call, require)
 
 
-def fire_times(schedule, start, end):
+def fire_times(schedule, start, end, earlier=()):
     """Return the fire times between two instants, for the expressions that the generator uses."""
     start = max(start, instant(schedule.get("starts_at"), -inf))
     end = min(end, instant(schedule.get("ends_at"), inf))
@@ -44,7 +44,7 @@ def fire_times(schedule, start, end):
         step, anchor = int(minutes[1] if minutes else 1) * MINUTE, 0
     numbers = range(ceil((start - anchor) / step), floor((end - anchor) / step) + 1)
     times = [anchor + number * step for number in numbers]
-    return [time for time in times if runs_on_day_of(schedule, time)]
+    return [time for time in times if runs_on_day_of(schedule, time, earlier)]
 
 
 def is_fire_time(schedule, time):
@@ -56,7 +56,10 @@ def _check_periods(history, job, require):
     for start, end in pairwise(sorted({*edits, history.end - 6})):
         if job.state.at(start) != "active" or start > history.end - 6:
             continue
-        for period in fire_times(job.definition.at(start)["schedule"], start + INSTANT, end):
+        schedule = job.definition.at(start)["schedule"]
+        former = (one["schedule"] for at, one in job.definition.changes[1:] if at < start)
+        earlier = [one for one in former if keeps_due_runs(one, schedule)]
+        for period in fire_times(schedule, start + INSTANT, end, earlier):
             covering = [
                 run
                 for run in job.runs

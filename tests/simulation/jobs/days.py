@@ -4,6 +4,7 @@ The oracle's copy of a schedule has its calendar's definition under ``days``.
 """
 
 from datetime import date, datetime, timedelta
+from itertools import dropwhile
 from zoneinfo import ZoneInfo
 
 from tests.support.stories.clock import EPOCH
@@ -11,8 +12,11 @@ from tests.support.stories.clock import EPOCH
 _ONE_DAY = timedelta(days=1)
 
 
-def runs_on_day_of(schedule, time):
-    """Whether an expression that matches every date runs on the local date of an instant."""
+def runs_on_day_of(schedule, time, earlier=()):
+    """Whether an expression that matches every date runs on the local date of an instant.
+
+    A run that one of the ``earlier`` calendars has moved to a past day does not move back.
+    """
     day = datetime.fromtimestamp(EPOCH + time, ZoneInfo(schedule["timezone"])).date()
     if not _is_open(schedule, day):
         return False
@@ -23,6 +27,8 @@ def runs_on_day_of(schedule, time):
     sources = [day]
     while step and not _is_open(schedule, sources[-1] + step):
         sources.append(sources[-1] + step)
+    for former in earlier if step == _ONE_DAY else ():
+        sources = list(dropwhile(lambda one, former=former: not _is_open(former, one), sources))
     return any(_is_repeated(schedule.get("repeat"), one) for one in sources)
 
 
