@@ -132,6 +132,8 @@ class History:
     """For each unscheduled child, the parent whose successes make it due. Parents come first."""
     standbys: dict[str, str] = field(default_factory=dict)
     """For each standby, the monitor whose work it does."""
+    does_work_of: Callable[[Due, Due], bool] = lambda _trigger, _due: False
+    """Whether a plain trigger before some scheduled work may have done that work."""
     due: list[Due] = field(default_factory=list)
     calls: list[Call] = field(default_factory=list)
     windows: list[Window] = field(default_factory=list)

@@ -240,11 +240,17 @@ def _person_intervened(history, snapshot, work):
     """Whether a person paused its time, cancelled it, or may have done it with a plain trigger."""
     due_at = min((due.at for due in history.due if due.work == work), default=inf)
     pauses = (pause for pause in history.pauses if pause.job == work.job)
-    triggers = (due for due in history.due if due.triggered and due.work.job == work.job)
+    own = [due for due in history.due if due.work == work]
+    triggers = (
+        due
+        for due in history.due
+        if due.triggered and due.work.job == work.job
+        if due.at > due_at or any(history.does_work_of(due, one) for one in own)
+    )
     return (
         any(pause.started <= due_at <= pause.ended for pause in pauses)
         or any(record.reason == "requested" for record in _records(snapshot, work))
-        or any(due.at > due_at and _successes(history, due.work) for due in triggers)
+        or any(_successes(history, due.work) for due in triggers)
     )
 
 

@@ -60,6 +60,10 @@ class Shape:
     def needs(self, work, _due):
         return [Work(parent, work.period) for parent in self.parents.get(work.job, ())]
 
+    def does_work_of(self, _trigger, _due):
+        """Each day's run comes before a person is awake to trigger it."""
+        return False
+
     def descendants(self, job):
         children = [child for child, parents in self.parents.items() if job in parents]
         return {*children, *(later for child in children for later in self.descendants(child))}
@@ -185,6 +189,9 @@ class Payday(Shape):
 
     def name_for(self, fire_time):
         return utc(fire_time).strftime("%Y-%m-25")
+
+    def does_work_of(self, trigger, due):
+        return utc(trigger.at).month == utc(due.at).month
 
     async def create(self, namespace):
         for calendar in self.closed:

@@ -76,6 +76,19 @@ async def test_a_trigger_asks_if_last_weeks_call_may_have_worked(site):
     assert "2027-01-15T06:00:00+00:00, which may be done" in await ask(site, *TRIGGER)
 
 
+@pytest.mark.parametrize(("triggered", "paid"), [("02-03T10:00", [3]), ("01-20T10:00", [20, 13])])
+@story
+async def test_a_repair_leaves_out_a_month_that_an_earlier_trigger_has_paid(site, triggered, paid):
+    await site.add_job("pay", MONTHLY, **ONCE)
+    await site.visit("01-13T06:00", triggered)
+    await site.trigger("pay")
+    await site.go("02-12T10:00")
+    site.failures["pay"] = 1
+    await site.visit("02-13T06:00", "02-14T10:00")
+    await site.repair("pay")
+    assert site.days("pay") == [13, *paid]
+
+
 @story
 async def test_an_edit_after_a_test_run_does_not_advise_to_skip_the_month(site):
     await site.add_job("pay", "0 6 25 * *", **ONCE)

@@ -32,7 +32,7 @@ class User(Namespace):
     def __init__(self, world, shape):
         super().__init__(world)
         self.shape = shape
-        self.history = History(self._needs, shape.follows, shape.standbys)
+        self.history = History(self._needs, shape.follows, shape.standbys, shape.does_work_of)
         self.errors = []
         self.submit = self.send
         """Sends the requests that change something."""
