@@ -71,7 +71,8 @@ def test_each_way_to_fail_in_celery_names_its_cause(site, pool):
 
 @exhaustive
 def test_a_requeued_task_does_not_alert_but_a_terminated_or_expired_one_does(site):
-    site.start("beat", "requeued terminated expired", GRACE="10s")
+    # The alert quotes the latest note, so the grace must end between two tasks, sent every 2 s.
+    site.start("beat", "requeued terminated expired", GRACE="11s")
     site.wait_for_health(requeued="up", terminated="down")
     alerts = site.wait_for_alerts("terminated", "expired")
     assert "revoked" in alerts["terminated"]["error"]
