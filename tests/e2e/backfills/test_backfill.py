@@ -81,6 +81,8 @@ def test_a_backfill_shows_its_periods_and_its_childrens_results(
         panel.get_by_role("link", name="billing").click()
         expect(page.locator("h1")).to_contain_text("billing")
         page.get_by_role("tab", name="Periods").click()
+        # The tab that is leaving has the same button.
+        expect(page.get_by_role("gridcell").first).to_be_visible()
         panel.get_by_role("button", name="Give up").click()
         submit(page, "Mark 7 runs as skipped")
         expect(page.get_by_role("gridcell", name=": Skipped.")).to_have_count(7)
