@@ -25,6 +25,7 @@ FORMATS = {
     "0042": 7,
     "0044": 7,
     "0044-2": 7,
+    "0045": 8,
 }
 COMMITS = {
     "0005": "c8d41d9",
@@ -36,6 +37,7 @@ COMMITS = {
     "0042": "00d001c4",
     "0044": "dffbe98b",
     "0044-2": "c7518d2a8",
+    "0045": "6e15e3ede",
 }
 
 MASTER_KEY = "AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8="
