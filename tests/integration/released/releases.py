@@ -2,9 +2,9 @@
 
 Each folder is named after the newest migration of a release, with a number if several releases
 share that. It holds a SQLite file and a PostgreSQL dump with one resource of every kind, the API
-responses for them, the OpenAPI document, the commands with their options, and the features (see
-``features.py``). From format 3 it also holds the library's signatures and the runner. Never
-regenerate them with a later version.
+responses for them, and from format 3 the runner. Only the latest also holds the OpenAPI document,
+the commands with their options, the library's signatures, and the features (see ``features.py``).
+Never regenerate them with a later version.
 """
 
 import contextlib

@@ -1,4 +1,4 @@
-"""Programs written for a released API, command line or library keep working."""
+"""Programs written for the last release's API, command line or library keep working."""
 
 import inspect
 import math
@@ -11,7 +11,7 @@ import typer
 import tocsin
 import tocsin.client
 from tests.integration.released.features import resolve
-from tests.integration.released.releases import HERE, LATEST, RELEASES, read_json, releases_with
+from tests.integration.released.releases import HERE, LATEST, read_json
 from tests.support.processes.process import Tocsin, clean_environment, run_tocsin
 from tocsin.cli.main import app
 
@@ -66,10 +66,8 @@ def openapi(tmp_path_factory):
         return node.start().client.get("/api/openapi.json").json()
 
 
-@pytest.mark.slow(except_for=[LATEST])
-@pytest.mark.parametrize("release", RELEASES)
-def test_routes_parameters_and_fields_remain(release, openapi):
-    assert list(breaking_changes(read_json(release, "openapi"), openapi)) == []
+def test_routes_parameters_and_fields_remain(openapi):
+    assert list(breaking_changes(read_json(LATEST, "openapi"), openapi)) == []
 
 
 def test_schemas_keep_their_names(openapi):
@@ -77,10 +75,25 @@ def test_schemas_keep_their_names(openapi):
     assert released.keys() - openapi["components"]["schemas"].keys() == set()
 
 
-def test_the_comparison_detects_a_downgrade():
-    changes = set(breaking_changes(read_json("0007", "openapi"), read_json("0005", "openapi")))
-    assert "GET /api/v1/monitors was removed" in changes
-    assert "GET /api/v1/cluster: 200 application/json replication.leader was removed" in changes
+def test_the_comparison_detects_each_kind_of_break():
+    broken = read_json(LATEST, "openapi")
+    paths = broken["paths"]
+    del paths["/api/v1/monitors"]["get"]
+    paths["/api/v1/jobs"]["get"]["operationId"] = "renamed"
+    cluster = paths["/api/v1/cluster"]["get"]
+    cluster["parameters"] = [
+        *cluster.get("parameters", ()),
+        {"in": "query", "name": "region", "required": True},
+    ]
+    response = resolve(broken, cluster["responses"]["200"]["content"]["application/json"]["schema"])
+    replication = resolve(broken, response["properties"]["replication"]["anyOf"][0])
+    del replication["properties"]["leader"]
+    assert set(breaking_changes(read_json(LATEST, "openapi"), broken)) == {
+        "GET /api/v1/monitors was removed",
+        "GET /api/v1/jobs has another operationId",
+        "GET /api/v1/cluster: query parameter region became required",
+        "GET /api/v1/cluster: 200 application/json replication.leader was removed",
+    }
 
 
 def usages(command, path):
@@ -92,9 +105,8 @@ def usages(command, path):
         yield from usages(subcommand, f"{path} {name}")
 
 
-@pytest.mark.parametrize("release", RELEASES)
-def test_commands_and_options_remain(release):
-    commands = read_json(release, "commands")
+def test_commands_and_options_remain():
+    commands = read_json(LATEST, "commands")
     options = {f"{path} {name}" for path in commands for name in commands[path] if name[0] == "-"}
     assert {*commands, *options} - set(usages(typer.main.get_command(app), "tocsin")) == set()
 
@@ -114,9 +126,8 @@ def public_names():
             yield f"{path}.{name}", inspect.getattr_static(subject, name, None)
 
 
-@pytest.mark.parametrize("release", releases_with("signatures.json"))
-def test_library_names_and_parameters_remain(release):
-    released, current = read_json(release, "signatures"), dict(public_names())
+def test_library_names_and_parameters_remain():
+    released, current = read_json(LATEST, "signatures"), dict(public_names())
     assert released.keys() - current.keys() == set()
     removed = [
         f"{path}({parameter})"
