@@ -40,9 +40,9 @@ def test_one_backup_has_the_old_schema_and_replaces_that_of_an_earlier_attempt(t
 
 
 def test_a_file_that_needs_only_a_new_format_is_backed_up_too(tmp_path, backup):
-    url = restored("sqlite", "0044-2", tmp_path)
+    url = restored("sqlite", "0045", tmp_path)
     assert migrate(url) == ["backup"]
-    assert [row[1] for row in schema(backup)] == [7]
+    assert [row[1] for row in schema(backup)] == [8]
     assert list(tmp_path.glob("*before*")) == [backup]
 
 

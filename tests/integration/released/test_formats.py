@@ -239,11 +239,8 @@ def test_a_node_without_a_number_is_classified_by_what_it_publishes(load, expect
     assert replace(build.node(), load=load).format == expected
 
 
-async def test_a_trigger_is_not_narrowed_while_an_older_node_would_widen_it(api):
+async def test_a_trigger_can_choose_its_runners_during_the_upgrade(api):
     await save(api, "runner", {}, "db-1")
     await save(api, "job", {"target": {"command": "backup", "runner": ["db-1"]}})
-    path, body = "/api/v1/jobs/new/trigger", {"runners": ["db-1"]}
     await begin_upgrade(api)
-    assert await api.problems("POST", path, json=body) == [("runners", "upgrade_in_progress")]
-    await finish_upgrade(api)
-    await api.ask("POST", path, status=202, json=body)
+    await api.ask("POST", "/api/v1/jobs/new/trigger", status=202, json={"runners": ["db-1"]})

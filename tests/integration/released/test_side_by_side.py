@@ -60,10 +60,11 @@ def test_an_unfinished_upgrade_from_0_5_0_continues_once_its_nodes_have_stopped(
 
 
 @ON_BOTH
-def test_a_node_of_format_6_is_refused_although_no_migration_is_due(kind, tmp_path):
-    url = restored(kind, "0037", tmp_path)
+@pytest.mark.parametrize("release", ["0037", "0044-2"])
+def test_a_node_of_format_6_or_7_is_refused_although_no_migration_is_due(kind, release, tmp_path):
+    url = restored(kind, release, tmp_path)
     assert databases.migrate(url)
-    execute(url, registration(6))
+    execute(url, registration(FORMATS[release]))
     for attempt in (databases.migrate, databases.check_schema):
         with pytest.raises(
             SchemaMismatch, match=r"too old to run beside this version: old \(0.x\)"

@@ -5,18 +5,22 @@ child ``load`` has failed. One run of ``sync`` has failed, which blocks ``index`
 ``export``.
 """
 
+from types import SimpleNamespace
 from uuid import uuid4
 
 from tests.integration.released.releases import read
 from tests.support.build import MINUTE
+from tocsin.store import migrations
 from tocsin.store.sqlite import SqliteStore, migrate
 
 STOPPED_AT = 1_799_720_170_000
 
 
-async def test_children_that_have_waited_are_announced_at_the_first_sweep(tmp_path):
+async def test_children_that_have_waited_are_announced_at_the_first_sweep(tmp_path, monkeypatch):
     path, now = tmp_path / "tocsin.db", STOPPED_AT + MINUTE
     path.write_bytes(read("0044-2", "waiting.db"))
+    # The old node's lease has ended by this clock, but perhaps not by the real one.
+    monkeypatch.setattr(migrations, "time", SimpleNamespace(time_ns=lambda: now * 1_000_000))
     migrate(str(path))
     store = SqliteStore(path)
     await store.open()

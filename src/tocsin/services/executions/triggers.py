@@ -15,7 +15,6 @@ from tocsin.domain.executions.model import (
 )
 from tocsin.domain.executions.run_context import update_context
 from tocsin.domain.executions.triggered_runs import manual_execution
-from tocsin.domain.formats import Feature
 from tocsin.domain.jobs.model import Job, Json
 from tocsin.domain.json_text import json_text
 from tocsin.domain.periods.effects import overtakes_schedule
@@ -27,7 +26,6 @@ from tocsin.domain.runners.model import Runner
 from tocsin.domain.targets.base import Target
 from tocsin.domain.targets.command import CommandTarget
 from tocsin.services.common.idempotency import IdempotencyKey
-from tocsin.services.common.upgrade_guard import UpgradeGuard
 from tocsin.services.common.validation import validate_input
 from tocsin.services.executions.manual_runs import describe_trigger
 from tocsin.services.executions.requests import RequestedExecution, RunRequestService
@@ -39,9 +37,6 @@ from tocsin.services.jobs.targets.http import check_json_body
 from tocsin.store.port.executions import NamedPeriod
 
 NAMED_RUNNERS = 10
-
-_RUNNERS = Feature(8, "trigger", "runners")
-"""An older node would give the run to any of the job's runners."""
 
 
 class TriggerService(RunRequestService):
@@ -65,7 +60,6 @@ class TriggerService(RunRequestService):
         salt = self._new_id() if key is None else key
         text, named = request.get("fire_time"), None
         if runners := request.get("runners") or ():
-            (await UpgradeGuard.load(self._store)).require([_RUNNERS])
             _require_own_runners(runners, job, await self._store.list_runners(job.namespace))
         execution = manual_execution(
             job,

@@ -6,6 +6,8 @@ instead keeps each former anchor, on a notice with a link.
 
 MOVED_SECTIONS = {
     "CHANGELOG.md": {
+        "090": "docs/operations/upgrading.md",
+        "upgrading-from-080": "docs/operations/upgrading.md#from-080-or-earlier",
         "070": "docs/operations/upgrading.md",
         "upgrading-from-060": "docs/operations/upgrading.md#from-060-or-earlier",
         "added": "docs/operations/upgrading.md",
