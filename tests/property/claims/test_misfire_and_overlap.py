@@ -327,17 +327,18 @@ def test_skip_never_has_two_live(outage: Outage, busy: bool) -> None:
 
 @given(outages(overlap=Overlap.QUEUE), st.integers(0, 1), st.integers(0, MAX_QUEUED_PER_JOB))
 @examples(80)
-def test_queue_never_has_two_running_or_more_than_ten_waiting(
+def test_queue_never_has_two_running_or_more_waiting_than_its_limit(
     outage: Outage, running: int, queued: int
 ) -> None:
     plans = plan_all(outage, live=LiveCounts(running=running, queued=queued))
     live = [row for row in rows_of(plans) if row.live]
     assert running + sum(not row.queued for row in live) <= 1
-    assert queued + sum(row.queued for row in live) <= MAX_QUEUED_PER_JOB
+    limit = 10_000 if outage.job.spec.misfire.policy is MisfirePolicy.ALL else MAX_QUEUED_PER_JOB
+    assert queued + sum(row.queued for row in live) <= limit
     assert not any(row.queued and row.state is State.CLAIMED for row in live)
     full = [row for row in rows_of(plans) if row.reason is Reason.QUEUE_FULL]
     if full:
-        assert queued + sum(row.queued for row in live) == MAX_QUEUED_PER_JOB
+        assert queued + sum(row.queued for row in live) == limit
 
 
 @given(outages(overlap=Overlap.REPLACE), st.booleans())

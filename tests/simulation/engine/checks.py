@@ -390,6 +390,13 @@ def skipped_only_while_another_lives(world: World) -> Iterator[str]:
 
 
 def queues_are_short_and_in_order(world: World) -> Iterator[str]:
+    """... and a job that catches up on all its runs loses none to a full queue."""
+    complete = always(world, lambda job: job.spec.misfire.policy is MisfirePolicy.ALL)
+    for row in world.state.executions.values():
+        is_dropped = row.reason is Reason.QUEUE_FULL and row.trigger is TriggerKind.SCHEDULE
+        if is_dropped and row.job_id in complete:
+            yield f"{row.id} is skipped although every run of {row.job_name} matters"
+    short = always(world, lambda job: job.spec.misfire.policy is not MisfirePolicy.ALL)
     waiting: dict[str, set[str]] = defaultdict(set)
     for commit in world.commits:
         for one, (old, row) in commit.executions.items():
@@ -402,7 +409,7 @@ def queues_are_short_and_in_order(world: World) -> Iterator[str]:
                 waiting[row.job_id].add(one)
             else:
                 waiting[row.job_id].discard(one)
-            if len(waiting[row.job_id]) > MAX_QUEUED_PER_JOB:
+            if row.job_id in short and len(waiting[row.job_id]) > MAX_QUEUED_PER_JOB:
                 yield f"{len(waiting[row.job_id])} wait for {row.job_name} at {commit.at:.3f}"
     careful = always(world, lambda job: job.spec.overlap is Overlap.QUEUE)
     by_job: dict[str, list[Call]] = defaultdict(list)

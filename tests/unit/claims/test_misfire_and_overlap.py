@@ -386,13 +386,31 @@ def test_queue_lets_the_first_run_and_the_others_wait_their_turn() -> None:
 
 
 def test_queue_holds_ten_and_skips_the_rest() -> None:
-    planned = plan(overlapping(Overlap.QUEUE), NOW + 14_000)
+    of = job(schedule=every(SECOND), overlap=Overlap.QUEUE, misfire=Misfire(grace=MINUTE))
+    planned = plan(of, NOW + 14_000)
     assert sum(row.queued for row in planned.executions) == MAX_QUEUED_PER_JOB == 10
     assert skips(planned.executions) == [(11_000, 14_000, 4, Reason.QUEUE_FULL)]
 
 
+@pytest.mark.parametrize(
+    ("policy", "queued", "reason"),
+    [
+        pytest.param("latest", 10, Reason.QUEUE_FULL, id="a later run makes up for it"),
+        pytest.param("all", 10, None, id="every run matters"),
+        pytest.param("all", 9_999, None, id="also beyond misfire.max"),
+        pytest.param("all", 10_000, Reason.QUEUE_FULL, id="no queue is endless"),
+    ],
+)
+def test_the_misfire_policy_decides_how_many_scheduled_runs_may_wait(
+    policy: str, queued: int, reason: Reason | None
+) -> None:
+    of = job(overlap=Overlap.QUEUE, misfire=Misfire(policy=MisfirePolicy(policy)))
+    (run,) = plan(of, NOW, LiveCounts(running=1, queued=queued)).executions
+    assert run.reason is reason
+
+
 def test_a_full_queue_skips_although_the_queue_was_filled_before() -> None:
-    planned = plan(overlapping(Overlap.QUEUE), NOW, LiveCounts(running=1, queued=10))
+    planned = plan(job(overlap=Overlap.QUEUE), NOW, LiveCounts(running=1, queued=10))
     assert skips(planned.executions) == [(0, 0, 1, Reason.QUEUE_FULL)]
 
 

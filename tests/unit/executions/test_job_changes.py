@@ -30,7 +30,7 @@ from tocsin.domain.executions.job_changes import Revision, plan_revision, revise
 from tocsin.domain.executions.missed_runs import count_missed
 from tocsin.domain.executions.model import ErrorKind, Reason, State, TriggerKind, close_execution
 from tocsin.domain.executions.retry_policy import RetryPolicy
-from tocsin.domain.jobs.model import DeliveryMode, JobStatus, Overlap
+from tocsin.domain.jobs.model import DeliveryMode, JobStatus, Misfire, MisfirePolicy, Overlap
 from tocsin.domain.jobs.parameters import Parameter
 
 
@@ -134,9 +134,9 @@ def test_a_cancelled_claim_is_missed_if_it_was_overdue_and_had_not_started(reaso
     )
 
 
-def apply_new_overlap(overlap, runs, running):
+def apply_new_overlap(overlap, runs, running, **spec):
     """What becomes of waiting runs with the given fields."""
-    old = job(overlap=Overlap.QUEUE if overlap == "allow" else Overlap.ALLOW)
+    old = job(overlap=Overlap.QUEUE if overlap == "allow" else Overlap.ALLOW, **spec)
     new = changed(old, now=NOW, overlap=Overlap(overlap))
     waiting = [execution(old, NOW + index * MINUTE, **fields) for index, fields in enumerate(runs)]
     revision = replace(plan_revision(old.spec, new), ahead=LiveCounts(running=running))
@@ -181,6 +181,11 @@ def test_a_new_queue_keeps_ten_scheduled_runs_and_all_triggers():
     trigger = {"trigger": TriggerKind.MANUAL}
     fates = apply_new_overlap("queue", [trigger, *[{}] * 11, trigger], 1)
     assert fates == [*["waits"] * 11, "queue_full", "waits"]
+
+
+def test_a_new_queue_keeps_all_runs_of_a_job_that_catches_up_on_all():
+    misfire = Misfire(policy=MisfirePolicy.ALL)
+    assert apply_new_overlap("queue", [{}] * 24, 1, misfire=misfire) == ["waits"] * 24
 
 
 @pytest.mark.parametrize(

@@ -7,7 +7,7 @@ import pytest
 from tests.support.build import HOUR, MINUTE, NOW, SECOND, at, failed_attempt, job
 from tests.unit.runners.fleet import TARGET, A, B, ask, backup, offered, runner, statuses
 from tocsin.domain.executions.model import Reason, TriggerKind
-from tocsin.domain.jobs.model import Overlap
+from tocsin.domain.jobs.model import Misfire, MisfirePolicy, Overlap
 from tocsin.domain.runners.command_runs import progress_by_runner, runner_progress, should_stop
 from tocsin.domain.runners.run_admission import (
     is_worth_offering,
@@ -60,6 +60,14 @@ def test_a_backfill_makes_a_run_queue_instead_of_being_skipped(trigger, skipped)
 def test_ten_scheduled_runs_queue_behind_a_runners_first(ahead, trigger, skipped):
     queueing = backup(overlap=Overlap.QUEUE, target=replace(TARGET, start_timeout=HOUR))
     others = [offered(queueing, minute, trigger=TriggerKind(trigger)) for minute in range(ahead)]
+    assert runner_progress(ask(offered(queueing, ahead), others=others), "a").skipped == skipped
+
+
+@pytest.mark.parametrize(("ahead", "skipped"), [(15, None), (16, Reason.QUEUE_FULL)])
+def test_a_runners_queue_has_room_for_a_whole_catch_up(ahead, skipped):
+    misfire, target = Misfire(policy=MisfirePolicy.ALL, max=5), replace(TARGET, start_timeout=HOUR)
+    queueing = backup(overlap=Overlap.QUEUE, misfire=misfire, target=target)
+    others = [offered(queueing, minute) for minute in range(ahead)]
     assert runner_progress(ask(offered(queueing, ahead), others=others), "a").skipped == skipped
 
 

@@ -20,6 +20,9 @@ MAX_FIRES_PER_PLAN = 1_000
 MAX_QUEUED_PER_JOB = 10
 """The most scheduled runs that a job with overlap ``queue`` may queue; further ones are skipped."""
 
+MAX_QUEUED_CATCH_UP = 10_000
+"""The same for a job with the misfire policy ``all``. It only keeps a queue from being endless."""
+
 
 class Timer(Value, frozen=True, kw_only=True, gc=False):
     """A job's next fire time for which no execution has been created yet."""
@@ -90,10 +93,27 @@ def is_for_scheduled_time(execution: Execution, spec: JobSpec) -> bool:
     return execution.trigger is not TriggerKind.MANUAL and not spec.schedule.is_on_demand
 
 
+def max_queued_runs(spec: JobSpec) -> int:
+    """Return how many of a job's runs for scheduled times may queue.
+
+    Usually few, since the next run makes up for a skipped one. The misfire policy ``all`` says that
+    it does not.
+    """
+    if spec.misfire.policy is not MisfirePolicy.ALL:
+        return MAX_QUEUED_PER_JOB
+    if spec.target.overlaps_per_worker:
+        # Each request of a runner reads its whole queue, so that has room for one catch-up only.
+        return MAX_QUEUED_PER_JOB + spec.misfire.max
+    return MAX_QUEUED_CATCH_UP
+
+
 def apply_overlap_policy(
-    overlap: Overlap, live: LiveCounts, *, scheduled: bool = True
+    overlap: Overlap, live: LiveCounts, *, scheduled: bool = True, limit: int = MAX_QUEUED_PER_JOB
 ) -> OverlapDecision:
-    """Decide whether a new execution runs, queues, is skipped or replaces unfinished ones."""
+    """Decide whether a new execution runs, queues, is skipped or replaces unfinished ones.
+
+    A ``scheduled`` run is skipped if ``limit`` such runs are queued: see ``max_queued_runs``.
+    """
     busy = live.running + live.queued > 0
     if live.backfilling and overlap is Overlap.SKIP:
         # The unfinished run belongs to a backfill, which does the work of a past period. Skipping
@@ -107,7 +127,7 @@ def apply_overlap_policy(
                 return OverlapDecision(state=State.SKIPPED, reason=Reason.OVERLAP)
             return OverlapDecision(state=State.PENDING)
         case Overlap.QUEUE:
-            if scheduled and live.queued - live.triggered >= MAX_QUEUED_PER_JOB:
+            if scheduled and live.queued - live.triggered >= limit:
                 return OverlapDecision(state=State.SKIPPED, reason=Reason.QUEUE_FULL)
             return OverlapDecision(state=State.PENDING, queued=busy)
         case Overlap.REPLACE:
@@ -116,7 +136,7 @@ def apply_overlap_policy(
 
 
 def queue_on_overlap(
-    overlap: Overlap, live: LiveCounts, *, scheduled: bool = True
+    overlap: Overlap, live: LiveCounts, *, scheduled: bool = True, limit: int = MAX_QUEUED_PER_JOB
 ) -> OverlapDecision:
     """Decide whether a manual retry starts or queues. It is never skipped merely for an overlap.
 
@@ -124,7 +144,7 @@ def queue_on_overlap(
     nor be dropped in their favour.
     """
     overlap = overlap if overlap is Overlap.ALLOW else Overlap.QUEUE
-    return apply_overlap_policy(overlap, live, scheduled=scheduled)
+    return apply_overlap_policy(overlap, live, scheduled=scheduled, limit=limit)
 
 
 def is_replaceable(execution: Execution) -> bool:
@@ -276,7 +296,8 @@ def _plan_all_due_fires(job: Job, timer: Timer, live: LiveCounts, window: ClaimW
         if job.spec.after:
             rows.add_waiting_run(fire)
             continue
-        admission = apply_overlap_policy(overlap, replace(live, running=running, queued=queued))
+        counts = replace(live, running=running, queued=queued)
+        admission = apply_overlap_policy(overlap, counts, limit=max_queued_runs(job.spec))
         if admission.state is State.SKIPPED and admission.reason is not None:
             rows.add_skip(fire, admission.reason)
             continue

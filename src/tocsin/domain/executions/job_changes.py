@@ -12,6 +12,7 @@ from tocsin.domain.claims.misfire_and_overlap import (
     apply_overlap_policy,
     is_droppable,
     is_for_scheduled_time,
+    max_queued_runs,
 )
 from tocsin.domain.claims.queue_limits import count_free_places
 from tocsin.domain.executions.after_attempt import cancellation_reason, mark_pending
@@ -143,10 +144,10 @@ def _apply_overlap(
     newest = droppable[-1] if droppable and overlap is Overlap.REPLACE else None
     replaced = set(droppable[:-1] if newest else ())
     skippable = set(droppable)
-    admitted = {}
+    admitted, limit = {}, max_queued_runs(spec)
     for execution in waiting:
         scheduled = is_for_scheduled_time(execution, spec)
-        decision = apply_overlap_policy(overlap, live, scheduled=scheduled)
+        decision = apply_overlap_policy(overlap, live, scheduled=scheduled, limit=limit)
         if execution.id in replaced:
             admitted[execution.id] = close_execution(
                 execution, State.CANCELLED, Reason.REPLACED, now

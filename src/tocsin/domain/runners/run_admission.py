@@ -9,9 +9,9 @@ from msgspec import to_builtins
 from msgspec.structs import replace
 
 from tocsin.domain.claims.misfire_and_overlap import (
-    MAX_QUEUED_PER_JOB,
     is_droppable,
     is_for_scheduled_time,
+    max_queued_runs,
     is_replaceable,
 )
 from tocsin.domain.claims.queue_limits import MAX_OPEN_RUNS
@@ -117,7 +117,7 @@ def _skip_reason(
     if run.job is None or not is_for_scheduled_time(run.execution, run.job.spec):
         return None
     scheduled = [other for other in others if other.execution.trigger is not TriggerKind.MANUAL]
-    is_full = _runs_ahead(run, runner, scheduled, now) > MAX_QUEUED_PER_JOB
+    is_full = _runs_ahead(run, runner, scheduled, now) > max_queued_runs(run.job.spec)
     return Reason.QUEUE_FULL if is_full else None
 
 

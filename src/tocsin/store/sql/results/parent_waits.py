@@ -16,6 +16,7 @@ from tocsin.domain.claims.misfire_and_overlap import (
     LiveCounts,
     apply_overlap_policy,
     is_for_scheduled_time,
+    max_queued_runs,
     is_replaceable,
     queue_on_overlap,
 )
@@ -329,7 +330,8 @@ class WaitResolver:
         if (counts := live.get(job.id)) is None:
             return []
         admit = apply_overlap_policy if run.trigger is TriggerKind.SCHEDULE else queue_on_overlap
-        admission = admit(overlap, counts, scheduled=is_for_scheduled_time(run, job.spec))
+        scheduled, limit = is_for_scheduled_time(run, job.spec), max_queued_runs(job.spec)
+        admission = admit(overlap, counts, scheduled=scheduled, limit=limit)
         if is_handler_trigger(run):
             admission = admit_trigger(job.spec, counts)
         if (admission.state.final or admission.replaces) and not may_end:
