@@ -42,7 +42,7 @@ class Kind:
 def _child(number: int, job: Definition) -> Definition:
     if number % 2 == 0:
         return job
-    return {"name": job["name"], "target": job["target"], "after": [f"job-{number - 1}"]}
+    return {key: job[key] for key in job if key != "schedule"} | {"after": [f"job-{number - 1}"]}
 
 
 def _down(one_in: int) -> Callable[[int, Definition], Definition]:
@@ -58,7 +58,8 @@ def _down(one_in: int) -> Callable[[int, Definition], Definition]:
 PLAIN = Kind(lambda _, job: job)
 
 KINDS = {
-    "overlap: skip": Kind(lambda _, job: job | {"overlap": "skip"}, 1.5),
+    "overlap: skip": Kind(lambda _, job: job | {"overlap": "skip"}, 1.15),
+    "overlap: queue": Kind(lambda _, job: job | {"overlap": "queue"}, 1.15),
     "in a pool": Kind(lambda number, job: job | {"pool": f"pool-{number // 10 % POOLS}"}, 1.5),
     "half are children": Kind(_child, 1.5),
     "2 % of jobs down": Kind(_down(DOWN_ONE_IN), 1.2),
@@ -97,9 +98,9 @@ def run(bench: Bench, *, postgres: bool = False) -> list[Figure]:
             figures.add(
                 f"{name}: CPU per run", "µs", cost, baseline_name=against, baseline=plain_cost
             )
-            figures.add(
-                f"{name}: start delay p99", "ms", delay, baseline_name="plain", baseline=plain_delay
-            )
+            for label, own, plain in zip(("p50", "p99"), delay, plain_delay, strict=True):
+                measure = f"{name}: start delay {label}"
+                figures.add(measure, "ms", own, baseline_name="plain", baseline=plain)
     return figures.all()
 
 
@@ -119,6 +120,7 @@ def create_jobs(cluster: Cluster, receiver: AnyReceiver, kind: Kind, load: Stead
             "name": f"job-{number}",
             "schedule": {"every": f"{load.period}s", "anchor": rfc3339(load.due(number))},
             "target": target(receiver.url(""), number),
+            "overlap": "allow",
         }
         for number in range(load.recurring_jobs)
     ]
@@ -126,8 +128,8 @@ def create_jobs(cluster: Cluster, receiver: AnyReceiver, kind: Kind, load: Stead
     cluster.create(sorted(changed, key=lambda job: "after" in job))
 
 
-def _measure_delay(receiver: AnyReceiver, load: Steady) -> float:
-    """Return the p99 of the first attempts' delay."""
+def _measure_delay(receiver: AnyReceiver, load: Steady) -> tuple[float, float]:
+    """Return the median and the p99 of the first attempts' delay."""
     delays = [
         arrival.at_ns / 1e6 - arrival.fire_ms
         for arrival in receiver.arrivals()
@@ -135,4 +137,4 @@ def _measure_delay(receiver: AnyReceiver, load: Steady) -> float:
     ]
     if len(delays) != load.calls:
         raise RuntimeError(f"{len(delays):,} of {load.calls:,} runs have started")
-    return percentile(delays, 0.99)
+    return percentile(delays, 0.5), percentile(delays, 0.99)

@@ -8,7 +8,7 @@ origin gets. The store knows only a fixed set of *lane numbers*, which several o
 
 A *fire* is one scheduled run of a job, and a job's *timer* is the stored time of its next fire.
 Most runs are claimed *ahead*, up to the *horizon* (a second) before they are due. An *exact* job,
-such as one that limits overlap or has a pool, is claimed only when it can start. A node's
+such as one that has a pool or parents, is claimed only when it can start. A node's
 *heartbeat* renews its lease, and is unrelated to the heartbeat of a run. Everything that a node
 does regularly besides claiming, calling and recording is a task in ``maintenance/tasks``.
 ``EngineCore`` builds the other parts, and ``Engine`` starts and stops them all.

@@ -6,7 +6,7 @@ from contextlib import contextmanager
 from dataclasses import replace
 from typing import NamedTuple, Protocol
 
-from tocsin.cluster.bus import Bus, ExecutionsChanged, JobsChanged
+from tocsin.cluster.bus import Bus, ExecutionsChanged, JobsChanged, WorkDue
 from tocsin.domain.claims.misfire_and_overlap import plan_fires
 from tocsin.domain.errors import LeaseRevoked
 from tocsin.domain.instant import Millis
@@ -192,6 +192,8 @@ class Claimer:
         if claimed.closed:
             self.meter.count_ended_without_call(claimed.closed)
             log_outcomes(claimed.closed)
+        if claimed.made_exact_at is not None:
+            self._bus.publish(WorkDue(at=claimed.made_exact_at))
         if claimed.completed:
             await self._publish_completed_jobs(claimed)
         if not request.exact_limit:

@@ -387,6 +387,11 @@ def skipped_only_while_another_lives(world: World) -> Iterator[str]:
         ]
         if not others:
             yield f"{one} was skipped although nothing else was live"
+        if world.calm and row.trigger is TriggerKind.SCHEDULE and row.finished_at < row.due:
+            yield f"{one} was skipped before its time"
+        is_early = (world.history[other][0][1].due > row.finished_at for other in others)
+        if world.calm and others and all(is_early):
+            yield f"{one} was skipped for a run that was not due"
 
 
 def queues_are_short_and_in_order(world: World) -> Iterator[str]:

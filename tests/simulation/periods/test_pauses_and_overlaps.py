@@ -185,9 +185,10 @@ async def test_a_range_does_not_repeat_a_call_that_may_have_worked(site):
 async def test_a_day_that_the_overlap_policy_drops_is_not_done(site, fields, expected):
     await site.add_job("bill", NIGHTLY, overlap="skip", **fields)
     await site.visit(*nights(12))
-    await site.world.go(at("01-13T02:00") - 5)
+    await site.world.go(at("01-13T02:00") - 35)  # Before the scheduled run is claimed.
     site.slow.add("bill")
-    await site.trigger("bill", "2027-01-12")
+    await site.post("/jobs/bill/trigger", {"fire_time": "2027-01-12"})
+    await site.visit("01-13T02:00")
     await asyncio.sleep(30)
     assert await site.undone() == expected
     await site.edit("bill", schedule={"cron": "*/30 1 * * *"})

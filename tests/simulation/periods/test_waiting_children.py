@@ -19,7 +19,7 @@ async def _outage(site):
 
 
 async def _overlap(site):
-    await site.go("01-25T05:59:45")
+    await site.go("01-25T05:59:25")  # Before the scheduled run is claimed.
     site.slow.add("sync")
     await site.post("/jobs/sync/trigger")
     await site.visit(MISSED_HOUR, PAYDAY)

@@ -123,10 +123,9 @@ async def test_a_fire_beyond_the_horizon_is_not_claimed(store: Store) -> None:
 @pytest.mark.parametrize(
     "fields",
     [
-        {"overlap": Overlap.SKIP},
-        {"overlap": Overlap.QUEUE},
         {"overlap": Overlap.REPLACE},
         {"delivery": DeliveryMode.AT_MOST_ONCE},
+        {"delivery": DeliveryMode.AT_MOST_ONCE, "overlap": Overlap.QUEUE},
     ],
 )
 async def test_exact_fires_are_claimed_at_their_instant(
@@ -140,7 +139,7 @@ async def test_exact_fires_are_claimed_at_their_instant(
 
 
 async def test_a_fire_is_due_at_its_due_instant_not_at_its_fire_time(store: Store) -> None:
-    of = job("spread", every(HOUR, jitter=MINUTE), overlap=Overlap.SKIP)
+    of = job("spread", every(HOUR, jitter=MINUTE), overlap=Overlap.REPLACE)
     first = timer(of)
     assert first is not None
     assert first.due_at > NOW

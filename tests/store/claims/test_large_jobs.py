@@ -20,7 +20,7 @@ BODY = [[]] * 35_000
 """It takes more memory than one claim decodes."""
 
 FULL = {"default": 32 << 20}
-KINDS = pytest.mark.parametrize("overlap", [Overlap.ALLOW, Overlap.SKIP])
+KINDS = pytest.mark.parametrize("overlap", [Overlap.ALLOW, Overlap.REPLACE])
 
 
 @pytest.fixture(autouse=True)

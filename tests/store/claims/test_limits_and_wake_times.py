@@ -42,7 +42,7 @@ from tocsin.domain.jobs.model import Job, JobStatus, Misfire, MisfirePolicy, Ove
 from tocsin.domain.targets.http import HttpTarget
 from tocsin.store.port import Store
 
-EXACT = {"overlap": Overlap.SKIP}
+EXACT = {"overlap": Overlap.REPLACE}
 
 
 def resting(name: str | None = None, **fields: Any) -> Job:

@@ -10,7 +10,7 @@ from tocsin.domain.jobs.model import Overlap
 from tocsin.store.port import ClaimScope
 from tocsin.store.sql.claims import candidates
 
-KINDS = pytest.mark.parametrize("overlap", [Overlap.ALLOW, Overlap.SKIP])
+KINDS = pytest.mark.parametrize("overlap", [Overlap.ALLOW, Overlap.REPLACE])
 
 
 @pytest.fixture(autouse=True)
@@ -61,7 +61,7 @@ async def test_each_bound_applies_to_its_own_work(store):
     await add_due(
         store,
         manual,
-        *(job(f"exact{ms}", at(NOW + ms), overlap=Overlap.SKIP) for ms in (-11, -10)),
+        *(job(f"exact{ms}", at(NOW + ms), overlap=Overlap.REPLACE) for ms in (-11, -10)),
         *(job(f"ahead{ms}", at(NOW + ms)) for ms in (499, 500)),
     )
     for ms in (-11, -10):

@@ -79,7 +79,7 @@ async def test_only_the_fires_that_a_pool_will_start_are_returned(store: Store) 
 async def test_exact_fires_are_left_out_if_another_node_may_claim_them(
     store: Store, store_kind: str
 ) -> None:
-    await add(store, due("ordinary", 1), due("exact", 2, overlap=Overlap.SKIP))
+    await add(store, due("ordinary", 1), due("exact", 2, overlap=Overlap.REPLACE))
     await join(store, "inc-a", "inc-b")
     only_leader_claims = store_kind == "replicated"
     assert await upcoming(store) == ["ordinary", "exact"][: 1 + only_leader_claims]

@@ -27,7 +27,7 @@ from tocsin.domain.dependencies.model import Parent
 from tocsin.domain.errors import LeaseRevoked, StoreUnavailable
 from tocsin.domain.executions.model import Execution, Reason, State
 from tocsin.domain.instant import Millis
-from tocsin.domain.jobs.model import Job, JobStatus, Misfire, MisfirePolicy, Overlap
+from tocsin.domain.jobs.model import DeliveryMode, Job, JobStatus, Misfire, MisfirePolicy, Overlap
 from tocsin.engine.claim_loops import BATCH, SMALL_BATCH, DueClaimLoop, PrefetchLoop
 from tocsin.engine.claim_recovery import ClaimReconciler
 from tocsin.engine.claiming import BUFFER_BATCH, ClaimOutcome
@@ -36,7 +36,7 @@ from tocsin.store.port.maintenance import PendingWork
 from tocsin.store.sql.claims.candidates import MAX_CHILDREN
 
 ALLOW = {"overlap": Overlap.ALLOW}
-SKIP = {"overlap": Overlap.SKIP}
+EXACT = {"overlap": Overlap.SKIP, "delivery": DeliveryMode.AT_MOST_ONCE}
 
 
 class Asked(InMemory):
@@ -179,7 +179,7 @@ def test_after_a_lull_the_next_claim_begins_a_whole_horizon_ahead() -> None:
 def test_exact_fires_are_claimed_at_their_instant_only() -> None:
     async def story() -> None:
         bench = FireBench()
-        await bench.join(*jobs_at(NOW + 300, 1, **SKIP))
+        await bench.join(*jobs_at(NOW + 300, 1, **EXACT))
         assert await bench.step() == 300, "and looked for again exactly then"
         assert bench.rows() == []
         bench.clock.pass_by(300)
@@ -203,7 +203,7 @@ def test_without_a_provable_lease_nothing_is_claimed() -> None:
 def test_claims_of_both_kinds_share_the_capacity() -> None:
     async def story() -> None:
         bench = FireBench(max_claimed=20, max_in_flight=10, max_per_lane=10)
-        await bench.join(*jobs_at(NOW + 500, 40), *jobs_at(NOW, 40, "http://two.example", **SKIP))
+        await bench.join(*jobs_at(NOW + 500, 40), *jobs_at(NOW, 40, "http://two.example", **EXACT))
         for _ in range(50):
             await bench.step()
             assert bench.dispatcher.buffered_count <= 20
@@ -216,7 +216,7 @@ def test_exact_fires_come_first_when_capacity_is_low() -> None:
     async def story() -> None:
         bench = FireBench(max_claimed=3, max_in_flight=2, max_per_lane=2)
         ahead = jobs_at(NOW + 500, 10, "http://two.example")
-        await bench.join(*ahead, *jobs_at(NOW, 2, **SKIP))
+        await bench.join(*ahead, *jobs_at(NOW, 2, **EXACT))
         await bench.step()
         assert [one.job.spec.overlap for one in bench.caller.calls] == [Overlap.SKIP] * 2
 
@@ -251,7 +251,7 @@ def test_saturated_lanes_are_not_claimed_ahead_and_full_ones_not_at_the_instant(
     play(story)
 
 
-@pytest.mark.parametrize("policy", [ALLOW, SKIP], ids=["ahead", "when-due"])
+@pytest.mark.parametrize("policy", [ALLOW, EXACT], ids=["ahead", "when-due"])
 def test_a_backlog_that_clears_during_a_claim_is_refilled_before_the_next_poll(policy) -> None:
     async def story() -> None:
         bench = FireBench(follows=True, max_in_flight=10, max_per_lane=1)
@@ -332,7 +332,7 @@ def test_only_a_node_with_peers_polls_at_varying_intervals(has_peers):
 def test_a_claim_ahead_is_small_while_others_are_expected_at_their_instant() -> None:
     async def story() -> None:
         bench = FireBench(max_claimed=100_000)
-        later = jobs_at(NOW + 4_000, 1, "http://two.example", **SKIP)
+        later = jobs_at(NOW + 4_000, 1, "http://two.example", **EXACT)
         await bench.join(*jobs_at(NOW + 4_900, 3 * BATCH), *later)
         asked = bench.store.requests
         for passes, limit in ((0, BATCH), (3_100, SMALL_BATCH), (900, SMALL_BATCH)):
@@ -351,7 +351,7 @@ def test_a_claim_ahead_is_small_while_others_are_expected_at_their_instant() -> 
 def test_a_burst_that_can_be_claimed_ahead_keeps_the_full_batch_size() -> None:
     async def story() -> None:
         bench = FireBench(max_claimed=20_000, max_in_flight=1_000, max_per_lane=1_000)
-        await bench.join(*jobs_at(NOW + 1_900, 2 * BATCH), *jobs_at(NOW + 9_000, 1, **SKIP))
+        await bench.join(*jobs_at(NOW + 1_900, 2 * BATCH), *jobs_at(NOW + 9_000, 1, **EXACT))
         await bench.step()  # It looks for both kinds, and finds the burst ahead of it.
         assert not bench.exact_demand.expects_claims()
         bench.clock.pass_by(1_000)
@@ -389,7 +389,7 @@ def test_a_backlog_of_children_waits_for_results_and_overtakes_no_write() -> Non
 def test_an_idle_node_queries_once_per_poll_for_both_kinds() -> None:
     async def story() -> None:
         bench = FireBench(follows=True)
-        await bench.join(*jobs_at(NOW + 60_000, 1), *jobs_at(NOW + 4_100, 1, **SKIP))
+        await bench.join(*jobs_at(NOW + 60_000, 1), *jobs_at(NOW + 4_100, 1, **EXACT))
         bench.run()
         await asyncio.sleep(0.1)
         before = len(bench.store.requests)
@@ -419,7 +419,7 @@ def test_a_wakeup_during_a_combined_claim_is_not_lost() -> None:
         await asyncio.sleep(0.45)
         bench.store.slow["claim"] = asyncio.Event()
         await asyncio.sleep(0.1)  # The next claim has looked at the store, and is on its way.
-        await bench.add(*jobs_at(NOW + 950, 1, **SKIP))
+        await bench.add(*jobs_at(NOW + 950, 1, **EXACT))
         bench.exact.notify_due(NOW + 950)
         bench.store.slow.pop("claim").set()
         await asyncio.sleep(0.41)
@@ -466,7 +466,7 @@ def test_claims_ahead_leave_room_for_exact_fires() -> None:
         while await bench.step() == 0:
             pass
         assert bench.dispatcher.buffered_count == 38
-        await bench.add(*jobs_at(NOW, 3, "http://new.example", **SKIP))
+        await bench.add(*jobs_at(NOW, 3, "http://new.example", **EXACT))
         await bench.exact.step(NOW)
         await turns()
         assert len(bench.caller.ids) == 2
@@ -477,7 +477,7 @@ def test_claims_ahead_leave_room_for_exact_fires() -> None:
 def test_concurrent_claims_do_not_reserve_the_same_capacity() -> None:
     async def story() -> None:
         bench = FireBench(max_claimed=20)
-        await bench.join(*jobs_at(NOW + 900, 30), *jobs_at(NOW, 30, "http://two.example", **SKIP))
+        await bench.join(*jobs_at(NOW + 900, 30), *jobs_at(NOW, 30, "http://two.example", **EXACT))
         bench.store.slow["claim"] = asyncio.Event()
         both = [asyncio.create_task(loop.step(NOW)) for loop in (bench.exact, bench.ahead)]
         await turns()
@@ -510,7 +510,7 @@ def test_a_long_backlog_is_processed_without_a_pause() -> None:
 def test_due_work_in_a_full_lane_causes_no_busy_polling() -> None:
     async def story() -> None:
         bench = FireBench(max_in_flight=10, max_per_lane=1)
-        await bench.join(*jobs_at(NOW, 5, **SKIP))
+        await bench.join(*jobs_at(NOW, 5, **EXACT))
         while await bench.step() == 0:
             pass
         asked = len(bench.store.requests)
@@ -523,7 +523,7 @@ def test_due_work_in_a_full_lane_causes_no_busy_polling() -> None:
 def test_a_claim_without_a_slot_in_its_lane_is_released_at_once() -> None:
     async def story() -> None:
         bench = FireBench(max_in_flight=10, max_per_lane=1)
-        await bench.join(*jobs_at(NOW, 2, **SKIP))
+        await bench.join(*jobs_at(NOW, 2, **EXACT))
         await bench.step()
         assert sorted(row.state for row in bench.rows()) == [State.CLAIMED, State.PENDING]
         assert bench.dispatcher.buffered_count == 1
@@ -717,7 +717,7 @@ def test_a_claim_detects_that_the_node_was_revoked() -> None:
 def test_the_loop_wakes_for_work_due_between_two_polls() -> None:
     async def story() -> None:
         bench = FireBench(follows=True)
-        await bench.join(*jobs_at(NOW + 777, 1, **SKIP))
+        await bench.join(*jobs_at(NOW + 777, 1, **EXACT))
         bench.run()
         await asyncio.sleep(0.7765)
         assert bench.caller.ids == []

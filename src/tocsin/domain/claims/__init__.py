@@ -4,8 +4,9 @@ A *fire time* is an instant at which a job's schedule calls for a run. Each acti
 *timer*, which holds its next fire time that has no execution yet. To *claim* an execution is to
 reserve it for one node, so that no other node starts it. Most runs are claimed about a second
 ahead, so that a slow commit does not delay the call. An *exact* job is claimed only when it can
-start, because what decides its start is known only then: it limits overlap, or has a pool, parents,
-``{{ since }}`` or ``at_most_once``.
+start, because what decides its start is known only then: it has a pool, parents, ``{{ since }}``,
+``at_most_once`` or overlap ``replace``. With ``skip`` or ``queue``, a fire is exact if the job has
+an unfinished run, and in the few other cases that ``claiming_ahead`` names.
 
 For example, a job runs every minute, and all nodes were down from 10:00:30 to 10:05:10, so its
 timer still says 10:01. ``plan_fires`` lists the five due times and applies the misfire policy,

@@ -45,6 +45,8 @@ class LiveCounts(Value, frozen=True, kw_only=True):
     """How many of the queued executions are triggers, which ``MAX_QUEUED_PER_JOB`` ignores."""
     backfilling: bool = False
     """Whether any unfinished execution belongs to a backfill."""
+    is_early: bool = False
+    """Whether the only running one was claimed ahead, and is not due. Claims do not set it."""
     planned: frozenset[Millis] = frozenset()
     """Fire times that already have an execution; the timer revisits them after a clock reset."""
 
@@ -118,6 +120,10 @@ def apply_overlap_policy(
     if live.backfilling and overlap is Overlap.SKIP:
         # The unfinished run belongs to a backfill, which does the work of a past period. Skipping
         # the new run would lose its own period, so it waits instead.
+        overlap = Overlap.QUEUE
+    if live.is_early and not live.queued and overlap is Overlap.SKIP:
+        # Nothing runs yet, so there is no reason to skip. But a node is about to start the claimed
+        # run without looking again, so the new one cannot go first.
         overlap = Overlap.QUEUE
     match overlap:
         case Overlap.ALLOW:
@@ -199,9 +205,20 @@ def plan_fires(job: Job, timer: Timer, live: LiveCounts, window: ClaimWindow) ->
     """Plan executions for up to ``MAX_FIRES_PER_PLAN`` fire times due by ``window.until``.
 
     The misfire policy is applied to overdue fire times first, then the overlap policy to the rest.
+    An overlap is never judged ahead of time: the plan then only makes the timer exact.
     """
-    plan = _plan_single_fire(job, timer, live, window)
-    return _plan_all_due_fires(job, timer, live, window) if plan is None else plan
+    if (plan := _plan_single_fire(job, timer, live, window)) is not None:
+        return plan
+    if timer.exact or job.spec.applied_overlap is _ALLOW:
+        return _plan_all_due_fires(job, timer, live, window)
+    return FirePlan(
+        job_id=job.id,
+        job_version=job.version,
+        fire_at=timer.fire_at,
+        executions=(),
+        replaces=False,
+        next=replace(timer, exact=True),
+    )
 
 
 def _plan_single_fire(

@@ -11,8 +11,8 @@ from msgspec.structs import replace
 from tocsin.domain.claims.misfire_and_overlap import (
     is_droppable,
     is_for_scheduled_time,
-    max_queued_runs,
     is_replaceable,
+    max_queued_runs,
 )
 from tocsin.domain.claims.queue_limits import MAX_OPEN_RUNS
 from tocsin.domain.deferred import attempts

@@ -129,6 +129,8 @@ class ClaimResult:
     """
     exact_at: Millis | None
     """Like ``wake_at``, but only for work that cannot be claimed ahead."""
+    made_exact_at: Millis | None = None
+    """The earliest due time of the fires that this claim has left to a claim at their due time."""
     pool_at: Millis | None = None
     """When a pool can next start a waiting execution, if time alone allows that."""
     pools_waiting: bool = False
@@ -158,6 +160,8 @@ class RecordResult:
     """The executions as stored; retries of jobs since paused or deleted are cancelled."""
     rejected: Sequence[str]
     """Ids this node no longer owns. Only cancelled executions keep the new attempts."""
+    has_unblocked: bool = False
+    """Whether a run is queued behind one that was claimed ahead, and has now ended."""
 
 
 class ClaimStore(Protocol):
@@ -178,6 +182,10 @@ class ClaimStore(Protocol):
         job completes with its version and ``updated_at`` unchanged. Replaced executions are
         cancelled before the insert, and only if the plan has a new execution to run. That execution
         is queued if a replaced one must wait for its worker, or if a manual retry is unfinished.
+
+        If a job forbids overlap and ``is_claimed_ahead_if_idle``, its next timer is stored as not
+        exact, from format 9 on. If ``plan`` makes such a timer exact instead of planning its fire,
+        ``made_exact_at`` reports it. A job to which a run is being added counts as busy.
 
         Pending executions are due at ``available_at``, which remains their start time. A queued
         execution is claimed only if the job's other unfinished executions are all queued behind it

@@ -122,7 +122,7 @@ class MaintenanceStore(MetadataReader, Protocol):
         plus one for each earlier due time in the lane. A lane can therefore give more than
         ``per_lane`` fires in all. If the fires exceed ``limit``, the highest places are cut first.
         Only the earliest 20,000 timers may be examined. A returned job may be an earlier version
-        that has the same ``lane`` and ``exact`` values.
+        that fits the same ``lane`` and ``exact`` values.
 
         Of these, fires are left out that would be skipped, be queued or wait for their pool if no
         execution ended before them. So are all ``exact`` fires while several nodes claim, because

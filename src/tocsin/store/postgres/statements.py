@@ -232,6 +232,11 @@ class PostgresStatements(PostgresReportStatements):
         """Lock the jobs' unfinished executions in id order."""
         raw_connection(conn).execute(LOCK_LIVE, (array_literal(job_ids),))
 
+    def try_lock_jobs(self, conn: Connection, job_ids: Sequence[str]) -> set[str]:
+        """Take a shared lock on jobs without waiting; return those that could not be locked."""
+        rows = raw_connection(conn).execute(LOCK_JOBS, (array_literal(job_ids),))
+        return set(job_ids).difference(job_id for job_id, _ in rows)
+
     def count_unfinished(self, conn: Connection, job_ids: Sequence[str]) -> dict[str, LiveCounts]:
         """Count each job's running and queued executions."""
         rows = raw_connection(conn).execute(LIVE_COUNTS, (array_literal(job_ids),))

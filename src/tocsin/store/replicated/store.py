@@ -188,7 +188,9 @@ class ReplicatedStore(SqlStore):
             "record",
             lambda: [incarnation, list(map(execution_row, results)), now],
             lambda encoded: RecordResult(
-                stored=list(map(execution_from_row, encoded[0])), rejected=encoded[1]
+                stored=list(map(execution_from_row, encoded[0])),
+                rejected=encoded[1],
+                has_unblocked=any(encoded[2:]),  # A leader of format 8 does not send it.
             ),
         )
 
@@ -296,7 +298,8 @@ class ReplicatedStore(SqlStore):
                 done = await super().record(
                     incarnation, results, now=now, cancel_check=after_attempt.cancellation_reason
                 )
-                return [list(map(execution_row, done.stored)), list(done.rejected)]
+                recorded = list(map(execution_row, done.stored))
+                return [recorded, list(done.rejected), done.has_unblocked]
             case "hand_over":
                 attempts = [(decode_attempt(attempt), version) for attempt, version in params[1]]
                 stored = await super().defer_attempts(params[0], attempts)

@@ -199,6 +199,11 @@ class SqliteStatements(SqliteReportStatements):
     def lock_unfinished(self, conn: Connection, job_ids: Sequence[str]) -> None:
         """Do nothing: the single writer needs no row locks."""
 
+    def try_lock_jobs(self, conn: Connection, job_ids: Sequence[str]) -> set[str]:
+        """Lock nothing, because SQLite has a single writer."""
+        del conn, job_ids
+        return set()
+
     def count_unfinished(self, conn: Connection, job_ids: Sequence[str]) -> dict[str, LiveCounts]:
         """Count each job's running and queued executions."""
         names = "id", "running", "queued", "triggered", "backfilling"

@@ -18,6 +18,7 @@ from tocsin.store.sql.common.statements import Statements
 from tocsin.store.sql.common.transaction import Transaction
 from tocsin.store.sql.common.upsert import upsert_rows
 from tocsin.store.sql.dependencies.work import note_new_jobs
+from tocsin.store.sql.jobs.ahead_timers import AheadTimers
 from tocsin.store.sql.jobs.columns import JOB_COLUMNS
 from tocsin.store.sql.jobs.names import HAS_NAME
 from tocsin.store.sql.jobs.tables import job_capabilities, jobs
@@ -42,7 +43,12 @@ def insert_related_rows(tx: Transaction, new: Sequence[NewJob]) -> None:
     created = [new_job.job for new_job in new]
     add_required_capabilities(conn, created)
     note_new_jobs(tx, created)
-    first = [timer_row(new_job.timer) for new_job in new if new_job.timer is not None]
+    choose = AheadTimers(conn).choose
+    first = [
+        timer_row(choose(new_job.timer, new_job.job.spec))
+        for new_job in new
+        if new_job.timer is not None
+    ]
     if first:
         tx.statements.insert_timers(conn, first)
 

@@ -23,6 +23,7 @@ from tocsin.store.sql.executions.unfinished import (
     LockedRuns,
     lock_unfinished_executions,
     mark_exact,
+    note_early_run,
     write_cancellations,
     write_execution_states,
 )
@@ -137,7 +138,8 @@ def _apply_edit(
 ) -> tuple[list[Execution], Revision]:
     if revision.new_overlap and not revision.ahead.running:
         started = conn.execute(_COUNT_STARTED, {"job_id": job.id}).scalar_one()
-        revision = replace(revision, ahead=replace(revision.ahead, running=started))
+        ahead = note_early_run(conn, job, replace(revision.ahead, running=started), now)
+        revision = replace(revision, ahead=ahead)
     if revision.newest is not None:
         waiting = lock_waiting_executions(conn, [revision.newest]) + waiting
     changed, revision = revise_waiting(revision, job, waiting, now)

@@ -46,6 +46,7 @@ from tocsin.store.sql.common.statements import Statements
 from tocsin.store.sql.common.transaction import Transaction
 from tocsin.store.sql.dependencies.work import note_job_change
 from tocsin.store.sql.executions.period_runs import record_delivery_mode
+from tocsin.store.sql.jobs.ahead_timers import AheadTimers
 from tocsin.store.sql.jobs.batch_lock import require_no_unfinished_batch
 from tocsin.store.sql.jobs.columns import PAUSE_COLUMNS
 from tocsin.store.sql.jobs.deadlines import clear_deadlines, request_checks
@@ -136,7 +137,7 @@ def change_job(
     update_required_capability(conn, job)
     conn.execute(_DELETE_TIMER, {"job_id": job.id})
     if timer is not None:
-        tx.statements.insert_timers(conn, [timer_row(timer)])
+        tx.statements.insert_timers(conn, [timer_row(AheadTimers(conn).choose(timer, job.spec))])
     ended = begin_revision(tx, job, plan_revision(old_spec, job, cancel_waiting), now)
     if closing:
         existed = tx.statements.insert_executions(conn, closing)

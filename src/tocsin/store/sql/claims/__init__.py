@@ -1,7 +1,7 @@
 """The transactions that claim due work for a node, and that store the results of its calls.
 
 A job's *timer* holds the time of its next scheduled run, or *fire*. Most runs are claimed about a
-second *ahead*. An *exact* job, such as one that limits overlap or has a pool, is claimed only when
+second *ahead*. An *exact* job, such as one that has a pool or parents, is claimed only when
 it can start. A node's *incarnation* is the id of its current lease, and a *lane* is a numbered
 group of targets. ``domain.claims`` explains how fires are planned.
 

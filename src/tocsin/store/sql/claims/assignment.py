@@ -33,6 +33,7 @@ from tocsin.store.sql.executions.unfinished import (
     write_cancellations,
     write_execution_states,
 )
+from tocsin.store.sql.jobs.ahead_timers import AheadTimers
 from tocsin.store.sql.pools.entries import QueuePlace, vacate_place
 
 log = structlog.stdlib.get_logger("tocsin.store")
@@ -63,6 +64,8 @@ class Assignment:
     completed: list[str] = field(default_factory=list)
     replaced_jobs: set[str] = field(default_factory=set)
     inherited_places: dict[str, QueuePlace] = field(default_factory=dict)
+    made_exact: list[Millis] = field(default_factory=list)
+    """The due times of the timers that could not be claimed ahead, and are exact now."""
     children: int = 0
     """How many timers of jobs with parents this claim has planned."""
     children_behind: bool = False
@@ -99,6 +102,7 @@ class _Assigner:
             children_behind=work.children_behind,
         )
         self._live = dict(work.live)
+        self._ahead_timers = AheadTimers(tx.conn)
         self._first_queued: dict[str, Execution | None] = {}
         """For each job with overlap ``queue``, the first run that this claim has queued for it."""
         self._capacity_released = False
@@ -276,6 +280,12 @@ class _Assigner:
         )
         return replace(plan, executions=tuple(queued))
 
+    def _choose_timer(self, following: Timer, job: Job) -> Timer:
+        """Return a job's next timer. It stays exact if a claim ahead would only hand it back."""
+        if not following.exact or following.due_at <= self._request.ahead_until:
+            return following
+        return self._ahead_timers.choose(following, job.spec)
+
     def _flush_writes(self) -> None:
         """Write the buffered claims, planned executions and timer updates to the database."""
         conn, statements = self._tx.conn, self._tx.statements
@@ -313,8 +323,11 @@ class _Assigner:
                     self.result.left_from.append(row.due)
             if plan.next is None:
                 ends.append(plan.job_id)
-            else:
+            elif plan.next.fire_at == plan.fire_at and not exact and plan.next.exact:
                 moves.append((plan.next, plan.fire_at))
+                self.result.made_exact.append(plan.next.due_at)
+            else:
+                moves.append((self._choose_timer(plan.next, job), plan.fire_at))
                 if plan.next.due_at <= until:
                     self.result.more = True
                     self.result.left_from.append(plan.next.due_at)

@@ -84,6 +84,7 @@ def claim_due_work(tx: Transaction, request: ClaimRequest, plan: Planner) -> Cla
         more=assigned.more,
         wake_at=wake_at,
         exact_at=exact_at,
+        made_exact_at=min(assigned.made_exact, default=None),
         pool_at=admitted.wake_at,
         pools_waiting=admitted.has_waiters,
         children_behind=assigned.children_behind,

@@ -78,6 +78,10 @@ def load_due_work(tx: Transaction, request: ClaimRequest, budget: PayloadBudget)
         work = _leave_work(tx.conn, request, work, left)
         retry_at = request.now + (1 if work.more else ROOM_RETRY_DELAY)
     work, plan_until, children_behind = pace_children(tx.conn, work, jobs, request.now)
+    work, held = _lock_exclusive_jobs(tx, request, work, jobs)
+    live = _count_live_runs(tx, work.timers, jobs, request.now) if work.timers else {}
+    # The transaction that holds a job may be adding a run to it, so its fire is not claimed ahead.
+    live.update(dict.fromkeys(held, LiveCounts(running=1)))
     candidates: list[Candidate] = [
         (timer[2], timer[0], exact, timer) for exact, timer in work.timers
     ]
@@ -89,13 +93,12 @@ def load_due_work(tx: Transaction, request: ClaimRequest, budget: PayloadBudget)
         pending.append(execution)
         leaves_at = execution.due if execution.available_at is None else execution.available_at
         candidates.append((leaves_at, execution.id, execution.exact, execution))
-    windowed = set(find_windowed(jobs.values()))
     return LoadedWork(
         candidates=candidates and order_candidates(candidates, request, jobs),
         jobs=jobs,
         lost_jobs={row[1] for row in rows if row[EXECUTION_WIDTH] is None},
-        windowed=windowed,
-        live=_count_live_runs(tx, work.timers, jobs, windowed, request.now) if work.timers else {},
+        windowed=set(find_windowed(jobs.values())),
+        live=live,
         overlapping=_find_overlapping_jobs(tx, pending, jobs),
         max_runs=budget.limit_runs(),
         plan_until=plan_until,
@@ -134,18 +137,38 @@ def _leave_work(
     )
 
 
+def _lock_exclusive_jobs(
+    tx: Transaction, request: ClaimRequest, work: DueWork, jobs: Mapping[str, Job]
+) -> tuple[DueWork, set[str]]:
+    """Lock the jobs that forbid overlap, and were not locked with an exact timer.
+
+    Whatever adds a run to a job locks the job first, so the counts of its runs then stay true. A
+    timer that is already due becomes exact, if the request takes exact work. Also returns the ids
+    of the jobs that another transaction holds.
+    """
+    ids = {
+        timer[0]
+        for exact, timer in work.timers
+        if not exact and (job := jobs.get(timer[0])) is not None and job.spec.overlap is not _ALLOW
+    }
+    if not ids:
+        return work, set()
+    held = tx.statements.try_lock_jobs(tx.conn, sorted(ids))
+    locked = ids - held if request.exact_limit > 0 else ()
+    timers = [
+        (exact or (timer[0] in locked and timer[2] <= request.now), timer)
+        for exact, timer in work.timers
+    ]
+    return work._replace(timers=timers), held
+
+
 def _count_live_runs(
-    tx: Transaction,
-    timers: Sequence[tuple[bool, DueTimer]],
-    jobs: Mapping[str, Job],
-    windowed: set[str],
-    now: Millis,
+    tx: Transaction, timers: Sequence[tuple[bool, DueTimer]], jobs: Mapping[str, Job], now: Millis
 ) -> dict[str, LiveCounts]:
     conn, statements = tx.conn, tx.statements
     exclusive, replacing = [], []
-    for exact, timer in timers:
-        # Only exact jobs and jobs with `{{ since }}` limit overlap, so only their runs are counted.
-        job = jobs.get(timer[0]) if exact or timer[0] in windowed else None
+    for _, timer in timers:
+        job = jobs.get(timer[0])
         if job is not None and job.spec.applied_overlap is not _ALLOW:
             exclusive.append(job.id)
             if job.spec.execution_overlap is Overlap.REPLACE:

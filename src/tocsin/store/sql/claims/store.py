@@ -8,6 +8,7 @@ from typing_extensions import override
 from tocsin.domain.errors import LeaseRevoked
 from tocsin.domain.executions.model import Execution, State
 from tocsin.domain.instant import Millis
+from tocsin.domain.jobs.model import Overlap
 from tocsin.store.port import (
     CancelCheck,
     Claim,
@@ -38,8 +39,9 @@ from tocsin.store.sql.jobs.tables import jobs
 from tocsin.store.sql.pools.pause_and_retry_after import hold_pools
 from tocsin.store.sql.results.finished_runs import record_outcomes
 
-# Reading a member from its enum class is slow, so the code for every fire uses this alias.
+# Reading a member from its enum class is slow, so the code for every fire uses these aliases.
 _STORED = WriteOutcome.STORED
+_ALLOW = Overlap.ALLOW
 
 _OWNED_VERSIONS = BulkQuery(
     select(executions.c.id, jobs.c.version)
@@ -133,7 +135,8 @@ class SqlClaims(StoreBase, ClaimStore):
                 now=now,
                 cached=self._cache.peek,
             )
-            return RecordResult(stored=batch, rejected=[])
+            has_unblocked = self._has_unblocked(conn, batch)
+            return RecordResult(stored=batch, rejected=[], has_unblocked=has_unblocked)
         pairs = list(zip(batch, outcomes, strict=True))
         not_owned = [result.id for result, outcome in pairs if outcome is WriteOutcome.NOT_OWNED]
         rows = lock_executions(conn, not_owned)
@@ -160,7 +163,24 @@ class SqlClaims(StoreBase, ClaimStore):
                 write_attempts(conn, result)
         if ended:
             record_outcomes(tx, ended, node=incarnation, limits=self._cache.limits, now=now)
-        return RecordResult(stored=stored, rejected=rejected)
+        has_unblocked = self._has_unblocked(conn, ended)
+        return RecordResult(stored=stored, rejected=rejected, has_unblocked=has_unblocked)
+
+    def _has_unblocked(self, conn: Connection, results: Sequence[Execution]) -> bool:
+        """Return whether a run is queued behind one of these results that was claimed ahead.
+
+        The end of every exact run wakes the claim loop. That would cost a claim for each fire here.
+        """
+        peek = self._cache.peek
+        ids = [
+            run.job_id
+            for run in results
+            if not run.exact
+            and (job := peek(run.job_id)) is not None
+            and job.spec.overlap is not _ALLOW
+        ]
+        live = self._statements.count_unfinished(conn, ids) if ids else {}
+        return any(counts.queued and not counts.running for counts in live.values())
 
 
 def _owned_conditions(incarnation: str, ids: Sequence[str]) -> tuple[ColumnElement[bool], ...]:

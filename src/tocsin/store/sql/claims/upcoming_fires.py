@@ -71,8 +71,8 @@ def without_overlapping(
     conn: Connection, statements: Statements, fires: Sequence[UpcomingFire]
 ) -> list[UpcomingFire]:
     """Leave out the fires that their overlap policy would skip or queue now."""
-    exact = (fire.job for fire in fires if fire.exact)
-    exclusive = [job.id for job in exact if job.spec.execution_overlap is not Overlap.ALLOW]
+    jobs = (fire.job for fire in fires)
+    exclusive = [job.id for job in jobs if job.spec.execution_overlap is not Overlap.ALLOW]
     live = statements.count_unfinished(conn, exclusive) if exclusive else {}
 
     def starts(fire: UpcomingFire) -> bool:

@@ -268,6 +268,9 @@ class Statements(ReportStatements, Protocol):
     def lock_unfinished(self, conn: Connection, job_ids: Sequence[str]) -> None:
         """Lock the jobs' unfinished executions in the same order as ``store_results``."""
 
+    def try_lock_jobs(self, conn: Connection, job_ids: Sequence[str]) -> set[str]:
+        """Keep others from adding runs to these jobs; return the ids of those already locked."""
+
     def count_unfinished(self, conn: Connection, job_ids: Sequence[str]) -> dict[str, LiveCounts]:
         """Count each job's running and queued executions, omitting jobs with none.
 

@@ -187,7 +187,7 @@ class SqlExecutions(StoreBase, ExecutionStore):
             execution = join_period(execution, found, job, reader.list_past_schedules(job))
         if guard is not None:
             guard(read_periods_in(tx, now))
-        live = count_for_admission(conn, self._statements, job, execution)
+        live = count_for_admission(conn, self._statements, job, execution, now)
         admission = admit(job, live)
         if (admission.replaces or admission.reason is Reason.OVERLAP) and is_held(conn):
             admission = admit_during_hold(live)

@@ -3,6 +3,7 @@
 from collections.abc import Iterable, Mapping, Sequence
 from typing import NamedTuple
 
+from msgspec.structs import replace
 from sqlalchemy import (
     Connection,
     bindparam,
@@ -21,7 +22,7 @@ from tocsin.domain.claims.misfire_and_overlap import (
 from tocsin.domain.claims.queue_limits import count_free_places
 from tocsin.domain.deferred import attempts as deferred
 from tocsin.domain.deferred.attempts import DeferredRun
-from tocsin.domain.executions.model import Execution, Reason, State, close_execution
+from tocsin.domain.executions.model import Execution, Reason, State, TriggerKind, close_execution
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.codec import attempts_to_json
 from tocsin.domain.jobs.model import Job, Overlap
@@ -57,6 +58,12 @@ _LIVE_OF_JOB = (
     .with_for_update()
 )
 _QUEUE_LENGTH = select(func.count()).where(executions.c.job_id == bindparam("job_id"), text(QUEUED))
+_EARLY_RUN = select(executions.c.id).where(
+    executions.c.job_id == _JOB_ID,
+    text(LIVE),
+    executions.c.trigger == TriggerKind.SCHEDULE.value,
+    executions.c.due > bindparam("now"),
+)
 _FIRST_QUEUED = (
     select(executions.c.id)
     .where(executions.c.job_id == bindparam("job_id"), text(QUEUED))
@@ -71,8 +78,16 @@ def existing_execution_ids(conn: Connection, ids: Sequence[str]) -> set[str]:
     return set(conn.scalars(select(executions.c.id).where(executions.c.id.in_(ids))))
 
 
+def note_early_run(conn: Connection, job: Job, live: LiveCounts, now: Millis) -> LiveCounts:
+    """Set ``is_early`` in the counts that a trigger meets, if that keeps it from being skipped."""
+    if job.spec.execution_overlap is not Overlap.SKIP or (live.running, live.queued) != (1, 0):
+        return live
+    early = conn.execute(_EARLY_RUN, {"job_id": job.id, "now": now}).first()
+    return live if early is None else replace(live, is_early=True)
+
+
 def count_for_admission(
-    conn: Connection, statements: Statements, job: Job, new: Execution
+    conn: Connection, statements: Statements, job: Job, new: Execution, now: Millis
 ) -> LiveCounts:
     """Count the unfinished executions that a new one meets.
 
@@ -85,7 +100,8 @@ def count_for_admission(
         queued = conn.execute(_QUEUE_LENGTH, {"job_id": job.id}).scalar_one()
         if queued >= _LONG_QUEUE:
             return LiveCounts(queued=queued)
-    return statements.count_unfinished(conn, [job.id]).get(job.id, LiveCounts())
+    live = statements.count_unfinished(conn, [job.id]).get(job.id, LiveCounts())
+    return note_early_run(conn, job, live, now)
 
 
 def open_queued_runs(conn: Connection, statements: Statements, job_id: str) -> None:

@@ -16,8 +16,8 @@ from tocsin.domain.claims.misfire_and_overlap import (
     LiveCounts,
     apply_overlap_policy,
     is_for_scheduled_time,
-    max_queued_runs,
     is_replaceable,
+    max_queued_runs,
     queue_on_overlap,
 )
 from tocsin.domain.claims.queue_limits import admit_trigger
@@ -48,6 +48,7 @@ from tocsin.store.sql.executions.tables import AWAITS_PARENTS, executions
 from tocsin.store.sql.executions.unfinished import (
     MAX_REPLACED,
     lock_unfinished_executions,
+    note_early_run,
     write_cancellations,
 )
 from tocsin.store.sql.jobs.tables import jobs
@@ -333,7 +334,7 @@ class WaitResolver:
         scheduled, limit = is_for_scheduled_time(run, job.spec), max_queued_runs(job.spec)
         admission = admit(overlap, counts, scheduled=scheduled, limit=limit)
         if is_handler_trigger(run):
-            admission = admit_trigger(job.spec, counts)
+            admission = admit_trigger(job.spec, note_early_run(self._conn, job, counts, now))
         if (admission.state.final or admission.replaces) and not may_end:
             return []
         if admission.state.final:

@@ -1,0 +1,43 @@
+"""Claiming the runs of a job ahead of their time, although the job forbids overlap.
+
+Nearly every fire of such a job meets no unfinished run. None can appear unnoticed after the claim
+either, because whatever adds a run counts the claimed one. The job's timer therefore need not be
+exact. If a claim ahead does find an unfinished run, or more than one fire, it decides nothing: it
+makes the timer exact for that fire, which is then judged at its due time.
+"""
+
+from tocsin.domain.executions.model import Execution
+from tocsin.domain.instant import SECOND, Millis
+from tocsin.domain.jobs.model import DeliveryMode, JobSpec, Overlap
+
+CLAIM_AHEAD_FORMAT = 9
+"""Nodes of earlier formats claim a timer that is not exact without looking for unfinished runs."""
+
+MIN_GAP: Millis = 3 * SECOND
+"""A job that runs more often would usually meet its previous run when it is claimed ahead."""
+
+_WAITS_OR_SKIPS = frozenset({Overlap.SKIP, Overlap.QUEUE})
+
+
+def is_claimed_ahead_if_idle(spec: JobSpec) -> bool:
+    """Whether only an unfinished run keeps a job's next run from being claimed ahead."""
+    if spec.overlap not in _WAITS_OR_SKIPS or spec.pool is not None or spec.after:
+        return False
+    if spec.delivery is DeliveryMode.AT_MOST_ONCE:
+        return False
+    if spec.target.uses_since or spec.target.deferral is not None:
+        return False
+    gap = spec.schedule.shortest_gap()
+    return gap is None or gap >= MIN_GAP
+
+
+def may_start_after_edit(execution: Execution, claimed_as: JobSpec | None, spec: JobSpec) -> bool:
+    """Whether a claimed run may start with the definition ``spec``, without a new claim.
+
+    ``claimed_as`` is the definition with which it was claimed, or ``None`` if that is unknown. If
+    that allowed overlap and ``spec`` does not, only a new claim can tell whose turn it is.
+    """
+    if execution.exact or spec.execution_overlap is Overlap.ALLOW:
+        return True
+    was_alone = claimed_as is not None and claimed_as.execution_overlap is not Overlap.ALLOW
+    return was_alone and is_claimed_ahead_if_idle(spec)
