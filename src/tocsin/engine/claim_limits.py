@@ -10,7 +10,8 @@ from itertools import islice
 from tocsin.domain.jobs.model import Job
 from tocsin.engine.buffer import BufferedClaim, ClaimBuffer
 from tocsin.engine.buffered_payloads import BufferedPayloads
-from tocsin.engine.lanes import RESERVE, LaneScheduler
+from tocsin.engine.lanes import LaneScheduler
+from tocsin.engine.reserve import RESERVE
 from tocsin.engine.result_queue import ResultQueue
 
 CHECK_INTERVAL = 0.01

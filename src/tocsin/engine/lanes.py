@@ -15,14 +15,9 @@ from typing import TypeVar
 from tocsin.domain.targets.base import LANES
 from tocsin.engine.buffer import EXACT, FAVOURED, FAVOURED_EXACT, PREFETCHED, BufferedClaim
 from tocsin.engine.lane_queue import FIRST, LONE, NEW, URGENT, LaneQueue
+from tocsin.engine.reserve import QUIET, RESERVE, SlotReserve
 
 Key = TypeVar("Key", int, str)
-
-RESERVE = 16
-"""One slot in this many is reserved for exact and favoured claims, so that no burst takes all.
-
-A single call to an otherwise idle origin may also use half of the reserved slots.
-"""
 
 BACKLOG = 2
 FAST_BACKLOG = 10
@@ -66,8 +61,8 @@ class LaneScheduler:
         self, *, max_in_flight: int, max_per_lane: int, max_per_job: int, eager: int = EAGER_LIMIT
     ) -> None:
         self._max_in_flight = max_in_flight
-        self._max_ahead = max_in_flight - max_in_flight // RESERVE
-        self._max_lone = (self._max_ahead + max_in_flight) // 2
+        self._reserve = SlotReserve(max_in_flight)
+        self._max_ahead = self._reserve.ahead
         self._max_per_lane = max_per_lane
         self._max_per_job = max_per_job
         self._lane_limit = max_per_lane
@@ -201,7 +196,8 @@ class LaneScheduler:
                 del self._ready[lane]
             # If this is the only lane with waiting calls and it is far from its limit, leave it in
             # the queue. Its rank decides nothing then, and updating that for every call is costly.
-            stays = waiting and len(ranks) == 1 and ranks[lane] >= 0 and calling < self._eager
+            # It must not keep the rank of a quiet lane, or it could block those from the reserve.
+            stays = waiting and len(ranks) == 1 and ranks[lane] >= QUIET and calling < self._eager
             if not stays:
                 self._queue.discard(lane)
             job_id = buffered.claim.execution.job_id
@@ -307,15 +303,21 @@ class LaneScheduler:
             for lane, waiting in self._ready.items()
         )
         ahead = min(ready + due, max(0, self._max_ahead - self.in_flight))
-        limit = self._max_lone if self.yielding else self._max_in_flight
-        return max(0, limit - self.in_flight - ahead)
+        limit = self._reserve.ahead_limit(0) if self.yielding else self._max_in_flight
+        used = self.in_flight + ahead
+        # Only quiet origins may have the last slots. These are given out one at a time, so that
+        # `full_lanes` is asked before each.
+        return max(0, self._reserve.exact_limit(QUIET) - used, min(1, limit - used))
 
     def full_lanes(self) -> frozenset[int]:
-        """Return the lane numbers of the target origins that are at their concurrency limit."""
+        """Return the lane numbers of the origins for which no exact run should be claimed."""
+        exact_limit, in_flight = self._reserve.exact_limit, self.in_flight
+        is_crowded = in_flight >= exact_limit(QUIET)
         return frozenset(
             lane % LANES
             for lane in self._ready.keys() | self._calling.keys()
             if self._count_running_and_queued(lane) >= self._lane_limit
+            or (is_crowded and in_flight >= exact_limit(self._calling.get(lane, 0)))
         )
 
     def closed_lanes(self) -> frozenset[int]:
@@ -353,7 +355,7 @@ class LaneScheduler:
         """Return the node-wide concurrency limit that applies to the next call in a lane."""
         if self._ready[lane][0].priority != PREFETCHED:
             return self._max_in_flight
-        return self._max_lone if self._ranks[lane] == LONE else self._max_ahead
+        return self._reserve.ahead_limit(self._calling.get(lane, 0))
 
     def _resume_deferred_claims(self, job_id: str) -> None:
         """Requeue executions that waited for their job's concurrency limit, if it now has room.

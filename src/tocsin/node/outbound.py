@@ -24,9 +24,9 @@ from tocsin.domain.errors import Conflict
 from tocsin.domain.executions.model import Attempt
 from tocsin.engine.caller_port import NotStarted
 from tocsin.engine.clock import Clock
-from tocsin.engine.lanes import RESERVE
 from tocsin.engine.lease import Lease
 from tocsin.engine.loop import MaintenanceTask
+from tocsin.engine.reserve import RESERVE
 from tocsin.node.embedding import Embedding
 from tocsin.node.external_secrets import make_external_secrets
 from tocsin.node.listening import link_base

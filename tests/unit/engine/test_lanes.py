@@ -85,10 +85,10 @@ def test_a_lone_call_waits_neither_for_a_burst_to_start_nor_for_its_slots() -> N
         lanes.add(burst[0].lane, burst)
     lone(0)
     started = take(lanes)
-    assert (started[0], len(started)) == ("lone", 60)
-    for number in range(1, 5):
+    assert (started[0], len(started)) == ("lone", 56)
+    for number in range(1, 9):
         lone(number)
-    assert take(lanes) == ["lone"] * 2
+    assert take(lanes) == ["lone"] * 6
     held(lanes, EXACT, 3)
     assert take(lanes) == ["exact-one"] * 2
 
@@ -243,7 +243,7 @@ def test_claims_beyond_a_job_limit_wait_without_blocking_a_slot_or_lane() -> Non
     first, second, third, fourth = held(lanes, ONE, 4)
     (lone,) = held(lanes, SAME_HOST)
     assert list(lanes.take_startable()) == [first, second, lone]
-    assert lanes.free_slots() == 17, "what waits for its job takes no slot"
+    assert lanes.free_slots() == 16, "what waits for its job takes no slot"
     assert lanes.full_lanes() == frozenset(), "nor does it fill its lane"
     lanes.release_slot(first)
     assert list(lanes.take_startable()) == [third]
@@ -295,17 +295,53 @@ def test_removing_a_claim_passes_its_slot_to_the_next_of_its_job() -> None:
     assert list(lanes.take_startable()) == [third]
 
 
+# --- hosts that hang
+
+
+def hang(lanes: LaneScheduler, number: int, calls: int) -> int:
+    """Offer calls to a further host; return how many start."""
+    held(lanes, target_job(f"hung-{number}", f"http://hung-{number}.example"), calls)
+    return len(take(lanes))
+
+
+@pytest.mark.parametrize(
+    ("late_hosts", "slots"),
+    [
+        pytest.param(0, 3, id="four hosts have filled the node"),
+        pytest.param(12, 2, id="a dozen more have followed"),
+        pytest.param(55, 1, id="the last quiet slots go one to a host"),
+        pytest.param(57, 0, id="the rest is kept for exact claims"),
+    ],
+)
+def test_a_quiet_origin_finds_slots_on_a_node_that_hung_hosts_have_filled(late_hosts, slots):
+    lanes = LaneScheduler(max_in_flight=1_000, max_per_lane=250, max_per_job=250, eager=250)
+    assert [hang(lanes, number, 250) for number in range(4)] == [250, 250, 250, 126]
+    for number in range(late_hosts):
+        hang(lanes, 4 + number, 5)
+    held(lanes, ONE, 20)
+    assert len(take(lanes)) == slots
+
+
+def test_the_last_slots_for_exact_claims_go_singly_and_only_to_quiet_origins() -> None:
+    lanes = LaneScheduler(max_in_flight=64, max_per_lane=64, max_per_job=100)
+    held(lanes, EXACT, 59)
+    held(lanes, EXACT_TWO, 1)
+    assert (lanes.free_slots(), lanes.full_lanes()) == (4, frozenset())
+    take(lanes)
+    assert (lanes.free_slots(), lanes.full_lanes()) == (1, {EXACT.spec.lane})
+
+
 # --- claims that come at their instant
 
 
 def test_a_burst_that_was_claimed_ahead_leaves_slots_for_exact_claims() -> None:
     lanes = LaneScheduler(max_in_flight=32, max_per_lane=32, max_per_job=100)
     held(lanes, ONE, 100)
-    assert take(lanes) == ["one"] * 30
+    assert take(lanes) == ["one"] * 28
     assert lanes.free_slots() == 2
-    held(lanes, EXACT, 3)
+    held(lanes, EXACT, 5)
     assert lanes.can_start
-    assert take(lanes) == ["exact-one"] * 2
+    assert take(lanes) == ["exact-one"] * 4
     assert not lanes.can_start
     assert lanes.free_slots() == 0
 
@@ -320,9 +356,9 @@ def test_exact_claims_start_before_those_claimed_ahead() -> None:
 
 def test_a_lane_loses_its_priority_when_its_exact_claim_is_removed() -> None:
     lanes = LaneScheduler(max_in_flight=32, max_per_lane=32, max_per_job=100)
-    held(lanes, THREE, 30)
-    assert len(take(lanes)) == 30
-    held(lanes, TWO)
+    held(lanes, THREE, 20)
+    held(lanes, TWO, 10)
+    assert len(take(lanes)) == 28
     (at_its_instant,) = held(lanes, EXACT)
     (gone,) = held(lanes, EXACT_TWO)
     lanes.remove(gone)
