@@ -7,6 +7,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 
 from tocsin.domain.alerts.detection.blocked_runs import blocked_signal, given_up_signal
+from tocsin.domain.alerts.detection.hung_commands import BLOCKED_RUNS, find_blocking_deadline
 from tocsin.domain.alerts.detection.job_deadlines import (
     START_WITHIN,
     LostPeriods,
@@ -44,6 +45,7 @@ SKIP_WINDOW = 20
 """How many of a job's latest scheduled times are compared with a rule's ``skipped_percent``."""
 
 _NO_NODE = "no node has started the run"
+_BLOCKS = f"the command is still running, and has kept {BLOCKED_RUNS} or more runs from starting"
 
 _WORST_FIRST = (AlertType.FAILED, AlertType.STALE, AlertType.MISSED, AlertType.LATE)
 
@@ -237,13 +239,18 @@ def _deadline_problems(activity: JobActivity, now: Millis) -> Iterator[Signal]:
 def _early_problems(activity: JobActivity, run: Execution, now: Millis) -> Iterator[Signal]:
     """Yield an unfinished run's problems that have time limits other than the run's deadline.
 
-    They are a worker's missing heartbeat, a long wait for the pool, and a late start.
+    They are a worker's missing heartbeat, a hung command that blocks its job, a long wait for the
+    pool, and a late start.
     """
     attempt, late = activity.attempts.get(run.id), activity.rule.late
     if attempt is not None and attempt.silent:
         signal = missing_worker_signal(attempt, now)
         timeout = attempt.deferral.heartbeat_timeout or 0
         yield replace(signal, at=min(now, (signal.since or now) + timeout))
+    if attempt is not None and activity.job is not None:
+        runs = (*activity.unfinished, *activity.recent)
+        if (at := find_blocking_deadline(activity.job.spec, attempt, runs)) is not None:
+            yield replace(_run_problem(activity, run, AlertType.MISSED, at), error=_BLOCKS)
     if (since := activity.pool_waits.get(run.id)) is not None:
         at = since + activity.time_budget.max_wait
         yield replace(_run_problem(activity, run, AlertType.LATE, at), since=since)
