@@ -108,6 +108,9 @@ class SimCaller:
     def prepare(self, claim: Claim, at: Millis) -> object:
         return claim, at
 
+    def has_sent(self, claim: Claim) -> bool:
+        return True
+
     def begin(
         self, claim: Claim, ended: CallCallback, prepared: object = None
     ) -> CallHandle | None:

@@ -31,7 +31,7 @@ async def until_claimed(world: World, job) -> None:
 @POLICIES
 def test_a_call_that_ends_just_before_the_next_one_does_not_delay_it(overlap) -> None:
     async def story(world: World) -> None:
-        _, job = await create_poll(world, overlap, takes=3.9, until=60, horizon=600)
+        _, job = await create_poll(world, overlap, takes=3.95, until=60)
         # Only the runs that are claimed ahead are slow, since an exact one's end wakes the loop.
         slow = world.receiver.by_job["j"]
         world.receiver.by_job["j"] = lambda claim: OK if claim.execution.exact else slow(claim)
@@ -44,6 +44,23 @@ def test_a_call_that_ends_just_before_the_next_one_does_not_delay_it(overlap) ->
         rows, calls = world.rows(job.id), world.receiver.of(job.id)
         assert [row.exact for row in rows] == [False, True] * 7 + [False]
         assert max(call.left_wall - row.due for row, call in zip(rows, calls, strict=True)) < 20
+
+    World().run(story)
+
+
+@POLICIES
+def test_a_job_that_runs_every_second_is_claimed_ahead_again_after_a_slow_call(overlap) -> None:
+    async def story(world: World) -> None:
+        slow = iter([OK, Behaviour(takes=0.95)])
+        world.receiver.by_job["j"] = lambda _: next(slow, OK)
+        world.start_node()
+        await world.sleep(0.1)
+        schedule = every(world, "1s", until=10)
+        job = await world.create(
+            {"name": "j", "schedule": schedule, "target": URL, "overlap": overlap}
+        )
+        await world.sleep(12)
+        assert [row.exact for row in world.rows(job.id)] == [False, False, True] + [False] * 7
 
     World().run(story)
 

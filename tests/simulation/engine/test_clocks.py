@@ -228,9 +228,8 @@ def test_a_node_that_is_cut_off_stops_calling_before_its_lease_ends(rate: float)
         first = cut.incarnation
         for tenth in range(10):
             start = 1 + tenth / 10
-            await world.create(
-                {"schedule": every(world, "1s", until=30, start=start), "target": URL}
-            )
+            schedule = every(world, "1s", until=30, start=start)
+            await world.create({"schedule": schedule, "target": URL, "overlap": "allow"})
         await world.sleep(3)
         world.start_node("b")
         await world.sleep(5)

@@ -35,6 +35,7 @@ async def create(world, namespace, definitions):
 
 async def add_load(world, namespace, rate, **fields):
     """Have ``rate`` runs a second due, each job's two far enough apart for a backlog to grow."""
+    fields = {"overlap": "allow"} | fields
     count, half = round(rate * SECONDS / 2), SECONDS / 2
     schedules = (
         every(world, f"{half * 1_000:.0f}ms", start=START + number / rate, until=START + SECONDS)
@@ -44,7 +45,8 @@ async def add_load(world, namespace, rate, **fields):
 
 
 async def add_quiet_jobs(world):
-    kinds = [{}, {"overlap": "skip"}, {"overlap": "queue"}, {"delivery": "at_most_once"}]
+    exact = ({"overlap": one, "delivery": "at_most_once"} for one in ("skip", "queue", "allow"))
+    kinds = [{"overlap": "allow"}, *exact]
     return await create(
         world,
         "quiet",
@@ -128,6 +130,7 @@ def test_the_calls_that_the_largest_job_catches_up_on_are_spread_out():
         world.start_node()
         await world.sleep(0.1)
         fields = {"schedule": every(world, "1s", start=1, until=20), "misfire": {"grace": "1h"}}
+        fields["overlap"] = "allow"
         target = URL | {"body": [[]] * 85_000}
         (large,) = await create(world, "busy", [fields | {"target": target}])
         medium = {"target": URL | {"body_text": "x" * 17_000}}

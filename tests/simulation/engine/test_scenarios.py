@@ -15,6 +15,7 @@ from tests.simulation.engine.definitions import URL, at, every, states
 from tests.simulation.engine.faults import Fate
 from tests.simulation.engine.receiver import BUSY, HANGS, OK, REFUSED, Behaviour
 from tests.simulation.engine.world import World
+from tests.support.build import QUICK_RETRIES
 from tocsin.domain.errors import StoreUnavailable
 from tocsin.domain.executions.model import ErrorKind, Reason, State
 from tocsin.domain.jobs.model import JobStatus
@@ -494,7 +495,8 @@ def test_a_node_that_cannot_renew_stops_calling_and_comes_back_as_a_new_incarnat
         await world.sleep(0.1)
         first = cut.incarnation
         other = world.start_node("b")
-        job = await world.create({"schedule": every(world, "1s", until=40), "target": URL})
+        schedule = every(world, "1s", until=40)
+        job = await world.create({"schedule": schedule, "target": URL, "overlap": "allow"})
         await world.sleep(8)
         world.faults.cut.add("a")
         cut_at = world.loop.time()
@@ -859,7 +861,7 @@ def test_retry_after_is_honoured() -> None:
         )
         world.start_node()
         await world.sleep(0.1)
-        job = await world.create({"schedule": at(world, 1), "target": URL})
+        job = await world.create({"schedule": at(world, 1), "target": URL, "retry": {"initial": 1}})
         await world.sleep(8)
         first, second = world.receiver.of(job.id)
         assert second.left_at - (first.ended_at or 0) == pytest.approx(4.0, abs=0.02)
@@ -937,14 +939,14 @@ def test_a_graceful_stop_makes_the_calls_that_others_would_make_late() -> None:
     world.run(story)
 
 
-def test_a_call_that_outlasts_the_grace_is_tried_again_by_the_next() -> None:
+def test_a_call_that_outlasts_the_grace_is_retried_as_a_timeout_by_the_next() -> None:
     world = World()
 
     async def story(world: World) -> None:
         world.receiver.script = lambda claim: OK if claim.execution.attempts else HANGS
         node = world.start_node("a", shutdown_grace=500)
         await world.sleep(0.1)
-        job = await world.create({"schedule": at(world, 1), "target": URL})
+        job = await world.create({"schedule": at(world, 1), "target": URL, "retry": QUICK_RETRIES})
         once = await world.create(
             {"schedule": at(world, 1), "target": URL, "delivery": "at_most_once"}
         )
@@ -955,9 +957,9 @@ def test_a_call_that_outlasts_the_grace_is_tried_again_by_the_next() -> None:
         world.start_node("a")
         await world.sleep(2)
         kinds = [attempt.error_kind for attempt in world.rows(job.id)[0].attempts]
-        assert kinds == [ErrorKind.LOST, None]
+        assert kinds == [ErrorKind.TIMEOUT, None]
         row = world.rows(once.id)[0]
-        assert (row.state, row.reason) == (State.FAILED, Reason.LOST)
+        assert (row.state, row.attempts[0].error_kind) == (State.FAILED, ErrorKind.TIMEOUT)
 
     world.run(story)
 
@@ -1113,7 +1115,7 @@ def test_at_most_once_is_tried_again_where_nothing_was_written() -> None:
         job = await world.create(
             {"schedule": at(world, 1), "target": URL, "delivery": "at_most_once"}
         )
-        await world.sleep(4)
+        await world.sleep(13)
         assert len(world.receiver.of(job.id)) == 2
         assert len(world.receiver.arrivals(job.id)) == 1
         assert world.rows(job.id)[0].state is State.SUCCEEDED

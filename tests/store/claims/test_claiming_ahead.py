@@ -50,7 +50,7 @@ async def test_an_idle_job_is_claimed_ahead_when_new_after_a_run_and_after_an_ed
 @POLICIES
 async def test_a_run_that_ends_just_in_time_costs_the_next_one_nothing(store, overlap):
     _, first = await claim_early(store, overlap)
-    found = await claim(store, NEXT - SECOND)
+    found = await claim(store, NEXT - 500)
     assert (found.claims, found.closed, found.made_exact_at) == ([], [], NEXT)
     await record(store, succeed(first, NEXT - 1), now=NEXT - 1)
     assert not (await claim(store, NEXT - 1)).claims
@@ -58,9 +58,18 @@ async def test_a_run_that_ends_just_in_time_costs_the_next_one_nothing(store, ov
     assert await claim_one(store, NEXT + MINUTE - SECOND), "only that one fire was exact"
 
 
+@POLICIES
+async def test_a_run_that_ends_before_the_next_poll_lets_that_poll_claim_ahead(store, overlap):
+    _, first = await claim_early(store, overlap)
+    found = await claim(store, NEXT - SECOND)
+    assert (found.claims, found.closed, found.made_exact_at, found.more) == ([], [], None, False)
+    await record(store, succeed(first, NEXT - 900), now=NEXT - 900)
+    assert (await claim_one(store, NEXT - 500)).execution.due == NEXT
+
+
 async def test_a_run_that_is_unfinished_at_the_due_time_has_the_next_one_skipped(store):
     await claim_early(store, Overlap.SKIP)
-    await claim(store, NEXT - SECOND)
+    await claim(store, NEXT - 500)
     found = await claim(store, NEXT, limit=0)
     assert (found.claims, [run.reason for run in found.closed]) == ([], [Reason.OVERLAP])
 

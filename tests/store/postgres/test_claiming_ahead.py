@@ -48,7 +48,7 @@ async def test_a_job_is_not_claimed_ahead_while_a_trigger_is_being_added(store, 
     run = triggered(poll, EARLY)
     adding = asyncio.create_task(store.add_execution(run, admit=admit, now=EARLY))
     assert await asyncio.to_thread(there.wait, WAIT_TIMEOUT)
-    found = await claim(store, EARLY)
+    found = await claim(store, NOW - 500)
     go_on.set()
     await adding
     assert (found.claims, found.made_exact_at) == ([], NOW)

@@ -3,7 +3,7 @@
 import pytest
 from msgspec.structs import replace
 
-from tests.support.build import MINUTE, NOW, SECOND, at, cron, every, execution, job, spec, timer
+from tests.support.build import MINUTE, NOW, SECOND, at, every, execution, job, spec, timer
 from tocsin.domain.alerts.incident import SubjectKind
 from tocsin.domain.claims.claiming_ahead import is_claimed_ahead_if_idle, may_start_after_edit
 from tocsin.domain.claims.misfire_and_overlap import ClaimWindow, LiveCounts, plan_fires
@@ -24,9 +24,7 @@ PARENT = Parent(kind=SubjectKind.JOB, name="export")
         pytest.param({}, True, id="skip"),
         pytest.param(QUEUE, True, id="queue"),
         pytest.param({"schedule": at(NOW)}, True, id="once"),
-        pytest.param({"schedule": every(3 * SECOND)}, True, id="every three seconds"),
-        pytest.param({"schedule": every(2_999)}, False, id="more often"),
-        pytest.param({"schedule": cron("0,1 0 0 * * *")}, False, id="a short gap once a day"),
+        pytest.param({"schedule": every(SECOND)}, True, id="every second"),
         pytest.param({"overlap": Overlap.REPLACE}, False, id="replace would stop a run early"),
         pytest.param({"delivery": DeliveryMode.AT_MOST_ONCE}, False, id="no start in doubt"),
         pytest.param({"pool": "db"}, False, id="a pool decides at the due time"),

@@ -2,19 +2,16 @@
 
 Nearly every fire of such a job meets no unfinished run. None can appear unnoticed after the claim
 either, because whatever adds a run counts the claimed one. The job's timer therefore need not be
-exact. If a claim ahead does find an unfinished run, or more than one fire, it decides nothing: it
-makes the timer exact for that fire, which is then judged at its due time.
+exact. If a claim ahead does find an unfinished run, or more than one fire, it decides nothing. The
+next poll tries again, and the last one makes the timer exact for that fire, which is then judged at
+its due time.
 """
 
 from tocsin.domain.executions.model import Execution
-from tocsin.domain.instant import SECOND, Millis
 from tocsin.domain.jobs.model import DeliveryMode, JobSpec, Overlap
 
 CLAIM_AHEAD_FORMAT = 9
 """Nodes of earlier formats claim a timer that is not exact without looking for unfinished runs."""
-
-MIN_GAP: Millis = 3 * SECOND
-"""A job that runs more often would usually meet its previous run when it is claimed ahead."""
 
 _WAITS_OR_SKIPS = frozenset({Overlap.SKIP, Overlap.QUEUE})
 
@@ -25,10 +22,7 @@ def is_claimed_ahead_if_idle(spec: JobSpec) -> bool:
         return False
     if spec.delivery is DeliveryMode.AT_MOST_ONCE:
         return False
-    if spec.target.uses_since or spec.target.deferral is not None:
-        return False
-    gap = spec.schedule.shortest_gap()
-    return gap is None or gap >= MIN_GAP
+    return not spec.target.uses_since and spec.target.deferral is None
 
 
 def may_start_after_edit(execution: Execution, claimed_as: JobSpec | None, spec: JobSpec) -> bool:

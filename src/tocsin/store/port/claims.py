@@ -90,6 +90,14 @@ class ClaimRequest:
     """The ``payloads`` that the node's claims still hold, by namespace."""
 
     @property
+    def last_chance_until(self) -> Millis:
+        """The due time up to which no later poll can claim a fire ahead.
+
+        A node polls at least twice in each claim-ahead window, and a claim takes some time.
+        """
+        return self.now + (self.ahead_until - self.now) * 3 // 5
+
+    @property
     def is_urgent(self) -> bool:
         """Whether the request runs before all queued writes.
 
@@ -185,7 +193,8 @@ class ClaimStore(Protocol):
 
         If a job forbids overlap and ``is_claimed_ahead_if_idle``, its next timer is stored as not
         exact, from format 9 on. If ``plan`` makes such a timer exact instead of planning its fire,
-        ``made_exact_at`` reports it. A job to which a run is being added counts as busy.
+        that is stored only up to ``last_chance_until``, and ``made_exact_at`` reports it. A job to
+        which a run is being added counts as busy.
 
         Pending executions are due at ``available_at``, which remains their start time. A queued
         execution is claimed only if the job's other unfinished executions are all queued behind it

@@ -282,7 +282,7 @@ class _Assigner:
 
     def _choose_timer(self, following: Timer, job: Job) -> Timer:
         """Return a job's next timer. It stays exact if a claim ahead would only hand it back."""
-        if not following.exact or following.due_at <= self._request.ahead_until:
+        if not following.exact or following.due_at <= self._request.last_chance_until:
             return following
         return self._ahead_timers.choose(following, job.spec)
 
@@ -324,8 +324,9 @@ class _Assigner:
             if plan.next is None:
                 ends.append(plan.job_id)
             elif plan.next.fire_at == plan.fire_at and not exact and plan.next.exact:
-                moves.append((plan.next, plan.fire_at))
-                self.result.made_exact.append(plan.next.due_at)
+                if plan.next.due_at <= self._request.last_chance_until:
+                    moves.append((plan.next, plan.fire_at))
+                    self.result.made_exact.append(plan.next.due_at)
             else:
                 moves.append((self._choose_timer(plan.next, job), plan.fire_at))
                 if plan.next.due_at <= until:
