@@ -9,7 +9,7 @@ from collections import defaultdict
 from collections.abc import Hashable, Sequence
 from typing import NamedTuple
 
-from tocsin.domain.claims.overload import find_causes, find_heavy_namespaces
+from tocsin.domain.claims.overload import MIN_BACKLOG, find_causes, find_heavy_namespaces
 from tocsin.domain.executions.model import Execution
 from tocsin.domain.instant import MINUTE, SECOND, Millis
 from tocsin.domain.jobs.model import Job
@@ -116,6 +116,9 @@ class Backlog:
         if overdue := result.overdue:
             weight = math.ceil(len(overdue) / SAMPLE_SIZE)
             items = [_describe(job, now - due) for due, job in overdue[::weight]]
+            if result.more and items[0].late >= SATURATED_LAG:
+                # A claim for a few free slots reads too little to show how long the backlog is.
+                weight = max(weight, math.ceil(MIN_BACKLOG / len(items)))
             self._in_store[source] = _Sample(self._clock.monotonic(), weight, items)
             self.watch()
         if self.behind:

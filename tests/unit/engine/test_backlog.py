@@ -11,11 +11,11 @@ from tocsin.store.port import ClaimResult
 BULK = job(namespace="bulk")
 
 
-async def find_overdue(bench, seconds, *, runs=50, late=SECOND):
+async def find_overdue(bench, seconds, *, runs=50, late=SECOND, more=False):
     """Let a claim find overdue runs twice a second."""
     overdue = [(NOW - late, BULK)] * runs
     result = ClaimResult(
-        claims=(), closed=(), completed=(), more=True, wake_at=None, exact_at=None, overdue=overdue
+        claims=(), closed=(), completed=(), more=more, wake_at=None, exact_at=None, overdue=overdue
     )
     backlog = bench.dispatcher.backlog
     backlog.is_shared = False
@@ -35,6 +35,11 @@ def test_a_node_is_saturated_by_fifty_runs_a_second_late_for_a_minute(
 ):
     backlog = play(lambda: find_overdue(Bench(follows=True), seconds, runs=runs, late=late))
     assert backlog.saturation == ((late, {"bulk"}) if saturated else None)
+
+
+def test_a_few_late_runs_saturate_a_node_if_the_claim_had_no_room_for_more():
+    backlog = play(lambda: find_overdue(Bench(follows=True), 61, runs=3, more=True))
+    assert backlog.saturation == (SECOND, {"bulk"})
 
 
 def test_saturation_outlasts_a_brief_relief_and_ends_with_the_backlog():
