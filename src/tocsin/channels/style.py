@@ -49,6 +49,8 @@ def choose_style(notice: Notification) -> MessageStyle:
         return MessageStyle.INFO if notice.is_report else MessageStyle.TEST
     if incident.open:
         return MessageStyle.RECOVERED if notice.is_recovery else MessageStyle(incident.severity)
+    if notice.replaces_alert:
+        return MessageStyle.WARNING
     recovered = incident.closing in {None, Closing.RECOVERED} and not notice.superseded
     return MessageStyle.RECOVERED if recovered else MessageStyle.CLOSED
 

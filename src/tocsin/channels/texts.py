@@ -268,6 +268,8 @@ def get_status_label(notice: Notification) -> str:
         return NO_LONGER_CHECKED.title
     if incident.closing is Closing.RECOVERED and _is_about_components(notice):
         return "Resolved"
+    if notice.replaces_alert:
+        return f"{_name_trouble(incident.subjects)} and recovered"
     if not incident.open:
         title = CLOSING_WORDS[incident.closing or Closing.RECOVERED].title
         return add_person(title, incident.closed_by)
@@ -282,7 +284,10 @@ def get_status_label(notice: Notification) -> str:
         return "Still down"
     if notice.notification_type is NotificationType.REOPENED:
         return "Down again"
-    subjects = incident.down or incident.subjects
+    return _name_trouble(incident.down or incident.subjects)
+
+
+def _name_trouble(subjects: Sequence[Subject]) -> str:
     labels = {get_subject_words(subject).label for subject in subjects}
     if len(labels) > 1:  # Overruns of set and of learned limits have the plain label in common.
         labels = {get_alert_words(subject.trouble).label for subject in subjects}

@@ -64,7 +64,8 @@ def brief_message(notice: Notification) -> Message:
     """
     headline = [*_render_headline(notice), *_render_links(notice, first=" · ", limit=1)]
     parts: list[Part] = [Paragraph([headline, *_render_note(notice)])]
-    if choose_style(notice) is MessageStyle.RECOVERED and len(notice.incident.subjects) > 1:
+    is_shared = choose_style(notice) is MessageStyle.RECOVERED and len(notice.incident.subjects) > 1
+    if is_shared or notice.replaces_alert:
         parts.append(_render_subjects(notice))
     return build_message(parts)
 

@@ -97,6 +97,8 @@ class Notification:
 
     In an update, these were announced before. In an alert, they failed and healed during a gap.
     """
+    replaces_alert: bool = False
+    """Whether the incident has recovered before its alert could be sent to the channel."""
     combined: tuple[Incident, ...] = ()
     """The incidents that this message summarizes; ``incident`` is then their merged summary."""
     ends_combined: bool = False

@@ -8,7 +8,7 @@ from typing import Protocol
 
 import structlog
 
-from tocsin.domain.alerts.incident import Incident
+from tocsin.domain.alerts.incident import Closing, Incident
 from tocsin.domain.alerts.incident_state import build_incident
 from tocsin.domain.alerts.notification import Notification, NotificationType, make_test_notification
 from tocsin.domain.alerts.outbox.combined_notification import sort_rarest_first, summarize_incidents
@@ -216,6 +216,8 @@ class Outbox:
             has_grown=has_unannounced_failure(state, entry),
             only_lists=adds_only_consequences(state, entry, part.view.subjects),
             recovered=list_recovered(entry, receipt, part.view.subjects),
+            replaces_alert=state.closing is Closing.RECOVERED
+            and not (entry.received or entry.unconfirmed),
         )
 
     def _build_combined(self, message: Message) -> Notification:
