@@ -57,8 +57,8 @@ These settings apply to the requests that Tocsin sends to jobs' targets. The `EG
 These settings supply the [master key](../calls/secrets.md#master-key), which encrypts your secrets.
 """,
     "Job defaults": """\
-A job gets these values unless it sets the field that is named in parentheses.
-[Retries, overlap and missed runs](../usage/lifecycle.md) explains the fields.
+A setting replaces the [default that Tocsin would choose](../usage/lifecycle.md#the-defaults) for
+the field in parentheses. It applies to each job that omits that field, when the job is saved.
 
 The default timeout does not apply to [commands](../commands/jobs.md#fields), which have none, or to
 [some calls to AWS](../calls/credentials.md#aws), which get a longer one.

@@ -37,6 +37,8 @@ _SETTINGS = {
     # A job with a production URL must not reach production from a test.
     "egress_allow": "127.0.0.0/8,::1",
     "egress_deny": "*",
+    # A test must not wait five minutes for a failure.
+    "default_retry_initial": "1s",
     "log_format": "json",
     "port": 0,
 }
@@ -47,8 +49,9 @@ def temporary_server(**settings: str | float) -> Iterator[Client]:
     """Run a server with an empty database during the block, and yield an admin's client.
 
     Meanwhile, ``Client()``, ``verify``, ``sign`` and the ``tocsin`` command find the server and its
-    keys in the environment. It has no rate limit, and calls only this machine. ``settings``, such
-    as ``default_timeout="5s"``, replace the ``TOCSIN_`` variables, which it does not inherit.
+    keys in the environment. It has no rate limit, calls only this machine, and retries for only
+    three seconds. ``settings``, such as ``default_timeout="5s"``, replace the ``TOCSIN_``
+    variables, which it does not inherit.
     Raises ``TocsinError`` with the server's log if it does not start.
     """
     key = secrets.token_urlsafe(32)

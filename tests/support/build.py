@@ -140,6 +140,20 @@ def attempt(number: int = 1, *, started_at: Millis = NOW, **fields: Any) -> Atte
     )
 
 
+QUICK_RETRIES: Any = {
+    "initial": "1s",
+    "on": ["connection", "dns", "timeout", "408", "425", "429", "5xx"],
+}
+"""A job's ``retry``: three attempts in three seconds, also after a timeout."""
+
+IMPATIENT: Any = {
+    "target": {"url": "https://example.com/hook", "timeout": "30s"},
+    "retry": QUICK_RETRIES,
+    "overlap": "allow",
+}
+"""The fields of a job whose runs are independent, and which gives up after a minute and a half."""
+
+
 def failed_attempt(number: int = 1, *, started_at: Millis = NOW, **fields: Any) -> Attempt:
     """An attempt that was answered with 503."""
     return attempt(

@@ -44,8 +44,8 @@ _UNDONE_HINT = (
 )
 
 _ONE_OFF_HINT = (
-    "Hint: If you can afford to lose such calls, create them with `track: latest`. A rare failure "
-    "among many successes then sends no alert."
+    "Hint: If you can afford to lose such calls, create them with `track: latest`. They are then "
+    "not listed as undone, and a rare failure among many successes sends no alert."
 )
 
 _TOLERANCES = {

@@ -5,8 +5,6 @@ from collections.abc import Iterable, Iterator, Mapping, MappingView
 from datetime import date, datetime, timedelta, timezone, tzinfo
 from typing import Any, Literal, TypeAlias, TypedDict, cast
 
-from .presets import Preset
-
 Duration: TypeAlias = str | float | timedelta
 """``"1h30m"``, a number of seconds, or a ``timedelta``."""
 
@@ -139,17 +137,14 @@ class JobFields(ScheduleFields, total=False):
     retention: Duration | None
     success_retention: Duration | None
     track: Literal["every", "latest"] | None
+    preset: Literal["latest", "every", "never-twice"] | None
+    """Shorthand for ``track``, ``delivery`` and ``overlap``, unless you give them."""
     metadata: Mapping[str, Any]
 
 
 class JobArguments(JobFields, total=False):
-    """A job's fields, and shorthands that the client turns into fields."""
+    """A job's fields, and a shorthand that the client turns into a field."""
 
-    preset: Preset | None
-    """Chooses ``track``, ``overlap``, ``delivery`` and ``retry``, unless you give them.
-
-    The retries depend on the schedule, so a recurring job needs a key that may also read.
-    """
     delay: timedelta | float
     """Sets ``at`` to this long from now; a number is in seconds."""
 

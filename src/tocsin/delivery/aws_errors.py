@@ -65,7 +65,8 @@ def apply_operation_rules(
         details = {"error_code": code} if code else None
         attempt = replace(attempt, error_kind=ErrorKind.EXCEPTION, error=error, details=details)
     wait, usual = result.retry_after, RetryPolicy()
-    has_own_delays = (spec.retry.initial, spec.retry.max) != (usual.initial, usual.max)
+    has_own_initial = spec.retry.initial != usual.initial and not spec.leaves_open("retry.initial")
+    has_own_delays = has_own_initial or spec.retry.max != usual.max
     if operation.is_temporary((attempt.details or {}).get("error_code")) and not has_own_delays:
         wait = wait or operation.retry_after
     return CallResult(attempt, result.request_written, wait)

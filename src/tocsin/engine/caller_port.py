@@ -55,6 +55,9 @@ class Caller(Protocol):
         if the node's lease may have expired.
         """
 
+    def has_sent(self, claim: Claim) -> bool:
+        """Whether a ``call`` in progress has begun to send a request to a URL."""
+
     async def call(self, claim: Claim) -> CallResult:
         """Make the next attempt; failures are reported in the result.
 

@@ -320,7 +320,7 @@ class CallRunner:
             buffered.stage = ClaimStage.GONE
 
     async def finish_calls(self, grace: Millis) -> None:
-        """Wait up to ``grace`` ms for running calls, then abort the rest as lost attempts."""
+        """Wait up to ``grace`` ms for running calls, then abort the rest."""
         self._drop_waiting_claims()
         await self._wait_until_idle(grace / 1_000)
         tasks = []
@@ -330,18 +330,7 @@ class CallRunner:
                 # calling.
                 continue
             if buffered.stage is ClaimStage.CALLING:
-                self._submit_result(
-                    buffered,
-                    rescue_execution(
-                        buffered.claim.execution,
-                        buffered.claim.job,
-                        node=self._node_name,
-                        # `rescue_execution` infers from the time whether the call may have started.
-                        # This one has, so never pass a time before its start, even if the clock was
-                        # set back.
-                        now=max(self._clock.now(), buffered.leaves_at),
-                    ),
-                )
+                self._submit_result(buffered, self._build_cut_off_execution(buffered, call))
             if isinstance(call, asyncio.Task):
                 call.cancel()
                 tasks.append(call)
@@ -350,6 +339,27 @@ class CallRunner:
                 self._release_slot(buffered)
         if tasks:
             await asyncio.wait(tasks)
+
+    def _build_cut_off_execution(self, buffered: BufferedClaim, call: object) -> Execution:
+        """Return a run's next state after the stop of this node has aborted its call.
+
+        An application goes on working on a request that it has received, as after a timeout, so
+        the job's policy for timeouts applies. Any other attempt is lost, and is made again.
+        """
+        claim, now = buffered.claim, self._clock.now()
+        # Only a request to a URL starts without a task, and it is written at once.
+        is_sent = not isinstance(call, asyncio.Task) or self._caller.has_sent(claim)
+        if is_sent and claim.job.spec.target.deferral is None:
+            message = f"no response before the node {self._node_name} stopped"
+            attempt = self._build_failed_attempt(buffered, ErrorKind.TIMEOUT, message)
+            return settle_attempt(
+                claim.execution, attempt, claim.job.spec, now=now, request_written=True
+            )
+        # `rescue_execution` infers from the time whether the call may have started. This one has,
+        # so never pass a time before its start, even if the clock was set back.
+        return rescue_execution(
+            claim.execution, claim.job, node=self._node_name, now=max(now, buffered.leaves_at)
+        )
 
     async def _wait_until_idle(self, timeout: float) -> None:
         if self.in_progress:

@@ -30,6 +30,9 @@ MAX_HOST_PREFIX = 63
 PAUSED_BECAUSE = "paused because "
 """The start of the comment that says why a job is paused."""
 
+_UNKNOWN_TIMEOUT = "30s"
+"""For the calls of EventBridge and to Pub/Sub, which are answered at once and often retried."""
+
 _PRIVATE_HOST = re.compile(r"[^.:]+|.*\.(?:svc|local|internal|lan|consul)")
 
 
@@ -85,7 +88,7 @@ class ImportCollector:
         if pause_reason:
             definition["status"] = "paused"
         try:
-            definition = self._validate_definition("jobs", definition)
+            definition = self._validate_job(definition)
         except Untranslatable as error:
             raise Untranslatable("; ".join(filter(None, [str(error), pause_reason]))) from None
         url = target.get("sqs") or target["url"]
@@ -133,7 +136,7 @@ class ImportCollector:
         self.add_valid_entry(
             "jobs",
             location,
-            {"name": name, **self._validate_definition("jobs", definition)},
+            {"name": name, **self._validate_job(definition)},
             self._warn_paused(location, pause_reason),
             *comments,
             command=table,
@@ -155,7 +158,7 @@ class ImportCollector:
         self.add_valid_entry(
             "jobs",
             location,
-            {"name": name, **self._validate_definition("jobs", definition)},
+            {"name": name, **self._validate_job(definition)},
             self._warn_paused(location, pause_reason),
             *comments,
             plaintext_variables_warning(target.get("env", {})),
@@ -283,6 +286,17 @@ class ImportCollector:
                 hint=f"Choose the one that gets it: --base {self._bearer_origin}",
             )
         return f"no bearer token, because --base is not on {origin}"
+
+    def _validate_job(self, definition: dict[str, Any]) -> dict[str, Any]:
+        """Return a valid job that states what Tocsin's defaults would otherwise change.
+
+        Every reader states the retries. It leaves out the overlap if its scheduler lets runs
+        overlap, and the timeout if it knows of none.
+        """
+        if "url" in definition["target"]:
+            definition["target"].setdefault("timeout", _UNKNOWN_TIMEOUT)
+        overlap = definition.get("overlap") or "allow"
+        return self._validate_definition("jobs", definition | {"overlap": overlap})
 
     def _validate_definition(self, kind: str, definition: dict[str, Any]) -> dict[str, Any]:
         """Check a definition with the server's rules, and return it without its empty fields."""

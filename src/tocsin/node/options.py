@@ -5,10 +5,13 @@ from functools import lru_cache
 from typing import Any
 from urllib.parse import urlsplit
 
+import msgspec
+
 from tocsin.delivery.http import EgressGuard, HttpClient
 from tocsin.domain.calls.egress import EgressRules
 from tocsin.domain.calls.proxy import ProxyRules
 from tocsin.domain.executions.retry_policy import RetryPolicy
+from tocsin.domain.jobs.defaults import TIMEOUT
 from tocsin.domain.jobs.model import Misfire, MisfirePolicy
 from tocsin.engine.options import EngineOptions
 from tocsin.node.listening import advertised_url, link_base
@@ -52,19 +55,28 @@ def worker_limits(settings: Settings) -> WorkerLimits:
 
 def job_defaults(settings: Settings, egress: EgressRules) -> JobDefaults:
     """Build the defaults for job definitions."""
+    retry = {
+        name: value
+        for name, value in {
+            "max_attempts": settings.default_max_attempts,
+            "initial": settings.default_retry_initial,
+            "factor": settings.default_retry_factor,
+            "max": settings.default_retry_max,
+            "jitter": settings.default_retry_jitter,
+        }.items()
+        if value is not None
+    }
+    configured = [f"retry.{name}" for name in retry]
+    if settings.default_timeout is not None:
+        configured.append(TIMEOUT)
     return JobDefaults(
         check_host=_CachedHostCheck(egress),
         script_advice=egress.find_missing_options().advise_on_script(),
         require_extras=True,
         min_interval=settings.min_interval,
-        timeout=settings.default_timeout,
-        retry=RetryPolicy(
-            max_attempts=settings.default_max_attempts,
-            initial=settings.default_retry_initial,
-            factor=settings.default_retry_factor,
-            max=settings.default_retry_max,
-            jitter=settings.default_retry_jitter,
-        ),
+        timeout=settings.default_timeout or JobDefaults().timeout,
+        retry=msgspec.convert(retry, RetryPolicy),
+        configured=frozenset(configured),
         misfire=Misfire(policy=MisfirePolicy(settings.default_misfire)),
     )
 

@@ -444,35 +444,38 @@ class Settings(BaseSettings, SsoSettings, ExternalSecretSettings, RunnerSettings
     )
 
     # --- Job defaults
-    default_timeout: Duration = Field(
-        30_000, ge=1, le=86_400_000, description="How long one attempt may take (`target.timeout`)."
+    default_timeout: Duration | None = Field(
+        None,
+        ge=1,
+        le=86_400_000,
+        description="How long one attempt may take (`target.timeout`).",
     )
-    default_max_attempts: int = Field(
-        3,
+    default_max_attempts: int | None = Field(
+        None,
         ge=1,
         le=100,
         description="How many attempts a run gets, including the first (`retry.max_attempts`).",
     )
-    default_retry_initial: Duration = Field(
-        1_000,
+    default_retry_initial: Duration | None = Field(
+        None,
         ge=0,
         le=86_400_000,
         description="The delay before the first retry (`retry.initial`).",
     )
-    default_retry_factor: float = Field(
-        2.0,
+    default_retry_factor: float | None = Field(
+        None,
         ge=1,
         le=100,
         description="The factor by which each further delay grows (`retry.factor`).",
     )
-    default_retry_max: Duration = Field(
-        300_000,
+    default_retry_max: Duration | None = Field(
+        None,
         ge=0,
         le=604_800_000,
         description="The limit up to which the delay grows (`retry.max`).",
     )
-    default_retry_jitter: float = Field(
-        0.1,
+    default_retry_jitter: float | None = Field(
+        None,
         ge=0,
         le=1,
         description="The random variation of each delay (`retry.jitter`). With 0.1, a delay is up "

@@ -64,7 +64,7 @@ async def test_each_change_is_audited_with_its_actor(api: Guarded) -> None:
     assert create["after"]["tags"] == ["x"]
     assert update["before"]["tags"] == ["x"]
     assert update["after"]["tags"] == ["y"]
-    assert set(update["after"]) == {"schedule", "tags"}
+    assert set(update["after"]) == {"schedule", "tags", "overlap"}  # It is no poll now.
     assert (pause["before"], pause["after"]) == ({"status": "active"}, {"status": "paused"})
     assert trigger["after"] == {"execution": execution["id"]}
     assert retry["after"] == {"execution": again["id"]}

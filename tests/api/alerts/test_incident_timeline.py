@@ -46,7 +46,9 @@ async def run(api, *names, ok=False):
 async def fail(api, **tags):
     """Create a job for each keyword, with its value as a tag, and let them all fail."""
     for name, tag in tags.items():
-        await api.create(name=name, tags=[tag], schedule=YEARLY, retry={"max_attempts": 1})
+        await api.create(
+            name=name, tags=[tag], schedule=YEARLY, overlap="allow", retry={"max_attempts": 1}
+        )
     await run(api, *tags)
 
 

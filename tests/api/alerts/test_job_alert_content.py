@@ -52,8 +52,6 @@ async def test_a_message_has_the_description_target_owner_and_links():
         "Target: POST https://pay.test/hooks/********/run",
         "Host: pay.test",
         "Owner: Team Billing",
-        "Hint: If a deploy caused this, retry for longer: update the job with --max-attempts 6 "
-        "--retry-initial 1s600ms.",
     ]
     assert format_links(news.notice)[1:] == [
         f"Run: https://t.example/ns/default/executions/{claim.execution.id}",

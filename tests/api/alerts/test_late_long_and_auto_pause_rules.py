@@ -98,7 +98,11 @@ async def test_the_limit_of_another_rule_hides_no_lateness(api):
 async def test_a_hanging_call_alerts_once_while_it_runs(api, rule, limit):
     await api.ask("PUT", "/api/v1/rules/slow", json=rule, status=201)
     policies = await api.store.refresh_policies()
-    await api.create(schedule={"every": "5m"}, target={"url": "https://a.example", "timeout": "1h"})
+    await api.create(
+        schedule={"every": "5m"},
+        overlap="allow",
+        target={"url": "https://a.example", "timeout": "1h"},
+    )
     began = api.clock.now = api.clock.now + 300_000
     (claim,) = await api.claim()
     duty = OverrunDetector(

@@ -73,7 +73,7 @@ def test_without_one_zone_of_its_subjects_an_alert_has_the_servers(zones):
 )
 async def test_an_alert_after_timeouts_counts_the_calls_that_may_have_worked(api, results, hint):
     desk = await AlertDesk(api.store).open()
-    await api.create(schedule=TOKYO)
+    await api.create(schedule=TOKYO, retry=build.QUICK_RETRIES)
     for number, result in enumerate(results, 1):
         api.clock.now += MINUTE
         [claim] = await api.claim()

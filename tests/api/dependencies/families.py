@@ -29,6 +29,7 @@ async def create_family(site, count, cron="0 1 * * *", **fields):
     """Create ``load``, and return the names of its children."""
     await sql(site.api.store, "DELETE FROM nodes")
     await site.job("load", cron)
+    fields = {"overlap": "allow", **fields}
     names = [f"child-{number:03}" for number in range(count)]
     jobs = [{**JOB, "name": name, "schedule": None, "after": ["load"], **fields} for name in names]
     await site.api.ask("POST", f"{JOBS}:batch", status=201, json={"jobs": jobs})

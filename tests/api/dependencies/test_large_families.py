@@ -84,7 +84,7 @@ async def test_new_runs_are_checked_with_namespaces_in_turn_and_the_rest_is_not_
     assert run["wait_until"] == "2027-01-13T01:00:00Z"
     checked = {name for name in names if "wait_until" in (await site.runs(name))[0]}
     assert len(checked) == 1
-    api.clock.now += 10 * MINUTE
+    api.clock.now += 17 * MINUTE
     await api.store.record_availability(api.clock.now, gap=2**50)
     for _ in range(2):
         await api.store.reconcile_alerts(api.clock.now, full=True)

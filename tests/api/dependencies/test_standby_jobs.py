@@ -27,6 +27,8 @@ async def test_a_standby_runs_for_each_missed_time_and_for_no_other(nightly):
         if day in (12, 15):
             assert await site.report("nightly") == []
         assert await site.go(f"{day}T02:10") == ["backup"] * (day in (13, 14))
+        if day in (13, 14):
+            await site.end("backup")
     assert site.started == [("backup", instant("13T02:00")), ("backup", instant("14T02:00"))]
     outcomes = await site.outcomes("backup")
     assert outcomes[0] == outcomes[3] == NOT_NEEDED
@@ -108,7 +110,7 @@ async def test_after_an_outage_a_standby_waits_for_delayed_reports_as_long_as_th
 
 async def test_after_a_long_outage_the_misfire_policy_decides_which_times_are_made_up_for(nightly):
     site = nightly
-    await site.job("each", after=STANDBY, misfire={"policy": "all"})
+    await site.job("each", after=STANDBY, misfire={"policy": "all"}, overlap="allow")
     await site.go("12T01:00")
     await site.api.store.record_availability(instant("14T03:00"), gap=MINUTE)
     assert await site.go("14T03:00") == []
@@ -121,7 +123,7 @@ async def test_after_a_long_outage_the_misfire_policy_decides_which_times_are_ma
 @pytest.mark.common_sql
 async def test_an_interval_counts_from_the_last_report(site):
     await site.monitor("nightly", schedule={"every": "1h"}, grace="5m")
-    await site.job("backup", after=STANDBY)
+    await site.job("backup", after=STANDBY, overlap="allow")
     starts = []
     for minute in range(20, 4 * 60 + 30, 5):
         now = instant("11T12:00") + minute * MINUTE

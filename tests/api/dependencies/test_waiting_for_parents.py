@@ -302,7 +302,7 @@ async def test_each_success_of_a_parent_without_a_schedule_starts_its_followers(
 
 async def test_a_monitor_counts_by_the_run_for_its_due_time(site):
     await site.monitor("feed", schedule={"cron": "0 6 * * *"}, longest_run="30h")
-    await site.job("import", "0 7 * * *", after=[{"monitor": "feed"}], wait="2d")
+    await site.job("import", "0 7 * * *", after=[{"monitor": "feed"}], wait="2d", overlap="allow")
     await site.go("12T05:58")
     await site.report("feed")
     assert await site.go("12T07:00") == ["import"], "a little early"
@@ -318,7 +318,7 @@ async def test_a_monitor_counts_by_the_run_for_its_due_time(site):
 
 async def test_an_interval_monitor_counts_by_a_success_since_the_previous_run(site):
     await site.monitor("feed", schedule={"every": "1d"})
-    await site.job("import", "0 7 * * *", after=[{"monitor": "feed"}])
+    await site.job("import", "0 7 * * *", after=[{"monitor": "feed"}], overlap="allow")
     await site.report("feed")
     assert await site.go("12T07:00") == ["import"]
     assert await site.go("13T07:00") == []
@@ -343,7 +343,7 @@ async def test_results_and_reports_do_not_touch_the_tables_unless_a_job_has_pare
 
 async def test_a_backfill_of_the_period_releases_the_run(site):
     await site.job("load", "0 1 * * *", **ONCE)
-    await site.job("report", after=["load"], wait="3d")
+    await site.job("report", after=["load"], wait="3d", overlap="allow")
     for day in (12, 13):
         await site.go(f"{day}T01:00")
         await site.end("load", ok=day == 13)
@@ -432,7 +432,7 @@ async def test_a_parent_without_a_schedule_counts_with_any_parameters(site):
 @pytest.mark.parametrize("order", [(12, 13), (13, 12)])
 async def test_overlapping_runs_of_a_monitor_count_for_their_own_times(site, newer, order):
     await site.monitor("feed", schedule={"cron": "0 6 * * *"}, longest_run="3d")
-    await site.job("import", after=[{"monitor": "feed"}], wait="3d")
+    await site.job("import", after=[{"monitor": "feed"}], wait="3d", overlap="allow")
 
     async def report(day, status):
         body = {"status": status, "run": f"run-{day}"}

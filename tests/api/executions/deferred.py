@@ -68,8 +68,9 @@ class Lab:
         return CallResult(attempt, True, self.retry_after)
 
     async def create(self, deferred: dict[str, Any], name: str = "export", **fields: Any) -> None:
-        target = {"url": "https://example.com/export", "deferred": deferred}
-        fields = {"schedule": {"cron": "0 0 1 1 *"}, "retry": {"jitter": 0}, **fields}
+        target = {"url": "https://example.com/export", "timeout": "30s", "deferred": deferred}
+        fields = {"schedule": {"cron": "0 0 1 1 *"}, "overlap": "allow", **fields}
+        fields["retry"] = build.QUICK_RETRIES | fields.get("retry", {"jitter": 0})
         await self.api.create(name=name, **fields | {"target": target | fields.get("target", {})})
 
     async def fire(self) -> int:

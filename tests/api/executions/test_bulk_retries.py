@@ -16,6 +16,7 @@ ALL = {"since": format_instant(NOW - HOUR)}
 
 async def fail(api: Api, name: str, times: int = 1, **fields: Any) -> None:
     """A job whose executions have failed, a minute apart."""
+    fields = {"overlap": "allow", **fields}
     await api.create(name=name, retry={"max_attempts": 1}, **fields)
     for _ in range(times):
         await api.ask("POST", f"{JOBS}/{name}/trigger", status=202)
@@ -143,8 +144,14 @@ async def skip_range(api: Api, count: int, **fields: Any) -> str:
     return skipped["id"]
 
 
+async def test_a_default_overlap_leaves_no_retry_out(api: Api) -> None:
+    retries = (await retry_one(api, await skip_range(api, 31)))["retries"]
+    assert (retries["started"], retries["left_out"]) == (31, 0)
+    assert periods(await api.run()) == [NOW + MINUTE]
+
+
 async def test_a_skipped_range_is_retried_period_by_period(api: Api) -> None:
-    skipped = await skip_range(api, 31, retry={"max_attempts": 1})
+    skipped = await skip_range(api, 31, retry={"max_attempts": 1}, overlap="allow")
     first = await retry_one(api, skipped)
     assert (first["retries"]["started"], first["retries"]["left_out"]) == (31, 0)
     assert (await retry_one(api, skipped))["retries"]["started"] == 0
@@ -170,7 +177,7 @@ async def test_a_skipped_range_counts_what_does_not_fit_or_is_unknown(api: Api) 
 async def test_an_incident_retries_the_runs_that_it_reports_as_missed(
     api: Api, latest_only: bool, minutes: list[int]
 ) -> None:
-    skipped = await skip_range(api, 3)
+    skipped = await skip_range(api, 3, overlap="allow")
     (subject,) = (await api.get("/api/v1/incidents/1"))["subjects"]
     assert (subject["trouble"], subject["execution_id"]) == ("missed", skipped)
     body = {"latest_only": latest_only, "interval": 0}

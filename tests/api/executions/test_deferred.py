@@ -119,6 +119,18 @@ async def test_an_overdue_heartbeat_fails_the_attempt_and_a_late_success_replace
     assert await lab.fire() == 0
 
 
+@pytest.mark.parametrize(
+    ("deferred", "state"),
+    [(BEATING, "pending"), ({"deadline": "1m"}, "failed")],
+    ids=["a silent worker is dead", "an overdue one may be at work"],
+)
+async def test_which_timeout_is_retried_by_default(quick, deferred, state):
+    await quick.create(deferred, retry={"on": None})
+    execution = await quick.trigger()
+    await quick.advance(MINUTE)
+    assert await quick.outcome(execution) == (state, None, ["timeout"])
+
+
 async def test_a_result_that_comes_after_the_retry_started_is_only_recorded(lab):
     await lab.create({"deadline": "10m"})
     execution = await lab.trigger()

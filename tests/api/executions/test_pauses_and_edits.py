@@ -89,7 +89,7 @@ async def test_a_new_schedule_keeps_the_retries_of_a_recurring_job(api):
 
 
 async def test_a_pause_stops_the_retries_of_runs_requested_before_it(api):
-    await api.create(name="job")
+    await api.create(name="job", overlap="allow")
     await trigger(api)
     (before,) = await api.claim()
     await api.ask("POST", f"{JOB}/pause")
@@ -125,7 +125,7 @@ SUCCEEDED = ("succeeded", None)
 )
 async def test_a_new_overlap_policy_applies_to_the_backlog_of_a_pool(api, overlap, expected):
     await api.ask("PUT", POOL, status=201, json={"concurrency": 0})
-    await api.create(name="job", pool="db", schedule={"every": "1m"})
+    await api.create(name="job", pool="db", overlap="allow", schedule={"every": "1m"})
     for _ in range(3):
         api.clock.now += MINUTE
         await api.claim()

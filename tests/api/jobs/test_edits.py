@@ -113,16 +113,16 @@ class TestPatch:
         after = (await api.ask("PATCH", REPORT, json=patch)).json()
         assert after["metadata"] == {"keep": 1, "new": {"x": 1}}
         assert after["retry"] == {**before["retry"], "initial": "2s"}
-        same = set(before) - {"metadata", "retry", "version", "updated_at"}
+        same = set(before) - {"metadata", "retry", "defaults", "version", "updated_at"}
         assert {name: after[name] for name in same} == {name: before[name] for name in same}
         assert after["version"] == 2
 
     async def test_null_sets_the_default(self, api: Api) -> None:
-        await api.create(name="report", tags=["a"], retry={"max_attempts": 9}, overlap="skip")
+        await api.create(name="report", tags=["a"], retry={"max_attempts": 9}, overlap="replace")
         patch = {"tags": None, "retry": None, "overlap": None, "description": None}
         after = (await api.ask("PATCH", REPORT, json=patch)).json()
-        assert (after["tags"], after["overlap"]) == ([], "allow")
-        assert after["retry"]["max_attempts"] == 3
+        assert (after["tags"], after["overlap"]) == ([], "skip")
+        assert after["retry"]["max_attempts"] == 4
 
     async def test_an_empty_patch_changes_nothing(self, api: Api) -> None:
         before = await api.create(name="report", tags=["a"])
@@ -168,7 +168,7 @@ class TestPatch:
     ) -> None:
         await api.create(name="report", target={"url": "https://example.com", **before})
         job = (await api.ask("PATCH", REPORT, json={"target": patch})).json()
-        rest = {"url": "https://example.com", "method": "POST", "headers": {}, "timeout": "30s",
+        rest = {"url": "https://example.com", "method": "POST", "headers": {}, "timeout": "5m",
                 "redirects": 0}  # fmt: skip
         assert job["target"] == {**rest, **shown}
 
@@ -395,7 +395,8 @@ class TestTimers:
         job = (await api.ask("PATCH", REPORT, json=patch)).json()
         assert (job["status"], job["next_fire_at"]) == ("active", format_instant(NOW + 15 * MINUTE))
         await api.ask("POST", f"{REPORT}/cancel")
-        job = (await api.ask("PUT", REPORT, json={**JOB, "description": "back"})).json()
+        moved = {**JOB, "target": {"url": "https://example.com/moved"}}
+        job = (await api.ask("PUT", REPORT, json=moved)).json()
         assert job["status"] == "active"
 
 

@@ -31,10 +31,12 @@ FULL = json.loads((UI / "lib/full-job.test.json").read_text())
 """A job with a non-default value in every field. form.test.ts passes it through the editor."""
 
 DEFAULTS = spec_to_json(JobSpec(schedule=cron("* * * * *"), target=HttpTarget(url="")))
+NOT_SET = {"managed_by", "inherits_schedule", "defaults", *STORED_ONLY}
+"""No request sets these."""
 DECLARED = [
     path
     for field in fields(JobSpec)
-    if field.name not in {"managed_by", "inherits_schedule", *STORED_ONLY}  # No request sets them.
+    if field.name not in NOT_SET
     for path in (
         [f"{field.name}.{name}" for name in DEFAULTS[field.name] | FULL.get(field.name, {})]
         if hasattr(field.type, "__struct_fields__")
@@ -157,12 +159,12 @@ RELEASED = Path(__file__).with_name("stored_definitions.jsonl").read_text().spli
 
 @pytest.mark.parametrize("case", [json.loads(line) for line in RELEASED])
 def test_stored_text_and_lane_are_those_of_the_released_version(case):
-    definition = read_definition(case["request"], defaults=JobDefaults(), now=NOW)
+    definition = read_definition(case["request"], defaults=JobDefaults(), now=NOW, as_before=True)
     single = lifecycle.plan_create(definition, job_id="id", namespace="default", now=NOW)
     reader = BulkJobParser(
         defaults=JobDefaults(), now=NOW, namespace="default", new_id=lambda: "id"
     )
-    for new in (single, reader.read(case["request"]), reader.read(case["request"])):
+    for new in (single, *(reader.read(case["request"], as_before=True) for _ in range(2))):
         assert (new.written, new.timer.lane) == (case["stored"], case["lane"])
         assert new.job.spec == spec_from_json(load_json(case["stored"]))
     assert spec_text(spec_from_json(load_json(case["stored"]))) == case["stored"]

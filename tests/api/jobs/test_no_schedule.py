@@ -39,7 +39,7 @@ async def test_a_schedule_can_be_removed_and_added(api, none):
     await api.ask("PATCH", JOB, json={"schedule": none})
     assert await summary(api) == ("active", "No schedule", False)
     saved = await api.get(JOB)
-    fields = {name: saved[name] for name in ("schedule", "target")}
+    fields = {name: saved[name] for name in ("schedule", "target", "defaults")}
     assert (await api.ask("PUT", JOB, json=fields)).json()["version"] == saved["version"]
     await api.ask("PATCH", JOB, json={"schedule": {"every": "1h"}})
     assert await summary(api) == ("active", "Every hour", True)

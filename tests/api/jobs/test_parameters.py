@@ -154,7 +154,7 @@ async def test_values_are_stored_and_outlast_an_edit_and_a_retry(api):
     assert run["params"] == {"who": "all", "n": "true"}
     assert (await sent(api, ok=False))[0] == URL + "all/true"
     await api.ask("PATCH", JOB, json={"params": {"who": {"default": "new"}}})
-    api.clock.now += 10_000
+    api.clock.now += 11_000
     assert (await sent(api))[0] == URL + "all/true"
     await api.ask("POST", f"{EXECUTIONS}/{run['id']}/retry", status=202)
     assert (await sent(api))[0] == URL + "all/true"

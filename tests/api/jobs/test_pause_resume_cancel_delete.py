@@ -144,7 +144,7 @@ class TestResume:
 
 class TestCancel:
     async def test_cancelling_a_job_ends_its_live_executions(self, api: Api) -> None:
-        await api.create(name="report", schedule={"every": "1m"})
+        await api.create(name="report", schedule={"every": "1m"}, overlap="allow")
         api.clock.now += MINUTE
         (waiting,) = await api.run(ok=False)
         api.clock.now += MINUTE

@@ -62,7 +62,9 @@ async def test_a_job_that_took_longer_than_its_new_interval_is_reported(api: Api
     (claim,) = await api.claim()
     api.clock.now += 600_000
     await api.record(build.succeed(claim, api.clock.now - 600_000, duration_ms=600_000))
-    told = await rehearse(api, {**JOB, "name": "import", "schedule": {"every": "5m"}})
+    told = await rehearse(
+        api, {**JOB, "overlap": "allow", "name": "import", "schedule": {"every": "5m"}}
+    )
     assert told["findings"][-1]["text"] == (
         "import took 10 minutes, and the next run may start after 5 minutes: both run at the same "
         "time"

@@ -51,7 +51,7 @@ async def test_pausing_again_replaces_the_end(api):
 
 @pytest.mark.parametrize(("policy", "called"), [("all", [2, 3]), ("latest", [3]), ("skip", [])])
 async def test_fire_times_since_the_end_of_a_pause_are_misfires(api, policy, called):
-    await api.create(name="job", misfire={"policy": policy}, **HOURLY)
+    await api.create(name="job", misfire={"policy": policy}, overlap="allow", **HOURLY)
     await post(api, "pause", until=hours(2))
     assert await run_at(api, NOW + 3 * HOUR + 30 * MINUTE) == called
 

@@ -62,7 +62,7 @@ async def test_each_job_is_created_replaced_left_alone_or_refused_independently(
         "result": "updated",
         "id": old["id"],
         "version": 2,
-        "changes": ["schedule.every", "tags"],
+        "changes": ["overlap", "schedule.every", "tags"],
     }
     assert answered[2]["problem"]["errors"][0]["field"] == "schedule.cron"
     assert sorted(api.changes()) == ["created", "created", "created", "updated"]

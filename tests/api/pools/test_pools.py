@@ -101,7 +101,7 @@ async def test_a_one_off_job_releases_its_pool_and_credential_when_its_run_ends(
 async def test_a_waiting_execution_shows_the_pool_and_its_holders(api):
     await api.ask("PUT", DB, status=201, json={"concurrency": 1})
     for name in ("backup", "report"):
-        await api.create(name=name, pool="db")
+        await api.create(name=name, pool="db", overlap="allow")
     holder, _, last = await trigger(api, "backup", "report", "report")
     await api.claim()
     assert "pool_wait" not in await api.get(holder)

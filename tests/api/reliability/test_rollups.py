@@ -17,6 +17,7 @@ from tests.support.store.stores import InMemory
 from tocsin.domain.alerts.incident_lifecycle import acknowledge_incident
 from tocsin.domain.claims.clock_rewind import plan_rewind
 from tocsin.domain.executions.retry_policy import RetryPolicy
+from tocsin.domain.jobs.model import Track
 from tocsin.domain.reliability.counts import Counts
 from tocsin.domain.reliability.period import Period
 from tocsin.domain.reliability.report import GroupBy, ReliabilityQuery
@@ -61,7 +62,9 @@ class Story:
     async def act(self) -> None:
         world, random, desk = self.world, self.random, self.world.desk
         new = [
-            build.job(None, build.at(world.now), tags=random.choice(TAGS), retry=ONCE)
+            build.job(
+                None, build.at(world.now), tags=random.choice(TAGS), retry=ONCE, track=Track.LATEST
+            )
             for _ in range(2)
         ]
         self.one_offs += new

@@ -60,7 +60,7 @@ class CommandLab(Lab):
 
     async def job(self, target=(), **fields):
         target = {"command": "backup", "runner": ["db"], **dict(target)}
-        fields = {"name": "export", "schedule": {"cron": "0 0 1 1 *"}, **fields}
+        fields = {"name": "export", "schedule": {"cron": "0 0 1 1 *"}, "overlap": "allow", **fields}
         return await self.api.create(target=target, **fields)
 
 

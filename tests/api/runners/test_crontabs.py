@@ -33,6 +33,7 @@ async def test_each_line_gets_a_command_or_a_reason_and_nothing_is_stored(lab, r
     assert (backup["number"], backup["obstacle"]) == (3, "")
     assert backup["command"].startswith("backup-")
     assert settings(backup)["env"] == {"LANG": "C.UTF-8"}
+    assert settings(backup)["overlap"] == "allow"
     assert (report["command"], "--set OPTIONS" in report["obstacle"]) == ("report", True)
     assert (await lab.api.get(JOBS))["items"] == []
 

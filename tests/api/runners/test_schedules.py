@@ -18,7 +18,7 @@ __all__ = ["lab", "quick"]
 
 
 def test_the_file_can_set_every_policy_of_a_job():
-    no_policies = {"name", "target", "success", "params"}
+    no_policies = {"name", "target", "success", "params", "defaults"}
     assert JobIn.__annotations__.keys() - set(JOB_KEYS) == no_policies
     assert set(JOB_KEYS) - JobIn.__annotations__.keys() == {"paused"}
     decided_by_the_host = {"command", "runner", "all_runners", "shell", "args", "env", "user"}
@@ -40,7 +40,7 @@ async def test_a_job_is_created_updated_and_retired_and_keeps_its_history_and_pa
         await send(runner, backup={"schedule": {"every": "1h"}})
         edited = await lab.api.get(BACKUP)
         assert (edited["id"], edited["status"], edited["version"]) == (job["id"], "paused", 3)
-    assert (edited["schedule"]["every"], edited["overlap"]) == ("1h", "allow")
+    assert (edited["schedule"]["every"], edited["overlap"]) == ("1h", "queue")
     assert [one["id"] for one in (await lab.api.get(f"{BACKUP}/executions"))["items"]] == [
         run["id"]
     ]

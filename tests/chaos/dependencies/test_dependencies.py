@@ -21,6 +21,7 @@ def test_no_period_is_missing_or_doubled_and_no_child_is_early(cluster, receiver
     periods = range(first, first + PERIODS * 1_000, 1_000)
     schedule = {"cron": "* * * * * *", "starts_at": rfc3339(first), "ends_at": rfc3339(periods[-1])}
     shared = {"target": {"url": receiver.url(f"/slow?ms={CALL_MS}")}, "misfire": {"grace": "1h"}}
+    shared["overlap"] = "allow"
     them.any.create(
         [
             {"name": name, **shared}

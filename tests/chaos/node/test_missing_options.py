@@ -16,7 +16,9 @@ def test_after_a_restart_the_log_names_each_missing_option_once(node, receiver):
         "call": {"url": receiver.url()},
     }
     before = node().start()
-    before.create([{"name": name, "target": target} for name, target in targets.items()])
+    before.create(
+        [{"name": name, "target": target, "overlap": "allow"} for name, target in targets.items()]
+    )
     assert before.terminate() == 0
     server = node(env={"TOCSIN_EGRESS_ALLOW": ""}).start()
 

@@ -41,6 +41,7 @@ def test_each_line_has_the_shell_and_variables_above_it(move, runner_file):
         "schedule": {"cron": "0 1 * * *", "timezone": "UTC"},
         "retry": {"max_attempts": 1},
         "target": {"command": "backup", "runner": [host]},
+        "overlap": "allow",
     }
     assert result.commands["backup"] == {
         "script": "/opt/backup.sh",

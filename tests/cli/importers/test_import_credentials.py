@@ -63,6 +63,7 @@ def test_a_pubsub_target_is_a_job_once_its_topic_is_known(convert):
         "method": "POST",
         "body": {"messages": [{"data": "Z28=", "attributes": {"run_mode": "full"}}]},
         "credential": known.credentials[0]["name"],
+        "timeout": "30s",
     }
 
 
@@ -148,7 +149,8 @@ resource "aws_cloudwatch_event_connection" "shop" {
 )
 def test_a_connection_authenticates_its_destination(convert, auth, expected):
     result = convert(DESTINATION.replace("AUTH", auth.replace(";", "\n")))
-    assert result.jobs[0]["target"] == {"url": "https://a.example/run", "method": "POST"} | expected
+    request = {"url": "https://a.example/run", "method": "POST", "timeout": "30s"}
+    assert result.jobs[0]["target"] == request | expected
     assert "hunter2" not in result.text
 
 

@@ -54,7 +54,7 @@ def test_an_event_from_the_api_needs_few_fields(convert):
     (job,) = result.jobs
     assert job["schedule"] == {"cron": "* * * * *", "timezone": "Asia/Tokyo"}
     assert job["target"]["shell"] == "/bin/sh"
-    assert not {"status", "overlap"} & set(job)
+    assert (job.get("status"), job["overlap"]) == (None, "allow")
     assert "no effect" not in result.text
 
 
@@ -66,7 +66,7 @@ def test_an_event_without_a_timing_runs_on_demand(convert, fields):
 @pytest.mark.parametrize(
     ("fields", "overlap", "misfire"),
     [
-        ({"max_children": 0, "queue": 1}, None, "skip"),
+        ({"max_children": 0, "queue": 1}, "allow", "skip"),
         ({"max_children": True, "queue": True}, "queue", "skip"),
         ({"max_children": "1", "catch_up": 1}, "queue", "all"),
     ],

@@ -139,6 +139,15 @@ def test_mailto_is_replaced_by_the_channel_that_is_named(move):
     assert [job.get("notify_output") for job in chosen.jobs] == [["ops"], ["ops"], None]
 
 
+def test_a_file_that_was_written_without_overlap_takes_the_same_import_again(move, runner_file):
+    move("0 2 * * * /opt/backup\n", "--schedules-in-file")
+    earlier = runner_file.read_text().replace('overlap = "allow"\n', "")  # As 0.9.0 wrote it.
+    assert earlier != runner_file.read_text()
+    runner_file.write_text(earlier)
+    again = move("0 2 * * * /opt/backup\n", "--schedules-in-file")
+    assert (again.status, runner_file.read_text()) == (0, earlier)
+
+
 def test_the_schedules_can_go_into_the_file_of_the_runner(move, runner_file):
     table = "MAILTO=root\n0 2 * * * /opt/backup\n0 3 * * * /opt/sync $WHERE\n"
     options = ("--schedules-in-file", "--notify-output", "ops")

@@ -65,6 +65,7 @@ def test_a_crontab_becomes_calls_and_monitors(imported: Imported, tmp_path: Path
         "schedule": {"cron": "*/5 * * * *", "timezone": "Europe/Berlin"},
         "target": {"url": "https://shop.example/send-mails", "method": "GET", "timeout": "10s"},
         "retry": {"max_attempts": 1},
+        "overlap": "allow",
     }
     assert found["jobs"]["shop-cron"]["target"]["url"] == "https://shop.example/cron?task=cleanup"
     assert found["monitors"]["backup"]["schedule"]["cron"] == "15 4 * * *"
@@ -166,6 +167,7 @@ def test_eventbridge_rules_and_schedules_are_imported(imported: Imported) -> Non
         "url": "https://invoice.example/a%20b/run",
         "method": "PUT",
         "body": {"full": True},
+        "timeout": "30s",
     }
     assert found["monitors"]["lambda"]["schedule"] == {"every": "5m", "jitter": "10m"}
     (left,) = found["left"]

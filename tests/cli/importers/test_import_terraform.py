@@ -96,7 +96,7 @@ def test_empty_values_in_the_state_are_unset(convert):
         },
     )
     assert [one["target"] for one in convert(state).jobs] == [
-        {"url": "https://a.example", "method": "POST"}
+        {"url": "https://a.example", "method": "POST", "timeout": "30s"}
     ]
 
 

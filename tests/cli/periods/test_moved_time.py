@@ -71,14 +71,6 @@ def test_a_script_is_warned_and_only_a_job_that_must_not_repeat_is_held(
     assert bool(show(shell).get("skipped_fire_at")) is is_held
 
 
-@pytest.mark.parametrize(
-    ("options", "words"),
-    [((), "not listed"), (("--delivery=at-most-once",), "listed until it is repaired")],
-)
-def test_creating_a_one_off_job_says_whether_its_failure_is_listed(shell, options, words):
-    assert words in shell.run("jobs", "create", "refund", "--at=in 1d", f"--url={URL}", *options)
-
-
 @pytest.mark.slow
 def test_the_commands_for_doing_a_refund_now(shell, capfd):
     for name in ("r1", "r2"):

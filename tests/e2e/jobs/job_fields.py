@@ -10,6 +10,8 @@ from tests.support.processes.process import Tocsin
 
 BIG = 1234567890123456789
 """More digits than a number of JavaScript holds."""
+SHORTHANDS = frozenset({"preset", "use_defaults", "defaults"})
+"""Fields of a request that are not stored."""
 COMMON = {
     "description": "before",
     "retry": {
@@ -21,7 +23,7 @@ COMMON = {
         "on": [],
     },
     "misfire": {"policy": "all", "grace": "17s", "max": 12},
-    "overlap": "queue",
+    "overlap": "skip",
     "track": "latest",
     "pool": "db",
     "on_failure": "handler",
@@ -196,7 +198,7 @@ def jobs(node: Tocsin) -> Mapping[str, Fields]:
     (plain,) = node.create([{"schedule": {"every": "2d"}, "target": {"url": "http://127.0.0.1"}}])
 
     schemas = node.client.get("/api/openapi.json").json()["components"]["schemas"]
-    known = known_fields(schemas, schemas["JobIn"], "") - {"schedule.description"}
+    known = known_fields(schemas, schemas["JobIn"], "") - {"schedule.description", *SHORTHANDS}
     defaults = dict(fields_of(plain, known))
     missing = set(known)
     for job in made:

@@ -255,4 +255,4 @@ def test_an_unknown_target_kind_is_displayed_and_preserved(
     page.get_by_text("Function", exact=True).click()
     page.get_by_role("textbox", name="Function").fill("shop/print")
     wait_until(lambda: page.evaluate("document.documentElement.scrollWidth") <= 360, "it fits")
-    assert save()["target"] == {"function": "shop/print", "timeout": "30s"}
+    assert save()["target"] == {"function": "shop/print", "timeout": "5m"}

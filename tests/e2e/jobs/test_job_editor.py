@@ -81,7 +81,7 @@ def test_a_pasted_curl_command_becomes_a_named_job(visit: VisitFactory, node: To
     page.get_by_role("button", name="Create job").click()
     expect(page.get_by_role("heading", level=1)).to_contain_text("example-export-2")
     target = node.get("/jobs/example-export-2")["target"]
-    assert (target["method"], target["body_text"], target["timeout"]) == ("PUT", "a=1", "30s")
+    assert (target["method"], target["body_text"], target["timeout"]) == ("PUT", "a=1", "5m")
     assert target["headers"]["X-Team"] == "ops"
     assert target["auth"]["password"].startswith("{{ secret.")
 

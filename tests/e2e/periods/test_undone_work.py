@@ -274,7 +274,7 @@ def test_the_mark_of_a_monitor_names_and_starts_its_waiting_child(look, node, de
 def test_the_editor_skips_a_repeat_for_the_whole_chain(look, node, done):
     wait_until(lambda: done.get("slips"), "today's work is done")
     page = look.open("/jobs/wages/edit")
-    expect(page.get_by_label("Which runs matter?")).to_have_value("custom")
+    expect(page.get_by_label("Which runs matter?")).to_have_value("automatic")
     expect(page.get_by_text("stays under “Undone work”")).to_be_visible()
     page.get_by_text("Cron", exact=True).tap()
     page.get_by_label("Cron expression").fill("0 22 * * *")
@@ -311,7 +311,8 @@ def test_the_editor_decides_about_a_repeat_that_would_be_held_back(look, node, d
 def test_the_page_and_the_editor_say_whether_a_one_off_job_is_listed(look, node, define):
     for name, fields, words in (
         ("refund", ONCE, "If its run fails or is missed, it stays under"),
-        ("end-trial", {}, "you get an alert, but it is not listed"),
+        ("end-trial", {}, "If its run fails or is missed, it stays under"),
+        ("emulated", {"tags": ["scheduled-db"]}, "you get an alert, but it is not listed"),
         ("remind", {"track": "latest"}, "A rare failed call among many that work sends no alert"),
     ):
         node.post("/jobs", define(name, schedule={"at": "2099-01-01T00:00:00Z"}, **fields))

@@ -48,7 +48,8 @@ def test_a_new_job_calls_a_slow_target_once_and_asks_which_runs_matter(visit, no
     page.get_by_text("Timeout and response handling").click()
     page.get_by_role("textbox", name="Timeout", exact=True).fill("1s")
     created = save(page, node, "slow")
-    assert (created["overlap"], created["retry"]["max_attempts"]) == ("queue", 6)
+    assert (created["overlap"], created["retry"]["max_attempts"]) == ("queue", 4)
+    assert "track" not in created
     node.post("/jobs/slow/trigger", expect=202)
     wait_until(lambda: node.get("/executions", job="slow", state="failed")["items"], "the failure")
     assert receiver.count() - before == 1

@@ -10,7 +10,7 @@ import trustme
 from playwright.sync_api import expect
 
 from tests.e2e.conftest import ROOT
-from tests.e2e.jobs.job_fields import COMMON, JOBS, jobs, known_fields, text_of
+from tests.e2e.jobs.job_fields import COMMON, JOBS, SHORTHANDS, jobs, known_fields, text_of
 from tests.e2e.layout import assert_all_usable, light_or_all
 from tests.support.processes.process import KEY, Tocsin
 from tests.support.scale import sampled
@@ -74,7 +74,7 @@ SWITCH = ({"enabled": True}, {"enabled": False})
 CASES = {
     "jobs": Case(
         "/jobs/{}/edit", [COMMON | own for own in JOBS.values()], "Description", "description",
-        TEXTS, TAGS,
+        TEXTS, TAGS, exempt=SHORTHANDS,
     ),
     "monitors": Case(
         "/monitors/{}/edit",
@@ -439,7 +439,7 @@ def test_an_error_opens_its_collapsed_section_and_a_name_is_suggested(visit, nod
     attempts = page.get_by_label("Maximum attempts")
     expect(attempts).to_be_hidden()
     page.get_by_text("More options").click()
-    page.get_by_text("Up to 6 attempts").click()
+    page.locator("details details > summary", has_text="Retries").click()
     attempts.fill("many")
     page.get_by_text("More options").click()
     save(page, "Create job", "Fix 1 error")

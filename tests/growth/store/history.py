@@ -73,7 +73,9 @@ class Installation:
         await desk.succeed("watched")
         await desk.wait(20 * MINUTE)
         api.clock.now = desk.clock.now()
-        self.busy = await api.create(name="busy", schedule={"every": "1m"}, tags=["busy"])
+        self.busy = await api.create(
+            name="busy", schedule={"every": "1m"}, tags=["busy"], overlap="allow"
+        )
         await api.create(name="kept", schedule={"every": "1m"}, retention="3650d")
         yearly = JOB | {"schedule": {"cron": "0 0 1 7 *"}}
         for number in range(3):

@@ -98,7 +98,7 @@ def test_jobs_stored_by_the_released_version_keep_working(database):
     with Node(database=database) as node:
         after = jobs(node)["report"]
         assert (after.id, after.next_fire_at) == (before.id, before.next_fire_at)
-        assert after.target == {"function": "program/report", "timeout": "30s"}
+        assert after.target == {"function": "program/report", "timeout": "5m"}
         assert {run(node.sync_client, name).state for name in ("report", "copy")} == {"succeeded"}
     assert bodies == [None, {"job": "copy"}]
 

@@ -3,7 +3,6 @@
 import json
 import pickle
 from datetime import UTC, datetime, timedelta
-from pathlib import Path
 
 import pytest
 from hypothesis import given
@@ -13,15 +12,12 @@ from tests.support.delivery.listener import listening
 from tests.support.delivery.refused import REFUSED
 from tests.support.processes.process import wait_until
 from tocsin import AsyncClient, Conflict, Invalid, JobsRefused, TryLater, literal
-from tocsin.client.presets import TARGET_KINDS
 from tocsin.domain.calls.placeholders import Template
-from tocsin.domain.duration import parse_duration
-from tocsin.domain.targets.registry import TARGETS
 from tocsin.testing import temporary_server
 
 pytestmark = pytest.mark.slow
 
-EDITOR = json.loads((Path(__file__).parents[3] / "ui/src/lib/presets.test.json").read_text())
+
 URL = f"http://127.0.0.1:{REFUSED}/"
 IDLE = {"on_demand": True, "log": "-"}
 LATER = {"starts_at": "2099-01-01T00:00:00Z", "url": URL}
@@ -76,37 +72,21 @@ async def test_the_rate_limit_names_the_method_that_avoids_it():
                     await save("b", **IDLE)
 
 
-def test_a_preset_sets_what_the_editor_sets(client):
-    for preset, fields in EDITOR["answers"].items():
-        created = client.jobs.create(f"new-{preset}", every="1d", preset=preset, **LATER)
-        client.jobs.put("old", every="1d", retry={"max": "2s"}, delivery="at_most_once", **LATER)
-        for job in (created, client.jobs.update("old", preset=preset)):
-            assert fields.items() <= job.data.items()
-            retry = {"on": EDITOR["on"], "max_attempts": 6, "initial": "10s", "max": "5m"}
-            assert retry.items() <= job.data["retry"].items()
-
-
-def test_the_retries_of_a_preset_follow_the_schedule_as_in_the_editor(client):
-    for kind, text, attempts, initial in EDITOR["retries"]:
-        retry = client.jobs.put("timed", preset="every", **{kind: text}, **LATER).data["retry"]
-        assert (retry["max_attempts"], parse_duration(retry["initial"])) == (attempts, initial)
+def test_a_preset_works_on_creation_and_in_an_update(client):
+    created = client.jobs.create("new", every="1d", preset="never-twice", **LATER)
+    client.jobs.put("old", every="1d", retry={"max": "2s"}, overlap="allow", **LATER)
+    fields = {"track": "every", "overlap": "queue", "delivery": "at_most_once"}
+    for job in (created, client.jobs.update("old", preset="never-twice")):
+        assert fields.items() <= job.data.items()
+        assert job.data["retry"]["max"] == "5m"
 
 
 def test_an_explicit_field_overrides_the_preset(client):
     own = {"overlap": "allow", "retry": {"max_attempts": 2}}
     job = client.jobs.put("own", every=timedelta(days=1), preset="every", **own, **LATER).data
     assert (job["overlap"], job["retry"]["max_attempts"], job["track"]) == ("allow", 2, "every")
-    with pytest.raises(ValueError, match="latest, every or never-twice"):
+    with pytest.raises(Invalid, match="never-twice"):
         client.jobs.put("own", preset="once", **IDLE)
-
-
-@pytest.mark.parametrize("schedule", [{"on_demand": True}, {}])
-def test_no_trigger_of_a_job_without_a_schedule_is_skipped(client, schedule):
-    assert client.jobs.put("asked", preset="latest", log="-", **schedule).data["overlap"] == "queue"
-
-
-def test_presets_know_every_kind_of_target():
-    assert set(TARGET_KINDS) == {target.kind for target in TARGETS}
 
 
 def test_a_delay_counts_from_now(client):

@@ -133,9 +133,9 @@ def test_success_keywords_replace_the_rule_of_an_operation(node, target, aws):
     [
         (INVOKE, {}, "15m30s"),
         (INVOKE, {"timeout": "30s"}, "30s"),
-        (INVOKE, {"headers": {"X-Amz-Invocation-Type": "Event"}}, "30s"),
+        (INVOKE, {"headers": {"X-Amz-Invocation-Type": "Event"}}, "5m"),
         ("/", {"headers": {"x-amz-target": RUN_SYNC}}, "5m30s"),
-        ("/", {}, "30s"),
+        ("/", {}, "5m"),
     ],
 )
 def test_the_default_timeout_is_as_long_as_aws_may_work(node, aws, path, fields, timeout):

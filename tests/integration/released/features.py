@@ -16,6 +16,7 @@ NOT_GUARDED = {
     "owner",  # Only clients interpret it.
     "scheduler",  # A status report; registration creates a monitor.
 }
+NOT_STORED = {"preset", "defaults", "use_defaults"}
 CREATED_BY_POST = ("/api/v1/keys", "/api/v1/runners", "/api/v1/people")
 SCHEDULE_FIELDS = {"job": "schedule", "monitor": "schedule", "silence": "recurring"}
 
@@ -50,7 +51,8 @@ def request_fields(openapi):
         if found and operation and found[1] not in NOT_GUARDED:
             schema = operation["requestBody"]["content"]["application/json"]["schema"]
             for selector in {"", *selectors(openapi, schema)} - {"name"}:
-                yield found[1], selector
+                if selector.partition("=")[0] not in NOT_STORED:
+                    yield found[1], selector
 
 
 def declared_features(openapi):

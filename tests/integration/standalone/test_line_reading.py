@@ -217,7 +217,9 @@ def test_the_cure_for_a_pipeline_keeps_the_watchers_shell(cron, capsys):
     assert "Put SHELL=/usr/local/lib/tocsin/bin/bash above the line" in shown(capsys)
 
 
-@pytest.mark.parametrize(("lock", "overlap"), [("-n", "skip"), ("-n -E 0", "skip"), ("-w 9", None)])
+@pytest.mark.parametrize(
+    ("lock", "overlap"), [("-n", "skip"), ("-n -E 0", "skip"), ("-w 9", "allow")]
+)
 def test_a_lock_is_to_be_replaced_by_the_overlap_policy(cron, capsys, lock, overlap):
     cron.write([f"flock {lock} lock work"])
     cron.adopt()

@@ -31,7 +31,7 @@ def test_runs_that_a_user_holds_back_raise_no_alert():
         await create("unclaimed", {"at": to_rfc3339(start)}, target={"function": "shop/absent"})
         await api("POST", f"{JOBS}/unclaimed/skip")
         await api("PUT", "/api/v1/pools/db", {"concurrency": 0})
-        await create("postponed", {"at": to_rfc3339(start)}, pool="db")
+        await create("postponed", {"at": to_rfc3339(start)}, pool="db", track="latest")
         await asyncio.sleep(5)
         later = {"schedule": {"at": to_rfc3339(start + 600 * MINUTE)}, "pool": None}
         await api("PATCH", f"{JOBS}/postponed", later)

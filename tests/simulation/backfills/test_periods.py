@@ -18,7 +18,7 @@ def minutes(*numbers):
 @pytest.mark.parametrize("store", EVERY_STORE)
 def test_failed_and_skipped_periods_run_and_successes_do_not(store):
     async def story(site):
-        await site.add_job(schedule=MINUTELY, misfire={"policy": "skip"})
+        await site.add_job(schedule=MINUTELY, misfire={"policy": "skip"}, overlap="allow")
         site.fails = lambda call: call.period in minutes(2)
         await asyncio.sleep(3.2 * MINUTE)
         await site.kill("node-1")

@@ -7,6 +7,7 @@ import pytest
 from tests.support.stories.installation import MINUTE, STORES, simulate
 
 LIMITS = {"max_in_flight": 16, "max_in_flight_per_lane": 1, "poll_interval": "5s"}
+DATED = {"url": "https://slow.example.com/?at={{ fire_time }}"}
 
 
 class Receiver:
@@ -34,11 +35,12 @@ async def alerted_components(site):
 
 
 @pytest.mark.parametrize("store", STORES)
-def test_jobs_behind_a_slow_receiver_share_one_warning_which_ends_by_itself(store):
+@pytest.mark.parametrize("overlap", [None, "allow"])
+def test_jobs_behind_a_slow_receiver_share_one_warning_which_ends_by_itself(store, overlap):
     async def story(site):
         receiver = Receiver(site, takes=15)
         for name in "ab":
-            await receiver.add_job(name)
+            await receiver.add_job(name, overlap=overlap)
         await sleep(5 * MINUTE)
         assert site.events() == []
         await sleep(5 * MINUTE)
@@ -61,7 +63,7 @@ def test_the_warning_follows_its_job_and_each_receiver_has_its_own():
         await site.api("PUT", "/rules/quiet", {"when": {"names": ["muted"]}, "channels": []})
         for name in ("muted", "first", "second"):
             await Receiver(site, f"{name}.example.com", takes=28).add_job(
-                name, schedule={"every": "10s"}
+                name, overlap="allow", schedule={"every": "10s"}
             )
         await sleep(9 * MINUTE)
         assert len(await site.incidents()) == 3
@@ -85,7 +87,7 @@ async def overlap_skip(site):
 async def two_hiccups(site):
     receiver = Receiver(site)
     for name in "ab":
-        await receiver.add_job(name)
+        await receiver.add_job(name, overlap="allow")
     for _ in range(2):
         receiver.takes = 28
         await sleep(2 * MINUTE)
@@ -116,13 +118,38 @@ def test_other_skips_cause_no_warning(events):
 
 
 @pytest.mark.slow
-def test_a_saturated_node_causes_no_second_alert():
+@pytest.mark.parametrize(
+    ("fields", "reason", "warns"),
+    [
+        pytest.param({}, "overlap", False, id="a poll"),
+        pytest.param({"target": DATED}, "overlap", True, id="a poll that sends its time"),
+        pytest.param({"target": DATED, "overlap": "skip"}, "overlap", False, id="on purpose"),
+        pytest.param({"schedule": {"cron": "*/10 * 0-8 * * *"}}, "queue_full", True, id="no poll"),
+    ],
+)
+def test_a_job_that_outlasts_its_interval_warns_if_it_loses_work(fields, reason, warns):
     async def story(site):
-        receivers = [Receiver(site, f"host-{number}.example.com", 8) for number in range(8)]
+        await Receiver(site).add_job("a", **fields)
+        await sleep(11 * MINUTE)
+        assert await count_skips(site, reason) >= 5
+        assert await alerted_components(site) == ({"job"} if warns else set())
+
+    simulate(story, poll_interval="1s", claim_horizon="2s")
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("overlap", "reason", "spread"), [(None, "overlap", 0.5), ("allow", "misfire", 0)]
+)
+def test_a_saturated_node_causes_no_second_alert(overlap, reason, spread):
+    async def story(site):
+        receivers = [
+            Receiver(site, f"host-{n}.example.com", 8 + spread * (n - 4)) for n in range(8)
+        ]
         for number in range(80):
-            await receivers[number % 8].add_job(f"job-{number}")
+            await receivers[number % 8].add_job(f"job-{number}", overlap=overlap)
         await sleep(9 * MINUTE)
-        assert await count_skips(site, "misfire") > 50
+        assert await count_skips(site, reason) > 50
         for receiver in receivers:
             receiver.takes = 0
         await sleep(4 * MINUTE)

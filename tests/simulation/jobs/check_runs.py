@@ -153,6 +153,9 @@ def _check_definition(history, job, run, call, require):
         previous = run.calls[number - 2]
         edited = job.definition.during(previous.ended + 0.2, at - history.claim_horizon)[1:]
         allowed = max(map(_attempts, edited[-1:] or job.definition.during(previous.started, at)))
+        # A trigger can start a waiting retry early, which uses no attempt.
+        triggers = history.done("POST /jobs/{ref}/trigger")
+        allowed += sum(one.ref == job.id and run.started <= one.at <= at for one in triggers)
         require("too many attempts", number <= allowed, at, job, run, f"attempt {number}")
 
 

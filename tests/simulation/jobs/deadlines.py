@@ -93,7 +93,7 @@ class _Limits:
 
 
 def _run_time(definition):
-    """Return how long a run takes if every attempt times out."""
+    """Return how long a run takes if it times out as often as that is retried."""
     target, retry = definition["target"], definition["retry"]
     timeout = seconds((target.get("deferred") or {}).get("deadline") or target.get("timeout"), inf)
     if "command" in target:
@@ -102,7 +102,10 @@ def _run_time(definition):
         min(seconds(retry["initial"]) * retry["factor"] ** number, seconds(retry["max"]))
         for number in range(retry["max_attempts"] - 1)
     )
-    return retry["max_attempts"] * timeout + delays * (1 + retry["jitter"])
+    is_retried = "timeout" in retry["on"] or "deferred" in target or "command" in target
+    # A poll retries one timeout, and a response does not say whether a job is one.
+    timeouts = retry["max_attempts"] if is_retried else min(retry["max_attempts"], 2)
+    return timeouts * timeout + delays * (1 + retry["jitter"])
 
 
 def _is_made_up_for(job, run, time):

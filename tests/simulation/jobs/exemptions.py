@@ -64,6 +64,10 @@ EXEMPTIONS = {
         "SelectedPeriodIn.*",
     ],
     "It marks or repairs job by job: see periods/test_many_jobs.py.": ["POST /undone/*"],
+    "It only chooses the values of other fields: see api/jobs/test_defaults.py.": [
+        "Job*.preset*",
+        "Job*defaults*",
+    ],
     "It takes effect after a day, which is longer than a scenario.": ["Job*.*retention"],
     "It has the effect of a trigger: see api/dependencies/test_failure_handlers.py.": [
         "Job*.on_failure"

@@ -143,8 +143,10 @@ def test_the_runs_of_a_downstream_backfill_are_judged_by_its_request():
     world = World()
 
     async def run():
-        parent = await world.add_job("succeed", schedule=MINUTELY)
-        child = await world.add_job("succeed", schedule=MINUTELY, after=[parent.name])
+        parent = await world.add_job("succeed", schedule=MINUTELY, overlap="allow")
+        child = await world.add_job(
+            "succeed", schedule=MINUTELY, after=[parent.name], overlap="allow"
+        )
         for job, first in ((child, -30), (parent, -90)):
             body = {"from": to_rfc3339(first), "downstream": True}
             await world.send("POST /jobs/{ref}/backfills", job.id, body)

@@ -12,7 +12,9 @@ RETRY = {"max_attempts": 3, "initial": 1, "factor": 1, "jitter": 0, "on": ["5xx"
 
 
 async def add_job(world, **fields):
-    return await world.add_job("fail slowly", schedule={"every": "1h"}, retry=RETRY, **fields)
+    return await world.add_job(
+        "fail slowly", schedule={"every": "1h"}, retry=RETRY, overlap="allow", **fields
+    )
 
 
 async def trigger_twice(world, job):
@@ -75,6 +77,7 @@ def test_retries_that_are_claimed_but_not_yet_due_take_turns_too():
             "fail slowly",
             schedule={"every": "1h"},
             retry=RETRY | {"initial": 60},
+            overlap="allow",
             target={"timeout": 10},
         )
         for _ in range(2):

@@ -50,7 +50,7 @@ async def test_a_rule_does_not_pause_a_resumed_job_for_an_old_failure(world):
 
 @scenario("unreported: lost period")
 async def test_a_one_off_job_keeps_its_deadline_when_it_is_edited(world):
-    job = await world.add_job("busy", schedule=once(1), target={"timeout": 1})
+    job = await world.add_job("busy", schedule=once(1), target={"timeout": 1}, retry={"initial": 1})
     await asyncio.sleep(2)
     await world.send("PATCH /jobs/{ref}", job.id, {"description": "Edited"})
     await world.send("POST /executions/{ref}/cancel", job.calls[0].execution)
@@ -61,7 +61,7 @@ async def test_a_one_off_job_keeps_its_deadline_when_it_is_edited(world):
 @scenario("unscheduled run is called")
 async def test_a_backlog_loses_the_periods_that_a_new_schedule_lacks(world):
     await world.send("PUT /pools/{name}", "db", {"concurrency": 0})
-    job = await world.add_job("succeed", schedule={"cron": "* * * * *"}, pool="db")
+    job = await world.add_job("succeed", schedule={"cron": "* * * * *"}, pool="db", overlap="allow")
     await asyncio.sleep(125)
     await world.send("PATCH /jobs/{ref}", job.id, {"schedule": {"cron": "*/2 * * * *"}})
     await world.send("PUT /pools/{name}", "db", {"concurrency": 1})

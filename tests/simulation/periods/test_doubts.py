@@ -40,7 +40,7 @@ async def test_a_timeout_of_a_tracked_job_needs_a_check_and_stays_open(site):
 
 @story
 async def test_an_earlier_attempt_counts_whatever_the_job_retries(site):
-    await add_impatient_job(site, **DATED, retry={"max_attempts": 2})
+    await add_impatient_job(site, **DATED, retry={"max_attempts": 2, "on": ["timeout", "5xx"]})
     await fail(site, "bill", 12)
     assert len(site.received) == 2
     await assert_needs_check(site, "may have worked")

@@ -115,8 +115,13 @@ async def test_a_trigger_leaves_a_persons_skip_alone(site):
 
 @pytest.mark.parametrize(
     ("fields", "request_body", "warns"),
-    [(TRACKED, {}, True), (ONCE, {"body": {"amount": 1}}, True), ({}, {}, False)],
-    ids=["tracked", "other-body", "reminder"],
+    [
+        ({}, {}, True),
+        (TRACKED, {}, True),
+        (ONCE, {"body": {"amount": 1}}, True),
+        ({"track": "latest"}, {}, False),
+    ],
+    ids=["plain", "tracked", "other-body", "reminder"],
 )
 @story
 async def test_any_other_job_runs_again_and_a_tracked_one_warns(site, fields, request_body, warns):

@@ -127,11 +127,11 @@ async def test_deleting_a_failed_refund_says_what_is_forgotten(site):
 @pytest.mark.slow
 @pytest.mark.parametrize(
     "fields",
-    [{}, {"track": "latest", **ONCE}, {"after": ["bill"]}],
-    ids=["plain", "latest", "child"],
+    [{"track": "latest"} | fields for fields in ({}, ONCE, {"after": ["bill"]})],
+    ids=["plain", "once", "child"],
 )
 @story
-async def test_another_one_off_job_is_not_listed_and_its_alert_says_how_to_run_it(site, fields):
+async def test_an_untracked_one_off_is_not_listed_and_its_alert_says_how_to_run_it(site, fields):
     await site.add_job("bill", "0 2 * * *", **EVERY)
     await site.visit("01-12T02:00")
     await fail_refund(site, **fields)
@@ -147,7 +147,7 @@ async def test_another_one_off_job_is_not_listed_and_its_alert_says_how_to_run_i
 @story
 async def test_a_failure_from_before_the_tracking_is_not_listed(site):
     """That is how an earlier version has left the failures of tracked one-off jobs."""
-    await fail_refund(site)
+    await fail_refund(site, track="latest")
     await site.edit("refund", **EVERY)
     await site.world.review_pauses()
     await site.edit("refund", schedule=once_at(LATER))
@@ -189,13 +189,14 @@ async def test_the_retry_of_an_incident_treats_a_refund_like_a_recurring_job(
 async def test_a_change_that_revives_a_cancelled_refund_warns(site, change, revives):
     await site.add_job("refund", schedule=once_at(DUE), **ONCE)
     job = site.definition("refund", schedule=once_at(DUE), **ONCE)
+    edited = job | {"target": job["target"] | {"body": {"amount": 2}}}
     await site.act("/jobs/refund/cancel")
     if change.startswith("patch"):
         await site.edit("refund", **({"schedule": once_at(DUE)} if revives else {"tags": ["a"]}))
     elif change == "batch":
-        await site.act("/jobs:batch", {"jobs": [job | {"tags": ["a"]}]}, "PUT")
+        await site.act("/jobs:batch", {"jobs": [edited]}, "PUT")
     else:
-        await site.act("/jobs/refund", job | ({} if change == "put" else {"tags": ["a"]}), "PUT")
+        await site.act("/jobs/refund", job | {"tags": ["a"]} if change == "put" else edited, "PUT")
     warns = "was cancelled, and now runs at 2027-01-12T10:00" in (site.warning or "")
     await site.visit(DUE)
     assert (len(site.received), warns) == (revives, revives)
@@ -203,7 +204,7 @@ async def test_a_change_that_revives_a_cancelled_refund_warns(site, change, revi
 
 @story
 async def test_a_batch_gives_three_warnings_and_names_the_other_jobs(site):
-    jobs = [site.definition(name, schedule=once_at(DUE), tags=["new"]) for name in "abcd"]
+    jobs = [site.definition(name, schedule=once_at(DUE), target={"log": "new"}) for name in "abcd"]
     for name in "abcd":
         await site.add_job(name, schedule=once_at(DUE))
         await site.act(f"/jobs/{name}/cancel")

@@ -100,7 +100,7 @@ async def test_a_trigger_is_told_when_a_waiting_run_will_call(site, waits_for):
         await site.post("/pools/bank/pause")
     site.unreachable.add("pay")
     await site.visit("01-12T01:00")
-    when = "again at 2027-01-12T01:20" if waits_for == "retry" else "when the pool bank has room"
+    when = "again by 2027-01-12T01:20" if waits_for == "retry" else "when the pool bank has room"
     assert when in await ask(site, *TRIGGER)
     assert await ask(site, "POST", "/jobs/pay/trigger", {"body": {"customer": 7}}) is None
     await site.trigger("pay")
@@ -156,7 +156,9 @@ async def test_a_refund_that_may_be_paid_asks_on_every_path(site, status):
 @story
 async def test_calling_off_warns_only_of_the_call_for_the_present_time(site, method, path):
     for name in ("reused", "reminder"):
-        await site.add_job(name, schedule=once_at(DUE), **(ONCE if name == "reused" else {}))
+        await site.add_job(
+            name, schedule=once_at(DUE), **(ONCE if name == "reused" else {"track": "latest"})
+        )
     await pay_refund(site, **ONCE)
     await site.edit("reused", schedule=once_at("02-12T10:00"))
     for name in ("pay", "reused", "reminder"):

@@ -13,7 +13,7 @@ from tests.simulation.periods.world import STEP
 @story
 async def test_sixty_triggers_in_one_millisecond_run_the_child_sixty_times(site, way):
     await site.add_job("build")
-    await site.add_job("deploy", after=["build"])
+    await site.add_job("deploy", after=["build"], overlap="allow")
     path = "/jobs/build/trigger" if way == "trigger" else await site.add_hook("build")
     await asyncio.gather(*(site.post(path) for _ in range(60)))
     await asyncio.sleep(STEP)

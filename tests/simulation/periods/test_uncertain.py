@@ -117,7 +117,7 @@ async def test_a_downstream_backfill_reports_the_uncertain_periods_of_a_child(si
 @pytest.mark.parametrize("options", [{}, REPEAT, {"all": True}])
 @story
 async def test_a_running_backfill_leaves_out_a_call_that_came_after_its_request(site, options):
-    await site.add_job("pay", NIGHTLY, **ONCE)
+    await site.add_job("pay", NIGHTLY, **ONCE, overlap="allow")
     site.slow.add("pay")
     await site.post("/jobs/pay/backfills", {"from": "2027-01-10", **options})
     await asyncio.sleep(5)

@@ -186,9 +186,9 @@ async def test_a_rule_loses_times_and_a_person_skips_them(site):
 
 
 @pytest.mark.slow(except_for=["fields0-1"])
-@pytest.mark.parametrize(("fields", "listed"), [({}, 1), ({"track": "latest"}, 0), (None, 0)])
+@pytest.mark.parametrize(("fields", "listed"), [({}, 1), ({"track": "latest"}, 0), (None, 1)])
 @story
-async def test_a_failed_deploy_is_listed_only_behind_a_tracked_trigger_url(site, fields, listed):
+async def test_a_failed_deploy_is_listed_unless_only_the_latest_counts(site, fields, listed):
     await site.add_job("deploy", **fields or {})
     if fields is not None:
         await site.add_hook("deploy")

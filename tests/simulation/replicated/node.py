@@ -111,6 +111,9 @@ class Node(Process):
     def prepare(self, claim: Claim, at: Millis) -> None:
         """Nothing."""
 
+    def has_sent(self, claim: Claim) -> bool:
+        return True
+
     def begin(self, claim: Claim, ended: CallCallback, prepared: object = None) -> None:
         """Each call has a task."""
 

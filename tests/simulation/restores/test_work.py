@@ -60,7 +60,7 @@ async def test_a_one_off_job_of_the_lost_time_is_not_repeated_by_default(site):
     lost, held = ({"at": rfc3339(at(time))} for time in ("01-13T09:00", "01-14T13:00"))
     await site.add_job("refund", schedule=lost)
     await site.add_job("warm-cache", schedule=lost, track="latest")
-    await site.add_job("remind", schedule=held)
+    await site.add_job("remind", schedule=held, track="latest")
     await site.restore("01-14T12:00")
     await site.stay_held("01-14T14:00")
     assert await site.preview() == {"refund": 1, "warm-cache": 0, "remind": 0}
@@ -236,10 +236,10 @@ async def test_the_preview_lists_the_runs_that_may_have_been_cancelled(site, sto
     await site.restore("01-14T12:00")
     preview = await site.require("GET", "/restore/release")
     assert [(job["name"], job["first"][5:16], job["runs"]) for job in preview["upcoming"]] == [
+        ("reminder", "01-14T13:00", 1),
         ("pay", "01-15T01:00", 2),
         ("resumes", "01-15T02:00", 1),
         ("refund", "01-15T11:00", 1),
-        ("reminder", "01-14T13:00", 1),
     ]
     for lost in ("Cancellations", "moves", "skips", "marks", "passwords", "second factors"):
         assert lost in preview["notice"]

@@ -5,7 +5,7 @@ from tests.support.build import MINUTE, NOW, SECOND, job
 from tocsin.domain.executions.model import Reason, State
 
 
-async def test_only_recent_misfires_are_listed_by_job_and_minute(store):
+async def test_only_recent_skips_are_listed_by_job_and_minute(store):
     slow, start = job("slow"), NOW - NOW % MINUTE - 5 * MINUTE
 
     def skip(second, reason=Reason.MISFIRE):
@@ -17,8 +17,9 @@ async def test_only_recent_misfires_are_listed_by_job_and_minute(store):
     assert await store.list_drops((), since=start, now=NOW) == {}
     drops = await store.list_drops([slow.id], since=start, now=NOW)
     assert sorted(drops[slow.id]) == [
-        (start, start + 30 * SECOND),
-        (start + 60 * SECOND, start + 70 * SECOND),
+        (start, start + 30 * SECOND, False),
+        (start + 60 * SECOND, start + 70 * SECOND, False),
+        (start + 120 * SECOND, start + 130 * SECOND, True),
     ]
 
 

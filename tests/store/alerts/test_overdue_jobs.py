@@ -3,7 +3,7 @@
 import pytest
 
 from tests.support.alerts.job_alerts import ONE_ATTEMPT, lab, store_kind  # noqa: F401  # fixtures
-from tests.support.build import DAY, HOUR, MINUTE, SECOND
+from tests.support.build import DAY, HOUR, IMPATIENT, MINUTE, SECOND
 from tocsin.domain.instant import format_instant
 from tocsin.engine.maintenance.late_and_long_runs import OverrunDetector
 
@@ -15,7 +15,7 @@ SWEEP = 30 * SECOND
 @pytest.mark.common_sql
 @pytest.mark.slow
 async def test_a_run_that_waits_for_a_late_retry_is_reported_although_later_runs_succeed(lab):
-    await lab.job("often", "1m")
+    await lab.job("often", "1m", **IMPATIENT)
     await lab.run(1, 503, step=MINUTE, retry_after=HOUR)
     await lab.run(6, step=MINUTE)
     assert await lab.down() == {}
@@ -31,7 +31,7 @@ async def test_a_run_that_waits_for_a_late_retry_is_reported_although_later_runs
 @pytest.mark.common_sql
 async def test_overdue_retries_reach_a_threshold_but_pause_no_job(lab):
     await lab.put("rules/tolerant", failures=3, pause_after=2)
-    await lab.job("often", "1m")
+    await lab.job("often", "1m", **IMPATIENT)
     await lab.run(9, 429, step=MINUTE, retry_after=HOUR)
     assert await lab.down() == {}
     await lab.run(2, 429, step=MINUTE, retry_after=HOUR)
@@ -118,7 +118,7 @@ async def test_a_run_that_a_user_skips_or_postpones_is_not_missed(lab):
 
 
 async def test_after_a_manual_close_only_the_next_overdue_period_alerts(lab):
-    await lab.job("sync", "20m")
+    await lab.job("sync", "20m", **IMPATIENT)
     await lab.run(1, 503, step=20 * MINUTE, retry_after=HOUR)
     await lab.wait(7 * MINUTE)
     await lab.post("incidents/1/close")
@@ -220,7 +220,8 @@ async def test_the_share_of_skipped_runs_is_optional_and_validated(lab):
 )
 async def test_only_periods_that_a_new_schedule_keeps_can_be_missed(lab, overlap, cron, troubles):
     await lab.put("pools/db", concurrency=0, max_wait="10m")
-    await lab.api.create(name="sync", schedule={"cron": "* * * * *"}, pool="db", overlap=overlap)
+    fields = IMPATIENT | {"pool": "db", "overlap": overlap}
+    await lab.api.create(name="sync", schedule={"cron": "* * * * *"}, **fields)
     await lab.run(2, step=MINUTE)
     await lab.wait(MINUTE)  # No node has planned the third fire time yet.
     await lab.api.ask("PATCH", "/api/v1/jobs/sync", json={"schedule": {"cron": cron}})
@@ -231,7 +232,7 @@ async def test_only_periods_that_a_new_schedule_keeps_can_be_missed(lab, overlap
 
 @pytest.mark.slow
 async def test_a_queue_of_triggers_alerts_only_when_it_stops_moving(lab):
-    await lab.api.create(name="busy", schedule=None, overlap="queue")
+    await lab.api.create(name="busy", schedule=None, **IMPATIENT | {"overlap": "queue"})
     for _ in range(25):
         await lab.api.ask("POST", "/api/v1/jobs/busy/trigger", status=202)
     for _ in range(10):

@@ -4,7 +4,7 @@ import pytest
 
 from tests.support import build
 from tests.support.alerts.job_alerts import ONE_ATTEMPT, lab, store_kind  # noqa: F401  # fixtures
-from tests.support.build import HOUR, MINUTE, SECOND
+from tests.support.build import HOUR, IMPATIENT, MINUTE, SECOND
 
 # ruff: noqa: F811  # the fixtures
 
@@ -19,7 +19,7 @@ async def retry(lab, claim, status=200):
 @pytest.mark.common_sql
 @pytest.mark.slow(except_for=["sqlite"])
 async def test_an_older_run_does_not_recover_a_newer_failure(lab):
-    await lab.job("sync", retry=ONE_ATTEMPT, target=SLOW)
+    await lab.job("sync", retry=ONE_ATTEMPT, target=SLOW, overlap="allow")
     (slow,) = await lab.claim_after()
     older, newer = await lab.run(2, 500)
     await lab.end(slow)
@@ -32,7 +32,7 @@ async def test_an_older_run_does_not_recover_a_newer_failure(lab):
 
 @pytest.mark.parametrize(("failed", "down"), [(0, {}), (1, {"sync": "failed"})])
 async def test_results_that_are_stored_together_follow_the_same_rule(lab, failed, down):
-    await lab.job("sync", retry=ONE_ATTEMPT, target=SLOW)
+    await lab.job("sync", retry=ONE_ATTEMPT, target=SLOW, overlap="allow")
     claims = [*await lab.claim_after(), *await lab.claim_after()]
     now = lab.api.clock.now
     await lab.api.record(build.fail(claims[failed], now), build.succeed(claims[1 - failed], now))
@@ -43,7 +43,7 @@ async def test_results_that_are_stored_together_follow_the_same_rule(lab, failed
 @pytest.mark.common_sql
 @pytest.mark.parametrize("loss", ["misfire", "cancelled"])
 async def test_a_retry_of_an_earlier_period_does_not_recover_a_missed_one(lab, loss):
-    await lab.job("sync", "1h", retry=ONE_ATTEMPT, misfire={"policy": "skip"})
+    await lab.job("sync", "1h", **IMPATIENT | {"retry": ONE_ATTEMPT}, misfire={"policy": "skip"})
     (old,) = await lab.run(1, 500, step=HOUR)
     await lab.run(1, step=HOUR)
     for claim in await lab.claim_after(HOUR + 2 * MINUTE * (loss == "misfire")):
@@ -59,7 +59,7 @@ async def test_a_retry_of_an_earlier_period_does_not_recover_a_missed_one(lab, l
 
 
 async def test_a_recovery_follows_when_the_overdue_run_is_cancelled(lab):
-    await lab.job("sync")
+    await lab.job("sync", **IMPATIENT)
     (stuck,) = await lab.run(1, 503, retry_after=HOUR)
     await lab.run(2)
     assert await lab.troubles() == {"sync": "failed"}

@@ -29,7 +29,13 @@ async def jobs(store, monkeypatch):
     )
     misfire = {"policy": "all", "max": 500}
     await service.put(
-        "busy", {"schedule": {"every": "1s"}, "target": {"log": "x"}, "misfire": misfire}
+        "busy",
+        {
+            "schedule": {"every": "1s"},
+            "target": {"log": "x"},
+            "misfire": misfire,
+            "overlap": "allow",
+        },
     )
     now = LATER
     await drive.join(store, now=now)

@@ -44,7 +44,7 @@ async def test_an_ordinary_success_writes_no_further_row(api):
 async def test_the_list_has_pages_and_loses_a_deleted_job(api):
     for name in "ab":
         await api.create(name=name, **HOURLY)
-    once = {"schedule": {"at": format_instant(api.clock.now + HOUR)}, "track": None}
+    once = {"schedule": {"at": format_instant(api.clock.now + HOUR)}, "track": "latest"}
     await api.create(name="reminder", **HOURLY | once)
     await run(api, 2)
     first = await api.get(UNDONE, limit=3)
@@ -86,7 +86,7 @@ async def test_entries_outlast_retention_and_then_become_a_count(api, monkeypatc
 
 
 async def test_two_runs_of_one_period_that_fail_at_once_list_it(api):
-    await api.create(name="pay", **HOURLY)
+    await api.create(name="pay", overlap="allow", **HOURLY)
     await run(api, ok=True)
     period = format_instant(api.clock.now)
     for _ in range(2):

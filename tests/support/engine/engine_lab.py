@@ -84,6 +84,8 @@ class HandCaller:
         self.aborted: list[str] = []
         self.prepared: list[object] = []
         self.may_send = True
+        self.sends = True
+        """Whether a call with a task has got as far as sending its request."""
         self._express = express
         self._clock = clock
         self._ends: dict[str, CallCallback] = {}
@@ -95,6 +97,9 @@ class HandCaller:
 
     def prepare(self, claim: Claim, at: Millis) -> object:
         return claim, at
+
+    def has_sent(self, claim: Claim) -> bool:
+        return self.sends
 
     def begin(
         self, claim: Claim, ended: CallCallback, prepared: object = None

@@ -70,6 +70,10 @@ class _Clock:
         return EPOCH * 1_000 + int(now() * 1_000 + 1e-4) + self.skipped
 
 
+class NoConnection(Exception):
+    """Raised by a receiver whose host drops packets."""
+
+
 class _HttpClient:
     handshakes = SimpleNamespace(full=0, resumed=0)
     preconnector = SimpleNamespace(opened=0, expect=lambda _: None, forecast=lambda _: None)
@@ -88,14 +92,17 @@ class _HttpClient:
         headers = dict(line.lower().split(": ", 1) for line in request.raw_headers.splitlines())
         headers |= request.headers
         status = retry_after = kind = error = None
-        text = ()
+        text, is_sent = (), True
+        request.may_send()  # A real client asks this just before it writes.
         try:
             async with asyncio.timeout(request.timeout):
                 status, retry_after, *text = await self._respond(request.url, headers, request.body)
         except TimeoutError:
             kind = error = "timeout"
+        except NoConnection:
+            kind, error, is_sent = "timeout", "no connection within 10s", False
         except ConnectionRefusedError:
-            kind, error = "connection", "app.example.com:443: connection refused"
+            kind, error, is_sent = "connection", "app.example.com:443: connection refused", False
         return HttpOutcome(
             status=status,
             content_type=None,
@@ -105,7 +112,7 @@ class _HttpClient:
             truncated=False,
             error_kind=kind,
             error=error,
-            request_written=kind != "connection",
+            request_written=is_sent,
             timings=Timings(),
             total_ms=1_000 * (now() - started),
         )

@@ -53,7 +53,10 @@ def test_an_unreadable_parent_changes_nothing():
 @pytest.mark.parametrize("standby", [False, True])
 def test_only_a_standby_keeps_its_times_when_its_monitor_loses_them(standby):
     follower = Follower(child(replace(STANDBY, standby=standby), LOAD), 0, has_children=False)
-    assert follow_edit(follower, InheritedFields("feed", None)).schedule.is_on_demand is not standby
+    assert (
+        follow_edit(follower, InheritedFields("feed", None, allows_poll=True)).schedule.is_on_demand
+        is not standby
+    )
 
 
 @pytest.mark.parametrize(

@@ -885,7 +885,7 @@ def test_unstarted_claims_are_released_wherever_they_wait() -> None:
     play(story)
 
 
-def test_calls_that_outlast_the_grace_end_as_lost() -> None:
+def test_calls_that_outlast_the_grace_end_as_timeouts() -> None:
     async def story() -> None:
         bench = Bench(follows=True)
         bench.begin()
@@ -901,9 +901,9 @@ def test_calls_that_outlast_the_grace_end_as_lost() -> None:
         results = {result.id: result for result in bench.results}
         assert results[quick.execution.id].state is State.SUCCEEDED
         assert results[slow.execution.id].state is State.PENDING
-        assert kinds(results[slow.execution.id]) == [ErrorKind.LOST]
-        lost = results[once.execution.id]
-        assert (lost.state, lost.reason) == (State.FAILED, Reason.LOST)
+        assert kinds(results[slow.execution.id]) == [ErrorKind.TIMEOUT]
+        ended = results[once.execution.id]
+        assert (ended.state, kinds(ended)) == (State.FAILED, [ErrorKind.TIMEOUT])
         assert sorted(bench.caller.aborted) == sorted(ids([slow, once]))
         bench.dispatcher.drop_claims(results)
         assert bench.empty
@@ -911,9 +911,10 @@ def test_calls_that_outlast_the_grace_end_as_lost() -> None:
     play(story)
 
 
-def test_a_call_that_outlasts_a_shutdown_counts_even_if_the_clock_was_set_back():
+def test_an_unsent_call_that_outlasts_a_shutdown_is_lost_even_if_the_clock_was_set_back():
     async def story():
         bench = Bench()
+        bench.caller.sends = bench.caller._express = False
         bench.begin()
         await bench.hold(claim(JOB))
         bench.clock.wall -= 60_000

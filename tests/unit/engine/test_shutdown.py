@@ -78,8 +78,8 @@ def test_calls_may_last_for_the_grace_or_until_a_second_after_the_drain(grace, d
             await node.stop(drain and (lambda: asyncio.sleep(drain)))
             assert node.caller.aborted == ids([late])
             assert (await drive.stored(node.store, in_time)).state is State.SUCCEEDED
-            lost = await drive.stored(node.store, late)
-            assert (lost.state, kinds(lost)) == (State.PENDING, [ErrorKind.LOST])
+            cut_off = await drive.stored(node.store, late)
+            assert (cut_off.state, kinds(cut_off)) == (State.PENDING, [ErrorKind.TIMEOUT])
 
     play(story)
 

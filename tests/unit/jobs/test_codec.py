@@ -128,6 +128,7 @@ def test_a_definition_has_the_shape_of_the_api() -> None:
 def test_every_field_of_a_definition_is_written() -> None:
     full = spec(
         pool="db",
+        defaults=("overlap",),
         notify_output=("mail",),
         expect=("rows>=1",),
         usual=("rows",),

@@ -274,7 +274,6 @@ def test_defaults_are_shown_in_readable_units() -> None:
     assert shown["retention"] == "30d"
     assert shown["max_response"] == "1048576 (1 MiB)"
     assert shown["demo"] == "false"
-    assert shown["default_retry_factor"] == "2"
     assert shown["log_file"] == ""
     for setting in settings_catalogue():
         if setting.default:  # what is shown can be typed

@@ -24,6 +24,7 @@ from tocsin.domain.dependencies.pairing import LinkedParent
 from tocsin.domain.executions.model import Reason, State, TriggerKind
 from tocsin.domain.executions.run_context import RunContext, update_context
 from tocsin.domain.executions.since_windows import find_window, window_includes
+from tocsin.domain.formats import FORMAT
 from tocsin.domain.jobs.model import DeliveryMode, Job, JobStatus, Track
 from tocsin.domain.monitors.state import MonitorState
 from tocsin.domain.periods.doubts import add_doubts
@@ -175,6 +176,8 @@ def monitor(schedule=DAILY, name="cam", **values):
 class Facts(PeriodReader):
     """Reads some records. ``job`` is the subject of the first."""
 
+    format = FORMAT
+
     def __init__(self, *records, now=NOW, upgraded_at=0, outages=(), deadlines_apply=True):
         self.now, self.job = now, records[0].subject
         self._records = {record.subject.id: record for record in records}
@@ -294,6 +297,9 @@ class Facts(PeriodReader):
     def load_monitor_record(self, parent, first, last):
         record = self._records[parent.id]
         return MonitorRecord(record.results, record.complete_since)
+
+    def has_format(self, number):
+        return number <= self.format
 
     def upgraded_at(self):
         return self._upgraded_at

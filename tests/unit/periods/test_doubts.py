@@ -82,9 +82,10 @@ def test_a_run_can_have_worked_if_it_succeeded_or_a_call_has_no_result(run, work
         (job(DAILY, ran("timed_out"), **EVERY, **CANCELLED), None),
         (job(DAILY, ran("timed_out"), marks=marked("skipped"), **EVERY), None),
         (job(POLLS, ran("timed_out"), has_url=True), "REPEATABLE_CALL"),
-        (job(ONCE, ran("timed_out")), None),
+        (job(ONCE, ran("timed_out")), "CALL"),
+        (job(ONCE, ran("timed_out"), **LATEST), None),
         (job(ONCE, ran("timed_out"), **EVERY), "CALL"),
-        (job(ONCE, ran("timed_out"), entries=keys(T)), "REPEATABLE_CALL"),
+        (job(ONCE, ran("timed_out"), entries=keys(T), **LATEST), "REPEATABLE_CALL"),
     ],
 )
 def test_a_periods_own_call_without_a_result_is_a_doubt(record, kind):

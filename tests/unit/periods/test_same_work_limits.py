@@ -149,7 +149,7 @@ NEXT_CALL, RETRYING = build.at(TOMORROW + HOUR), ran("pending", attempts=(failed
         (strict(DAILY, PAID), FRIDAYS, FRIDAY, None),
         (strict(ONCE, PAID), FRIDAYS, FRIDAY, T),
         (job(ONCE, PAID, **EVERY), FRIDAYS, FRIDAY, T),
-        (job(ONCE, PAID), FRIDAYS, FRIDAY, None),
+        (job(ONCE, PAID, **LATEST), FRIDAYS, FRIDAY, None),
         (strict(DAILY, PAID), build.at(NOON), NOON, T),
         (strict(DAILY, PAID), build.at(TOMORROW), TOMORROW, None),
         (strict(ON_DEMAND, triggered("succeeded")), build.at(NOON), NOON, C),

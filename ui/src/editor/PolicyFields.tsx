@@ -2,10 +2,10 @@ import { NativeSelect, TagsInput, Textarea, TextInput } from "@mantine/core";
 import { useQuery } from "@tanstack/react-query";
 import type { JobOut } from "../api/schema";
 import { DurationInput } from "../forms/DurationInput";
-import { errorsAt, type JobForm, overlapOf, trackOf, usualRetries } from "../lib/form";
+import { errorsAt, type JobForm } from "../lib/form";
 import { jsonProblem } from "../lib/json";
 import { describeTracking, POLICY_HELP } from "../lib/labels";
-import { SERVER_DEFAULT } from "../lib/retryConditions";
+import { capitalize } from "../lib/text";
 import { trackQuery } from "../periods/queries";
 import { PoolInput } from "../pools/PoolInput";
 import { TARGETS } from "../targets";
@@ -36,11 +36,12 @@ interface Props {
   errors: Errors;
 }
 
-export function retrySummary(form: JobForm): string {
-  const { retry, target } = form;
-  const attempts = retry.max_attempts.trim() || usualRetries(form).max_attempts;
+export function retrySummary({ retry, target }: JobForm): string {
+  const attempts = retry.max_attempts.trim();
   if (attempts === "1" || retry.on?.length === 0) return "Off";
-  return TARGETS[target.kind].whyNoRetries?.(retry.on) ?? `Up to ${attempts} attempts`;
+  const unnumbered = Object.values(retry).some(Boolean) ? "Custom" : "Default";
+  const summary = attempts ? `Up to ${attempts} attempts` : unnumbered;
+  return TARGETS[target.kind].whyNoRetries?.(retry.on) ?? summary;
 }
 
 const OVERLAP_WORDS: Record<string, string> = {
@@ -55,15 +56,22 @@ const MISFIRE_WORDS: Record<string, string> = {
   skip: "missed runs are skipped",
 };
 
-export function policySummary(form: JobForm): string {
-  const [overlap, misfire] = [overlapOf(form), form.misfire.policy || "latest"];
-  const parts = [OVERLAP_WORDS[overlap] ?? overlap, MISFIRE_WORDS[misfire] ?? misfire];
-  if (form.delivery === "at_most_once") parts.push("at most once");
-  return parts.join(" · ");
+export function policySummary({ overlap, misfire, delivery }: JobForm): string {
+  const parts = [
+    OVERLAP_WORDS[overlap] ?? overlap,
+    MISFIRE_WORDS[misfire.policy] ?? misfire.policy,
+    delivery === "at_most_once" && "at most once",
+  ];
+  return capitalize(parts.filter(Boolean).join(" · ")) || "Default";
 }
 
 /** `helpOnce` is for a one-off job. */
 const IMPORTANCE: Record<Importance, { label: string; help: string; helpOnce: string }> = {
+  automatic: {
+    label: "Let Tocsin decide",
+    help: "Failed runs are listed as undone work if the job's definition shows that each one matters, as for a monthly job.",
+    helpOnce: POLICY_HELP.trackOnce.every,
+  },
   latest: {
     label: "Only the latest run matters",
     help: "The next success makes up for a failure, as for a poll or a backup. Failed runs are not listed as undone work, and if the next run is soon, the alert waits for it.",
@@ -81,18 +89,22 @@ const IMPORTANCE: Record<Importance, { label: string; help: string; helpOnce: st
   },
 };
 
-/** One question that sets tracking, overlap, the delivery guarantee and retries. */
+/**
+ * One question that sets tracking and the delivery guarantee. `stored` is the saved job, as long as
+ * the form has its schedule.
+ */
 export function ImportanceField({
   form,
   set,
   stored,
 }: Omit<Props, "errors"> & { stored: JobOut | null }) {
   const implied = useQuery(trackQuery(stored)).data?.default_track;
-  const answer = importanceOf(form, implied);
+  const answer = importanceOf(form);
   const isOnce = form.schedule.kind === "at";
-  const listing = describeTracking(isOnce, trackOf(form), implied);
+  const listing = describeTracking(form.schedule.kind, form.track, implied);
+  // For a saved job, the server has said what it decides.
   const describe = (chosen: Importance) =>
-    isOnce && !trackOf(form) ? listing : IMPORTANCE[chosen][isOnce ? "helpOnce" : "help"];
+    (chosen === "automatic" && listing) || IMPORTANCE[chosen][isOnce ? "helpOnce" : "help"];
   const custom = `The settings under “More options” apply. ${listing}`;
   return (
     <NativeSelect
@@ -111,14 +123,13 @@ export function ImportanceField({
 
 export function RetryFields({ form, set, errors }: Props) {
   const change = (part: Partial<JobForm["retry"]>) => set({ retry: { ...form.retry, ...part } });
-  const usual = usualRetries(form);
   return (
     <div className="fields">
       <TextInput
         style={{ gridColumn: "span 4" }}
         label="Maximum attempts"
         description="Including the first; 1 disables retries."
-        placeholder={usual.max_attempts}
+        placeholder="Default"
         inputMode="numeric"
         value={form.retry.max_attempts}
         error={errorsAt(errors, "retry.max_attempts")}
@@ -128,7 +139,7 @@ export function RetryFields({ form, set, errors }: Props) {
         style={{ gridColumn: "span 4" }}
         label="Initial delay"
         description="Before the second attempt."
-        placeholder={usual.initial}
+        placeholder="Default"
         value={form.retry.initial}
         error={errorsAt(errors, "retry.initial")}
         onChange={(event) => change({ initial: event.currentTarget.value })}
@@ -137,7 +148,7 @@ export function RetryFields({ form, set, errors }: Props) {
         style={{ gridColumn: "span 4" }}
         label="Backoff factor"
         description="Multiplies each delay."
-        placeholder="2"
+        placeholder="Default"
         inputMode="decimal"
         value={form.retry.factor}
         error={errorsAt(errors, "retry.factor")}
@@ -147,7 +158,7 @@ export function RetryFields({ form, set, errors }: Props) {
         style={{ gridColumn: "span 4" }}
         label="Maximum delay"
         description="Upper limit for any delay."
-        placeholder="5m"
+        placeholder="Default"
         value={form.retry.max}
         error={errorsAt(errors, "retry.max")}
         onChange={(event) => change({ max: event.currentTarget.value })}
@@ -156,7 +167,7 @@ export function RetryFields({ form, set, errors }: Props) {
         style={{ gridColumn: "span 4" }}
         label="Retry jitter"
         description="0.1 varies delays by ±10%."
-        placeholder="0.1"
+        placeholder="Default"
         inputMode="decimal"
         value={form.retry.jitter}
         error={errorsAt(errors, "retry.jitter")}
@@ -165,18 +176,12 @@ export function RetryFields({ form, set, errors }: Props) {
       <TagsInput
         style={{ gridColumn: "span 12" }}
         label="Retry on"
-        description="Error types and status codes."
-        placeholder={
-          form.retry.on === null
-            ? SERVER_DEFAULT.join(", ")
-            : form.retry.on.length
-              ? ""
-              : "No retries"
-        }
+        description="Error types and status codes, such as 503 or 500-503. They replace the default list."
+        placeholder={form.retry.on === null ? "Default" : form.retry.on.length ? "" : "No retries"}
         data={RETRY_ON}
         value={form.retry.on ?? []}
         error={errorsAt(errors, "retry.on")}
-        onChange={(on) => change({ on })}
+        onChange={(on) => change({ on: on.length ? on : null })}
       />
       {!TARGETS[form.target.kind].ignoresStatusCodes && (
         <TagsInput
@@ -200,17 +205,20 @@ export function PolicyFields({ form, set, errors }: Props) {
       <NativeSelect
         style={{ gridColumn: "span 6" }}
         label="Overlap policy"
-        description={POLICY_HELP.overlap[overlapOf(form) as "allow"]}
+        description={
+          POLICY_HELP.overlap[form.overlap as "allow"] ?? "Scheduled runs do not overlap."
+        }
         data={withCurrentValue(
           [
+            { value: "", label: "Default" },
             { value: "allow", label: "Allow" },
             { value: "skip", label: "Skip" },
             { value: "queue", label: "Queue" },
             { value: "replace", label: "Replace" },
           ],
-          overlapOf(form),
+          form.overlap,
         )}
-        value={overlapOf(form)}
+        value={form.overlap}
         error={errorsAt(errors, "overlap")}
         onChange={(event) => set({ overlap: event.currentTarget.value })}
       />
@@ -220,13 +228,14 @@ export function PolicyFields({ form, set, errors }: Props) {
         description={POLICY_HELP.misfire[(form.misfire.policy || "latest") as "latest"]}
         data={withCurrentValue(
           [
-            { value: "latest", label: "Latest (default)" },
+            { value: "", label: "Default" },
+            { value: "latest", label: "Latest" },
             { value: "all", label: "All" },
             { value: "skip", label: "Skip" },
           ],
-          form.misfire.policy || "latest",
+          form.misfire.policy,
         )}
-        value={form.misfire.policy || "latest"}
+        value={form.misfire.policy}
         error={errorsAt(errors, "misfire.policy")}
         onChange={(event) =>
           set({ misfire: { ...form.misfire, policy: event.currentTarget.value } })
@@ -279,9 +288,9 @@ export function PolicyFields({ form, set, errors }: Props) {
             { value: "latest", label: "None" },
             { value: "", label: "As the definition implies" },
           ],
-          trackOf(form),
+          form.track,
         )}
-        value={trackOf(form)}
+        value={form.track}
         error={errorsAt(errors, "track")}
         onChange={(event) => set({ track: event.currentTarget.value })}
       />

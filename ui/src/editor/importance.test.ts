@@ -1,93 +1,58 @@
 import { expect, it } from "vitest";
-import {
-  definitionFrom,
-  type JobForm,
-  NEW_JOB,
-  newChildForm,
-  overlapOf,
-  type ScheduleKind,
-  trackOf,
-} from "../lib/form";
-import PRESETS from "../lib/presets.test.json";
-import { parseDuration } from "../lib/time";
-import { ANSWERS, importanceOf, withImportance } from "./importance";
+import { definitionFrom, type JobForm, NEW_JOB, newChildForm } from "../lib/form";
+import { ANSWERS, type Importance, importanceOf, withImportance } from "./importance";
 
-const SAVED = {
+const STATED: JobForm = {
   ...NEW_JOB,
-  track: "",
   overlap: "allow",
-  retry: { ...NEW_JOB.retry, on: ["timeout", "5xx"] },
+  retry: { ...NEW_JOB.retry, max_attempts: "3", initial: "1s", on: ["timeout", "5xx"] },
 };
 
-const scheduled = (schedule: Partial<JobForm["schedule"]>) => ({
-  ...NEW_JOB,
-  schedule: { ...NEW_JOB.schedule, ...schedule },
+function answered(form: JobForm, answer: Importance, next?: Importance): JobForm {
+  const result = { ...form, ...withImportance(form, answer) };
+  return next ? answered(result, next) : result;
+}
+
+function saved(form: JobForm) {
+  const { track, overlap, delivery } = definitionFrom(form).definition;
+  return [track, overlap, delivery];
+}
+
+it("leaves a new job without an answer", () => {
+  for (const form of [NEW_JOB, newChildForm("load")]) {
+    expect(importanceOf(form)).toBe("automatic");
+    expect(saved(form)).toEqual([undefined, undefined, undefined]);
+  }
 });
 
 it("shows each answer after it is chosen, whatever was chosen before", () => {
-  for (const start of [NEW_JOB, SAVED, newChildForm("load")]) {
+  for (const start of [NEW_JOB, STATED]) {
     for (const before of ANSWERS) {
-      const form = { ...start, ...withImportance(start, before) };
-      const shown = ANSWERS.map((next) => importanceOf({ ...form, ...withImportance(form, next) }));
-      expect(shown).toEqual(ANSWERS);
+      expect(ANSWERS.map((next) => importanceOf(answered(start, before, next)))).toEqual(ANSWERS);
     }
   }
 });
 
-it("retries no timeout under any answer, and queues the runs that matter", () => {
-  const forms = ANSWERS.map((answer) => ({ ...SAVED, ...withImportance(SAVED, answer) }));
-  expect(forms.map((form) => form.retry.on)).toEqual(ANSWERS.map(() => ["500-503"]));
-  expect(forms.map(({ track, overlap, delivery }) => [track, overlap, delivery])).toEqual([
-    ["latest", "skip", "at_least_once"],
-    ["every", "queue", "at_least_once"],
-    ["every", "queue", "at_most_once"],
-  ]);
+it("saves the fields of the answer, and none of the one before", () => {
+  for (const before of ANSWERS) {
+    expect(ANSWERS.map((next) => saved(answered(NEW_JOB, before, next)))).toEqual([
+      [undefined, undefined, "at_least_once"],
+      ["latest", undefined, "at_least_once"],
+      ["every", "queue", "at_least_once"],
+      ["every", "queue", "at_most_once"],
+    ]);
+  }
 });
 
-it("calls other combinations custom, and uses the track that a saved job implies", () => {
-  expect(importanceOf(SAVED, "every")).toBe("custom");
-  expect(importanceOf({ ...SAVED, overlap: "queue" }, "every")).toBe("custom");
-  expect(importanceOf({ ...NEW_JOB, track: "", overlap: "queue" }, "every")).toBe("every");
+it("keeps stated retries, and an overlap policy that no answer has set", () => {
+  for (const answer of ANSWERS) expect(answered(STATED, answer).retry).toEqual(STATED.retry);
+  expect(answered(STATED, "latest").overlap).toBe("allow");
+  expect(answered({ ...STATED, overlap: "queue" }, "latest").overlap).toBe("queue");
+});
+
+it("calls other combinations custom", () => {
+  expect(importanceOf({ ...NEW_JOB, track: "every" })).toBe("every");
+  expect(importanceOf({ ...STATED, track: "every" })).toBe("custom");
+  expect(importanceOf({ ...NEW_JOB, delivery: "at_most_once" })).toBe("custom");
   expect(importanceOf({ ...NEW_JOB, track: "latest", delivery: "at_most_once" })).toBe("custom");
-});
-
-it("suggests that every run matters, unless the job runs more often than hourly", () => {
-  const rare = [NEW_JOB, newChildForm("load"), scheduled({ kind: "every", every: "1h30m" })];
-  const frequent = [
-    scheduled({ cron: "*/5 * * * *" }),
-    scheduled({ kind: "cron", cron: "0 * * * * *" }),
-    scheduled({ kind: "every", every: "15m" }),
-  ];
-  for (const form of rare) expect([trackOf(form), overlapOf(form)]).toEqual(["every", "queue"]);
-  for (const form of frequent) expect([trackOf(form), overlapOf(form)]).toEqual(["latest", "skip"]);
-});
-
-const retryOf = (form: JobForm) =>
-  definitionFrom(form).definition.retry as { max_attempts: number; initial: string };
-
-it("saves the fields that the command line's presets set", () => {
-  const saved = ANSWERS.map(
-    (answer) => definitionFrom({ ...NEW_JOB, ...withImportance(NEW_JOB, answer) }).definition,
-  );
-  const retry = { on: PRESETS.on, max_attempts: 6, initial: "10s" };
-  expect(saved).toMatchObject(Object.values(PRESETS.answers).map((one) => ({ ...one, retry })));
-});
-
-it.each(PRESETS.retries)("retries a new job with %s %s as a preset does", (...row) => {
-  const [kind, text, attempts, initial] = row;
-  const retry = retryOf(scheduled({ kind: kind as ScheduleKind, [String(kind)]: String(text) }));
-  expect([retry.max_attempts, Math.round(parseDuration(retry.initial))]).toEqual([
-    attempts,
-    initial,
-  ]);
-});
-
-it("shows the answer of a job with short retries, and keeps them until it gets another", () => {
-  const retry = { ...NEW_JOB.retry, max_attempts: "3", initial: "1s" };
-  const earlier = { ...NEW_JOB, track: "every", overlap: "queue", retry };
-  expect(importanceOf(earlier)).toBe("every");
-  expect(retryOf(earlier)).toMatchObject({ max_attempts: 3, initial: "1s" });
-  expect(retryOf({ ...earlier, ...withImportance(earlier, "latest") }).max_attempts).toBe(6);
-  const tuned = { ...earlier, retry: { ...retry, max_attempts: "2" } };
-  expect(retryOf({ ...tuned, ...withImportance(tuned, "latest") }).max_attempts).toBe(2);
 });

@@ -1,44 +1,27 @@
-import { SERVER_RETRIES } from "../lib/deployRetries";
-import { type JobForm, overlapOf, trackOf, usualOverlap } from "../lib/form";
-import { SERVER_DEFAULT, withoutTimeouts } from "../lib/retryConditions";
-import { TARGETS } from "../targets";
+import type { JobForm } from "../lib/form";
 
-export const ANSWERS = ["latest", "every", "once"] as const;
+export const ANSWERS = ["automatic", "latest", "every", "once"] as const;
 
-/** Which of a job's runs matter: the editor's one question about tracking, overlap and repeats. */
+/** Which of a job's runs matter: the editor's one question about tracking and repeats. */
 export type Importance = (typeof ANSWERS)[number];
 
-/**
- * The fields that an answer sets. None of them retries a call that has timed out. Retries that
- * nobody has tuned become the usual ones.
- */
+/** The fields that an answer sets. If every run matters, runs also wait for each other. */
 export function withImportance(form: JobForm, answer: Importance): Partial<JobForm> {
-  const track = answer === "latest" ? "latest" : "every";
-  const on = retriesTimeouts(form) ? withoutTimeouts(form.retry.on) : form.retry.on;
-  return {
-    track,
-    overlap: usualOverlap({ ...form, track }),
-    delivery: answer === "once" ? "at_most_once" : "at_least_once",
-    retry: { ...form.retry, on, ...(hasServerRetries(form) && { max_attempts: "", initial: "" }) },
-  };
+  const delivery = answer === "once" ? "at_most_once" : "at_least_once";
+  if (answer === "every" || answer === "once")
+    return { track: "every", overlap: "queue", delivery };
+  return { track: answer === "latest" ? "latest" : "", overlap: ownOverlap(form), delivery };
 }
 
-/** The answer that a form's fields amount to. `implied` is the `track` of a job that sets none. */
-export function importanceOf(form: JobForm, implied = ""): Importance | "custom" {
-  const track = trackOf(form) || implied;
-  if (!track || overlapOf(form) !== usualOverlap({ ...form, track })) return "custom";
-  if (form.delivery === "at_most_once") return track === "every" ? "once" : "custom";
-  if (retriesTimeouts(form)) return "custom";
-  return track === "every" ? "every" : "latest";
+/** The answer that a form's fields amount to. */
+export function importanceOf(form: JobForm): Importance | "custom" {
+  const isOnce = form.delivery === "at_most_once";
+  if (form.track === "every" && !ownOverlap(form)) return isOnce ? "once" : "every";
+  if (form.track === "every" || isOnce) return "custom";
+  return form.track ? "latest" : "automatic";
 }
 
-function hasServerRetries({ retry }: JobForm): boolean {
-  const { max_attempts, initial } = SERVER_RETRIES;
-  return retry.max_attempts === max_attempts && retry.initial === initial;
-}
-
-function retriesTimeouts({ retry, target }: JobForm): boolean {
-  const on = retry.on ?? SERVER_DEFAULT;
-  const retries = Boolean(TARGETS[target.kind].mayTimeOut) && retry.max_attempts.trim() !== "1";
-  return retries && withoutTimeouts(on).join() !== on.join();
+/** A form's overlap policy, unless that is part of its answer. */
+export function ownOverlap({ track, overlap }: JobForm): string {
+  return track === "every" && overlap === "queue" ? "" : overlap;
 }

@@ -12,7 +12,11 @@ export const JOB: Resource<JobForm, JobOut> = {
   noun: "job",
   path: "/jobs",
   queryKey: [queryKeys.jobs, queryKeys.job],
-  read: readJob,
+  read(text) {
+    const job = readJob(text);
+    // Two people who each state one field of the retries then edit the same object, and are merged.
+    return { ...job, definition: { retry: {}, ...job.definition } };
+  },
   toForm: (job) => jobToForm(job, (cron) => fromCron(cron) !== null),
   toBody(form, errors) {
     const result = definitionFrom(form);

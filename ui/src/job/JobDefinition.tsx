@@ -8,10 +8,12 @@ import { Panel } from "../components/Panel";
 import { Segments } from "../components/Segments";
 import { ClockTime } from "../components/Time";
 import { isUnseen, parentPage, parentToText } from "../dependencies/parents";
-import type { Job } from "../lib/definition";
+import { isDefault, type Job } from "../lib/definition";
 import { asCurl, asJson, asPython, asYaml } from "../lib/export";
 import { describeTracking, POLICY_HELP } from "../lib/labels";
 import { describeRetention } from "../lib/retention";
+import { describeConditions } from "../lib/retryConditions";
+import { capitalize } from "../lib/text";
 import { trackQuery } from "../periods/queries";
 import { poolPage } from "../pools/query";
 import { kindOf, TARGETS } from "../targets";
@@ -123,16 +125,13 @@ export function JobDefinition({ job }: { job: Job }) {
             {job.target.timeout && (
               <>
                 <dt>Timeout</dt>
-                <dd>{job.target.timeout} per attempt</dd>
+                <dd>
+                  {job.target.timeout} per attempt
+                  <DefaultMark job={job} path="target.timeout" />
+                </dd>
               </>
             )}
-            <dt>Attempts</dt>
-            <dd>
-              {job.retry.max_attempts === 1
-                ? "1 (no retries)"
-                : (kind.whyNoRetries?.(job.retry.on) ??
-                  `Up to ${job.retry.max_attempts}; initial delay ${job.retry.initial}, backoff factor ${job.retry.factor}, maximum delay ${job.retry.max}`)}
-            </dd>
+            <Retries job={job} />
             {!kind.ignoresStatusCodes && (
               <>
                 <dt>Success</dt>
@@ -153,6 +152,7 @@ export function JobDefinition({ job }: { job: Job }) {
             <dt>Overlap</dt>
             <dd>
               {POLICY_HELP.overlap[job.overlap]} <span className="dim mono">{job.overlap}</span>
+              <DefaultMark job={job} path="overlap" />
             </dd>
             {job.pool && (
               <>
@@ -187,6 +187,7 @@ export function JobDefinition({ job }: { job: Job }) {
             <dd>
               {POLICY_HELP.misfire[job.misfire.policy]}{" "}
               <span className="dim mono">{job.misfire.policy}</span>
+              <DefaultMark job={job} path="misfire.policy" />
             </dd>
             <dt>Delivery</dt>
             <dd>
@@ -216,14 +217,47 @@ export function JobDefinition({ job }: { job: Job }) {
   );
 }
 
+function DefaultMark({ job, path }: { job: Job; path: string }) {
+  return isDefault(job, path) && <span className="dim"> (default)</span>;
+}
+
+function Retries({ job }: { job: Job }) {
+  const { max_attempts, initial, factor, max, on } = job.retry;
+  const whyNone =
+    max_attempts === 1 || on.length === 0
+      ? "1 (no retries)"
+      : TARGETS[kindOf(job.target)].whyNoRetries?.(on);
+  return (
+    <>
+      <dt>Attempts</dt>
+      <dd>
+        {whyNone ??
+          `Up to ${max_attempts}; initial delay ${initial}, backoff factor ${factor}, maximum delay ${max}`}
+        <DefaultMark job={job} path="retry" />
+      </dd>
+      {!whyNone && (
+        <>
+          <dt>Retry on</dt>
+          <dd>
+            {capitalize(describeConditions(on))}
+            <DefaultMark job={job} path="retry.on" />
+          </dd>
+        </>
+      )}
+    </>
+  );
+}
+
 function Tracking({ job }: { job: Job }) {
   const track = useQuery(trackQuery(job)).data?.track;
+  const schedule = job.inherited_schedule ?? job.schedule;
+  const kind = schedule.on_demand ? "on_demand" : job.schedule.at ? "at" : "recurring";
   return (
     track && (
       <>
         <dt>Tracking</dt>
         <dd>
-          {describeTracking(Boolean(job.schedule.at), job.track ?? "", track)}{" "}
+          {describeTracking(kind, job.track ?? "", track)}{" "}
           <span className="dim mono">
             {track}
             {!job.track && " (automatic)"}

@@ -4,13 +4,17 @@ import type { JobIn, JobOut } from "../api/schema";
 /** A resource's JSON definition. Parsed numbers are `LosslessNumber`s, which keep all digits. */
 export type Definition = Record<string, unknown>;
 
-/** A job, plus its lossless definition, which includes any fields that this UI does not know. */
+/**
+ * A job with the values in effect, plus its lossless definition. That has what the job states,
+ * including any fields that this UI does not know.
+ */
 export interface Job extends JobOut {
   definition: Definition;
 }
 
 // The type forces this to list every field that responses have and requests must not contain.
-export const READ_ONLY: Record<Exclude<keyof JobOut, keyof JobIn>, true> = {
+// A definition omits the fields that `defaults` lists, and so does not need that list either.
+export const READ_ONLY: Record<Exclude<keyof JobOut, keyof JobIn> | "defaults", true> = {
   id: true,
   status: true,
   version: true,
@@ -21,6 +25,7 @@ export const READ_ONLY: Record<Exclude<keyof JobOut, keyof JobIn>, true> = {
   skipped_fire_at: true,
   managed_by: true,
   inherited_schedule: true,
+  defaults: true,
   last_execution: true,
   failing_since: true,
   health: true,
@@ -39,7 +44,17 @@ export function readJob(text: string): Job {
   definition.misfire = withoutNull(definition.misfire as Definition);
   // A job that follows its parent is defined without a schedule.
   if (job.inherited_schedule) delete definition.schedule;
+  for (const path of job.defaults ?? []) {
+    const [section, name] = path.split(".") as [string, string?];
+    if (name) delete (definition[section] as Definition)[name];
+    else delete definition[section];
+  }
   return { ...job, definition };
+}
+
+/** Whether the server has chosen the value of a field, such as `overlap` or `retry.on`. */
+export function isDefault({ defaults = [] }: JobOut, path: string): boolean {
+  return defaults.some((unsaid) => path === unsaid || path.startsWith(`${unsaid}.`));
 }
 
 /** Removes null fields. In `schedule` and `misfire`, null means the same as absent. */

@@ -128,8 +128,7 @@ describe("the form of a job", () => {
     };
     const { definition } = definitionFrom(form);
     expect(definition.target).toEqual({ url: "https://example.com", method: "POST" });
-    const on = ["connection", "dns", "408", "425", "429", "500-503"];
-    expect(definition.retry).toEqual({ max_attempts: 6, initial: "10s", on });
+    expect([definition.retry, definition.misfire]).toEqual([{}, {}]);
     expect(definition).not.toHaveProperty("name");
     expect(definition).not.toHaveProperty("delivery");
   });
@@ -173,6 +172,50 @@ describe("the form of a job", () => {
     const form = jobToForm(read({ schedule }), isSimple);
     expect(form.schedule.kind).toBe(kind);
     expect(definitionFrom(form).definition.schedule).toEqual({ ...part, timezone: "UTC" });
+  });
+});
+
+describe("a job with defaults", () => {
+  const on = ["connection", "dns", "408", "425", "429", "500-503", "505-523", "525-599"];
+  const retry = { ...RESPONSE.retry, on };
+  const unsaid = read({
+    retry,
+    defaults: ["misfire.policy", "overlap", "retry", "target.timeout"],
+  });
+  const patchOf = (job: typeof JOB, typed: Record<string, unknown>) => {
+    const initial = jobToForm(job, isSimple);
+    const form = merged(initial, typed) as JobForm;
+    return mergePatch(job.definition, applyEdits(RESOURCE, job.definition, initial, form));
+  };
+
+  it("has none of them in the definition that is shown and copied", () => {
+    const { defaults, overlap, retry, misfire, target } = unsaid.definition;
+    expect([defaults, overlap, retry]).toEqual([undefined, undefined, undefined]);
+    expect(stringify(misfire)).toBe('{"max":100}');
+    expect(target).not.toHaveProperty("timeout");
+  });
+
+  it("has empty inputs for them", () => {
+    const form = jobToForm(unsaid, isSimple);
+    expect(form.retry).toEqual(NEW_JOB.retry);
+    expect([form.overlap, form.misfire.policy, form.target.timeout]).toEqual(["", "", ""]);
+  });
+
+  it("states what is typed, even if that is the value in effect", () => {
+    const typed = { overlap: "queue", retry: { initial: "1s" }, target: { timeout: "30s" } };
+    expect(patchOf(unsaid, typed)).toEqual(typed);
+  });
+
+  it("keeps the stated part of its retries", () => {
+    const partly = read({ retry, defaults: ["retry.initial", "retry.max_attempts"] });
+    expect(jobToForm(partly, isSimple).retry).toMatchObject({ initial: "", max: "5m", on });
+    expect(patchOf(partly, { description: "x" })).toEqual({ description: "x" });
+  });
+
+  it("gets a default back when its input is emptied", () => {
+    const typed = { overlap: "", retry: { on: null }, target: { timeout: "" } };
+    const patch = { overlap: null, retry: { on: null }, target: { timeout: null } };
+    expect(patchOf(JOB, typed)).toEqual(patch);
   });
 });
 

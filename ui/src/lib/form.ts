@@ -3,8 +3,7 @@ import type { ScheduleIn, ScheduleOut } from "../api/schema";
 import { ANY_DAY, type DaysForm, daysForm, daysFrom } from "../calendars/days";
 import { parentFromText, parentToText } from "../dependencies/parents";
 import { TARGETS, type TargetForm, targetForm } from "../targets";
-import type { Definition, Job } from "./definition";
-import { deployRetries, SERVER_RETRIES, type UsualRetries } from "./deployRetries";
+import { type Definition, isDefault, type Job } from "./definition";
 import {
   type FieldError,
   formatJson,
@@ -14,8 +13,7 @@ import {
   optionalText,
 } from "./fields";
 import { type ParameterRow, parameterRow, parametersOf } from "./parameters";
-import { withoutTimeouts } from "./retryConditions";
-import { LOCAL_ZONE, parseDuration } from "./time";
+import { LOCAL_ZONE } from "./time";
 
 export { errorsAt, type FieldError } from "./fields";
 
@@ -74,9 +72,6 @@ export interface JobForm extends ContactForm {
   success_retention: string;
 }
 
-/** The `track` of a new job until the user chooses one. It follows the schedule: see `trackOf`. */
-const SUGGESTED = "suggested";
-
 export const NEW_JOB: JobForm = {
   name: "",
   description: "",
@@ -105,60 +100,28 @@ export const NEW_JOB: JobForm = {
     jitter: "",
   },
   target: targetForm({ url: "" }, {}),
-  retry: {
-    max_attempts: "",
-    initial: "",
-    factor: "",
-    max: "",
-    jitter: "",
-    on: withoutTimeouts(null),
-  },
+  retry: { max_attempts: "", initial: "", factor: "", max: "", jitter: "", on: null },
   misfire: { policy: "", grace: "", max: "" },
   overlap: "",
   pool: "",
   delivery: "",
-  track: SUGGESTED,
+  track: "",
   success: [],
   retention: "",
   success_retention: "",
 };
-
-/** Every run of a new job matters, unless the job runs more often than hourly. */
-export function trackOf({ track, schedule }: JobForm): string {
-  if (track !== SUGGESTED) return track;
-  return runsOften(schedule) ? "latest" : "every";
-}
-
-function runsOften({ kind, every, cron }: JobForm["schedule"]): boolean {
-  if (kind === "every") return parseDuration(every) < 3_600_000;
-  if (kind !== "cron" && kind !== "simple") return false;
-  const fields = cron.trim().split(/\s+/);
-  // Seconds, if the expression has them, and minutes.
-  return fields.slice(0, fields.length > 5 ? 2 : 1).some((field) => /[*/,-]/.test(field));
-}
-
-/** Runs do not overlap. They wait if each matters, or if triggers or parents bring their work. */
-export function usualOverlap(form: JobForm): string {
-  const waits = trackOf(form) === "every" || form.schedule.kind === "on_demand";
-  return waits || form.after.length > 0 ? "queue" : "skip";
-}
-
-export function overlapOf(form: JobForm): string {
-  return form.overlap || usualOverlap(form);
-}
-
-/** What the empty retry fields mean. A call of a URL is retried for as long as a deploy may take. */
-export function usualRetries({ target, schedule }: JobForm): UsualRetries {
-  return TARGETS[target.kind].meetsDeploys ? deployRetries(schedule) : SERVER_RETRIES;
-}
 
 /** The initial form values for a new job that runs after `parent`. */
 export function newChildForm(parent: string): JobForm {
   return { ...NEW_JOB, after: [parent], schedule: { ...NEW_JOB.schedule, kind: "after" } };
 }
 
-/** The initial form values for an existing job. */
+/** The initial form values for an existing job. What it leaves to the server is empty. */
 export function jobToForm(job: Job, isSimple: (cron: string) => boolean): JobForm {
+  const stated = (path: string, value: string | number) => (isDefault(job, path) ? "" : `${value}`);
+  const target = isDefault(job, "target.timeout")
+    ? { ...job.target, timeout: undefined }
+    : job.target;
   return {
     name: job.name,
     description: job.description,
@@ -176,21 +139,21 @@ export function jobToForm(job: Job, isSimple: (cron: string) => boolean): JobFor
     schedule: job.inherited_schedule
       ? { ...scheduleForm(job.inherited_schedule, isSimple), kind: "after" }
       : scheduleForm(job.schedule, isSimple),
-    target: targetForm(job.target, job.definition.target as Definition),
+    target: targetForm(target, job.definition.target as Definition),
     retry: {
-      max_attempts: String(job.retry.max_attempts),
-      initial: job.retry.initial,
-      factor: String(job.retry.factor),
-      max: job.retry.max,
-      jitter: String(job.retry.jitter),
-      on: [...job.retry.on],
+      max_attempts: stated("retry.max_attempts", job.retry.max_attempts),
+      initial: stated("retry.initial", job.retry.initial),
+      factor: stated("retry.factor", job.retry.factor),
+      max: stated("retry.max", job.retry.max),
+      jitter: stated("retry.jitter", job.retry.jitter),
+      on: isDefault(job, "retry.on") ? null : [...job.retry.on],
     },
     misfire: {
-      policy: job.misfire.policy,
+      policy: stated("misfire.policy", job.misfire.policy),
       grace: job.misfire.grace ?? "",
       max: String(job.misfire.max),
     },
-    overlap: job.overlap,
+    overlap: stated("overlap", job.overlap),
     pool: job.pool ?? "",
     delivery: job.delivery,
     track: job.track ?? "",
@@ -226,14 +189,13 @@ export function scheduleForm(
 }
 
 /**
- * Converts a form to a job definition. Empty fields are omitted and get the server's defaults,
- * apart from `usualRetries`. Also returns the errors that only the client can detect:
- * invalid JSON, duplicate headers, no parent.
+ * Converts a form to a job definition. Empty fields are omitted and get the server's defaults.
+ * Also returns the errors that only the client can detect: invalid JSON, duplicate headers, no
+ * parent.
  */
 export function definitionFrom(form: JobForm): { definition: Definition; errors: FieldError[] } {
   const errors: FieldError[] = [];
   const { retry, misfire } = form;
-  const usual = usualRetries(form);
   const links = linksOf(form);
   const { kind, timezone } = form.schedule;
   // With parents, the server would give a job without a schedule that of the first.
@@ -253,8 +215,8 @@ export function definitionFrom(form: JobForm): { definition: Definition; errors:
     params: parametersOf(form.params, errors),
     target: TARGETS[form.target.kind].toTarget(form.target, errors),
     retry: omitUndefined({
-      max_attempts: optionalNumber(retry.max_attempts.trim() || usual.max_attempts),
-      initial: optionalText(retry.initial) ?? usual.initial,
+      max_attempts: optionalNumber(retry.max_attempts),
+      initial: optionalText(retry.initial),
       factor: optionalNumber(retry.factor),
       max: optionalText(retry.max),
       jitter: optionalNumber(retry.jitter),
@@ -265,10 +227,10 @@ export function definitionFrom(form: JobForm): { definition: Definition; errors:
       grace: optionalText(misfire.grace),
       max: optionalNumber(misfire.max),
     }),
-    overlap: overlapOf(form),
+    overlap: optionalText(form.overlap),
     pool: optionalText(form.pool),
     delivery: optionalText(form.delivery),
-    track: optionalText(trackOf(form)),
+    track: optionalText(form.track),
     success: form.success.length ? form.success : undefined,
     retention: optionalText(form.retention),
     success_retention: optionalText(form.success_retention),

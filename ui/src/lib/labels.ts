@@ -287,6 +287,8 @@ export const POLICY_HELP = {
       "Each run that fails or is lost stays under “Undone work” until it is repaired or marked.",
     latest: "The next success makes up for earlier failures, as for a backup or a poll.",
   },
+  trackOnDemand:
+    "A failed run with parameters or a body stays under “Undone work”. The next success makes up for any other.",
   trackOnce: {
     every:
       "If its run fails or is missed, it stays under “Undone work” until it is repaired or marked.",
@@ -301,8 +303,13 @@ export const POLICY_HELP = {
   },
 } as const;
 
-/** What becomes of a job's failed runs. `own` is the `track` that it sets, and `applied` the one in force. */
-export function describeTracking(isOnce: boolean, own: string, applied = own): string {
+/**
+ * What becomes of the failed runs of a job with this kind of schedule. `own` is the `track` that it
+ * sets, and `applied` the one in force.
+ */
+export function describeTracking(kind: string, own: string, applied = own): string {
+  const isOnce = kind === "at";
+  if (kind === "on_demand" && !own && applied === "latest") return POLICY_HELP.trackOnDemand;
   if (isOnce && own === "latest") return POLICY_HELP.trackOnce.dispensable;
   return POLICY_HELP[isOnce ? "trackOnce" : "track"][(own || applied) as "every"] ?? "";
 }

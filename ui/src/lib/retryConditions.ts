@@ -1,12 +1,24 @@
-export const SERVER_DEFAULT = ["connection", "dns", "timeout", "408", "425", "429", "5xx"];
+import { errorKindLabel } from "./labels";
 
-/** A proxy reports its own timeout as 504 or 524, while the application goes on working. */
-const TIMEOUTS = ["timeout", "504", "524"];
-export const OTHER_SERVER_ERRORS = "500-503";
+const SERVER_ERRORS = Array.from({ length: 100 }, (_, index) => 500 + index);
+const MAX_EXCEPTIONS = 3;
 
-/** The conditions of `retry.on`, except those that a slow target meets. */
-export function withoutTimeouts(on: readonly string[] | null): string[] {
-  return (on ?? SERVER_DEFAULT)
-    .filter((condition) => !TIMEOUTS.includes(condition))
-    .map((condition) => (condition === "5xx" ? OTHER_SERVER_ERRORS : condition));
+/** The conditions of `retry.on` in words. */
+export function describeConditions(on: readonly string[]): string {
+  const isStatus = (condition: string) => /^\d/.test(condition);
+  const kinds = on.filter((condition) => !isStatus(condition)).map(errorKindLabel);
+  const statuses = joinServerErrors(on.filter(isStatus)).join(", ");
+  return [...kinds, ...(statuses ? [`status ${statuses}`] : [])].join(", ");
+}
+
+/** Replaces ranges that have nearly all server errors with the few that they leave out. */
+function joinServerErrors(statuses: string[]): string[] {
+  const ranges = statuses.filter((status) => /^5\d\d/.test(status));
+  const bounds = ranges.map((range) => range.split("-").map(Number) as [number, number?]);
+  const missing = SERVER_ERRORS.filter(
+    (status) => !bounds.some(([first, last = first]) => first <= status && status <= last),
+  );
+  if (missing.length === 0 || missing.length > MAX_EXCEPTIONS) return statuses;
+  const others = statuses.filter((status) => !ranges.includes(status));
+  return [...others, `5xx except ${new Intl.ListFormat("en-GB").format(missing.map(String))}`];
 }

@@ -164,7 +164,11 @@ function JobEditor({ editor, title }: { editor: Editor<JobForm, JobOut>; title?:
         </ParameterNames>
       </Section>
       <Section>
-        <ImportanceField form={form} set={set} stored={stored} />
+        <ImportanceField
+          form={form}
+          set={set}
+          stored={jsonEqual(form.schedule, editor.initial.schedule) ? stored : null}
+        />
       </Section>
       <Advanced
         title="More options"

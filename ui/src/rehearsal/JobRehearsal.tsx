@@ -28,6 +28,10 @@ export function JobRehearsal({
     after: definition.after,
     wait: definition.wait,
     overlap: definition.overlap,
+    // The default overlap follows from these.
+    track: definition.track,
+    delivery: definition.delivery,
+    misfire: { policy: (definition.misfire as Definition | undefined)?.policy },
     tags: definition.tags,
   });
   const [settled] = useDebouncedValue(text, 500);

@@ -112,7 +112,7 @@ export function SetupSteps({
   ];
   const example = [
     "[commands.backup]",
-    ...(schedules ? ['schedule = "0 2 * * *"', 'overlap = "skip"'] : []),
+    ...(schedules ? ['schedule = "0 2 * * *"'] : []),
     'script = "pg_dump app > /backup/app.sql"',
     'user = "postgres"',
     'timeout = "2h"',

@@ -18,7 +18,6 @@ interface AmqpForm extends MessageForm, Pick<HttpForm, "auth"> {
 
 export const amqp: TargetKind<AmqpForm> = {
   label: "RabbitMQ",
-  mayTimeOut: true,
   summary: (target) => `Publishes to ${target.exchange ?? target.routing_key} at ${target.amqp}`,
   toForm: (target, exact) => ({
     ...messageForm(target, exact),
@@ -76,7 +75,7 @@ export const amqp: TargetKind<AmqpForm> = {
         />
         <HeaderFields {...form} />
         <BodyFields {...form} />
-        <TargetInput form={form} name="timeout" duration label="Timeout" placeholder="30s" />
+        <TargetInput form={form} name="timeout" duration label="Timeout" placeholder="Default" />
       </div>
     );
   },

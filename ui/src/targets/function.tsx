@@ -36,7 +36,7 @@ export const pythonFunction: TargetKind<{ function: string; timeout: string } & 
         style={{ gridColumn: "span 4" }}
         label="Timeout"
         description="Per attempt."
-        placeholder="30s"
+        placeholder="Default"
         value={value.timeout}
         error={errorsAt(errors, "target.timeout")}
         onChange={(event) => onChange({ timeout: event.currentTarget.value })}

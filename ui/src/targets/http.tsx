@@ -26,8 +26,6 @@ export interface HttpForm extends MessageForm, KeywordForm, AccessForm {
 
 export const http: TargetKind<HttpForm> = {
   label: "HTTP",
-  mayTimeOut: true,
-  meetsDeploys: true,
   summary: (target) => `${target.method} ${target.url}`,
   Fields,
   toForm(target, exact) {
@@ -97,13 +95,13 @@ function Fields({ value, onChange, errors }: FieldsProps<HttpForm>) {
       </Advanced>
       <Advanced
         title="Timeout and response handling"
-        summary={`Timeout ${value.timeout || "30s"}${value.deferred.enabled ? ", 202 means running" : ""}${Object.keys(keywordsOf(value)).length ? ", keywords" : ""}`}
+        summary={`${value.timeout ? `Timeout ${value.timeout}` : "Default timeout"}${value.deferred.enabled ? ", 202 means running" : ""}${Object.keys(keywordsOf(value)).length ? ", keywords" : ""}`}
       >
         <DurationInput
           style={{ gridColumn: "span 6" }}
           label="Timeout"
           description="Per attempt."
-          placeholder="30s"
+          placeholder="Default"
           value={value.timeout}
           error={errorsAt(errors, "target.timeout")}
           onChange={(event) => onChange({ timeout: event.currentTarget.value })}

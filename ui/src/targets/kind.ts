@@ -14,10 +14,6 @@ export interface TargetKind<F> {
   label: string;
   /** Why the target cannot be tested before the job is saved, if it cannot. */
   testCallUnavailable?: string;
-  /** Whether a call can time out although it has arrived. */
-  mayTimeOut?: boolean;
-  /** Whether it calls an application that is unavailable while it is deployed. */
-  meetsDeploys?: boolean;
   /** Whether the job's success status codes do not apply. */
   ignoresStatusCodes?: boolean;
   /** What to say in place of the number of attempts, if `retry.on` retries no failure of it. */

@@ -23,7 +23,6 @@ function withBody(form: SqsForm): SqsForm {
 
 export const sqs: TargetKind<SqsForm> = {
   label: "SQS",
-  mayTimeOut: true,
   summary: (target) => `Sends a message to ${target.sqs}`,
   toForm: (target, exact) => ({
     ...messageForm(target, exact),
@@ -59,7 +58,7 @@ export const sqs: TargetKind<SqsForm> = {
       />
       <HeaderFields {...form} label="Headers (message attributes)" />
       <BodyFields {...form} value={withBody(form.value)} kinds={["json", "text"]} />
-      <TargetInput form={form} name="timeout" duration label="Timeout" placeholder="30s" />
+      <TargetInput form={form} name="timeout" duration label="Timeout" placeholder="Default" />
     </div>
   ),
 };

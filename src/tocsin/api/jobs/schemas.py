@@ -160,6 +160,16 @@ class JobOut(TypedDict):
     inherited_schedule: NotRequired[
         Annotated[ScheduleOut, Field(description="The first parent's, if the job has no schedule.")]
     ]
+    defaults: NotRequired[
+        Annotated[
+            list[str],
+            Field(
+                description="The fields that the job leaves unsaid, whose values Tocsin chooses at "
+                "every save.",
+                examples=[["misfire.policy", "overlap", "retry", "target.timeout"]],
+            ),
+        ]
+    ]
     managed_by: NotRequired[
         Annotated[str, Field(description="The runner whose file defines it; edit the job there.")]
     ]

@@ -24,12 +24,12 @@ def apply_jobs(
     The progress callback ``advance`` is called after each job.
     """
     results: dict[str, ApplyResult] = {}
-    for result in _send_in_batches(client, "POST", "/jobs:compare", jobs):
+    for result in send_in_batches(client, "POST", "/jobs:compare", jobs):
         results[result.name] = result
         if dry_run or result.outcome not in _TO_SEND:
             advance()
     changed = [] if dry_run else [j for j in jobs if results[j["name"]].outcome in _TO_SEND]
-    for result in _send_in_batches(client, "PUT", "/jobs:batch", changed):
+    for result in send_in_batches(client, "PUT", "/jobs:batch", changed):
         results[result.name] = result
         advance()
     return [results[job["name"]] for job in jobs]
@@ -44,9 +44,10 @@ def list_rescheduled(results: Sequence[ApplyResult]) -> list[str]:
     ]
 
 
-def _send_in_batches(
+def send_in_batches(
     client: Client, method: str, path: str, jobs: Sequence[Definition]
 ) -> Iterator[ApplyResult]:
+    """Send any number of jobs to a route for batches, and yield their results in order."""
     for start in range(0, len(jobs), BATCH):
         batch = jobs[start : start + BATCH]
         for job, item in zip(batch, _send_batch(client, method, path, batch), strict=True):

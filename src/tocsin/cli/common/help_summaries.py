@@ -36,7 +36,7 @@ SUMMARIES: Mapping[str, Summary] = {
         "import people doctor",
         examples=(
             "tocsin serve --demo",
-            "tocsin jobs create ping --every 5m --url https://example.com --preset latest",
+            "tocsin jobs create ping --every 5m --url https://example.com",
             'tocsin exec --monitor backup --cron "0 2 * * *" -- /opt/backup.sh',
             "tocsin jobs create --help",
         ),
@@ -69,7 +69,7 @@ SUMMARIES: Mapping[str, Summary] = {
     "jobs": Summary(
         shown="list show preview create update delete pause resume trigger stop repair mark",
         examples=(
-            "tocsin jobs create ping --every 5m --url https://example.com --preset latest",
+            "tocsin jobs create ping --every 5m --url https://example.com",
             "tocsin jobs trigger ping --wait",
         ),
         rest="describes all commands",

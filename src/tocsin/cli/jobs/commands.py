@@ -58,6 +58,7 @@ from tocsin.cli.jobs.repair import repair
 from tocsin.cli.jobs.stop import confirm_end_of_schedules, stop
 from tocsin.cli.jobs.trigger_url import trigger_url
 from tocsin.cli.jobs.update import update
+from tocsin.cli.jobs.use_defaults import use_defaults
 from tocsin.cli.remote.api import connect, resource_path
 from tocsin.cli.remote.conditions import FIRST_NOTE, CellFormatter, list_by_health
 from tocsin.cli.remote.errors import errors_with_option_names
@@ -214,6 +215,7 @@ app.command(rich_help_panel=READ_PANEL)(periods)
 app.command(rich_help_panel=READ_PANEL)(preview)
 app.command(rich_help_panel=WRITE_PANEL)(create)
 app.command("update", rich_help_panel=WRITE_PANEL)(update)
+app.command("use-defaults", rich_help_panel=WRITE_PANEL)(use_defaults)
 app.command(hidden=True)(apply)
 app.command("import", hidden=True)(import_jobs)
 

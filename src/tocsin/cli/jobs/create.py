@@ -1,13 +1,10 @@
 """The ``tocsin jobs create`` command, which creates a job from command-line options."""
 
-import sys
-from contextlib import suppress
 from functools import partial
 from typing import Annotated
 
 import typer
 
-from tocsin.cli.common.failure import CommandFailed
 from tocsin.cli.common.number_options import EXPECT_HELP, USUAL_HELP
 from tocsin.cli.common.parameters import (
     DEFAULT_SERVER,
@@ -33,16 +30,12 @@ from tocsin.cli.common.parameters import (
     WhenClosed,
     complete_choices,
 )
-from tocsin.cli.display.output import Item, print_line, print_note, terminal_word
-from tocsin.cli.jobs.definition import OPTIONS, build_job_definition
-from tocsin.cli.jobs.details import describe_repeats, print_confirmation
+from tocsin.cli.jobs.definition import OPTIONS, PRESETS, build_job_definition
+from tocsin.cli.jobs.details import print_confirmation
 from tocsin.cli.jobs.parents import print_pairing
-from tocsin.cli.jobs.policy_words import TRACKING, explain_retries
-from tocsin.cli.jobs.presets import apply_preset, parse_preset
-from tocsin.cli.remote.api import call_api, resource_path
+from tocsin.cli.remote.api import call_api
 from tocsin.cli.remote.completion import complete_runner_labels
 from tocsin.cli.remote.errors import errors_with_option_names
-from tocsin.client.presets import PRESETS
 
 _target = partial(
     typer.Option,
@@ -266,7 +259,7 @@ def create(
         str | None,
         _policy(
             help="Which runs matter? latest: only the latest; every: each one; never-twice: each, "
-            "and none may repeat. Also sets retries that outlast a deploy.",
+            "and none may repeat.",
             metavar="ANSWER",
             autocompletion=complete_choices(*PRESETS),
         ),
@@ -406,36 +399,12 @@ def create(
 ) -> None:
     """Create a job.
 
-    tocsin jobs create ping --every 5m --url https://example.com/hook --preset latest
+    tocsin jobs create ping --every 5m --url https://example.com/hook
     """
     definition = build_job_definition(locals())
-    if preset := parse_preset(preset):
-        definition = apply_preset(preset, definition)
     headers = {} if idempotency_key is None else {"Idempotency-Key": idempotency_key}
     with errors_with_option_names(OPTIONS):
         job = call_api(server, "POST", "/jobs", body=definition, headers=headers)
     print_confirmation("created", job, as_json=as_json)
     if not as_json:
         print_pairing(server, job)
-        print_line(terminal_word(explain_retries(job), piped=describe_repeats(job)))
-        print_line(_describe_tracking(server, job))
-        if preset is None and sys.stdout.isatty():
-            effect = "sets retries that outlast a deploy" if url else "says which runs matter"
-            print_note(f"tip: --preset {'|'.join(PRESETS)} {effect}")
-
-
-def _describe_tracking(server: str, job: Item) -> str:
-    """Say whether a job's failures will be listed, which its definition may only imply."""
-    track = job.get("track")
-    # The job exists now, so a key that may not read it must not make the command fail.
-    with suppress(CommandFailed):
-        path = resource_path("jobs", job["name"], "periods:summary")
-        track = track or call_api(server, "GET", path)["track"]
-    if track in TRACKING and sys.stdout.isatty():
-        return TRACKING[track]
-    if track == "every":
-        return "undone work: each failed run is listed until it is repaired or marked"
-    if track == "latest":
-        hint = "" if job.get("track") else "; see --track every"  # Not if the user has chosen.
-        return f"undone work: failed runs are not listed{hint}"
-    return "undone work: `tocsin jobs show` says whether failed runs are listed"

@@ -79,6 +79,7 @@ OPTIONS = {
     "target.start_timeout": "--start-timeout",
     "target.heartbeat_timeout": "--heartbeat-timeout",
     "target.on_silence": "--on-silence",
+    "preset": "--preset",
     "retry.max_attempts": "--max-attempts",
     "retry.initial": "--retry-initial",
     "retry.factor": "--retry-factor",
@@ -106,6 +107,8 @@ OPTIONS = {
     "metadata": "--metadata",
 }
 """The option that sets each field. Used to build a definition, and to name options in errors."""
+
+PRESETS = ("latest", "every", "never-twice")
 
 HEARTBEAT_FIELDS = ("heartbeat_timeout", "on_silence")
 """Heartbeat fields, which a command target has directly and a URL target under ``deferred``."""
@@ -330,6 +333,12 @@ def _parse_exit_codes(option: str, values: Sequence[str]) -> list[int]:
         raise usage_error(f"{option} {','.join(values)!r}: write numbers, such as 0,24") from None
 
 
+def _parse_preset(option: str, text: str) -> str:
+    if (preset := text.lower().replace("_", "-")) not in PRESETS:
+        raise usage_error(f"{option} {text!r}: choose latest, every or never-twice")
+    return preset
+
+
 _PARSERS: dict[str, Callable[[str, Any], Any]] = {
     "--method": lambda _, text: text.upper(),
     "--header": partial(parse_pairs, separator=":"),
@@ -344,6 +353,7 @@ _PARSERS: dict[str, Callable[[str, Any], Any]] = {
     "--success-keyword": lambda _, values: [value for value in values if value],
     "--retry-on": lambda _, values: split_commas(values),
     "--success": lambda _, values: split_commas(values),
+    "--preset": _parse_preset,
     "--delivery": lambda _, text: text.replace("-", "_"),
     "--link": parse_links,
     "--after": parse_parents,

@@ -70,25 +70,6 @@ def print_confirmation(verb: str, job: Item, *, as_json: bool) -> None:
         )
 
 
-def describe_repeats(job: Item) -> str:
-    """Say in one line what a job repeats by itself."""
-    from tocsin.domain.targets.registry import target_class  # Slow to import.
-
-    retry, target = job.get("retry") or {}, job.get("target") or {}
-    attempts, conditions = retry.get("max_attempts", 1), retry.get("on") or ()
-    if job.get("delivery") == "at_most_once":
-        text = "nothing that may have arrived"
-    elif attempts == 1 or not conditions:
-        text = "only after a crash"
-    else:
-        limit = f"timeout ({target['timeout']})" if target.get("timeout") else "timeout"
-        named = [limit if condition == "timeout" else condition for condition in conditions]
-        text = f"up to {attempts} attempts, {target_class(target).describe_retries(target, named)}"
-    if job.get("overlap") == "allow":
-        text += "; runs may overlap"
-    return f"repeats: {text}"
-
-
 def print_job(job: Item) -> None:
     """Print a job with its policies."""
     now = now_ms()

@@ -15,7 +15,6 @@ from tocsin.cli.jobs.moved_time import offer_to_skip_repeats
 from tocsin.cli.jobs.parameters import OptionalJobRef
 from tocsin.cli.jobs.parents import print_pairing
 from tocsin.cli.jobs.patch import patch_job
-from tocsin.cli.jobs.presets import apply_preset, parse_preset
 from tocsin.cli.jobs.update_many import update_tagged_jobs
 from tocsin.cli.remote.api import connect, resource_path
 
@@ -37,8 +36,7 @@ def _update(
             raise usage_error("--name renames one job: give a JOB")
         options["tag"] = None
     change = build_job_definition(options, as_patch=True)
-    preset = parse_preset(options["preset"])
-    if not (change or preset):
+    if not change:
         raise usage_error(
             "say what to change: --every 30s, --url https://…; --help-all lists all options"
         )
@@ -47,17 +45,13 @@ def _update(
         change["target"]["auth"] = {"token": None, "username": None, "password": None, **auth}
     with connect(server) as client:
         if job is None:
-            update_tagged_jobs(
-                client, tags, change, preset, dry_run=dry_run, yes=yes, as_json=as_json
-            )
+            update_tagged_jobs(client, tags, change, dry_run=dry_run, yes=yes, as_json=as_json)
             return
         if dry_run:
             raise usage_error(
                 "--dry-run goes with --tag; 'jobs apply --dry-run' compares a single job"
             )
         path = resource_path("jobs", job)
-        if preset:
-            change = apply_preset(preset, change, client.get(path))
         saved = patch_job(client, path, change, asks=not (yes or as_json))
         print_confirmation("updated", saved, as_json=as_json)
         if change.keys() & {"after", "schedule"} and not as_json:

@@ -12,7 +12,6 @@ from tocsin.cli.common.failure import CommandFailed, ExitCode
 from tocsin.cli.display.output import print_line, print_note
 from tocsin.cli.jobs.moved_time import offer_to_skip_repeats
 from tocsin.cli.jobs.patch import patch_job
-from tocsin.cli.jobs.presets import apply_preset
 
 if TYPE_CHECKING:
     from tocsin.cli.remote.client import Client
@@ -27,7 +26,6 @@ def update_tagged_jobs(
     client: "Client",
     tags: Sequence[str],
     change: dict[str, Any],
-    preset: str | None,
     *,
     dry_run: bool,
     yes: bool,
@@ -55,9 +53,7 @@ def update_tagged_jobs(
     results: list[ApplyResult] = []
     with progress_bar(len(jobs), quiet=as_json) as advance:
         for job in jobs:
-            results.append(
-                _update_job(client, job, apply_preset(preset, change, job) if preset else change)
-            )
+            results.append(_update_job(client, job, change))
             advance()
     if "schedule" in change and not (yes or as_json):
         updated = (result.name for result in results if result.outcome is ApplyOutcome.UPDATED)

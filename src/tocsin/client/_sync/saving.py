@@ -1,14 +1,11 @@
-"""Saving jobs singly and in batches, with the fields of their presets."""
+"""Saving jobs singly and in batches."""
 
 from collections.abc import Mapping, Sequence
-from datetime import timedelta
-from itertools import pairwise
 from typing import Any
 
 from ..definitions import JobArguments, job_of
 from ..errors import Invalid, JobsRefused, Refused, TryLater, refusal
-from ..models import Job, SavedJobs, parse_instant
-from ..presets import add_preset, get_recurrence
+from ..models import Job, SavedJobs
 from ..warned import warnings_of
 from .transport import Transport
 
@@ -17,19 +14,16 @@ BATCH = 500
 
 
 class JobWriter:
-    """Saves the jobs of one call, and asks the server about each of their schedules only once."""
+    """Saves the jobs of one call."""
 
     def __init__(self, transport: Transport, *, refuse_repeat: bool = False) -> None:
         self._transport = transport
         self._query = {"refuse_repeat": refuse_repeat or None}
-        self._gaps: dict[str, int | None] = {}
         self._warnings: list[str] = []
 
     def save(self, method: str, path: str, fields: JobArguments, name: str | None = None) -> Job:
         """Create, replace or update one job. Only a POST needs the ``name``."""
-        needs_stored = method == "PATCH" and fields.get("preset")
-        body = self._define(fields, self._transport.get(path) if needs_stored else {})
-        is_new = method == "POST"
+        body, is_new = job_of(fields), method == "POST"
         try:
             saved = self._transport.call(
                 method,
@@ -48,7 +42,7 @@ class JobWriter:
     def put_many(self, jobs: Mapping[str, JobArguments]) -> SavedJobs:
         """Put all the jobs, and then raise ``JobsRefused`` if the server has refused any."""
         # All are built first, so that a wrong argument raises before any job is saved.
-        definitions = [{**self._define(jobs[name], {}), "name": name} for name in jobs]
+        definitions = [{**job_of(jobs[name]), "name": name} for name in jobs]
         items: list[Mapping[str, Any]] = []
         for start in range(0, len(definitions), BATCH):
             items += self._put_batch(definitions[start : start + BATCH])
@@ -77,24 +71,3 @@ class JobWriter:
             return self._put_batch(jobs[:half]) + self._put_batch(jobs[half:])
         self._warnings += warnings_of(response)
         return list(response["items"])
-
-    def _define(self, fields: JobArguments, stored: Mapping[str, Any]) -> dict[str, Any]:
-        definition = job_of(fields)
-        if (preset := definition.pop("preset", None)) is None:
-            return definition
-        recurrence = get_recurrence(definition, stored)
-        if (key := repr(recurrence)) not in self._gaps:
-            self._gaps[key] = self._find_gap(recurrence) if recurrence else None
-        return add_preset(preset, definition, stored, self._gaps[key])
-
-    def _find_gap(self, schedule: Mapping[str, Any]) -> int | None:
-        """Return the shortest time between the next runs. Only the server can parse a schedule."""
-        try:
-            preview = self._transport.call(
-                "POST", "/schedules:preview", body={"schedule": schedule, "count": 100}
-            )
-        except Invalid:  # Saving the job will say what is wrong.
-            return None
-        times = [parse_instant(item["fire_time"]) for item in preview["items"]]
-        gaps = (later - earlier for earlier, later in pairwise(times))
-        return min((gap // timedelta(milliseconds=1) for gap in gaps), default=None)

@@ -44,6 +44,7 @@ class ExecutorRouter:
         self._alias = alias
         self._http = http
         self.prepare, self.begin = http.prepare, http.begin  # Both decline other kinds.
+        self.has_sent = http.has_sent
         self._executors = {executor.kind: executor for executor in (*EXECUTORS, *extra)}
         self.capabilities = frozenset(
             name for executor in self._executors.values() for name in executor.capabilities

@@ -51,6 +51,8 @@ class Signal:
     """The status of the response to that attempt, if it had one."""
     may_have_worked: bool = False
     """Whether a call of that execution may have done its work."""
+    is_custom: bool = False
+    """Whether that execution has its own parameters or body."""
     waits_until: Millis | None = None
     """When the second chance of a component ends."""
     is_forgiven: bool = False

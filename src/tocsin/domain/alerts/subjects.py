@@ -162,7 +162,7 @@ class SubjectInfo:
         if not (self.one_off and self.kind is SubjectKind.JOB and is_lost):
             return signal.hint
         advice = f"To run this one-off job again: `tocsin runs retry {signal.execution_id}`"
-        if signal.may_have_worked and self.job_spec and self.job_spec.is_tracked_once:
+        if signal.may_have_worked and (self.never_repeats or self.is_tracked):
             advice = "Check whether the work is done before you decide about it in `tocsin undone`."
         return f"{signal.hint} {advice}" if signal.hint else advice
 

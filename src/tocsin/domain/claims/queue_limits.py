@@ -9,6 +9,8 @@ from tocsin.domain.claims.misfire_and_overlap import (
     LiveCounts,
     OverlapDecision,
     apply_overlap_policy,
+    max_queued_runs,
+    queue_on_overlap,
 )
 from tocsin.domain.executions.model import Reason, State
 from tocsin.domain.jobs.model import JobSpec, Overlap
@@ -26,13 +28,20 @@ Each request of a runner reads all open runs of the job, so their number must st
 
 def admit_trigger(spec: JobSpec, live: LiveCounts) -> OverlapDecision:
     """Decide whether a trigger or a delivery starts, queues, is skipped or replaces other runs."""
-    overlap = spec.execution_overlap
-    if spec.applied_overlap is Overlap.QUEUE:
+    overlap = Overlap.ALLOW if spec.target.overlaps_per_worker else spec.trigger_overlap
+    if spec.trigger_overlap is Overlap.QUEUE:
         if live.queued >= MAX_QUEUED_TRIGGERS:
             return OverlapDecision(state=State.SKIPPED, reason=Reason.QUEUE_FULL)
         if live.queued or count_free_places(live) <= 0:
             overlap = Overlap.QUEUE
     return apply_overlap_policy(overlap, live, scheduled=False)
+
+
+def admit_retry(spec: JobSpec, live: LiveCounts) -> OverlapDecision:
+    """Decide whether a manual retry starts or queues. Only a stated policy allows few."""
+    limit = MAX_QUEUED_TRIGGERS if spec.leaves_open("overlap") else max_queued_runs(spec)
+    scheduled = not spec.schedule.is_on_demand
+    return queue_on_overlap(spec.execution_overlap, live, scheduled=scheduled, limit=limit)
 
 
 def admit_during_hold(live: LiveCounts) -> OverlapDecision:

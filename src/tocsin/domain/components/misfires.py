@@ -2,17 +2,20 @@
 
 A misfire raises no alert of its own if the job's next run starts at the same moment. Behind a slow
 receiver that happens again and again, so that half of a job's runs can be lost between successes.
+A poll loses them to its default overlap policy instead, while its previous run waits for its turn.
 """
 
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from typing import NamedTuple
 
 from msgspec.structs import replace
 
 from tocsin.domain.alerts.subjects import own_timezone
 from tocsin.domain.components.problem import RUNS_DROPPED, Problem
+from tocsin.domain.executions.model import Execution, TriggerKind
 from tocsin.domain.instant import MINUTE, Millis
 from tocsin.domain.jobs.model import Job
+from tocsin.domain.schedule.jitter_and_bounds import MIN_GRACE
 
 WARN_AFTER: Millis = 5 * MINUTE
 MIN_DROPS = 3
@@ -38,6 +41,17 @@ class Drop(NamedTuple):
     """The earliest of their scheduled times."""
     at: Millis
     """When the last of them was dropped."""
+    is_overlap: bool = False
+    """Whether the overlap policy has skipped them all, so that none is a misfire."""
+
+
+def starts_late(runs: Iterable[Execution]) -> bool:
+    """Whether a job's runs wait for a free call, and so cause the overlaps that it skips."""
+    return any(
+        run.trigger is TriggerKind.SCHEDULE and first.started_at - run.due > MIN_GRACE
+        for run in runs
+        if (first := run.first_started_attempt)
+    )
 
 
 def find_current_drops(drops: Sequence[Drop], now: Millis) -> list[Drop]:
@@ -73,7 +87,7 @@ def dropped_runs_problem(job: Job, since: Millis) -> Problem:
         namespace=job.namespace,
         host=host,
         since=since,
-        cause=f"Runs keep being skipped as misfires: {why}",
+        cause=f"Runs keep being skipped: {why}",
         remedy=f"{cure} run the job less often. To skip a run on purpose while the previous one "
         "is unfinished, set the job's overlap to skip.",
     )

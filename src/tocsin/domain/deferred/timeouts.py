@@ -154,7 +154,9 @@ def _on_heartbeat_timeout(run: DeferredRun, now: Millis) -> DeferredRun:
             error += f" and {others} more"
     if waits_for_lost_worker(attempt):
         return mark_worker_missing(run, f"{error}; the work may still be running", now)
-    return _time_out(run, error, now, retry=None)
+    # The job has said that a silent worker is dead, so the reason not to retry a timeout is gone.
+    is_dead = run.job is not None and run.job.spec.leaves_open("retry.on")
+    return _time_out(run, error, now, retry=is_dead or None)
 
 
 def _check_duration(run: DeferredRun, policy: AlertPolicy, now: Millis) -> DeferredRun:

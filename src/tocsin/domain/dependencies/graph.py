@@ -3,7 +3,7 @@
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from contextlib import suppress
 from graphlib import CycleError, TopologicalSorter
-from typing import NamedTuple
+from typing import NamedTuple, Self
 
 from msgspec.structs import replace
 
@@ -12,6 +12,7 @@ from tocsin.domain.dependencies.model import MAX_CHAIN, Parent
 from tocsin.domain.dependencies.standbys import hastens_miss
 from tocsin.domain.errors import Conflict, InvalidInput
 from tocsin.domain.instant import Millis
+from tocsin.domain.jobs.defaults import choose_defaults
 from tocsin.domain.jobs.lifecycle import JobChange, JobDefinition, JobView, plan_edit
 from tocsin.domain.jobs.model import Job, JobSpec, JobStatus
 from tocsin.domain.monitors.model import Monitor
@@ -51,7 +52,7 @@ def is_started_by_first_parent(job: Job) -> bool:
 
 def affects_children(before: Job | Monitor, after: Job | Monitor) -> bool:
     """Whether an edit changes what children copy from their parent, or can start a standby."""
-    copied = (before.name, before.spec.schedule) != (after.name, after.spec.schedule)
+    copied = InheritedFields.of(before) != InheritedFields.of(after)
     return copied or affects_standbys(before, after)
 
 
@@ -72,6 +73,15 @@ class InheritedFields(NamedTuple):
 
     name: str
     schedule: Schedule | None
+    allows_poll: bool
+    """False for a job whose runs may each matter, and with them those of its children."""
+
+    @classmethod
+    def of(cls, parent: Job | Monitor) -> Self:
+        """Return what a job or monitor passes on."""
+        return cls(
+            parent.name, parent.spec.schedule, isinstance(parent, Monitor) or parent.spec.is_poll
+        )
 
 
 def follow_edit(follower: Follower, parent: InheritedFields) -> JobSpec:
@@ -94,14 +104,11 @@ def gains_trigger(before: Job, after: Job) -> bool:
 
 
 def follow_parents(spec: JobSpec, parents: Sequence[Job | Monitor | None]) -> JobSpec:
-    """Return a definition with its parents' present names, and the schedule that it inherits.
+    """Return a definition with its parents' present names and schedule, and defaults to match.
 
     An unreadable parent is ``None``, and changes nothing.
     """
-    passed = [
-        InheritedFields(parent.name, parent.spec.schedule) if parent else None for parent in parents
-    ]
-    return _follow(spec, passed)
+    return _follow(spec, [InheritedFields.of(parent) if parent else None for parent in parents])
 
 
 def _follow(spec: JobSpec, parents: Sequence[InheritedFields | None]) -> JobSpec:
@@ -118,7 +125,9 @@ def _follow(spec: JobSpec, parents: Sequence[InheritedFields | None]) -> JobSpec
             # A standby keeps its old times instead: its runs then give up and alert, where it would
             # otherwise fall silent.
             schedule = Schedule(kind=OnDemand())
-    return replace(spec, after=after, schedule=schedule)
+    spec = replace(spec, after=after, schedule=schedule)
+    follows_polls = all(parent.allows_poll if parent else spec.is_poll for parent in parents)
+    return choose_defaults(spec, follows_polls=follows_polls)
 
 
 def plan_follow(

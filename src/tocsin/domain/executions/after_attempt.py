@@ -3,6 +3,7 @@
 from msgspec.structs import replace
 
 from tocsin.domain.calls.aws import means_expired_keys
+from tocsin.domain.calls.aws_operations import STILL_RUNNING
 from tocsin.domain.executions.model import (
     MAX_LOST_IN_A_ROW,
     Attempt,
@@ -17,8 +18,11 @@ from tocsin.domain.executions.model import (
     count_consecutive_lost,
     lost_attempt,
 )
-from tocsin.domain.executions.run_context import NO_CONTEXT
+from tocsin.domain.executions.retry_policy import RETRY_AFTER_BOUND
+from tocsin.domain.executions.run_context import NO_CONTEXT, update_context
+from tocsin.domain.executions.unknown_outcomes import has_timed_out
 from tocsin.domain.instant import DAY, SECOND, Millis
+from tocsin.domain.jobs.defaults import PERCENT_OF_GAP
 from tocsin.domain.jobs.model import DeliveryMode, Job, JobSpec, JobStatus
 from tocsin.domain.jobs.parameters import lacks_values
 from tocsin.domain.pools.model import requested_hold
@@ -30,6 +34,9 @@ WHOLE_RESPONSES = 10
 
 SHORT_EXCERPT = 200
 """How many characters of their excerpt the other attempts keep, so that a run's row stays small."""
+
+MAX_EARLY_RETRIES = 20
+"""How often triggers can start one run's retry early, so that a flood of them makes few calls."""
 
 # Aliases for speed: see domain/value.py.
 _SUCCEEDED = State.SUCCEEDED
@@ -58,13 +65,18 @@ def settle_attempt(
         return close_execution(execution, _SUCCEEDED, None, now, attempts=attempts)
     if not request_written:
         attempt = replace(attempt, sent=False)
+    context = execution.context or NO_CONTEXT
+    if attempt.number == context.early_attempt:
+        attempt = replace(attempt, is_early=True)
     attempts = _shorten_old_responses((*execution.attempts, attempt))
     if attempt.error_kind is ErrorKind.CANCELLED:
         return close_execution(execution, State.CANCELLED, Reason.REQUESTED, now, attempts=attempts)
     counted = count_attempts_used(attempts)
     if retryable is None:
-        retryable = spec.target.is_retryable(attempt, spec.retry) or _is_first_token_rejection(
-            attempts
+        retryable = (
+            spec.target.is_retryable(attempt, spec.retry)
+            or _is_first_token_rejection(attempts)
+            or _is_first_timeout_of_poll(spec, attempts)
         )
     again = (
         counted < spec.retry.max_attempts
@@ -73,8 +85,49 @@ def settle_attempt(
     )
     if not again:
         return close_execution(execution, State.FAILED, None, now, attempts=attempts)
-    delay = spec.retry.delay(counted, execution_id=execution.id, retry_after=retry_after)
-    return mark_pending(execution, now + delay, attempts=attempts)
+    if retry_after and spec.is_poll and spec.leaves_open("overlap"):
+        retry_after = _limit_wait_of_poll(spec, retry_after, counted, now)
+    at = now + spec.retry.delay(counted, execution_id=execution.id, retry_after=retry_after)
+    if attempt.is_early:  # The retry that it has preceded keeps its time.
+        at = max(context.retry_at, now + min(retry_after or 0, RETRY_AFTER_BOUND))
+    return mark_pending(execution, at, attempts=attempts)
+
+
+def _is_first_timeout_of_poll(spec: JobSpec, attempts: tuple[Attempt, ...]) -> bool:
+    *earlier, last = attempts
+    if not spec.retries_one_timeout or (last.details or {}).get("error_code") == STILL_RUNNING:
+        return False
+    return has_timed_out(last) and not any(map(has_timed_out, earlier))
+
+
+def _limit_wait_of_poll(spec: JobSpec, asked: Millis, retry: int, now: Millis) -> Millis:
+    """Return how long a poll waits for ``Retry-After``: until its next run at most.
+
+    The first retry comes a little earlier, so that a single refusal costs no run. A later one takes
+    the place of that run, so that a host that keeps refusing gets one call in each interval.
+    """
+    following = spec.schedule.next_after(now)
+    if following is None or now + asked < following:
+        return asked
+    return (following - now) * (PERCENT_OF_GAP if retry == 1 else 100) // 100
+
+
+def start_retry_early(waiting: Execution, spec: JobSpec, now: Millis) -> Execution | None:
+    """Return a run whose retry starts now, because a trigger waits behind it; ``None`` if not.
+
+    Whoever triggers a failing job has usually just mended it. The attempt is an additional one, so
+    that the retries still outlast a deploy. A job that states its overlap and its delays waits.
+    """
+    retry_at = waiting.available_at or 0
+    if waiting.state is not State.PENDING or waiting.queued or not waiting.attempts:
+        return None
+    is_stated = not (spec.leaves_open("overlap") or spec.leaves_open("retry.initial"))
+    used = sum(attempt.is_early for attempt in waiting.attempts)
+    if is_stated or retry_at <= now or used >= MAX_EARLY_RETRIES:
+        return None
+    number = len(waiting.attempts) + 1
+    context = update_context(waiting.context, early_attempt=number, retry_at=retry_at)
+    return replace(waiting, available_at=now, context=context)
 
 
 def _shorten_old_responses(attempts: tuple[Attempt, ...]) -> tuple[Attempt, ...]:

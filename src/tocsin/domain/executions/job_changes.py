@@ -20,6 +20,7 @@ from tocsin.domain.executions.model import (
     Execution,
     Reason,
     State,
+    TriggerKind,
     close_execution,
     count_attempts_used,
 )
@@ -143,7 +144,10 @@ def _apply_overlap(
     droppable = [execution.id for execution in waiting if is_droppable(execution)]
     newest = droppable[-1] if droppable and overlap is Overlap.REPLACE else None
     replaced = set(droppable[:-1] if newest else ())
-    skippable = set(droppable)
+    # A default never drops a trigger, whose run then queues like one that has made an attempt.
+    keeps_triggers = spec.trigger_overlap is not spec.applied_overlap
+    triggers = {run.id for run in waiting if keeps_triggers and run.trigger is TriggerKind.MANUAL}
+    skippable = set(droppable) - triggers
     admitted, limit = {}, max_queued_runs(spec)
     for execution in waiting:
         scheduled = is_for_scheduled_time(execution, spec)

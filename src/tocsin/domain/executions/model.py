@@ -162,6 +162,8 @@ class Attempt(Value, frozen=True, kw_only=True, gc=False):
     """False if no runner started the command; ``started_at`` is then when the wait began."""
     sent: bool = True
     """False if no byte was sent. Before 0.6.0, only timeouts and ``at_most_once`` recorded that."""
+    is_early: bool = False
+    """Whether a trigger started this failed attempt early, so that it does not count."""
     token_rejected: bool = False
     """Whether the target refused a credential's token. It decides the retry, and is not stored."""
 
@@ -385,8 +387,8 @@ def lost_attempt(execution: Execution, *, node: str, now: Millis) -> Attempt:
 
 
 def count_attempts_used(attempts: tuple[Attempt, ...]) -> int:
-    """Count the attempts that apply to ``max_attempts``, excluding those whose node died."""
-    return sum(attempt.error_kind is not ErrorKind.LOST for attempt in attempts)
+    """Count the attempts that apply to ``max_attempts``, which lost and early ones do not."""
+    return sum(not (one.error_kind is ErrorKind.LOST or one.is_early) for one in attempts)
 
 
 def count_consecutive_lost(attempts: tuple[Attempt, ...]) -> int:

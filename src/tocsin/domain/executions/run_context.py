@@ -65,6 +65,10 @@ class RunContext(Value, frozen=True, kw_only=True, omit_defaults=True):
     """For a failed run, the id of its failure handler's run."""
     handler_skipped: str | None = None
     """For a failed run, the ``Reason`` for which its failure handler did not start."""
+    early_attempt: int = 0
+    """The number of the last attempt that a trigger has started before its retry was due."""
+    retry_at: Millis = 0
+    """When that retry was due."""
 
 
 NO_CONTEXT = RunContext()

@@ -29,6 +29,12 @@ def may_have_worked(attempt: Attempt) -> bool:
     return has_no_result(attempt) or attempt.error_kind in {ErrorKind.KEYWORD, ErrorKind.EXPECT}
 
 
+def has_timed_out(attempt: Attempt) -> bool:
+    """Whether Tocsin or a proxy gave up waiting for the response to a request that was sent."""
+    is_timeout = attempt.error_kind is ErrorKind.TIMEOUT or attempt.http_status in PROXY_TIMEOUTS
+    return is_timeout and attempt.sent
+
+
 def has_no_result(attempt: Attempt) -> bool:
     """Whether an attempt was sent, and then was killed or got no response from the application."""
     if not (attempt.started and attempt.sent and attempt.error_kind):

@@ -132,13 +132,14 @@ _encode_spec, _decode_spec = struct_codec(
         "success_retention",
         "track",
         "managed_by",
+        "defaults",
     ),
 )
 
 
 INHERITED_SCHEDULE = "inherited_schedule"
 
-STORED_ONLY = ("paused_in_file", "retired_at")
+STORED_ONLY = ("paused_in_file", "retired_at", "configured", "is_poll")
 """Fields that are stored with a definition, but that no request sets."""
 
 
@@ -160,10 +161,10 @@ def spec_from_json(data: Mapping[str, Any]) -> JobSpec:
     return _decode_spec(data)
 
 
-def spec_text(spec: JobSpec) -> str:
-    """Serialize a job definition to the JSON text that is stored."""
-    data = spec_to_json(spec)
-    data.update((name, value) for name in STORED_ONLY if (value := getattr(spec, name)))
+def spec_text(spec: JobSpec, encoded: Mapping[str, Any] | None = None) -> str:
+    """Serialize a job definition to the stored text. ``encoded`` is its ``spec_to_json``."""
+    own = {name: value for name in STORED_ONLY if (value := getattr(spec, name))}
+    data = {**(encoded or spec_to_json(spec)), **own}
     if spec.schedule.days is not None:
         key = INHERITED_SCHEDULE if spec.inherits_schedule else "schedule"
         data[key] = spec.schedule.to_stored_json()
@@ -218,6 +219,8 @@ def _attempt_to_json(attempt: Attempt) -> Json:
         encoded["started"] = False
     if not attempt.sent:
         encoded["sent"] = False
+    if attempt.is_early:
+        encoded["early"] = True
     if attempt.holds_pool_until:
         encoded["holds_pool_until"] = attempt.holds_pool_until
     return encoded
@@ -240,6 +243,7 @@ def attempts_from_json(data: Sequence[Mapping[str, Any]]) -> tuple[Attempt, ...]
             details=item.get("details"),
             started=item.get("started", True),
             sent=item.get("sent", True),
+            is_early=item.get("early", False),
             holds_pool_until=item.get("holds_pool_until"),
             steps=tuple(
                 RedirectStep(method=step["method"], url=step["url"], status=step["status"])

@@ -20,7 +20,6 @@ from tocsin.domain.instant import MINUTE, Millis
 from tocsin.domain.jobs.codec import spec_text, spec_to_json
 from tocsin.domain.jobs.model import Job, JobSpec, JobStatus, same_spec
 from tocsin.domain.jobs.rescheduling import reschedule
-from tocsin.domain.json_text import json_text
 from tocsin.domain.runners.warnings import describe_retirement
 from tocsin.domain.schedule import Schedule
 from tocsin.domain.value import Value
@@ -147,7 +146,7 @@ def new_job(
         created_at=now,
         updated_at=now,
     )
-    written = json_text(encoded) if spec.schedule.days is None else None  # See `spec_text`.
+    written = spec_text(spec, encoded) if spec.schedule.days is None else None
     return NewJob(job=job, timer=timer, encoded=encoded, written=written)
 
 
@@ -216,7 +215,9 @@ def plan_edit(
         raise _never_fires_error(spec.schedule)
 
     status = old.status
-    if ended and can_run and (wake or rescheduled):
+    # The copy of a calendar's days may differ although the request has the same schedule.
+    is_moved = rescheduled and spec.schedule.to_json() != old.spec.schedule.to_json()
+    if ended and can_run and (wake or is_moved):
         status = JobStatus.ACTIVE
     elif status is JobStatus.ACTIVE and not can_run:
         status = JobStatus.COMPLETED

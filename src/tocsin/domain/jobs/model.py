@@ -7,6 +7,7 @@ from enum import StrEnum
 from msgspec import field
 from msgspec.structs import replace
 
+from tocsin.domain import compat
 from tocsin.domain.alerts.incident import Link
 from tocsin.domain.calls.status_codes import StatusCodeSet
 from tocsin.domain.dependencies.model import Parent
@@ -68,6 +69,8 @@ class DeliveryMode(StrEnum):
 _ALLOW = Overlap.ALLOW
 _AT_MOST_ONCE = DeliveryMode.AT_MOST_ONCE
 
+_EMULATED = frozenset(compat.NAMES)
+
 
 class Misfire(Value, frozen=True, kw_only=True):
     """How a job handles missed fire times. The default grace is its interval, from 5 s to 1 min."""
@@ -120,6 +123,32 @@ class JobSpec(Value, frozen=True, kw_only=True, gc=False):
     """The last value of ``paused`` in that file. Only a change of it pauses or resumes the job."""
     retired_at: Millis | None = None
     """When a retired job left that file."""
+    defaults: tuple[str, ...] = ()
+    """The fields that its owner has left unsaid, such as ``overlap``, ``retry.on`` or ``retry``."""
+    configured: tuple[str, ...] = ()
+    """Those of the ``defaults`` whose value comes from a setting of the server."""
+    is_poll: bool = False
+    """Whether it has the defaults of a poll; see ``choose_defaults``."""
+
+    def leaves_open(self, path: str) -> bool:
+        """Whether neither the job nor a setting states a field, so that Tocsin chooses it."""
+        is_unsaid = path in self.defaults or path.partition(".")[0] in self.defaults
+        return is_unsaid and path not in self.configured
+
+    @property
+    def emulates(self) -> bool:
+        """Whether it belongs to another scheduler's API, and so gets none of Tocsin's defaults."""
+        return not _EMULATED.isdisjoint(self.tags)
+
+    @property
+    def makes_up_missed_times(self) -> bool:
+        """Whether its definition shows that the work of every scheduled time must be done."""
+        return self.misfire.policy is MisfirePolicy.ALL or self.target.uses_since
+
+    @property
+    def retries_one_timeout(self) -> bool:
+        """Whether it is a poll of a URL, which may do its work twice, and states no conditions."""
+        return self.is_poll and self.target.kind == "url" and self.leaves_open("retry.on")
 
     @property
     def has_next_chance(self) -> bool:
@@ -136,7 +165,12 @@ class JobSpec(Value, frozen=True, kw_only=True, gc=False):
     def is_tracked_once(self) -> bool:
         """Whether the job runs once, and is tracked or must never repeat a call."""
         is_strict = self.track is Track.EVERY or self.delivery is DeliveryMode.AT_MOST_ONCE
-        return is_strict and self.schedule.is_once
+        return self.schedule.is_once and (is_strict or self.tracks_own_runs)
+
+    @property
+    def tracks_own_runs(self) -> bool:
+        """Whether it leaves ``track`` unset, so that work which no later run does is tracked."""
+        return self.track is None and not (self.emulates or self.inherits_schedule)
 
     @property
     def claim_when_due(self) -> bool:
@@ -163,6 +197,12 @@ class JobSpec(Value, frozen=True, kw_only=True, gc=False):
         return Overlap.QUEUE if self.overlap is _ALLOW and self.target.uses_since else self.overlap
 
     @property
+    def trigger_overlap(self) -> Overlap:
+        """The overlap policy for triggers and deliveries, which only a stated ``skip`` drops."""
+        waits = self.overlap is Overlap.SKIP and self.leaves_open("overlap")
+        return Overlap.QUEUE if waits else self.applied_overlap
+
+    @property
     def execution_overlap(self) -> Overlap:
         """The overlap policy for whole executions, which leaves out one that applies per worker."""
         return _ALLOW if self.target.overlaps_per_worker else self.applied_overlap
@@ -181,6 +221,11 @@ def same_spec(first: JobSpec, other: JobSpec) -> bool:
         and same_json(first.metadata, other.metadata)
         and same_json(first.target.to_json(), other.target.to_json())
     )
+
+
+def asks_same_work(first: JobSpec, other: JobSpec) -> bool:
+    """Whether two definitions have the same URL, body, command or function."""
+    return same_json(first.target.work, other.target.work)
 
 
 def same_json(first: object, other: object) -> bool:

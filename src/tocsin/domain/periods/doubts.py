@@ -15,7 +15,7 @@ from msgspec.structs import replace
 from tocsin.domain.executions.model import ErrorKind, Execution, Reason, State
 from tocsin.domain.executions.run_context import NO_CONTEXT
 from tocsin.domain.executions.since_windows import find_window, window_includes
-from tocsin.domain.executions.unknown_outcomes import may_have_worked, was_aborted
+from tocsin.domain.executions.unknown_outcomes import has_timed_out, may_have_worked, was_aborted
 from tocsin.domain.instant import MAX_INSTANT, Millis
 from tocsin.domain.jobs.model import DeliveryMode, Job, JobStatus, Track
 from tocsin.domain.jobs.parameters import with_defaults
@@ -27,7 +27,7 @@ from tocsin.domain.periods.reader import PeriodReader
 from tocsin.domain.periods.spans import find_date, find_own_span, find_span, list_counterparts
 from tocsin.domain.periods.starts import was_scheduled
 from tocsin.domain.periods.state import Cause, Doubt, DoubtKind, Period, PeriodState, Status
-from tocsin.domain.periods.tracking import find_track, is_dated, tracks_schedule
+from tocsin.domain.periods.tracking import find_track, is_dated, is_tracked_run, tracks_schedule
 from tocsin.domain.schedule.zones import format_local_time
 
 _NOT_DONE = frozenset({PeriodState.OPEN, PeriodState.DROPPED})
@@ -42,6 +42,8 @@ class _History:
     def is_strict(self, period: Period) -> bool:
         """Whether a period is tracked, or its job must never repeat a call."""
         if self.job.spec.delivery is DeliveryMode.AT_MOST_ONCE:
+            return True
+        if is_tracked_run(self.reader, self.job, period):
             return True
         return self._tracks_schedule if period.key.is_regular else self._tracks_triggers
 
@@ -218,6 +220,7 @@ def _is_retried(job: Job, run: Execution) -> bool:
     return not _lost_call(run) and all(
         attempt.error_kind is ErrorKind.LOST
         or job.spec.target.is_retryable(attempt, job.spec.retry)
+        or (job.spec.retries_one_timeout and has_timed_out(attempt))
         for attempt in filter(may_have_worked, run.attempts)
     )
 

@@ -133,6 +133,9 @@ class PeriodReader(Protocol):
     ) -> MonitorRecord:
         """Return the results of a monitor with fixed times for ``[first, last]``."""
 
+    def has_format(self, number: int) -> bool:
+        """Whether the stored format has risen to a number."""
+
     def upgraded_at(self) -> Millis | None:
         """Return when the stored format rose to 7: 0 if it began there, ``None`` if not yet.
 

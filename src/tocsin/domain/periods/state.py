@@ -316,7 +316,7 @@ def _judge_drop(job: Job, period: Period, evidence: Evidence) -> Period:
 
 
 def is_frequent(schedule: Schedule) -> bool:
-    """Whether a schedule runs more often than hourly, so that its runs are taken for polls."""
+    """Whether some of a schedule's runs are less than an hour apart."""
     return 0 < (schedule.shortest_gap() or 0) < HOUR
 
 

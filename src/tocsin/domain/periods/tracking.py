@@ -8,7 +8,8 @@ from tocsin.domain.executions.model import Reason, TriggerKind
 from tocsin.domain.executions.run_context import NO_CONTEXT
 from tocsin.domain.executions.since_windows import find_time_before, find_window
 from tocsin.domain.instant import DAY, HOUR, Millis
-from tocsin.domain.jobs.model import DeliveryMode, Job, JobStatus, MisfirePolicy, Track
+from tocsin.domain.jobs.defaults import DEFAULTS_FORMAT
+from tocsin.domain.jobs.model import DeliveryMode, Job, JobStatus, Track
 from tocsin.domain.periods.identity import PeriodKey
 from tocsin.domain.periods.listing import find_unsettled
 from tocsin.domain.periods.reader import PeriodReader
@@ -85,6 +86,8 @@ def _find_track(reader: PeriodReader, job: Job, has_url: Callable[[Job], bool]) 
 
 def is_dated(job: Job) -> bool:
     """Whether a job's call contains the time or date of its period."""
+    if not job.spec.target.may_mention("{{"):  # That spares the decoding of a large body.
+        return False
     names = (name for _, name in job.spec.target.placeholders())
     return any(name.startswith(("fire_time", *DATE_NAMES)) for name in names)
 
@@ -92,9 +95,9 @@ def is_dated(job: Job) -> bool:
 def _needs_every_period(reader: PeriodReader, job: Job, has_url: Callable[[Job], bool]) -> bool:
     spec = job.spec
     if spec.schedule.is_once:
-        return spec.delivery is DeliveryMode.AT_MOST_ONCE
+        return spec.delivery is DeliveryMode.AT_MOST_ONCE or _tracks_own_runs(reader, job)
     gap = spec.schedule.shortest_gap() or 0
-    if spec.misfire.policy is MisfirePolicy.ALL or spec.target.uses_since or gap >= _MONTH:
+    if spec.makes_up_missed_times or gap >= _MONTH:
         return True
     return has_url(job) or (
         gap >= HOUR
@@ -106,13 +109,32 @@ def _needs_every_period(reader: PeriodReader, job: Job, has_url: Callable[[Job],
     )
 
 
+def _tracks_own_runs(reader: PeriodReader, job: Job) -> bool:
+    return job.spec.tracks_own_runs and reader.has_format(DEFAULTS_FORMAT)
+
+
+def tracks_custom_runs(reader: PeriodReader, job: Job) -> bool:
+    """Whether an on-demand job's runs with parameters or a body are tracked, even if it is not.
+
+    A success for another customer does not make up for such a run.
+    """
+    return job.spec.schedule.is_on_demand and _tracks_own_runs(reader, job)
+
+
+def is_tracked_run(reader: PeriodReader, job: Job, period: Period) -> bool:
+    """Whether a period is tracked because of its own parameters or body."""
+    return any(run.is_custom for run in period.runs) and tracks_custom_runs(reader, job)
+
+
 def may_have_entries(reader: PeriodReader, job: Job) -> bool:
     """Whether any period of a job can get on the list now."""
     spec = job.spec
     if job.status in {JobStatus.DELETED, JobStatus.CANCELLED}:
         return False
     may_be_uncertain = spec.schedule.is_on_demand and spec.delivery is DeliveryMode.AT_MOST_ONCE
-    return may_be_uncertain or find_track(reader, job) is Track.EVERY
+    if may_be_uncertain or tracks_custom_runs(reader, job):
+        return True
+    return find_track(reader, job) is Track.EVERY
 
 
 def select_entries(reader: PeriodReader, job: Job, periods: Sequence[Period]) -> list[Period]:
@@ -137,7 +159,12 @@ def _select_tracked(reader: PeriodReader, job: Job, periods: Sequence[Period]) -
     if find_track(reader, job) is Track.EVERY:
         has_schedule = tracks_schedule(reader, job)
         return [period for period in undone if has_schedule or not period.key.is_regular]
-    return [period for period in undone if _has_unconfirmed_call(period)]
+    never_repeats = job.spec.delivery is DeliveryMode.AT_MOST_ONCE
+    return [
+        period
+        for period in undone
+        if (never_repeats and _has_unconfirmed_call(period)) or is_tracked_run(reader, job, period)
+    ]
 
 
 def _was_moved_early(job: Job, period: Period) -> bool:

@@ -72,7 +72,7 @@ def _describe_risk(job: Job, period: Period, started: PeriodKey | None = None) -
     if period.key != started and run.waits_for_pool:
         return f"has a run that will call when the pool {job.spec.pool} has room"
     if period.key != started and run.attempts and run.available_at and not run.deferred:
-        return f"has a run that will call again at {_format(job, run.available_at)}"
+        return f"has a run that will call again by {_format(job, run.available_at)}"
     return "has an unfinished run"
 
 

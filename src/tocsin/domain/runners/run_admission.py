@@ -33,7 +33,9 @@ def overlap_per_runner(run: DeferredRun) -> Overlap:
     """Return the overlap policy that applies on each runner instead of to the execution."""
     if run.job is None or not command_runs.is_for_all_runners(run):
         return Overlap.ALLOW
-    return run.job.spec.applied_overlap
+    spec = run.job.spec
+    is_scheduled = run.execution.trigger is TriggerKind.SCHEDULE
+    return spec.applied_overlap if is_scheduled else spec.trigger_overlap
 
 
 def answer_request(

@@ -2,11 +2,13 @@
 
 from collections.abc import Sequence
 from dataclasses import dataclass
+from functools import lru_cache
 from hashlib import blake2b
+from itertools import pairwise
 from typing import Any
 
 from tocsin.domain.duration import format_duration
-from tocsin.domain.instant import MINUTE, SECOND, Millis, format_instant
+from tocsin.domain.instant import HOUR, MINUTE, SECOND, Millis, format_instant
 from tocsin.domain.schedule.cron_syntax_and_day_rule import CronFields
 from tocsin.domain.schedule.describe import describe
 from tocsin.domain.schedule.filtered_times import (
@@ -94,6 +96,13 @@ class Schedule(Value, frozen=True, kw_only=True, cache_hash=True, gc=False):
             if len(field.second.values) * len(field.minute.values) >= 60:
                 return True
         return False
+
+    @property
+    def always_recurs_within_hour(self) -> bool:
+        """Whether less than an hour passes between any two fires, also at night and on Sundays."""
+        if isinstance(self.kind, Every):
+            return self.kind.interval < HOUR
+        return self.days is None and _recurs_within_hour(self.kind)
 
     @property
     def at(self) -> Millis | None:
@@ -261,3 +270,22 @@ class Schedule(Value, frozen=True, kw_only=True, cache_hash=True, gc=False):
         if self.ends_at is not None:
             until = min(until, self.ends_at + 1)
         return since, until
+
+
+@lru_cache(maxsize=1_024)
+def _recurs_within_hour(kind: ScheduleKind) -> bool:
+    daily = (
+        fields
+        for fields in kind.cron_fields()
+        if fields.day_rule.every_day and len(fields.day_rule.months) == 12
+    )
+    minutes = sorted(
+        {
+            60 * hour + minute
+            for fields in daily
+            for hour in fields.hour.values
+            for minute in fields.minute.values
+        }
+    )
+    around = [*minutes, *(24 * 60 + first for first in minutes[:1])]
+    return bool(minutes) and all(later - earlier < 60 for earlier, later in pairwise(around))

@@ -24,6 +24,12 @@ from tocsin.domain.value import Value
 LANES = 1024
 """The number of concurrency groups (lanes). A hanging target blocks only its own group."""
 
+_WORK_FIELDS = frozenset(
+    {"path", "body", "body_text", "body_base64", "arguments", "args", "stdin"}
+    | {"exchange", "routing_key"}
+)
+"""The JSON fields that say, beside the kind's own, what is to be done."""
+
 _LARGE = 16_384
 _last_costly: tuple[object, bool] = None, False
 """The last costly target and its ``uses_since``, which a claim reads for each of a job's runs."""
@@ -65,6 +71,12 @@ class Target(Value, frozen=True, gc=False):
     def from_json(cls, data: Mapping[str, Any]) -> Self:
         """Decode the output of ``to_json``, without validation."""
         raise NotImplementedError
+
+    @property
+    def work(self) -> dict[str, Any]:
+        """What it calls or runs, and with which input, without any policy such as the timeout."""
+        fields = self.to_json().items()
+        return {name: value for name, value in fields if name == self.kind or name in _WORK_FIELDS}
 
     @property
     def search_text(self) -> str:
@@ -171,6 +183,9 @@ class Target(Value, frozen=True, gc=False):
 
     def is_retryable(self, attempt: Attempt, policy: RetryPolicy) -> bool:
         """Whether a failed attempt is retried, provided that attempts remain."""
+        is_unsent_timeout = attempt.error_kind is ErrorKind.TIMEOUT and not attempt.sent
+        if is_unsent_timeout and policy.retries(ErrorKind.CONNECTION, None):
+            return True  # A host that drops packets is as unreachable as one that refuses them.
         if attempt.error_kind is ErrorKind.HTTP_STATUS and attempt.details:
             status = equivalent_status(str(attempt.details.get("error_code")))
             if status is not None and policy.retries(ErrorKind.HTTP_STATUS, status):

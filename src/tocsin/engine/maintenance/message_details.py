@@ -82,9 +82,11 @@ async def _add_tolerance(
     jobs = await store.get_jobs([subject.id]) if subject.kind is SubjectKind.JOB else {}
     if (job := jobs.get(subject.id)) is None or not lacks_declaration(job.spec, subject):
         return incident.subjects
+    if job.spec.schedule.is_once:  # It is tracked only because its owner has not chosen.
+        return (replace(subject, is_tolerable=True),)
     # The owner of a job whose runs all matter must not be advised to lose one.
     is_tolerable = await store.read_periods(partial(find_track, job=job), now=now) is Track.LATEST
-    if is_tolerable and not job.spec.schedule.is_once:
+    if is_tolerable:
         is_tolerable = await _find_last_success(store, incident.namespace, subject) is not None
     return (replace(subject, is_tolerable=is_tolerable),)
 

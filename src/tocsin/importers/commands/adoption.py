@@ -76,6 +76,7 @@ def _imitate_cron(table: CommandTable, options: ImportOptions) -> CommandTable:
         "mail_to": env.get("MAILTO", "" if options.notify_output else table.settings["user"]),
         "misfire": {"policy": "skip", "grace": "30s"},
         "start_timeout": "30s",
-        "overlap": "skip" if analyze(table.settings["script"]).skips_if_locked else None,
     }
+    if analyze(table.settings["script"]).skips_if_locked:
+        settings["overlap"] = "skip"
     return CommandTable(settings={key: value for key, value in settings.items() if value})

@@ -121,7 +121,8 @@ def append_commands(
 
 
 def _behaviour(table: CommandTable) -> Command:
-    return {**table.settings, "secret_env": None, "paused": None}
+    # Until 0.9.0, an import wrote no overlap for a job that allows it.
+    return {"overlap": "allow", **table.settings, "secret_env": None, "paused": None}
 
 
 def _validate_config(text: str) -> str:

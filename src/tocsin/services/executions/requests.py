@@ -10,9 +10,8 @@ from tocsin.domain.access.audit import AuditEntry
 from tocsin.domain.claims.misfire_and_overlap import (
     LiveCounts,
     OverlapDecision,
-    queue_on_overlap,
 )
-from tocsin.domain.claims.queue_limits import admit_trigger
+from tocsin.domain.claims.queue_limits import admit_retry, admit_trigger
 from tocsin.domain.errors import Conflict
 from tocsin.domain.executions.model import (
     Execution,
@@ -127,5 +126,4 @@ def _admit(execution: Execution, job: Job, live: LiveCounts) -> OverlapDecision:
         return OverlapDecision(state=execution.state, reason=execution.reason)
     if execution.trigger is not TriggerKind.RETRY:
         return admit_trigger(job.spec, live)
-    scheduled = not job.spec.schedule.is_on_demand
-    return queue_on_overlap(job.spec.execution_overlap, live, scheduled=scheduled)
+    return admit_retry(job.spec, live)

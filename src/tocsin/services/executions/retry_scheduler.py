@@ -4,7 +4,8 @@ import asyncio
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
 
-from tocsin.domain.claims.misfire_and_overlap import LiveCounts, queue_on_overlap
+from tocsin.domain.claims.misfire_and_overlap import LiveCounts
+from tocsin.domain.claims.queue_limits import admit_retry
 from tocsin.domain.dependencies.graph import find_depths
 from tocsin.domain.errors import Conflict, Forbidden, NotFound
 from tocsin.domain.executions.model import Execution, State, TriggerKind
@@ -188,8 +189,7 @@ class RetryScheduler(ScopedService):
         for repeat in found:
             job = jobs[repeat.execution.job_id]
             live = unfinished.get(job.id) or await self._count_unfinished(job)
-            scheduled = not job.spec.schedule.is_on_demand
-            decision = queue_on_overlap(job.spec.execution_overlap, live, scheduled=scheduled)
+            decision = admit_retry(job.spec, live)
             if decision.state is not State.SKIPPED:
                 fitting.append(repeat)
                 live = LiveCounts(

@@ -5,6 +5,7 @@ other fields are copied from a cached definition with the same JSON. Anything ne
 through ``read_definition``, so a batch reports the same errors as a single job.
 """
 
+import dataclasses
 import re
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
@@ -17,6 +18,7 @@ from pydantic import TypeAdapter
 
 from tocsin.domain.calls.placeholders import PARAM, find_templates
 from tocsin.domain.claims.misfire_and_overlap import Timer
+from tocsin.domain.duration import parse_duration
 from tocsin.domain.errors import InvalidInput
 from tocsin.domain.instant import Millis, parse_instant
 from tocsin.domain.jobs import lifecycle
@@ -48,13 +50,15 @@ MAX_CACHE_KEY: Final = 4_096
 _PLAIN_URL = re.compile(r"(https?://[^/?#{]+/)[!$-z~]*")
 """A URL that is valid if its origin is."""
 
+_ANY_URL: Final = "http://example.com/"
+
 _TARGET: Final[TypeAdapter[TargetIn]] = TypeAdapter(TargetIn)
 
 _Template: TypeAlias = tuple[JobSpec, dict[str, Any], bool]
-"""A definition, its JSON, and its ``claim_when_due`` for a target without placeholders."""
+"""A definition, its JSON, and its ``claim_when_due``. It has a stand-in for the target."""
 
-_Scheduled: TypeAlias = tuple[Schedule, Mapping[str, Any], Millis]
-"""A schedule, its JSON and its first fire time."""
+_Scheduled: TypeAlias = tuple[Schedule, Mapping[str, Any], Millis, bytes]
+"""A schedule, its JSON, its first fire time, and a key for all that defaults depend on in it."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -86,19 +90,21 @@ class BulkJobParser:
         self._parts = parts or ValidatedParts()
         self._schedules: dict[bytes, _Scheduled] = {}
 
-    def read(self, data: object) -> NewJob:
-        """Build a new job; raises ``InvalidInput`` with every problem found."""
+    def read(self, data: object, *, as_before: bool = False) -> NewJob:
+        """Build a new job as ``read_definition`` would; raises ``InvalidInput``."""
         try:
-            if type(data) is dict and (new := self._job_from_template(data.copy())):
+            if type(data) is dict and (new := self._job_from_template(data.copy(), as_before)):
                 return new
         except (LookupError, TypeError, ValueError, RecursionError, InvalidInput):
             pass  # The full validation reports it.
-        definition = read_definition(data, defaults=self._defaults, now=self._now)
+        definition = read_definition(
+            data, defaults=self._defaults, now=self._now, as_before=as_before
+        )
         return lifecycle.plan_create(
             definition, job_id=self._new_id(), namespace=self._namespace, now=self._now
         )
 
-    def _job_from_template(self, data: dict[str, Any]) -> NewJob | None:
+    def _job_from_template(self, data: dict[str, Any], as_before: bool) -> NewJob | None:
         name, description = data.pop("name", None), data.pop("description", "")
         when, call, metadata = data.pop("schedule"), data.pop("target"), data.pop("metadata", {})
         if not (
@@ -112,16 +118,24 @@ class BulkJobParser:
             and len(description) <= MAX_DESCRIPTION
         ):
             return None
-        key = orjson.dumps(data)
-        spec, encoded, exact = self._parts.templates.get(key) or self._add_template(key, data, when)
-        schedule, schedule_json, fire_at = self._parse_schedule(when, spec.misfire.grace)
+        misfire = data.get("misfire")
+        grace = misfire.get("grace") if type(misfire) is dict else None  # The template checks it.
+        schedule, schedule_json, fire_at, rhythm = self._parse_schedule(
+            when, None if grace is None else parse_duration(grace)
+        )
+        key = orjson.dumps((data, call.get("timeout"), as_before)) + rhythm
+        spec, encoded, exact = self._parts.templates.get(key) or self._add_template(
+            key, data | {"schedule": when}, call.get("timeout"), as_before
+        )
         problems: Problems = []
         lane = self._lane_for_url(call["url"])
-        target, target_json = self._parse_target(call.copy(), problems)
+        target, target_json = self._parse_target(call.copy(), spec.target.time_limit, problems)
         metadata = read_metadata(metadata, problems)
         text = json_text(call)
         placeholders = text.count("{{")
         if problems or placeholders > MAX_PLACEHOLDERS or (placeholders and PARAM in text):
+            return None
+        if placeholders and target.uses_since:  # That affects the defaults and the timer.
             return None
         spec = replace(
             spec, schedule=schedule, target=target, description=description, metadata=metadata
@@ -131,15 +145,17 @@ class BulkJobParser:
         encoded["description"], encoded["metadata"] = description, metadata
         job_id = self._new_id()
         due_at = schedule.due(fire_at, job_id) if schedule.jitter else fire_at
-        exact = spec.claim_when_due if placeholders else exact
         timer = Timer(job_id=job_id, fire_at=fire_at, due_at=due_at, lane=lane, exact=exact)
         return lifecycle.new_job(
             name, spec, encoded, timer, job_id=job_id, namespace=self._namespace, now=self._now
         )
 
-    def _add_template(self, key: bytes, shared: dict[str, Any], schedule: object) -> _Template:
-        data = {**shared, "schedule": schedule, "target": {"log": "-"}}
-        spec = read_definition(data, defaults=self._defaults, now=self._now).spec
+    def _add_template(
+        self, key: bytes, shared: dict[str, Any], timeout: object, as_before: bool
+    ) -> _Template:
+        data = {**shared, "target": {"url": _ANY_URL, "timeout": timeout}}
+        any_url = dataclasses.replace(self._defaults, check_host=None)
+        spec = read_definition(data, defaults=any_url, now=self._now, as_before=as_before).spec
         template = spec, spec_to_json(spec), spec.claim_when_due
         return _store_in_cache(self._parts.templates, key, template)
 
@@ -151,19 +167,21 @@ class BulkJobParser:
                 return once
         if type(anchor := data.get("anchor")) is str:
             # Jobs share an interval, but each counts from a time of its own.
-            shared, encoded, _ = self._parse_schedule(data | {"anchor": None}, grace)
+            shared, encoded, _, rhythm = self._parse_schedule(data | {"anchor": None}, grace)
             if shared.interval is not None:
                 kind = Every(interval=shared.interval, anchor=parse_instant(anchor))
                 schedule = replace(shared, kind=kind)
                 fire_at = lifecycle.first_fire(schedule, grace, now=self._now)
-                return schedule, {**encoded, **kind.to_json()}, fire_at
+                return schedule, {**encoded, **kind.to_json()}, fire_at, rhythm
         key = orjson.dumps((data, grace))
         if found := self._schedules.get(key):
             return found
         schedule = parse_schedule_cached(data, now=self._now, at_grace=grace, previous=None)
         require_min_interval(schedule, self._defaults.min_interval)
         fire_at = lifecycle.first_fire(schedule, grace, now=self._now)
-        return _store_in_cache(self._schedules, key, (schedule, schedule.to_json(), fire_at))
+        facts = schedule.is_once, schedule.always_recurs_within_hour, schedule.kind.shortest_gap()
+        found = schedule, schedule.to_json(), fire_at, orjson.dumps(facts)
+        return _store_in_cache(self._schedules, key, found)
 
     def _lane_for_url(self, url: str) -> int:
         """Validate a target URL and return its lane (concurrency group)."""
@@ -180,7 +198,7 @@ class BulkJobParser:
         )
 
     def _parse_target(
-        self, data: dict[str, Any], problems: Problems
+        self, data: dict[str, Any], timeout: Millis | None, problems: Problems
     ) -> tuple[Target, dict[str, Any]]:
         """Build an HTTP target and its JSON, reusing cached fields other than URL and body."""
         own = {"url": data.pop("url")}
@@ -193,18 +211,18 @@ class BulkJobParser:
                 check_json_body(body, "target.body", problems)
             if b"{{" in text:
                 find_templates(body)
-        key = orjson.dumps(data)
+        key, usual = orjson.dumps((data, timeout)), timeout or self._defaults.timeout
         found = self._parts.targets.get(key)
         if found is None:
-            checked = _TARGET.validator.validate_python(data | {"url": "http://example.com/"})
-            any_url = TargetDefaults(timeout=self._defaults.timeout)  # Without the egress rules.
+            checked = _TARGET.validator.validate_python(data | {"url": _ANY_URL})
+            any_url = TargetDefaults(timeout=usual)  # Without the egress rules.
             target = read_target(checked, problems, any_url)
             if target is None:
                 raise InvalidInput(problems)
             found = _store_in_cache(self._parts.targets, key, (target, target.to_json()))
         target = replace(found[0], **own)
         if data.get("timeout") is None and isinstance(target, HttpTarget) and target.aws_operation:
-            target = target.with_default_timeout(self._defaults.timeout)  # It depends on the URL.
+            target = target.with_default_timeout(usual)  # It depends on the URL.
             return target, target.to_json()
         return target, found[1] | own
 
@@ -213,7 +231,7 @@ class BulkJobParser:
 def _parse_one_off(text: str) -> _Scheduled:
     instant = parse_instant(text)
     schedule = Schedule(kind=At(instant=instant))
-    return schedule, schedule.to_json(), instant
+    return schedule, schedule.to_json(), instant, b"once"
 
 
 def _store_in_cache(cache: dict[AnyStr, T], key: AnyStr, value: T) -> T:

@@ -2,7 +2,7 @@
 
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
-from typing import Any
+from typing import Any, cast
 from unicodedata import is_normalized
 
 import orjson
@@ -16,6 +16,7 @@ from tocsin.domain.executions.retention import LONGEST_RETENTION, SHORTEST_RETEN
 from tocsin.domain.executions.retry_policy import NETWORK_KINDS, RetryPolicy
 from tocsin.domain.instant import DAY, Millis
 from tocsin.domain.jobs.codec import INHERITED_SCHEDULE
+from tocsin.domain.jobs.defaults import TIMEOUT, choose_defaults, list_unsaid
 from tocsin.domain.jobs.lifecycle import AT_GRACE, JobDefinition
 from tocsin.domain.jobs.model import (
     JobSpec,
@@ -62,16 +63,25 @@ MAX_RETRY_DELAY: Millis = 7 * DAY
 
 NO_SCHEDULE: Mapping[str, object] = {"on_demand": True}
 
+PRESETS: Mapping[str, Mapping[str, str]] = {
+    "latest": {"track": "latest"},
+    "every": {"track": "every", "overlap": "queue"},
+    "never-twice": {"track": "every", "overlap": "queue", "delivery": "at_most_once"},
+}
+"""The fields that each preset stands for."""
+
 _NO_METADATA: Mapping[str, Json] = {}
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class JobDefaults(TargetDefaults):
-    """The server's defaults and limits for job definitions."""
+    """The server's limits for job definitions, and the values that ``choose_defaults`` amends."""
 
     retry: RetryPolicy = field(default_factory=RetryPolicy)
     misfire: Misfire = field(default_factory=Misfire)
     success: StatusCodeSet = field(default_factory=lambda: StatusCodeSet(("2xx",)))
+    configured: frozenset[str] = frozenset()
+    """The fields, such as ``retry.initial``, for which a setting has given the value above."""
     min_interval: Millis = LOWEST_MIN_INTERVAL
     """The minimum time between fires."""
     script_advice: str = ""
@@ -86,12 +96,15 @@ def read_definition(
     previous: Schedule | None = None,
     previous_target: Target | None = None,
     own_id: str | None = None,
+    as_before: bool = False,
 ) -> JobDefinition:
     """Validate a job definition and apply defaults; raises ``InvalidInput`` with all problems.
 
     When a job is edited, it may keep values that a new job could not have: the start or past time
     of its ``previous`` schedule, its ``own_id`` as its name, and a ``previous_target`` of a kind
     that this version does not know, or with as many placeholders.
+
+    With ``as_before``, the job gets the defaults of 0.9.0, and nothing that it could not read.
     """
     unknown = None
     if isinstance(data, dict) and not ECHOED.isdisjoint(data):
@@ -99,6 +112,10 @@ def read_definition(
     if isinstance(data, dict) and previous_target == UnknownTarget(data.get("target", {})):
         unknown, data = previous_target, {**data, "target": {}}
     job, schema_problems = validate_partial(JobIn, data, READ_ONLY, fallbacks=FALLBACK_VALUES)
+    job.pop("defaults", None)  # `omit_unstated` has acted on these two.
+    job.pop("use_defaults", None)
+    preset = PRESETS.get(job.pop("preset", None) or "", {})
+    job = cast("JobIn", {**preset, **_without_nulls(job)}) if preset else job
     name = job.get("name")
     problems: Problems = []
     if name is not None and name != own_id and looks_like_uuid(name):
@@ -147,7 +164,20 @@ def read_definition(
     for key, value in job.items():
         if key != "name" and key not in parsed and value is not None:
             parsed[key] = convert(value, JobSpec.__annotations__[key])
-    return JobDefinition(name=name, spec=JobSpec(**parsed))
+    spec = JobSpec(**parsed)
+    unsaid = list_unsaid(job, spec)
+    if not (as_before or spec.emulates):
+        spec = _with_defaults(spec, unsaid, defaults)
+    elif preset:  # In 0.9.0 too, a preset chose the retries and the overlap.
+        spec = _with_defaults(spec, tuple(path for path in unsaid if path != TIMEOUT), defaults)
+        spec = replace(spec, defaults=(), configured=(), is_poll=False)
+    return JobDefinition(name=name, spec=spec)
+
+
+def _with_defaults(spec: JobSpec, unsaid: tuple[str, ...], server: JobDefaults) -> JobSpec:
+    spec = replace(spec, defaults=unsaid)
+    configured = tuple(sorted(filter(spec.leaves_open, server.configured)))
+    return choose_defaults(replace(spec, configured=configured))
 
 
 def _read_numbers(

@@ -6,6 +6,7 @@ from typing import Protocol
 from msgspec import structs
 
 from tocsin.domain.instant import Millis
+from tocsin.domain.jobs.defaults import DEFAULTS_FORMAT
 from tocsin.domain.jobs.lifecycle import JobDefinition
 from tocsin.domain.jobs.model import Job, JobSpec
 from tocsin.domain.schedule.pinned_runs import keep_pins
@@ -13,13 +14,15 @@ from tocsin.domain.targets.base import Target
 from tocsin.services.alerts.report_channels import require_output_channels
 from tocsin.services.calendars.lookup import with_calendar
 from tocsin.services.common.scope import ScopedService
-from tocsin.services.common.upgrade_guard import UpgradeGuard, added_job_features
+from tocsin.services.common.upgrade_guard import FormatCheck, UpgradeGuard, added_job_features
+from tocsin.services.common.validation import require_object
 from tocsin.services.credentials.cache import CredentialCatalog
 from tocsin.services.jobs.definitions import JobDefaults, read_definition
 from tocsin.services.jobs.dependencies import ParentFinder, require_inherited_interval
 from tocsin.services.jobs.failure_handlers import HandlerFinder
 from tocsin.services.jobs.namespace_limits import LimitCache
 from tocsin.services.jobs.runner_managed import require_maintainer, split_paused
+from tocsin.services.jobs.stated_fields import omit_unstated
 from tocsin.services.pools.service import load_pool_names, require_pool
 from tocsin.services.secrets.cache import Vault
 from tocsin.store.port import (
@@ -53,6 +56,7 @@ class EditValidator(ScopedService):
         self._defaults = defaults
         self._namespace_limits = namespace_limits
         self._vault = vault
+        self._defaults_format = FormatCheck(store, DEFAULTS_FORMAT)
 
     async def validate(self, job: Job, data: object, now: Millis) -> JobDefinition:
         """Return a job's new definition; raises ``InvalidInput`` or ``Conflict``."""
@@ -60,12 +64,14 @@ class EditValidator(ScopedService):
         runner = self._scope.runner
         data, paused = split_paused(data) if runner else (data, job.spec.paused_in_file)
         definition = read_definition(
-            data,
+            omit_unstated(data, job.spec, self._defaults),
             defaults=self._defaults,
             now=now,
             previous=job.spec.schedule,
             previous_target=job.spec.target,
             own_id=job.id,
+            as_before=(bool(runner) and _keeps_values(job, data))
+            or not await self._defaults_format.has_risen(),
         )
         schedule = await with_calendar(self._store, job.namespace, definition.spec.schedule, now)
         definition = replace(definition, spec=structs.replace(definition.spec, schedule=schedule))
@@ -105,3 +111,12 @@ class EditValidator(ScopedService):
         if names := spec.notify_output:
             channels = await self._store.list_documents(namespace, DocumentKind.CHANNEL)
             require_output_channels(names, channels)
+
+
+def _keeps_values(job: Job, data: object) -> bool:
+    """Whether a runner's job from 0.9.0 keeps its defaults, which it does until its file asks.
+
+    A runner puts its jobs again by itself, so nobody would have asked for the change.
+    """
+    fields = require_object(data)
+    return not (job.spec.defaults or fields.get("use_defaults") or fields.get("preset"))

@@ -156,7 +156,7 @@ class IndirectChanges(AuditedService[IndirectChangeStore]):
         if not affects_children(before, after):
             return audit
         starts_standbys = affects_standbys(before, after)
-        walk = FollowerWalk(self._store, after, InheritedFields(after.name, after.spec.schedule))
+        walk = FollowerWalk(self._store, after, InheritedFields.of(after))
         async for follower, parent in walk:
             old, new = follower.job, follow_edit(follower, parent)
             if new == old.spec:
@@ -172,7 +172,7 @@ class IndirectChanges(AuditedService[IndirectChangeStore]):
                     raise self._limit_error(problem.field, old, problem.message)
             diff = masked_diff(spec_to_json(old.spec), spec_to_json(new))
             audit.append(self._entry("job.update", _subject(old), _name(after), *diff))
-            walk.descend(follower, InheritedFields(old.name, schedule))
+            walk.descend(follower, InheritedFields(old.name, schedule, new.is_poll))
         return audit
 
     async def _review_handler_rename(self, before: Job, after: Job) -> list[AuditEntry]:

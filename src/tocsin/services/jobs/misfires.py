@@ -9,9 +9,11 @@ from msgspec.structs import replace
 from tocsin.domain.access.permissions import DEFAULT_NAMESPACE
 from tocsin.domain.components.misfires import (
     LOOK_BACK,
+    Drop,
     dropped_runs_problem,
     find_current_drops,
     is_lasting,
+    starts_late,
 )
 from tocsin.domain.components.problem import (
     NODE_SATURATED,
@@ -21,7 +23,15 @@ from tocsin.domain.components.problem import (
 )
 from tocsin.domain.instant import MINUTE, Millis
 from tocsin.domain.jobs.model import Job, JobStatus
-from tocsin.store.port import ComponentStore, JobStore, MonitorStore, NodeReader
+from tocsin.domain.periods.tracking import is_dated
+from tocsin.store.port import (
+    ComponentStore,
+    ExecutionQuery,
+    ExecutionStore,
+    JobStore,
+    MonitorStore,
+    NodeReader,
+)
 
 IDLE_INTERVAL: Millis = MINUTE
 """The time between two searches while no job has a warning."""
@@ -30,7 +40,11 @@ MAX_WARNED = 500
 """The most jobs of one namespace that have a warning, since each round reads their misfires."""
 
 
-class _Store(ComponentStore, JobStore, MonitorStore, NodeReader, Protocol): ...
+RECENT_RUNS = 10
+"""How many of a job's runs are searched for one that has started late."""
+
+
+class _Store(ComponentStore, ExecutionStore, JobStore, MonitorStore, NodeReader, Protocol): ...
 
 
 class MisfireCheck:
@@ -57,7 +71,7 @@ class MisfireCheck:
         lasting = {}
         for job_id, own in drops.items():
             current = find_current_drops(own, now)
-            if job_id in warned and current:
+            if job_id in warned and await self._select_unwanted(warned[job_id][0], current):
                 job, since = warned[job_id]
                 found.append(dropped_runs_problem(job, since))
             elif is_lasting(current := [drop for drop in current if drop.fire_time > up_since]):
@@ -67,12 +81,24 @@ class MisfireCheck:
             for job in (await self._store.get_jobs(list(lasting))).values():
                 explained = self._saturated_at.get(job.namespace, 0)
                 current = [drop for drop in lasting[job.id] if drop.fire_time > explained]
-                if _is_running(job) and is_lasting(current) and counts[job.namespace] < MAX_WARNED:
+                if not _is_running(job) or counts[job.namespace] >= MAX_WARNED:
+                    continue
+                if is_lasting(current := await self._select_unwanted(job, current)):
                     counts[job.namespace] += 1
                     found.append(dropped_runs_problem(job, current[0].fire_time))
         if not found:
             self._idle_at = now
         return found
+
+    async def _select_unwanted(self, job: Job, drops: list[Drop]) -> list[Drop]:
+        """Leave out the skips that a job has asked for, or that a slow poll can do without."""
+        misfires = [drop for drop in drops if not drop.is_overlap]
+        if misfires == drops or not job.spec.leaves_open("overlap"):
+            return misfires
+        if not job.spec.is_poll or is_dated(job):  # No later run does the work of a skipped one.
+            return drops
+        query = ExecutionQuery(namespace=job.namespace, job_id=job.id, limit=RECENT_RUNS)
+        return drops if starts_late((await self._store.list_executions(query)).items) else misfires
 
     async def _load_warned_jobs(
         self, reported: Mapping[str, Sequence[Problem]]

@@ -257,6 +257,28 @@ class JobIn(TypedDict, total=False):
     description: Annotated[str | None, Field(max_length=MAX_DESCRIPTION)]
     schedule: JobScheduleIn | None
     target: Required[TargetIn]
+    preset: Annotated[
+        Literal["latest", "every", "never-twice"] | None,
+        Field(
+            description="Shorthand that is not stored. `latest` stands for `track: latest`, and "
+            "`every` for `track: every` and `overlap: queue`. `never-twice` adds `delivery: "
+            "at_most_once` to those. Stated fields win."
+        ),
+    ]
+    defaults: Annotated[
+        Annotated[list[Annotated[str, Field(max_length=100)]], Field(max_length=100)] | None,
+        Field(
+            description="The list of this name in the job's response. If you send it back, the "
+            "values that were defaults and that you have not changed stay defaults."
+        ),
+    ]
+    use_defaults: Annotated[
+        bool | None,
+        Field(
+            description="For a job from 0.9.0 or earlier: each field that keeps that version's "
+            "default value gets the present default. In a patch, a `preset` does that too."
+        ),
+    ]
     retry: RetryIn | None
     misfire: MisfireIn | None
     overlap: OverlapName | None
@@ -323,7 +345,8 @@ class JobIn(TypedDict, total=False):
         Field(
             description="With `every`, each period that is not done stays on the list of undone "
             "work. By default, that follows from the schedule, the target and the job's parents. "
-            "A one-off job is tracked by default if its `delivery` is `at_most_once`. "
+            "A one-off job is tracked by default, and so is an on-demand job's run with "
+            "parameters or a body. "
             "Setting `latest` gives a frequent job or a one-off call a second chance before it "
             "alerts."
         ),

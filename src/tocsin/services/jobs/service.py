@@ -2,7 +2,7 @@
 
 from collections.abc import Awaitable, Callable, Collection, Sequence
 from functools import partial
-from typing import Any, Protocol, Self, TypeAlias
+from typing import Protocol, Self, TypeAlias
 
 from msgspec import structs
 
@@ -13,9 +13,8 @@ from tocsin.domain.errors import Conflict, FieldProblem, InvalidInput
 from tocsin.domain.executions.model import Reason
 from tocsin.domain.instant import MINUTE, Millis
 from tocsin.domain.jobs import lifecycle
-from tocsin.domain.jobs.codec import spec_to_json
 from tocsin.domain.jobs.lifecycle import JobChange, JobDefinition
-from tocsin.domain.jobs.model import Job, JobSpec, JobStatus, same_spec
+from tocsin.domain.jobs.model import Job, JobSpec, JobStatus, asks_same_work, same_spec
 from tocsin.domain.periods.effects import Effect
 from tocsin.domain.periods.warnings import warn_of_longer_pause
 from tocsin.domain.runners import managed_jobs
@@ -43,6 +42,7 @@ from tocsin.services.jobs.indirect_changes import require_reach
 from tocsin.services.jobs.lookup import JobLookup, LookupStore, job_not_found_error
 from tocsin.services.jobs.namespace_limits import LimitCache
 from tocsin.services.jobs.runner_managed import require_maintainer
+from tocsin.services.jobs.stated_fields import find_patch_base
 from tocsin.services.jobs.stream import JobStream
 from tocsin.services.jobs.writer import JobWriter, WriterStore
 from tocsin.services.secrets.cache import Vault
@@ -85,6 +85,7 @@ class JobService(JobLookup[_Store]):
     ) -> None:
         super().__init__(store=store, now=now, new_id=new_id)
         self._bus = bus
+        self._defaults = defaults
         self._script_advice = defaults.script_advice
         self.namespace_limits = LimitCache(store, now, defaults.min_interval)
         self._validator = EditValidator(
@@ -173,15 +174,15 @@ class JobService(JobLookup[_Store]):
         *,
         match: VersionCondition | None = None,
         only_new: bool = False,
-        wake: bool = True,
+        wake: bool | None = None,
         refuse_repeat: bool = False,
     ) -> SavedJob:
         """Create a job by name, or replace its definition if that differs.
 
-        With ``wake``, an ended job becomes active again if it has future fire times. Raises
-        ``InvalidInput`` for invalid data, ``NotFound`` for an unknown id, ``Conflict`` if the
-        condition ``match``, ``only_new`` or ``refuse_repeat`` fails, and ``CapacityExceeded`` at a
-        storage limit.
+        An ended job with future fire times becomes active again if its schedule or its work
+        changes, unless ``wake`` decides. Raises ``InvalidInput`` for invalid data, ``NotFound`` for
+        an unknown id, ``Conflict`` if the condition ``match``, ``only_new`` or ``refuse_repeat``
+        fails, and ``CapacityExceeded`` at a storage limit.
         """
         for _ in range(TRIES):
             view = await self._find(ref)
@@ -220,15 +221,18 @@ class JobService(JobLookup[_Store]):
     async def preview_edit(self, ref: str, data: object) -> tuple[Effect, list[str]]:
         """Return what a new definition would do to a job's work, and the warnings about it."""
         view = await self.get(ref)
-        change = await self._plan_replacement(view, view.job.id, data, wake=True)
+        change = await self._plan_replacement(view, view.job.id, data)
         return await self._writer.preview(view, change)
 
     async def _plan_replacement(
-        self, view: JobView, ref: str, data: object, wake: bool
+        self, view: JobView, ref: str, data: object, wake: bool | None = None
     ) -> JobChange | None:
         definition = await self.validate_replacement(view.job, ref, data)
         if definition is None:
             return None
+        if wake is None:
+            is_retired = view.job.status is JobStatus.RETIRED
+            wake = is_retired or not asks_same_work(view.job.spec, definition.spec)
         return await self._plan_edit(view, definition, self._now(), wake=wake)
 
     async def patch(
@@ -245,9 +249,12 @@ class JobService(JobLookup[_Store]):
             raise InvalidInput.of("", "is nested too deeply", "too_deep")
 
         async def decide(view: JobView, now: Millis) -> JobChange | None:
-            before: dict[str, Any] = {"name": view.job.name, **spec_to_json(view.job.spec)}
-            definition = await self._validator.validate(view.job, merge_patch(before, patch), now)
-            wake = patch.get("schedule") is not None
+            job = view.job
+            before = {"name": job.name, **find_patch_base(job.spec, patch, self._defaults)}
+            definition = await self._validator.validate(job, merge_patch(before, patch), now)
+            # A patch of nothing but the schedule can only be meant to start the job again.
+            is_meant = job.status is JobStatus.RETIRED or len(patch) == 1
+            wake = is_meant and patch.get("schedule") is not None
             return await self._plan_edit(view, definition, now, wake=wake)
 
         return await self._change_with_retry(

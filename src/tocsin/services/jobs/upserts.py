@@ -235,6 +235,8 @@ def _read_item(item: object, *, conditions: bool) -> tuple[str, dict[str, Any], 
 def _replacement_result(old: Job, new: Job, warnings: Sequence[str]) -> UpsertedJob:
     """Build the upsert result for an existing job, listing the fields that changed."""
     changes = _changed_fields(old, new)
+    if not changes and old.spec.defaults != new.spec.defaults:
+        changes = ("defaults",)
     result = Result.UNCHANGED if new.version == old.version else Result.UPDATED
     return UpsertedJob(result=result, job=new, changes=changes, warnings=warnings)
 

@@ -15,6 +15,7 @@ from tocsin.domain.executions.model import Execution
 from tocsin.domain.instant import Millis, format_optional
 from tocsin.domain.jobs import lifecycle
 from tocsin.domain.jobs.codec import spec_to_json
+from tocsin.domain.jobs.defaults import omit_fields
 from tocsin.domain.jobs.lifecycle import JobChange
 from tocsin.domain.jobs.model import Job, JobStatus, Json
 from tocsin.domain.periods.effects import (
@@ -169,7 +170,8 @@ class JobWriter(AuditedService[WriterStore]):
 
 def job_fields(job: Job) -> dict[str, Any]:
     """Return a job's name, status and definition as JSON, for comparing versions of the job."""
-    return {"name": job.name, "status": job.status.value, **spec_to_json(job.spec)}
+    fields = omit_fields(spec_to_json(job.spec), ["defaults"])
+    return {"name": job.name, "status": job.status.value, **fields}
 
 
 def _audited_fields(job: Job) -> dict[str, Any]:

@@ -25,7 +25,11 @@ async def find_differences(
     elif handler.kind == MONITOR:
         (old,) = await hidden.conceal_monitors([old])
         (new,) = await hidden.conceal_monitors([new], is_planned=True)
-    return list(_compare("", (handler.compared(before), handler.compared(after)), (old, new)))
+    found = list(_compare("", (handler.compared(before), handler.compared(after)), (old, new)))
+    if handler.kind == JOB and not found:  # A file may have come to state a default's value.
+        unsaid = list(before.spec.defaults), list(after.spec.defaults)
+        return list(_compare("defaults", unsaid, unsaid))
+    return found
 
 
 def _compare(path: str, values: tuple[Any, Any], shown: tuple[Any, Any]) -> Iterator[Difference]:

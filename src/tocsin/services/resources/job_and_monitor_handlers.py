@@ -11,7 +11,7 @@ from typing_extensions import override
 
 from tocsin.domain.dependencies.graph import parent_job_names
 from tocsin.domain.errors import TocsinError
-from tocsin.domain.jobs.codec import INHERITED_SCHEDULE, spec_to_json
+from tocsin.domain.jobs.codec import INHERITED_SCHEDULE
 from tocsin.domain.jobs.model import Job, JobStatus
 from tocsin.domain.monitors.codec import monitor_spec_to_json
 from tocsin.domain.monitors.model import Health
@@ -34,6 +34,7 @@ from tocsin.services.jobs import schemas as job_schemas
 from tocsin.services.jobs.dependencies import parents_first
 from tocsin.services.jobs.hidden_failures import describe_hidden_failures
 from tocsin.services.jobs.service import JobService
+from tocsin.services.jobs.stated_fields import stated_json
 from tocsin.services.jobs.upserts import JobUpserter, UpsertedJob
 from tocsin.services.jobs.writer import job_fields
 from tocsin.services.monitors import schemas as monitor_schemas
@@ -169,7 +170,9 @@ class JobHandler(Handler[Job]):
             rest = replace(
                 job.spec, schedule=old.schedule, after=old.after, on_failure=old.on_failure
             )
-            if same_times and same_parents and same_handler and rest == old:
+            # Its defaults follow from the parent's schedule, so only what it states is compared.
+            same_rest = stated_json(rest) == stated_json(old)
+            if same_times and same_parents and same_handler and same_rest:
                 planned[name] = job
         return {name: job.version for name, job in planned.items()}
 
@@ -188,7 +191,7 @@ class JobHandler(Handler[Job]):
 
     @override
     def export(self, stored: Job) -> dict[str, Any]:
-        fields = spec_to_json(stored.spec)
+        fields = stated_json(stored.spec)
         if fields.pop(INHERITED_SCHEDULE, None):
             del fields["schedule"]
         return _exported(fields, paused=stored.status is JobStatus.PAUSED)

@@ -46,10 +46,10 @@ class ComponentStore(Protocol):
     async def list_drops(
         self, job_ids: Collection[str], *, since: Millis, now: Millis
     ) -> Mapping[str, Sequence[Drop]]:
-        """List the misfires with a scheduled time in ``[since, now)``, by job id and minute.
+        """List the misfires and overlap skips with a time in ``[since, now)``, by job and minute.
 
-        Besides the given jobs, the result has those of the newest 500 misfires, except jobs that
-        are down in an incident. Jobs without such a misfire are omitted.
+        Besides the given jobs, the result has those of the newest 500 of each reason, except jobs
+        that are down in an incident. Jobs without such a run are omitted.
         """
 
     async def count_misfires(

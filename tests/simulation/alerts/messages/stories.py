@@ -51,7 +51,7 @@ async def a_deploy_fails_a_job_whose_work_stays_undone(site):
     await site.api("PUT", "/rules/nag", {"remind": "20h"})
     await site.api("PUT", "/jobs/invoices", {"schedule": BERLIN, "target": DATED})
     respond(site, "invoices", 502)
-    await run_jobs_at(site, HOUR)
+    await run_jobs_at(site, HOUR, 6 * MINUTE)
     await site.jump(21 * HOUR + MINUTE)
     site.receivers.clear()
     await run_jobs_at(site, DAY + HOUR)

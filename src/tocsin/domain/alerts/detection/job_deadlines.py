@@ -9,7 +9,7 @@ from dataclasses import dataclass, replace
 
 from tocsin.domain.alerts.detection.job_signals import is_miss
 from tocsin.domain.deferred.attempts import DeferredAttempt
-from tocsin.domain.executions.model import Execution, Reason, State, TriggerKind
+from tocsin.domain.executions.model import ErrorKind, Execution, Reason, State, TriggerKind
 from tocsin.domain.instant import MINUTE, SECOND, Millis
 from tocsin.domain.jobs.model import JobSpec, Overlap
 from tocsin.domain.monitors.state import Outage
@@ -71,7 +71,7 @@ class TimeBudget:
         return max(START_WITHIN, grace or 0) + self.max_wait
 
     def run_time(self, *, running: bool) -> Millis:
-        """Return how long a run takes if every attempt times out."""
+        """Return how long a run takes if it times out as often as that is retried."""
         if self.spec is None:
             return 0
         policy = self.spec.retry
@@ -79,7 +79,7 @@ class TimeBudget:
         delays = sum(
             retry.delay(attempt, execution_id="") for attempt in range(1, retry.max_attempts)
         )
-        attempts = retry.max_attempts * (self.spec.target.expected_duration or 0)
+        attempts = _count_timeouts(self.spec) * (self.spec.target.expected_duration or 0)
         total = attempts + round(delays * (1 + policy.jitter))
         # Some targets, such as Python functions, go on after their timeout. A running one therefore
         # gets the rule's `longest_run` if that is longer.
@@ -106,6 +106,14 @@ class TimeBudget:
             if following is not None:
                 allowed = min(allowed, following + spec.schedule.jitter - lost.ended_at)
         return lost.ended_at + allowed + GRACE
+
+
+def _count_timeouts(spec: JobSpec) -> int:
+    """Return how many of a run's attempts can each take their whole time."""
+    # A worker may report a failure just before its deadline, and that is retried.
+    if spec.target.deferral is not None or spec.retry.retries(ErrorKind.TIMEOUT, None):
+        return spec.retry.max_attempts
+    return min(spec.retry.max_attempts, 2 if spec.retries_one_timeout else 1)
 
 
 def _find_untimed_allowance(spec: JobSpec) -> Millis | None:

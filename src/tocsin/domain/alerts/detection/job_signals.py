@@ -71,6 +71,7 @@ def describe_signal(
         cause=described.grouping_key or signal.cause,
         hint=_explain_unconfirmed_calls(run, signal.hint),
         may_have_worked=any(map(may_have_worked, run.attempts)),
+        is_custom=run.is_custom,
         lacks_worker=signal.trouble is AlertType.STALE
         or described.waiting_for is not None
         or attempt.error_kind is ErrorKind.NOT_STARTED,

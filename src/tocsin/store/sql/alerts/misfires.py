@@ -6,9 +6,10 @@ from collections.abc import Collection
 from sqlalchemy import Connection, bindparam, exists, func, literal_column, or_, select, text
 
 from tocsin.domain.components.misfires import Drop
-from tocsin.domain.executions.model import State
+from tocsin.domain.executions.model import Reason, State
 from tocsin.domain.instant import MINUTE, Millis
 from tocsin.domain.jobs.model import MisfirePolicy
+from tocsin.domain.periods.recovery import OVERLAP_SKIPS
 from tocsin.store.port.components import MisfireCounts
 from tocsin.store.sql.alerts.signals import find_alerting_subjects
 from tocsin.store.sql.alerts.tables import incident_subjects
@@ -20,24 +21,26 @@ from tocsin.store.sql.jobs.streaming import load_jobs
 from tocsin.store.sql.periods.tables import undone_periods
 
 SAMPLE = 500
-"""How many of the newest misfires are read to find their jobs, which bounds the cost."""
+"""How many of the newest skips of one reason are read to find their jobs, which bounds the cost."""
 
 _run = executions.c
-_RECENT = (
-    text(f"{UNSUCCESSFUL} AND state = 'skipped' AND reason = 'misfire'"),
+_SKIPPED = (
+    text(f"{UNSUCCESSFUL} AND state = 'skipped'"),
     _run.id >= bindparam("first"),
     _run.id < bindparam("before"),
 )
+_RECENT = (*_SKIPPED, text("reason = 'misfire'"))
 _NEWEST = (
     select(_run.job_id)
-    .where(*_RECENT)
+    .where(*_SKIPPED, _run.reason == bindparam("why"))
     .order_by(_run.id.desc())
     .limit(SAMPLE)
     .with_hint(executions, "INDEXED BY executions_notable", "sqlite")
 )
 _BY_MINUTE = (
     select(_run.job_id, func.min(_run.fire_time), func.max(_run.finished_at))
-    .where(in_ids(_run.job_id), *_RECENT)
+    .add_columns(func.count().filter(text("reason = 'misfire'")))
+    .where(in_ids(_run.job_id), *_SKIPPED, text("reason IN ('misfire', 'overlap', 'queue_full')"))
     .group_by(_run.job_id, literal_column(f"finished_at / {MINUTE}"))
     .with_hint(executions, "INDEXED BY executions_notable_job", "sqlite")
 )
@@ -102,10 +105,14 @@ def list_drops(
 ) -> dict[str, list[Drop]]:
     """Implement ``ComponentStore.list_drops``."""
     within = {"first": min_id_at_time(since), "before": min_id_at_time(now)}
-    sampled = set(conn.scalars(_NEWEST, within))
+    sampled = {
+        job_id
+        for reason in (Reason.MISFIRE, *sorted(OVERLAP_SKIPS))
+        for job_id in conn.scalars(_NEWEST, {**within, "why": reason.value})
+    }
     sampled -= find_alerting_subjects(conn, sampled)
     found = defaultdict(list)
     for part in sorted_chunks(sampled.union(job_ids)):
-        for job_id, fire_time, at in conn.execute(_BY_MINUTE, {"ids": part, **within}):
-            found[job_id].append(Drop(fire_time, at))
+        for job_id, fire_time, at, misfires in conn.execute(_BY_MINUTE, {"ids": part, **within}):
+            found[job_id].append(Drop(fire_time, at, is_overlap=not misfires))
     return dict(found)

@@ -12,7 +12,7 @@ from tocsin.domain.alerts.subjects import SubjectInfo
 from tocsin.domain.executions.model import State
 from tocsin.domain.instant import DAY, Millis
 from tocsin.domain.jobs.model import Track
-from tocsin.domain.periods.tracking import find_track
+from tocsin.domain.periods.tracking import find_track, tracks_custom_runs
 from tocsin.store.sql.alerts.incidents import query_incidents
 from tocsin.store.sql.alerts.tables import incidents
 from tocsin.store.sql.common.ids import min_id_at_time
@@ -69,9 +69,12 @@ def add_histories(
             recent = calls[info.namespace].get(info.host, [])[:RECENT_CALLS]
             found[key] = replace(info, recent_calls=tuple(recent))
     unsure = {signal.id for signal in signals if signal.may_have_worked} & infos.keys()
+    custom = {signal.id for signal in signals if signal.is_custom}
     for key, job in load_jobs(conn, cache, unsure).items():
-        track = find_track(SqlPeriodReader(conn, cache, signals[0].at), job)
-        found[key] = replace(found[key], is_tracked=track is Track.EVERY)
+        reader = SqlPeriodReader(conn, cache, signals[0].at)
+        is_own = key in custom and tracks_custom_runs(reader, job)
+        is_tracked = is_own or find_track(reader, job) is Track.EVERY
+        found[key] = replace(found[key], is_tracked=is_tracked)
     return found
 
 

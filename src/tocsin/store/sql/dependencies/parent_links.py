@@ -10,6 +10,7 @@ from sqlalchemy import Connection, Select, bindparam, delete, select, text, upda
 
 from tocsin.domain.alerts.incident import SubjectKind
 from tocsin.domain.dependencies.graph import (
+    InheritedFields,
     follow_parents,
     unknown_parent_error,
 )
@@ -235,7 +236,7 @@ class ParentLinks:
         return rows
 
     def mark_edited(self, before: Job | Monitor, followed: Collection[str], now: Millis) -> bool:
-        """Record a parent's rename or new schedule in its links; return whether they became stale.
+        """Record a parent's edit in its children's links; return whether they became stale.
 
         ``followed`` are the ids of the children whose definitions are already updated.
         """
@@ -248,7 +249,7 @@ class ParentLinks:
         edit: dict[str, Millis | None] = {}
         if before.spec.schedule != after.spec.schedule:
             edit = {"rescheduled_at": now, "last_period": _last_period(before, parent, now)}
-        elif before.name == after.name:
+        elif InheritedFields.of(before) == InheritedFields.of(after):
             return False
         if is_stale := not set(children).issubset(followed):
             edit["stale_since"] = now

@@ -10,6 +10,7 @@ from msgspec.structs import replace
 from sqlalchemy import Connection, bindparam, exists, select
 
 from tocsin.domain.alerts.incident import SubjectKind
+from tocsin.domain.dependencies.graph import affects_children
 from tocsin.domain.dependencies.pairing import (
     ParentResult,
     find_ignored_results,
@@ -150,8 +151,9 @@ def note_job_change(
         tx.dependency_work(now).children[job.id] = job
     if job.status is JobStatus.DELETED:
         tx.dependency_work(now).deleted[job.id] = job.name
-    elif old is None or (old_name, old.schedule) != (job.name, job.spec.schedule):
-        before = replace(job, name=old_name, spec=old or job.spec)
+        return
+    before = replace(job, name=old_name, spec=old or job.spec)
+    if old is None or affects_children(before, job):
         tx.dependency_work(now).edited.setdefault(job.id, before)
 
 

@@ -1,16 +1,13 @@
 """Loading of what a target kind needs to describe an attempt, for alerts and for the API."""
 
-import dataclasses
 from collections.abc import Iterable, Sequence
 
 from msgspec.structs import replace
 from sqlalchemy import Connection, bindparam, select
 
-from tocsin.client.presets import choose_deploy_retries
 from tocsin.domain.alerts.detection.job_signals import describe_signal
 from tocsin.domain.alerts.signal import Signal
 from tocsin.domain.deferred.attempts import Phase, attempt_so_far
-from tocsin.domain.executions.deploy_retries import advise_longer_retries
 from tocsin.domain.executions.model import Attempt, Execution, State
 from tocsin.domain.executions.terminal_output import plain_text
 from tocsin.domain.jobs.model import Job
@@ -76,13 +73,6 @@ class AttemptDescriber:
             return replace(described, waiting_for=current.deferral.waits_for)
         return described
 
-    def advise(self, execution: Execution) -> str | None:
-        """Return what would have let a failed run succeed, if its attempts show that."""
-        job = self._jobs.get(execution.job_id)
-        if job is None or execution.state is not State.FAILED:
-            return None
-        return advise_longer_retries(job.spec, execution, choose_deploy_retries)
-
     def describe_latest(
         self, execution: Execution, *, with_output: bool
     ) -> AttemptDescription | None:
@@ -92,7 +82,8 @@ class AttemptDescriber:
         described = self.describe(execution, attempt, with_output=with_output)
         job = self._jobs.get(execution.job_id)
         if job is not None and execution.state is State.PENDING:
-            described = replace(described, max_attempts=job.spec.retry.max_attempts)
+            early = sum(attempt.is_early for attempt in execution.attempts)
+            described = replace(described, max_attempts=job.spec.retry.max_attempts + early)
         # An attempt does not record the host that it called.
         if job is None or (job.spec.target.host and _may_be_edited(job, execution.job_version)):
             return replace(described, host=None)
@@ -117,8 +108,6 @@ def describe_signals(conn: Connection, cache: JobCache, signals: Sequence[Signal
             return signal
         if (attempt := describer.find_attempt(run, signal.attempt)) is None:
             return signal
-        if advice := describer.advise(run):
-            signal = dataclasses.replace(signal, hint=advice)
         return describe_signal(
             signal, run, attempt, describer.describe(run, attempt, with_output=True)
         )

@@ -48,6 +48,7 @@ from tocsin.store.sql.executions.unfinished import (
     MAX_REPLACED,
     count_for_admission,
     lock_unfinished_executions,
+    start_waiting_retry,
     write_cancellations,
 )
 from tocsin.store.sql.executions.waiting import lock_waiting_executions
@@ -224,6 +225,9 @@ class SqlExecutions(StoreBase, ExecutionStore):
             note_waiting_run(tx, stored, now)
         if stored.live and stored.original_fire_time is not None:
             note_changed_runs(tx, [stored], now)
+        is_delivery = stored.context is not None and stored.context.delivered
+        if stored.queued and stored.trigger is TriggerKind.MANUAL and not is_delivery:
+            replaced = [*replaced, *start_waiting_retry(conn, job, now)]
         store_request(conn, request)
         write_audit(tx, audit, [job.namespace, stored.namespace])
         return stored, replaced

@@ -6,6 +6,7 @@ from typing import NamedTuple
 from msgspec.structs import replace
 from sqlalchemy import (
     Connection,
+    and_,
     bindparam,
     func,
     select,
@@ -22,7 +23,9 @@ from tocsin.domain.claims.misfire_and_overlap import (
 from tocsin.domain.claims.queue_limits import count_free_places
 from tocsin.domain.deferred import attempts as deferred
 from tocsin.domain.deferred.attempts import DeferredRun
+from tocsin.domain.executions.after_attempt import start_retry_early
 from tocsin.domain.executions.model import Execution, Reason, State, TriggerKind, close_execution
+from tocsin.domain.executions.run_context import context_to_text
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.codec import attempts_to_json
 from tocsin.domain.jobs.model import Job, Overlap
@@ -31,12 +34,15 @@ from tocsin.store.sql.common.row_batches import update_rows
 from tocsin.store.sql.common.rows import dump_json, last_error_kind, try_decode_execution
 from tocsin.store.sql.common.statements import DueTimer, Statements
 from tocsin.store.sql.deferred.rows import load_attempt, write_attempt
-from tocsin.store.sql.executions.large_rows import LIGHT_COLUMNS, take_rows
+from tocsin.store.sql.executions.large_rows import LIGHT_COLUMNS, complete_rows, take_rows
 from tocsin.store.sql.executions.tables import LIVE, QUEUED, executions
 from tocsin.store.sql.jobs.deadlines import request_checks
 from tocsin.store.sql.jobs.tables import timers
 
 _LONG_QUEUE = 100
+
+_AHEAD_OF_QUEUE = 5
+"""Among how many of a job's oldest unfinished runs the one is sought that its queue waits for."""
 
 MAX_REPLACED = 5_000
 """The size of the executions that a new run reads in order to replace them. It awaits the rest."""
@@ -45,7 +51,7 @@ _JOB_ID = bindparam("job_id", type_=executions.c.job_id.type)
 _JOB_ORDER = executions.c.job_id, executions.c.id
 
 # Prebuilt: building these statements takes longer than running them.
-_LIVE_OF_JOB = (
+_OLDEST_LIVE = (
     select(*LIGHT_COLUMNS)
     # With an equality, PostgreSQL could walk the primary key in search of the job's rows.
     .where(
@@ -55,8 +61,8 @@ _LIVE_OF_JOB = (
     )
     .order_by(*_JOB_ORDER)
     .limit(bindparam("limit"))
-    .with_for_update()
 )
+_LIVE_OF_JOB = _OLDEST_LIVE.with_for_update()
 _QUEUE_LENGTH = select(func.count()).where(executions.c.job_id == bindparam("job_id"), text(QUEUED))
 _EARLY_RUN = select(executions.c.id).where(
     executions.c.job_id == _JOB_ID,
@@ -96,12 +102,30 @@ def count_for_admission(
     """
     if job.spec.applied_overlap is Overlap.ALLOW:
         return LiveCounts()
-    if job.spec.applied_overlap is Overlap.QUEUE and not is_for_scheduled_time(new, job.spec):
+    if job.spec.trigger_overlap is Overlap.QUEUE and not is_for_scheduled_time(new, job.spec):
         queued = conn.execute(_QUEUE_LENGTH, {"job_id": job.id}).scalar_one()
         if queued >= _LONG_QUEUE:
             return LiveCounts(queued=queued)
     live = statements.count_unfinished(conn, [job.id]).get(job.id, LiveCounts())
     return note_early_run(conn, job, live, now)
+
+
+def start_waiting_retry(conn: Connection, job: Job, now: Millis) -> list[Execution]:
+    """Start the retry that a new trigger waits behind, if any, and return its run in a list."""
+    values = {"job_id": job.id, "after": FIRST_ID, "limit": _AHEAD_OF_QUEUE}
+    rows = complete_rows(conn, conn.execute(_OLDEST_LIVE, values).all())
+    for run in filter(None, map(try_decode_execution, rows)):
+        if (early := start_retry_early(run, job.spec, now)) is not None:
+            # The row is not locked, so that a trigger never waits for the storing of a result.
+            is_unchanged = and_(
+                executions.c.id == run.id,
+                executions.c.state == State.PENDING.value,
+                executions.c.available_at == run.available_at,
+            )
+            changed = {"available_at": now, "context": context_to_text(early.context)}
+            stored = conn.execute(update(executions).where(is_unchanged).values(changed))
+            return [early] if stored.rowcount else []
+    return []
 
 
 def open_queued_runs(conn: Connection, statements: Statements, job_id: str) -> None:

@@ -58,7 +58,7 @@ from tocsin.store.sql.executions.trigger_bodies import read_body
 from tocsin.store.sql.hooks.tables import job_hooks
 from tocsin.store.sql.jobs.tables import DELETED, jobs
 from tocsin.store.sql.monitors.outages import has_caught_up_after_outage, load_outages
-from tocsin.store.sql.nodes.formats import load_upgrade_time
+from tocsin.store.sql.nodes.formats import load_format, load_upgrade_time
 from tocsin.store.sql.periods.entries import list_entry_keys
 from tocsin.store.sql.periods.evidence import load_first_unplanned, load_periods
 from tocsin.store.sql.periods.marks import load_marks, load_pauses
@@ -330,6 +330,10 @@ class SqlPeriodReader(PeriodReader):
         return results.load(first, last, self.now)
 
     @override
+    def has_format(self, number: int) -> bool:
+        return self._format >= number
+
+    @override
     def upgraded_at(self) -> Millis | None:
         return self._upgraded_at
 
@@ -348,6 +352,10 @@ class SqlPeriodReader(PeriodReader):
     @cached_property
     def _has_starts(self) -> bool:
         return self._reads_starts and has_unfinished_start(self._conn)
+
+    @cached_property
+    def _format(self) -> int:
+        return load_format(self._conn)
 
     @cached_property
     def _upgraded_at(self) -> Millis | None:

@@ -20,7 +20,7 @@ from tocsin.domain.claims.misfire_and_overlap import (
     max_queued_runs,
     queue_on_overlap,
 )
-from tocsin.domain.claims.queue_limits import admit_trigger
+from tocsin.domain.claims.queue_limits import admit_retry, admit_trigger
 from tocsin.domain.dependencies.model import MAX_PARENTS, Need, ParentWait
 from tocsin.domain.dependencies.waits import (
     Decision,
@@ -333,7 +333,9 @@ class WaitResolver:
         admit = apply_overlap_policy if run.trigger is TriggerKind.SCHEDULE else queue_on_overlap
         scheduled, limit = is_for_scheduled_time(run, job.spec), max_queued_runs(job.spec)
         admission = admit(overlap, counts, scheduled=scheduled, limit=limit)
-        if is_handler_trigger(run):
+        if run.trigger is TriggerKind.RETRY:
+            admission = admit_retry(job.spec, counts)
+        elif is_handler_trigger(run):
             admission = admit_trigger(job.spec, note_early_run(self._conn, job, counts, now))
         if (admission.state.final or admission.replaces) and not may_end:
             return []

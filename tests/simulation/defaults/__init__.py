@@ -1,0 +1,1 @@
+"""Stories of jobs that state no policy."""
