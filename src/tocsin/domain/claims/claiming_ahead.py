@@ -8,7 +8,7 @@ its due time.
 """
 
 from tocsin.domain.executions.model import Execution
-from tocsin.domain.jobs.model import DeliveryMode, JobSpec, Overlap
+from tocsin.domain.jobs.model import JobSpec, Overlap
 
 CLAIM_AHEAD_FORMAT = 9
 """Nodes of earlier formats claim a timer that is not exact without looking for unfinished runs."""
@@ -18,11 +18,9 @@ _WAITS_OR_SKIPS = frozenset({Overlap.SKIP, Overlap.QUEUE})
 
 def is_claimed_ahead_if_idle(spec: JobSpec) -> bool:
     """Whether only an unfinished run keeps a job's next run from being claimed ahead."""
-    if spec.overlap not in _WAITS_OR_SKIPS or spec.pool is not None or spec.after:
+    if spec.overlap not in _WAITS_OR_SKIPS or spec.is_decided_at_start:
         return False
-    if spec.delivery is DeliveryMode.AT_MOST_ONCE:
-        return False
-    return not spec.target.uses_since and spec.target.deferral is None
+    return spec.target.deferral is None
 
 
 def may_start_after_edit(execution: Execution, claimed_as: JobSpec | None, spec: JobSpec) -> bool:

@@ -30,7 +30,9 @@ RETRY_FIELDS: Final = tuple(f"retry.{name}" for name in RetryPolicy.__struct_fie
 LONGEST_TIMEOUT: Millis = 5 * MINUTE
 SHORTEST_TIMEOUT: Millis = 30 * SECOND
 
-RETRIED: Final = ("connection", "dns", "408", "425", "429", "500-503", "505-523", "525-599")
+SERVER_ERRORS: Final = ("500-503", "505-523", "525-599")
+"""What ``5xx`` means without the timeouts of proxies."""
+RETRIED: Final = ("connection", "dns", "408", "425", "429", *SERVER_ERRORS)
 """No timeout, nor a proxy's 504 or 524 about one, because the application may still be at work."""
 _RETRIED_FOR_FUNCTIONS: Final = tuple("501-503" if on == "500-503" else on for on in RETRIED)
 """An exception counts as status 500."""

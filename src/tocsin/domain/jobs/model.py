@@ -176,11 +176,15 @@ class JobSpec(Value, frozen=True, kw_only=True, gc=False):
     def claim_when_due(self) -> bool:
         """Whether executions may be claimed only when they can start, instead of in advance.
 
-        True with a restricted overlap, at-most-once delivery, a pool, parents or windows.
+        True with a restricted overlap, and if ``is_decided_at_start``.
         """
+        return self.overlap is not _ALLOW or self.is_decided_at_start
+
+    @property
+    def is_decided_at_start(self) -> bool:
+        """Whether it has at-most-once delivery, a pool, parents or windows."""
         return (
-            self.overlap is not _ALLOW
-            or self.delivery is _AT_MOST_ONCE
+            self.delivery is _AT_MOST_ONCE
             or self.pool is not None
             or bool(self.after)
             or self.target.uses_since

@@ -193,11 +193,6 @@ class Target(Value, frozen=True, gc=False):
         return policy.retries(str(attempt.error_kind), attempt.http_status)
 
     @classmethod
-    def retried_conditions(cls, data: Mapping[str, Any], on: Sequence[str]) -> Sequence[str]:  # noqa: ARG003
-        """Return the failures of an encoded target that are retried, given ``retry.on``."""
-        return on
-
-    @classmethod
     def describe_retries(cls, data: Mapping[str, Any], conditions: Sequence[str]) -> str:  # noqa: ARG003
         """Say which failures of an encoded target are retried, given the job's ``retry.on``."""
         return f"on {', '.join(conditions)}"

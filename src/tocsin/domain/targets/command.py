@@ -195,18 +195,12 @@ class CommandTarget(Target, frozen=True, kw_only=True):
 
     @classmethod
     @override
-    def retried_conditions(cls, data: Mapping[str, Any], on: Sequence[str]) -> Sequence[str]:
-        causes = ["exit", "timeout"] if "exit" in on else []
-        if "keyword" in on:
+    def describe_retries(cls, data: Mapping[str, Any], conditions: Sequence[str]) -> str:
+        causes = ["exit", "timeout"] if "exit" in conditions else []
+        if "keyword" in conditions:
             causes.append("keyword")
         if data.get("on_silence") == "retry":
             causes.append("silence")
-        return causes
-
-    @classmethod
-    @override
-    def describe_retries(cls, data: Mapping[str, Any], conditions: Sequence[str]) -> str:
-        causes = cls.retried_conditions(data, conditions)
         return (
             f"on {', '.join(causes)}" if causes else "not if the command fails; see --retry-on exit"
         )

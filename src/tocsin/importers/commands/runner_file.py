@@ -121,7 +121,7 @@ def append_commands(
 
 
 def _behaviour(table: CommandTable) -> Command:
-    # Until 0.9.0, an import wrote no overlap for a job that allows it.
+    # A file that 0.9.0 or earlier has imported has no overlap for a job that allows it.
     return {"overlap": "allow", **table.settings, "secret_env": None, "paused": None}
 
 

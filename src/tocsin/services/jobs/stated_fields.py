@@ -4,15 +4,15 @@ from collections.abc import Mapping
 from typing import Any, Final
 
 from tocsin.domain.executions.retry_policy import RetryPolicy
+from tocsin.domain.executions.unknown_outcomes import PROXY_TIMEOUTS
 from tocsin.domain.jobs.codec import spec_to_json
-from tocsin.domain.jobs.defaults import RETRY_FIELDS, TIMEOUT, get_field, omit_fields
+from tocsin.domain.jobs.defaults import RETRY_FIELDS, SERVER_ERRORS, TIMEOUT, get_field, omit_fields
 from tocsin.domain.jobs.model import JobSpec, Overlap, same_json
 from tocsin.domain.targets.http import HttpTarget
 from tocsin.services.jobs.definitions import JobDefaults
 
 _TIMING: Final = ("retry.max_attempts", "retry.initial", "retry.factor", "retry.max")
-_TIMEOUTS: Final = frozenset({"timeout", "504", "524"})
-_OTHER_SERVER_ERRORS: Final = ("500-503", "505-523", "525-599")
+_TIMEOUTS: Final = frozenset({"timeout", *map(str, PROXY_TIMEOUTS)})
 
 
 def stated_json(spec: JobSpec) -> dict[str, Any]:
@@ -47,7 +47,7 @@ def find_patch_base(spec: JobSpec, patch: Mapping[str, Any], server: JobDefaults
     if isinstance(spec.target, HttpTarget):
         fields = omit_fields(fields, _TIMING)
     if on := fields.get("retry", {}).get("on"):
-        kept = (_OTHER_SERVER_ERRORS if one == "5xx" else [one] for one in on)
+        kept = (SERVER_ERRORS if one == "5xx" else [one] for one in on)
         fields["retry"]["on"] = [one for part in kept for one in part if one not in _TIMEOUTS]
     return fields
 

@@ -23,6 +23,8 @@ from tocsin.store.sql.periods.tables import undone_periods
 SAMPLE = 500
 """How many of the newest skips of one reason are read to find their jobs, which bounds the cost."""
 
+_DROP_REASONS = [reason.value for reason in (Reason.MISFIRE, *sorted(OVERLAP_SKIPS))]
+
 _run = executions.c
 _SKIPPED = (
     text(f"{UNSUCCESSFUL} AND state = 'skipped'"),
@@ -40,7 +42,7 @@ _NEWEST = (
 _BY_MINUTE = (
     select(_run.job_id, func.min(_run.fire_time), func.max(_run.finished_at))
     .add_columns(func.count().filter(text("reason = 'misfire'")))
-    .where(in_ids(_run.job_id), *_SKIPPED, text("reason IN ('misfire', 'overlap', 'queue_full')"))
+    .where(in_ids(_run.job_id), *_SKIPPED, _run.reason.in_(_DROP_REASONS))
     .group_by(_run.job_id, literal_column(f"finished_at / {MINUTE}"))
     .with_hint(executions, "INDEXED BY executions_notable_job", "sqlite")
 )
@@ -107,8 +109,8 @@ def list_drops(
     within = {"first": min_id_at_time(since), "before": min_id_at_time(now)}
     sampled = {
         job_id
-        for reason in (Reason.MISFIRE, *sorted(OVERLAP_SKIPS))
-        for job_id in conn.scalars(_NEWEST, {**within, "why": reason.value})
+        for reason in _DROP_REASONS
+        for job_id in conn.scalars(_NEWEST, {**within, "why": reason})
     }
     sampled -= find_alerting_subjects(conn, sampled)
     found = defaultdict(list)

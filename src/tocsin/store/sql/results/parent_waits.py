@@ -330,13 +330,15 @@ class WaitResolver:
             return [run]
         if (counts := live.get(job.id)) is None:
             return []
-        admit = apply_overlap_policy if run.trigger is TriggerKind.SCHEDULE else queue_on_overlap
-        scheduled, limit = is_for_scheduled_time(run, job.spec), max_queued_runs(job.spec)
-        admission = admit(overlap, counts, scheduled=scheduled, limit=limit)
         if run.trigger is TriggerKind.RETRY:
             admission = admit_retry(job.spec, counts)
         elif is_handler_trigger(run):
             admission = admit_trigger(job.spec, note_early_run(self._conn, job, counts, now))
+        else:
+            is_fire = run.trigger is TriggerKind.SCHEDULE
+            admit = apply_overlap_policy if is_fire else queue_on_overlap
+            scheduled, limit = is_for_scheduled_time(run, job.spec), max_queued_runs(job.spec)
+            admission = admit(overlap, counts, scheduled=scheduled, limit=limit)
         if (admission.state.final or admission.replaces) and not may_end:
             return []
         if admission.state.final:
