@@ -54,6 +54,7 @@ def test_a_temporary_server_ignores_the_developers_settings_and_leaves_nothing(
         for _ in range(101):  # One more than the default rate limit.
             job = application.jobs.put("a", on_demand=True, url=f"http://127.0.0.1:{REFUSED}/")
         assert (job.data["retry"]["max_attempts"], job.target["timeout"]) == (3, "7s")
+        assert job.data["retry"]["initial"] == "1s"
     assert (dict(os.environ), set(tmp_path.iterdir())) == (before, files)
     with application, pytest.raises(Unreachable):
         application.jobs.pause("a")

@@ -4,6 +4,7 @@ import json
 
 import pytest
 
+from tocsin.domain.alerts.detection.job_deadlines import TimeBudget
 from tocsin.domain.calls.egress import EgressRules
 from tocsin.domain.duration import format_duration
 from tocsin.domain.instant import parse_instant
@@ -186,3 +187,15 @@ def test_the_stored_text_keeps_what_was_a_default():
     spec = read(MINUTELY, server=job_defaults(settings, EgressRules()), overlap="queue")
     assert spec.defaults == ("misfire.policy", "retry", "target.timeout")
     assert spec_from_json(json.loads(spec_text(spec))) == spec
+
+
+@rows(
+    {
+        "a nightly call times out once": ((NIGHTLY, {}), 300_000 + 341_000),
+        "a poll twice": ((MINUTELY, {}), 2 * 48_000 + 54_560),
+        "as often as stated": ((NIGHTLY, {"retry": {"on": ["timeout"]}}), 4 * 300_000 + 341_000),
+    }
+)
+def test_a_deadline_counts_a_timeout_as_often_as_it_is_retried(job, expected):
+    schedule, fields = job
+    assert TimeBudget(spec=read(schedule, **fields)).run_time(running=False) == expected
