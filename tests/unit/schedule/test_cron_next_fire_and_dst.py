@@ -26,7 +26,7 @@ def fires(expression: str, zone: str, after: str, count: int) -> list[str]:
 
 def test_a_time_that_only_exists_while_clocks_skip_it_never_fires_within_bounded_work() -> None:
     # In Berlin the clocks skip 02:30 on the last Sunday of March, every year.
-    times = cron_times("0 30 2 * MAR SUNL", "Europe/Berlin")
+    times = cron_times("*/30 2 * MAR SUNL", "Europe/Berlin")
     start = parse_instant("2026-01-01T00:00:00Z")
     assert times.next_after(start) is None
     assert count_calls(lambda: times.next_after(start)) < 50_000
@@ -61,8 +61,11 @@ class TestClockChangeForward:
             "2026-03-29T04:15:00+02:00",
         ]
 
-    def test_with_seconds_a_skipped_time_does_not_fire(self) -> None:
-        assert fires("0 30 2 * * *", self.zone, self.before, 1) == ["2026-03-30T02:30:00+02:00"]
+    def test_with_seconds_a_skipped_time_of_day_fires_at_the_change(self) -> None:
+        assert fires("15 30 2 * * *", self.zone, self.before, 2) == [
+            "2026-03-29T03:00:00+02:00",
+            "2026-03-30T02:30:15+02:00",
+        ]
 
 
 class TestClockChangeBack:
@@ -90,11 +93,17 @@ class TestClockChangeBack:
             "2026-10-25T03:00:00+01:00",
         ]
 
-    def test_with_seconds_a_repeated_time_fires_twice(self) -> None:
-        assert fires("0 30 2 * * *", self.zone, self.before, 3) == [
+    def test_with_seconds_a_repeated_time_of_day_fires_once(self) -> None:
+        assert fires("0 30 2 * * *", self.zone, self.before, 2) == [
             "2026-10-25T02:30:00+02:00",
-            "2026-10-25T02:30:00+01:00",
             "2026-10-26T02:30:00+01:00",
+        ]
+
+    @pytest.mark.parametrize("hours", ["0/1", "0-23", "*"])
+    def test_with_seconds_all_hours_follow_the_clock(self, hours: str) -> None:
+        assert fires(f"0 0/5 {hours} * * *", self.zone, "2026-10-25T00:50:00Z", 2) == [
+            "2026-10-25T02:55:00+02:00",
+            "2026-10-25T02:00:00+01:00",
         ]
 
 

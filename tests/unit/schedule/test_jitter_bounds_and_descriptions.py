@@ -285,7 +285,7 @@ class TestDescribe:
         ("expression", "in_utc", "in_berlin"),
         [
             # They go with the clock, which repeats 02:00 to 03:00 once a year, and skips it once.
-            ("0 30 2 * * *", "At 02:30 every day", "Whenever the clock shows 02:30"),
+            ("0 30 2 * * *", "At 02:30 every day", "At 02:30 every day"),
             (
                 "*/30 2 * * MON",
                 "At 02:00 and 02:30 on Monday",

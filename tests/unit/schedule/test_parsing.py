@@ -277,7 +277,7 @@ class TestRefusals:
                 "between starts_at and ends_at",
             ),
             (
-                {"cron": "0 30 2 * 3 SUNL", "timezone": "Europe/Berlin"},
+                {"cron": "*/30 2 * 3 SUNL", "timezone": "Europe/Berlin"},
                 "cron",
                 "never_fires",
                 "within 50 years",

@@ -1,9 +1,8 @@
 """Computation of a cron expression's fire times in a time zone.
 
-Clock changes follow Debian cron. A five-field expression whose minute and hour do not start with
-``*`` fires once per time of day: a skipped time fires at the change, and a repeated time at its
-first occurrence. Other expressions follow the local clock: skipped times do not fire, and repeated
-times fire twice.
+Clock changes follow Debian cron. An expression with fixed times (see ``CronFields``) fires once per
+time of day: a skipped time fires at the change, and a repeated time at its first occurrence. Other
+expressions follow the local clock: skipped times do not fire, and repeated times fire twice.
 
 cronsim matches dates, but its iterator is not used: near clock changes its results depend on the
 starting point, so a restart could lose fires. For example, in Australia/Lord_Howe it starts ``* 8 *

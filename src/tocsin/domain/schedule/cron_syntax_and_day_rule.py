@@ -58,8 +58,9 @@ class DayRule:
 class CronFields:
     """The parsed fields of a cron expression.
 
-    `fixed` is set for five-field expressions whose minute and hour do not start with ``*``. As in
-    Debian cron, their times fire exactly once even if a clock change skips or repeats them.
+    `fixed` is set if the minute and the hour do not start with ``*``. As in Debian cron, such times
+    fire exactly once even if a clock change skips or repeats them. It is not set for six fields
+    that cover all hours, because Quartz's users write ``0 0/5 0/1 * * *`` for "every five minutes".
     """
 
     second: CronField
@@ -88,8 +89,8 @@ def parse_cron(expression: str) -> CronFields:
         strange = next(char for char in expression if not char.isascii())
         raise CronSyntaxError(f"has the character {strange!a}, which is not plain ASCII")
     parts = _split_fields(expression)
-    fixed = len(parts) == 5 and not parts[0].startswith("*") and not parts[1].startswith("*")
-    if len(parts) == 5:
+    has_seconds = len(parts) == 6
+    if not has_seconds:
         parts = ["0", *parts]
     fields: list[CronField] = []
     reasons: list[str] = []
@@ -101,6 +102,9 @@ def parse_cron(expression: str) -> CronFields:
     if reasons:
         raise CronSyntaxError(*reasons)
     second, minute, hour, day, month, weekday = fields
+    fixed = not any(part.startswith("*") for part in parts[1:3])
+    if has_seconds and len(hour.values) == 24:
+        fixed = False
     day_rule = _day_rule(*parts[3:])
     if day_rule is None:
         raise NeverFiresError(

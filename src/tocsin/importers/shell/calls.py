@@ -84,8 +84,7 @@ class HttpCall:
     def to_job(self, schedule: dict[str, str]) -> tuple[tuple[str, ...], dict[str, Any]]:
         """Return notes for the user, and the fields of a job that makes this request."""
         comments, fields = self.comments, schedule.get("cron", "").split()
-        # With a seconds field, a fixed hour would be treated differently when the clocks change.
-        if re.fullmatch(r"[1-5]?\ds?", self.delay) and len(fields) == 5 and fields[1] == "*":
+        if re.fullmatch(r"[1-5]?\ds?", self.delay) and len(fields) == 5:
             schedule = {**schedule, "cron": " ".join([self.delay.removesuffix("s"), *fields])}
         elif self.delay:
             comments += (
