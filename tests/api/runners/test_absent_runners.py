@@ -2,9 +2,9 @@
 
 import pytest
 
-from tests.api.harness import JOBS
-from tests.api.runners.commands import RUNNERS, lab, quick
-from tocsin.domain.instant import MINUTE, SECOND
+from tests.api.harness import EXECUTIONS, JOBS
+from tests.api.runners.commands import RUNNERS, RUNNING, lab, quick
+from tocsin.domain.instant import MINUTE, SECOND, parse_instant
 
 __all__ = ["lab", "quick"]
 
@@ -143,14 +143,59 @@ async def test_the_alert_says_why_a_runner_takes_no_run(quick, commands, away, p
     assert "waited 5m for the runner db-1 (offline)" in (await quick.get(execution))["error"]
 
 
-async def test_processes_that_the_runner_stopped_are_a_warning_on_the_attempt(quick):
+async def test_processes_that_an_older_runner_stopped_are_a_warning_on_the_attempt(quick):
     runner = await quick.runner("db-1")
     await quick.job()
     execution = await quick.trigger()
     await runner.send(await runner.start(), "result", exit_code=0, stopped_processes=1)
     warning = (await quick.get(execution))["attempts"][0]["details"]["warning"]
     assert "stopped 1 process that the command left running" in warning
-    assert "keep_background" in warning
+    assert "upgrade the runner" in warning
+
+
+NIGHTLY = {"cron": "0 3 * * *"}
+
+
+@pytest.mark.parametrize(
+    ("schedule", "target", "fields", "minutes"),
+    [
+        pytest.param(NIGHTLY, {}, {}, 60, id="night work waits an hour, and not until noon"),
+        pytest.param({"cron": "*/20 * * * *"}, {}, {}, 19, id="not past the next time"),
+        pytest.param({"cron": "*/2 * * * *"}, {}, {"overlap": "skip"}, 5, id="five at least"),
+        pytest.param(NIGHTLY, {"start_timeout": "5m"}, {}, 5, id="a stated value holds"),
+        pytest.param(NIGHTLY, {"all_runners": True}, {}, 5, id="other hosts would wait too"),
+        pytest.param(NIGHTLY, {}, {"misfire": {"policy": "skip"}}, 5, id="no late start is wanted"),
+        pytest.param(None, {}, {}, 5, id="somebody waits for a trigger"),
+    ],
+)
+async def test_a_run_waits_for_its_host_and_alerts_after_a_minute(
+    quick, schedule, target, fields, minutes
+):
+    await quick.runner("db-1")
+    job = await quick.job(target, schedule=schedule or NIGHTLY, **fields)
+    if schedule:
+        await quick.advance(parse_instant(job["next_fire_at"]) - quick.now())
+        await quick.fire()
+        (execution,) = [run["id"] for run in (await quick.api.get(EXECUTIONS))["items"]]
+    else:
+        execution = await quick.trigger()
+    await quick.advance(MINUTE)
+    assert [kind for kind, _ in await quick.troubles()] == ["missed"]
+    await quick.advance((minutes - 1) * MINUTE - SECOND)
+    assert await quick.outcome(execution) == RUNNING
+    await quick.advance(SECOND)
+    assert (await quick.get(execution))["state"] == "failed"
+
+
+async def test_a_host_that_returns_within_the_hour_does_its_night_work(quick):
+    runner = await quick.runner("db-1")
+    job = await quick.job(schedule=NIGHTLY)
+    await quick.advance(parse_instant(job["next_fire_at"]) - quick.now())
+    await quick.fire()
+    await quick.advance(40 * MINUTE)
+    run = await runner.start()
+    await runner.send(run, "result", exit_code=0)
+    assert (await quick.get(run.partition(".")[0]))["state"] == "succeeded"
 
 
 @pytest.mark.parametrize(

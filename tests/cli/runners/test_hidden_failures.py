@@ -61,3 +61,38 @@ def test_a_script_is_read_from_a_file_and_needs_no_shell(shell, tmp_path, encodi
     assert save("update", "date\n") == "/bin/zsh"
     both = shell.run("jobs", "update", "dump", "--script", str(file), "--command=a", status=2)
     assert "either --script or --command" in both
+
+
+HIDING = "pg_dump shop | gzip > dump.gz\nupload dump.gz\n"
+CREATE = ("jobs", "create", "dump", "--every=30d", "--runner=db")
+
+
+@pytest.mark.parametrize(
+    ("script", "options", "is_refused"),
+    [
+        pytest.param(HIDING, [], True, id="nobody has chosen to go on after a failure"),
+        pytest.param("pg_dump shop | gzip > dump.gz\n", [], True, id="a single pipe hides one too"),
+        pytest.param(f"#!/bin/bash\nset -eo pipefail\n{HIDING}", [], False, id="the first cure"),
+        pytest.param(HIDING, ["--shell=/bin/sh"], False, id="the second cure"),
+        pytest.param(f"#!/bin/sh\n{HIDING}", [], False, id="a #! line is a choice, and warns"),
+        pytest.param("set -e\ndump\nupload\n", [], False, id="it hides nothing"),
+    ],
+)
+def test_a_script_without_an_interpreter_is_refused_if_it_hides_failures(
+    shell, tmp_path, script, options, is_refused
+):
+    (file := tmp_path / "dump.sh").write_text(script)
+    output = shell.run(*CREATE, f"--script={file}", *options, status=2 if is_refused else 0)
+    cures = ("#!/bin/bash", "set -eo pipefail", "--shell /bin/sh")
+    assert all(cure in " ".join(output.split()) for cure in cures) == is_refused
+    assert ("dump" in shell.run("jobs", "list").split()) != is_refused
+
+
+def test_an_update_keeps_a_chosen_shell_but_not_that_of_a_removed_first_line(shell, tmp_path):
+    (file := tmp_path / "dump.sh").write_text(f"#!/bin/bash\nset -eo pipefail\n{HIDING}")
+    shell.run(*CREATE, f"--script={file}")
+    file.write_text(HIDING)
+    update = ("jobs", "update", "dump", f"--script={file}")
+    assert "hides failures" in " ".join(shell.run(*update, status=2).split())
+    shell.run(*update, "--shell=/bin/sh")
+    shell.run(*update)

@@ -8,6 +8,7 @@ from pathlib import Path
 import pytest
 
 from tests.support.delivery.refused import REFUSED
+from tests.support.postgres.postgres import PostgresServer
 from tests.support.processes.process import resident_bytes, wait_until
 from tests.support.standalone.runner_host import AWAIT_GATE, STUBBORN
 
@@ -193,15 +194,51 @@ def test_the_shorter_timeout_applies(host, node):
     assert host.command_pids() == set()
 
 
-def test_processes_left_behind_are_stopped_unless_the_file_keeps_them(host, node):
-    daemon = f'({AWAIT_GATE}; head -c 1000000 /dev/zero && touch "$HOST_FOLDER/wrote") &'
-    start(host, node, left="setsid sleep 600 &", kept={"script": daemon, "keep_background": True})
-    run = node.offer("left")
-    assert (run.wait()["exit_code"], run.result["stopped"]) == (0, None)
-    assert "stopped 1 process that the command left running" in run.output
-    assert run.result["stopped_processes"] == 1
-    assert host.command_pids() == set()
+@pytest.mark.parametrize(
+    ("script", "stopped", "alive"),
+    [
+        pytest.param("sleep 600 &", "1 process", 0, id="an upload without wait is cut off"),
+        pytest.param("nohup sleep 600 &", "1 process", 0, id="nohup stays in the session"),
+        pytest.param(
+            "bash -c 'set -m; sleep 600 & sleep 600 &'", "2 processes", 0, id="so do other groups"
+        ),
+        pytest.param(
+            "setsid sleep 600 & sleep 600 &", "1 process", 1, id="a daemon outlives cut-off work"
+        ),
+        pytest.param("setsid sleep 600 &", None, 1, id="a daemon has left the session"),
+        pytest.param("sleep 0.2 &", None, 0, id="work that ends in two seconds is done"),
+        pytest.param("sleep 0.2 & wait", None, 0, id="the advice works"),
+    ],
+)
+@pytest.mark.slow
+def test_work_that_is_left_running_fails_the_run_and_daemons_live_on(
+    host, node, script, stopped, alive
+):
+    start(host, node, left=script)
+    result = node.offer("left").wait()
+    assert (result["exit_code"], result["stopped"], len(host.sleepers())) == (0, None, alive)
+    assert result.get("error") == (
+        stopped
+        and f"the runner stopped {stopped} that the command left running; "
+        "add `wait` to the script, or set keep_background"
+    )
 
+
+@pytest.mark.needs("postgres", "root")
+def test_a_database_that_a_command_starts_lives_on(host, node):
+    database = PostgresServer()
+    pg_ctl = f"{database.binaries}/pg_ctl -D {database.data}"
+    options = f"-o '-p {database.port} -k {database.data}'"
+    as_owner = {"user": "nobody", "directory": "/"}
+    start(host, node, up={"script": f"{pg_ctl} {options} start", **as_owner})
+    result = node.offer("up").wait()
+    assert (result["exit_code"], result.get("error")) == (0, None)
+    assert database.execute("select 1") == [(1,)]
+
+
+def test_a_command_can_keep_its_background_processes(host, node):
+    daemon = f'({AWAIT_GATE}; head -c 1000000 /dev/zero && touch "$HOST_FOLDER/wrote") &'
+    start(host, node, kept={"script": daemon, "keep_background": True})
     assert node.offer("kept").wait()["exit_code"] == 0
     wait_until(lambda: node.polls[-1]["capacity"] == 64, "the slot is free")
     host.open_gate()

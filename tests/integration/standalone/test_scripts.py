@@ -251,7 +251,7 @@ def test_the_line_at_which_bash_stops_is_reported_and_changes_no_output(
 def test_a_script_can_keep_its_background_processes(host, node, keeps):
     fields = {"env": {"HOST_FOLDER": str(host.folder)}, "keep_background": keeps}
     run = node.offer(BASH + "nohup sleep 600 >/dev/null 2>&1 &", shell="/bin/sh", **fields)
-    assert run.wait()["stopped_processes"] == (None if keeps else 1)
+    assert ("add `wait`" in run.wait().get("error", "")) != keeps
     assert len(host.sleepers()) == keeps
 
 

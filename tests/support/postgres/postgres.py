@@ -72,6 +72,11 @@ class PostgresServer:
         return self._bin
 
     @property
+    def data(self) -> Path:
+        """The folder of its files."""
+        return self._data
+
+    @property
     def pid(self) -> int:
         """The process id of its postmaster; all others are children of that."""
         assert self._process is not None, "it does not run"

@@ -371,9 +371,24 @@ def _read_script(options: Mapping[str, Any], *, as_patch: bool) -> dict[str, str
     text = read_input(options["script"], "--script: ")
     if not text.strip():
         raise usage_error(f"--script: {input_name(options['script'])} is empty")
-    keeps_shell = as_patch and read_shebang(text) is None
-    shell = options["shell"] or (None if keeps_shell else default_shell(text))
-    return {"command": text, "shell": shell}
+    if options["shell"] or (as_patch and read_shebang(text) is None):
+        return {"command": text, "shell": options["shell"]}
+    refuse_hidden_failures(text, options["script"])
+    return {"command": text, "shell": default_shell(text)}
+
+
+def refuse_hidden_failures(script: str, path: str) -> None:
+    """Refuse a script for which nobody has chosen an interpreter, if it hides its failures."""
+    from tocsin.services.jobs import hidden_failures  # Slow to import.
+
+    shell, cure = default_shell(script), hidden_failures.CURE
+    finding = not read_shebang(script) and hidden_failures.describe_script_failures(script, shell)
+    if finding:
+        raise usage_error(
+            f"--script: {input_name(path)} has no #! line, and hides failures: "
+            f"{finding.removesuffix(f'; {cure}').rstrip('.')}. "
+            f"Either {cure}, or pass --shell {shell} to run it as it is"
+        )
 
 
 def build_job_definition(options: Mapping[str, Any], *, as_patch: bool = False) -> dict[str, Any]:

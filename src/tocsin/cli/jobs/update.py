@@ -9,7 +9,7 @@ from tocsin.cli.common.failure import usage_error
 from tocsin.cli.common.parameters import NewName
 from tocsin.cli.common.signatures import keyword_parameter, with_parameters
 from tocsin.cli.jobs.create import create
-from tocsin.cli.jobs.definition import build_job_definition
+from tocsin.cli.jobs.definition import build_job_definition, refuse_hidden_failures
 from tocsin.cli.jobs.details import print_confirmation
 from tocsin.cli.jobs.moved_time import offer_to_skip_repeats
 from tocsin.cli.jobs.parameters import OptionalJobRef
@@ -17,6 +17,7 @@ from tocsin.cli.jobs.parents import print_pairing
 from tocsin.cli.jobs.patch import patch_job
 from tocsin.cli.jobs.update_many import update_tagged_jobs
 from tocsin.cli.remote.api import connect, resource_path
+from tocsin.standalone.runner.shebang import read_shebang
 
 
 def _update(
@@ -44,6 +45,11 @@ def _update(
         # Clear the fields of the other authentication type.
         change["target"]["auth"] = {"token": None, "username": None, "password": None, **auth}
     with connect(server) as client:
+        if options["script"] is not None and "shell" not in change["target"]:
+            stored = client.get(resource_path("jobs", job))["target"] if job else {}
+            # A stored script without a #! line shows that the job's shell was chosen.
+            if "shell" not in stored or read_shebang(stored["command"]):
+                refuse_hidden_failures(change["target"]["command"], options["script"])
         if job is None:
             update_tagged_jobs(client, tags, change, dry_run=dry_run, yes=yes, as_json=as_json)
             return

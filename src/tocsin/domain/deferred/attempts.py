@@ -23,11 +23,13 @@ from tocsin.domain.executions.model import (
     ResponseExcerpt,
     State,
     Timings,
+    TriggerKind,
     close_execution,
 )
 from tocsin.domain.executions.output import NewOutput
 from tocsin.domain.executions.unknown_outcomes import GATEWAY_ERRORS
 from tocsin.domain.instant import MINUTE, SECOND, Millis
+from tocsin.domain.jobs.defaults import extend_wait_for_host
 from tocsin.domain.jobs.model import Job
 from tocsin.domain.numbers.rules import NumberRules
 from tocsin.domain.numbers.scanner import Scan
@@ -156,6 +158,9 @@ def new_attempt(
     deferral = target.deferral
     assert deferral is not None  # noqa: S101  # the caller has checked
     pickup = deferral.pickup_timeout
+    if pickup is not None and execution.trigger is TriggerKind.SCHEDULE:
+        pickup = extend_wait_for_host(job.spec, pickup, execution.fire_time, now)
+        deferral = replace(deferral, pickup_timeout=pickup)
     return DeferredAttempt(
         execution_id=execution.id,
         number=len(execution.attempts) + 1,

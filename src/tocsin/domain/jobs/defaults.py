@@ -14,7 +14,7 @@ from typing import Any, Final
 from msgspec.structs import replace
 
 from tocsin.domain.executions.retry_policy import RetryPolicy
-from tocsin.domain.instant import MINUTE, SECOND, Millis
+from tocsin.domain.instant import HOUR, MINUTE, SECOND, Millis
 from tocsin.domain.jobs.model import DeliveryMode, JobSpec, MisfirePolicy, Overlap, Track
 from tocsin.domain.targets.command import CommandTarget
 from tocsin.domain.targets.function import FunctionTarget
@@ -25,6 +25,7 @@ DEFAULTS_FORMAT: Final = 9
 """The first format with these defaults. An older node would drop a poll's triggers."""
 
 TIMEOUT: Final = "target.timeout"
+START_TIMEOUT: Final = "target.start_timeout"
 RETRY_FIELDS: Final = tuple(f"retry.{name}" for name in RetryPolicy.__struct_fields__)
 
 LONGEST_TIMEOUT: Millis = 5 * MINUTE
@@ -51,6 +52,8 @@ def list_unsaid(definition: Mapping[str, Any], spec: JobSpec) -> tuple[str, ...]
     paths = ["overlap", "misfire.policy", *RETRY_FIELDS]
     if isinstance(spec.target, HttpTarget | FunctionTarget | MessageTarget):
         paths.append(TIMEOUT)
+    elif isinstance(spec.target, CommandTarget):
+        paths.append(START_TIMEOUT)
     return abbreviate([path for path in paths if get_field(definition, path) is None])
 
 
@@ -98,6 +101,23 @@ def choose_defaults(spec: JobSpec, *, follows_polls: bool = True) -> JobSpec:
         target = replace(target, request=_with_timeout(spec, target.request))
         return replace(spec, target=target, retry=_choose_function_retry(spec))
     return spec
+
+
+def extend_wait_for_host(spec: JobSpec, usual: Millis, fire_time: Millis, now: Millis) -> Millis:
+    """Return how long a scheduled run waits for its host: up to an hour, and ``usual`` at least.
+
+    So a host that reboots does not lose its night, and night work does not start at noon. The wait
+    ends before the next run is due. It stays short if the job wants no late start, or if other work
+    would wait as well: that of the other hosts with ``all_runners``, or of the job's pool.
+    """
+    on_all_runners = isinstance(spec.target, CommandTarget) and spec.target.all_runners
+    holds_others = on_all_runners or spec.pool is not None
+    wants_no_delay = spec.misfire.policy is MisfirePolicy.SKIP
+    if holds_others or wants_no_delay or not spec.leaves_open(START_TIMEOUT):
+        return usual
+    following = spec.schedule.next_after(fire_time)
+    wait = HOUR if following is None else min(HOUR, (following - now - 1) // MINUTE * MINUTE)
+    return max(usual, wait)
 
 
 def _is_poll(spec: JobSpec, follows_polls: bool) -> bool:

@@ -53,7 +53,10 @@ class CommandResult(Value, frozen=True, kw_only=True):
     cpu_ms: float | None = None
     peak_memory_bytes: int | None = None
     stopped_processes: int | None = None
-    """How many processes outlived the command's main process, and were stopped by the runner."""
+    """How many processes a runner of 0.9.0 has stopped after the command's main process exited.
+
+    It stops daemons too, such as ``gpg-agent``, so this is no proof that work was cut off.
+    """
     during_shutdown: bool = False
     failed_line: int | None = None
     """The line at which ``-e`` stopped a bash script."""
@@ -250,7 +253,10 @@ def result_from_report(
         if (value := getattr(report, name)) is not None
     }
     if count := report.stopped_processes:
-        details["warning"] = _describe_leftovers(command_target(run), count)
+        details["warning"] = (
+            f"the runner stopped {count} {'process' if count == 1 else 'processes'} that the "
+            "command left running; upgrade the runner, which then leaves daemons alone"
+        )
     result = WorkerResult(details=details)
     if report.duration_ms is not None:
         result = replace(result, finished_at=run.attempt.started_at + round(report.duration_ms))
@@ -281,18 +287,6 @@ def result_from_report(
             return _not_started_result(report.error)
     error = f"the outcome is unknown: {report.error or 'the runner lost track of the command'}"
     return replace(result, error_kind=ErrorKind.RUNNER_LOST, error=error)
-
-
-def _describe_leftovers(target: CommandTarget | None, count: int) -> str:
-    if target is None or target.shell is None:
-        cure = "set keep_background in the runner's file"
-    elif target.keep_background:
-        cure = "upgrade the runner, which ignores the job's keep_background"
-    else:
-        cure = "set keep_background in the job"
-    processes = "1 process" if count == 1 else f"{count} processes"
-    stopped = f"the runner stopped {processes} that the command left running"
-    return f"{stopped}; if it starts a daemon, {cure}"
 
 
 def finish(run: DeferredRun, name: str, result: WorkerResult, now: Millis) -> DeferredRun:

@@ -2,7 +2,9 @@
 
 from dataclasses import dataclass, replace
 
-from tocsin.importers.commands.crontab import AT_BOOT, read_crontab_commands
+from tocsin.domain.instant import HOUR
+from tocsin.domain.schedule.kinds import Cron
+from tocsin.importers.commands.crontab import AT_BOOT, STOPS_HOST, read_crontab_commands
 from tocsin.importers.commands.runner_file import CommandTable, append_commands
 from tocsin.importers.discovery.crontab import Crontab
 from tocsin.importers.entries import ImportedEntry, move_job_into_command
@@ -55,7 +57,7 @@ def _convert_entry(
     name = job["target"]["command"]
     table = move_job_into_command(replace(entry, definition=job), replace(entry.command, cron=""))
     if options.pam is not None:
-        table = _imitate_cron(table, options)
+        table = _imitate_cron(table, job["schedule"]["cron"], options)
     paused = next((text for text in entry.comments if text.startswith(PAUSED_BECAUSE)), "")
     return ConvertedLine(
         number=number,
@@ -65,8 +67,20 @@ def _convert_entry(
     )
 
 
-def _imitate_cron(table: CommandTable, options: ImportOptions) -> CommandTable:
-    """Give a command cron's session and mail, and no late start. The host shows what differs."""
+def _choose_grace(script: str, cron: str) -> str:
+    """Return how late a line may start.
+
+    Five minutes outlast a restart of Tocsin, and keep a 04:00 "stop" apart from a 04:30 "start".
+    They would start several runs of a frequent line at once, and reboot a host that has just come
+    back.
+    """
+    is_rare = (Cron(expression=cron).shortest_gap() or 0) >= HOUR
+    return "5m" if is_rare and not STOPS_HOST.search(script) else "30s"
+
+
+def _imitate_cron(table: CommandTable, cron: str, options: ImportOptions) -> CommandTable:
+    """Give a command cron's session and mail, and no catching up. The host shows what differs."""
+    grace = _choose_grace(table.settings["script"], cron)
     env = table.settings.get("env", {})
     from_pam = {**options.cron_session.environment, "PATH": None} if options.pam else {}
     settings = {
@@ -74,8 +88,8 @@ def _imitate_cron(table: CommandTable, options: ImportOptions) -> CommandTable:
         "env": {name: value for name, value in env.items() if from_pam.get(name) != value},
         "pam": options.pam,
         "mail_to": env.get("MAILTO", "" if options.notify_output else table.settings["user"]),
-        "misfire": {"policy": "skip", "grace": "30s"},
-        "start_timeout": "30s",
+        "misfire": {"policy": "skip", "grace": grace},
+        "start_timeout": grace,
     }
     if analyze(table.settings["script"]).skips_if_locked:
         settings["overlap"] = "skip"

@@ -30,7 +30,7 @@ _ALWAYS_SET = frozenset({"HOME", "LOGNAME", "PATH", "SHELL", "USER"})
 _READS_VARIABLES = re.compile(
     r"""(?<![^\s;&|("'])(?:\.|source|eval|export) |sh (?:-[a-z]*[li]|--login)"""
 )
-_STOPS_HOST = re.compile(r"(?<![\w.-])(?:reboot|shutdown|poweroff|halt)(?![\w./-])")
+STOPS_HOST = re.compile(r"(?<![\w.-])(?:reboot|shutdown|poweroff|halt)(?![\w./-])")
 _PAM_FILES = "/etc/environment and /etc/default/locale"
 
 
@@ -95,7 +95,7 @@ def _add_job(line: ScheduledCommand, table: Crontab, collector: ImportCollector)
         collector.warnings.append(mail_comment)
     if not line.user and not options.user:
         comments.append(f"it runs as {user}; pass --user if this is another user's crontab")
-    stops_host = _STOPS_HOST.search(script)
+    stops_host = STOPS_HOST.search(script)
     comments.append(
         "it may stop the host, so it never runs late; a run that the stop cuts short is a failure"
         if stops_host

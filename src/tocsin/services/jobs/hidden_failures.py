@@ -11,8 +11,8 @@ from tocsin.standalone.cron.cures import JOB_CURES, Reading, find_single_line
 from tocsin.standalone.cron.shells import SHELLS
 from tocsin.standalone.runner.shebang import find_shebang
 
-_CURE = "begin it with the lines `#!/bin/bash` and `set -eo pipefail`"
-_SCRIPT_CURES = JOB_CURES._replace(bash=f"Instead of its first line, {_CURE}.")
+CURE = "begin it with the lines `#!/bin/bash` and `set -eo pipefail`"
+_SCRIPT_CURES = JOB_CURES._replace(bash=f"Instead of its first line, {CURE}.")
 
 _ERREXIT = re.compile(r"\bset( -\w{1,9}){0,5} -[A-Za-z]{0,9}e|(?<!\+o )\berrexit\b")
 _HANDLES_FAILURES = re.compile(r"\b(exit|trap)\b")
@@ -48,13 +48,18 @@ def describe_hidden_failures(job: Job) -> str | None:
     target = job.spec.target
     if not isinstance(target, CommandTarget) or target.shell is None:
         return None
-    line = find_shebang(target.command, target.shell)
-    if line is None and (ignored := _describe_ignored_line(target.command, target.shell)):
+    return describe_script_failures(target.command, target.shell)
+
+
+def describe_script_failures(script: str, job_shell: str) -> str | None:
+    """Return how a script hides a failure if its job has this ``shell``, and the cure."""
+    line = find_shebang(script, job_shell)
+    if line is None and (ignored := _describe_ignored_line(script, job_shell)):
         return ignored
-    shell, *options = line.interpreter if line else [target.shell]
+    shell, *options = line.interpreter if line else [job_shell]
     if basename(shell) not in SHELLS:
         return None
-    commands = list(_read_commands(target.command))
+    commands = list(_read_commands(script))
     code = [" ".join(["set", *options]), *commands] if options else commands
     if len(commands) > 1 and (warning := _describe_script(code)):
         return warning
@@ -93,7 +98,7 @@ def _describe_script(code: Sequence[str]) -> str | None:
     work = _find_first_work(bare)
     pipe, pipefail = _find_line(_PIPE, bare), _find_line(_PIPEFAIL, bare)
     if pipe is not None and (pipefail is None or pipefail > max(pipe, work)):
-        return f"the script's '|' hides a failure of the command before it; {_CURE}"
+        return f"the script's '|' hides a failure of the command before it; {CURE}"
     errexit = _find_line(_ERREXIT, code)
     if errexit is not None and errexit <= work:
         return None
@@ -101,8 +106,8 @@ def _describe_script(code: Sequence[str]) -> str | None:
     if not is_last and any(map(_HANDLES_FAILURES.search, code)):
         return None
     if errexit is not None:
-        return f"the script's `set -e` does not guard the commands before it; {_CURE}"
-    return f"the script succeeds whenever its last command does; {_CURE}"
+        return f"the script's `set -e` does not guard the commands before it; {CURE}"
+    return f"the script succeeds whenever its last command does; {CURE}"
 
 
 def _find_line(pattern: re.Pattern[str], lines: Sequence[str]) -> int | None:

@@ -6,8 +6,16 @@ from typing import Any, Final
 from tocsin.domain.executions.retry_policy import RetryPolicy
 from tocsin.domain.executions.unknown_outcomes import PROXY_TIMEOUTS
 from tocsin.domain.jobs.codec import spec_to_json
-from tocsin.domain.jobs.defaults import RETRY_FIELDS, SERVER_ERRORS, TIMEOUT, get_field, omit_fields
+from tocsin.domain.jobs.defaults import (
+    RETRY_FIELDS,
+    SERVER_ERRORS,
+    START_TIMEOUT,
+    TIMEOUT,
+    get_field,
+    omit_fields,
+)
 from tocsin.domain.jobs.model import JobSpec, Overlap, same_json
+from tocsin.domain.targets import command
 from tocsin.domain.targets.http import HttpTarget
 from tocsin.services.jobs.definitions import JobDefaults
 
@@ -76,4 +84,6 @@ def _list_earlier_defaults(spec: JobSpec, server: JobDefaults) -> list[str]:
         paths.append("misfire.policy")
     if isinstance(request, HttpTarget) and request == request.with_default_timeout(server.timeout):
         paths.append(TIMEOUT)
+    if isinstance(target, command.CommandTarget) and target.start_timeout == command.START_TIMEOUT:
+        paths.append(START_TIMEOUT)
     return paths

@@ -185,12 +185,18 @@ def find_process(pid: int) -> Process | None:
     return found[0] if found else None
 
 
-def signal_descendants(*numbers: int) -> list[Process]:
-    """Send signals to the process groups of this process's descendants, and return the latter."""
+def signal_descendants(*numbers: int, session: int | None = None) -> list[Process]:
+    """Send signals to the process groups of this process's descendants, and return the latter.
+
+    With ``session``, those in other sessions are left alone.
+    """
     table, own = _list_processes(), os.getpid()
     living = _with_descendants(table, {own})
     # A process that keeps forking and exiting outruns the scan, but not a signal to its group.
     children = [process for process, status in table.items() if status.parent == own]
+    if session is not None:
+        living = [process for process in living if table[process].session == session]
+        children = [process for process in children if table[process].session == session]
     for group in dict.fromkeys(table[process].group for process in living + children):
         if group != own:
             with suppress(ProcessLookupError, PermissionError):

@@ -127,7 +127,7 @@ class Supervisor:
                 result = {**noted, **result}
             self._output.save()
             self._save_state(State.ENDED, result)
-            logged = ("exit_code", "signal", "stopped", "error", "duration_ms", "stopped_processes")
+            logged = ("exit_code", "signal", "stopped", "error", "duration_ms")
             log("run.ended", run=entry.run_id, **{name: result.get(name) for name in logged})
         self._deliver_result(result)
         if tree := self._tree:

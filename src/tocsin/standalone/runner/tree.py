@@ -94,7 +94,7 @@ class ProcessTree:
 
     def wait(self, is_cancelled: Callable[[], bool]) -> dict[str, Any]:
         """Relay output until the run has ended, stopping it if necessary; return the result."""
-        spec, cause, count = self._spec, {}, 0
+        spec, cause = self._spec, {}
         timeout_at = self._began + (spec.timeout or math.inf)
         self._relay_until(
             lambda: self._status is not None or is_cancelled(),
@@ -111,9 +111,8 @@ class ProcessTree:
             self._terminate()
         else:
             self._relay_until(lambda: self._is_empty, LEFTOVER_GRACE)
-            if not (self._is_empty or spec.keep_background) and (count := self._terminate()):
-                processes = "1 process" if count == 1 else f"{count} processes"
-                self._write_notice(f"stopped {processes} that the command left running")
+            if not (self._is_empty or spec.keep_background):
+                cause = self._stop_leftovers()
         self._drain_output()
         code = os.waitstatus_to_exitcode(self._status or 0)
         return {
@@ -125,7 +124,6 @@ class ProcessTree:
             "duration_ms": round(((self._emptied_at or time.monotonic()) - self._began) * 1_000),
             "cpu_ms": round(self._cpu_seconds * 1_000),
             "peak_memory_bytes": self._peak_memory,
-            "stopped_processes": count or None,
             "success_codes": spec.success_codes,
         }
 
@@ -138,18 +136,35 @@ class ProcessTree:
         """Return whether a process of the command may still write output."""
         return self._pipe is not None and not self._is_empty
 
-    def _terminate(self) -> int:
-        """Stop all processes with SIGTERM and then SIGKILL; return how many were running."""
-        processes = signal_descendants(signal.SIGTERM, signal.SIGCONT)
-        self._relay_until(lambda: self._is_empty, self._spec.kill_after, lambda: self._kill_by)
+    def _stop_leftovers(self) -> dict[str, str]:
+        """Stop what is left in the command's session, and return the error that this causes.
+
+        Such a process is unfinished work, as after ``upload &``. One that has left the session is
+        a daemon that means to stay, such as the database of ``pg_ctl start`` or ``gpg-agent``.
+        """
+        if not (count := self._terminate(session=self.pid)):
+            return {}
+        processes = "1 process" if count == 1 else f"{count} processes"
+        stopped = f"stopped {processes} that the command left running"
+        self._write_notice(stopped)
+        return {"error": f"the runner {stopped}; add `wait` to the script, or set keep_background"}
+
+    def _terminate(self, session: int | None = None) -> int:
+        """Stop all processes, or one session's, with SIGTERM and then SIGKILL; count them."""
+
+        def have_ended() -> bool:
+            return self._is_empty or not (session is None or signal_descendants(session=session))
+
+        processes = signal_descendants(signal.SIGTERM, signal.SIGCONT, session=session)
+        self._relay_until(have_ended, self._spec.kill_after, lambda: self._kill_by)
         note_at, interval = time.monotonic() + UNKILLABLE_AFTER, KILL_INTERVAL
-        while not self._is_empty:
-            living = signal_descendants(signal.SIGKILL)
+        while not have_ended():
+            living = signal_descendants(signal.SIGKILL, session=session)
             if time.monotonic() > note_at:
                 pids = ", ".join(str(process.pid) for process in sorted(living)[:10])
                 self._write_notice(f"cannot kill process {pids}; the run ends when it does")
                 note_at, interval = float("inf"), 1.0
-            self._relay_until(lambda: self._is_empty, interval)
+            self._relay_until(have_ended, interval)
         return len(processes)
 
     def _relay_until(

@@ -78,7 +78,8 @@ class _RequestFields(KeywordsIn, total=False):
         Field(min_length=1, max_length=256, description="Exit statuses that mean success."),
     ]
     start_timeout: Annotated[
-        Duration, Field(description="How long a run waits for a runner; by default 5m.")
+        Duration,
+        Field(description="How long a run waits for a runner: 5m, or up to 1h if it is scheduled."),
     ]
     heartbeat_timeout: Annotated[
         Duration, Field(description="Time without a runner until an incident; by default 1m.")
