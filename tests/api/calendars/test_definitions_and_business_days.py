@@ -272,13 +272,13 @@ async def test_dates_end_where_the_library_knows_only_a_part(api):
 
 @pytest.mark.parametrize("weekend", [["fri"], ["fri", "sat", "sun"]], ids=["moved", "longer"])
 async def test_a_weekend_cannot_take_all_runs_from_a_job(api, office, weekend):
-    await api.create(name="friday", schedule=DAILY | {"cron": "0 9 * * FRI"})
+    await api.create(name="friday", schedule=DAILY | {"cron": "0 9 * * FRI", "when_closed": "skip"})
     refusal = await api.ask("PUT", OFFICE, status=422, json={"weekend": weekend})
     assert "the job friday without runs" in refusal.text
 
 
 def weekly_file(weekend, day):
-    schedule = DAILY | {"cron": f"0 9 * * {day}"}
+    schedule = DAILY | {"cron": f"0 9 * * {day}", "when_closed": "skip"}
     resources = {
         "calendars": [{"name": "office", "weekend": weekend}],
         "silences": [{"name": "window", "recurring": schedule, "duration": "1h"}],

@@ -11,6 +11,7 @@ import { calendarsQuery, describeSource } from "./calendar";
 import { type DaysForm, isMonthly } from "./days";
 
 const RULES = [
+  { value: "", label: "Not chosen" },
   { value: "skip", label: "Skip closed days" },
   { value: "next", label: "Move to the next business day" },
   { value: "previous", label: "Move to the previous business day" },
@@ -49,7 +50,7 @@ function Inputs({ path, value, onDates, errors, onChange }: Props) {
   const mayList = useSession().tags === null;
   const { data } = useQuery({ ...calendarsQuery, enabled: mayList });
   const setCalendar = (calendar: string) => {
-    const moves = onDates && !value.calendar && value.rule === "skip";
+    const moves = onDates && !value.calendar && !value.rule;
     onChange({ ...value, calendar, rule: moves ? "previous" : value.rule });
   };
   const input = (field: keyof DaysForm, span: number, errorAt?: string) => ({
@@ -88,7 +89,7 @@ function Inputs({ path, value, onDates, errors, onChange }: Props) {
             ? "Runs that move to the same time run once."
             : monthly
               ? "How the calendar changes the schedule."
-              : "A run on a closed day does not happen at all."
+              : `A run on a closed day does not happen at all.${value.rule ? "" : " A weekly or rarer job needs a choice."}`
         }
         data={RULES}
         disabled={!value.calendar.trim() && !monthly}

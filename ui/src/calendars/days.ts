@@ -5,7 +5,7 @@ import { omitUndefined, optionalNumber } from "../lib/fields";
 export interface DaysForm {
   calendar: string;
   /** `monthly` stands for `business_day`, which excludes `when_closed`. */
-  rule: "skip" | "next" | "previous" | "monthly";
+  rule: "" | "skip" | "next" | "previous" | "monthly";
   business_day: string;
   unit: "" | "days" | "weeks";
   count: string;
@@ -14,7 +14,7 @@ export interface DaysForm {
 
 export const ANY_DAY: DaysForm = {
   calendar: "",
-  rule: "skip",
+  rule: "",
   business_day: "-1",
   unit: "",
   count: "2",
@@ -26,7 +26,7 @@ export const DAY_FIELDS = ["calendar", "when_closed", "business_day", "repeat"] 
 export function daysForm({ calendar, when_closed, business_day, repeat }: ScheduleOut): DaysForm {
   return {
     calendar: calendar ?? "",
-    rule: business_day ? "monthly" : (when_closed ?? "skip"),
+    rule: business_day ? "monthly" : (when_closed ?? ""),
     business_day: String(business_day ?? ANY_DAY.business_day),
     unit: repeat ? (repeat.weeks ? "weeks" : "days") : "",
     count: String(repeat?.weeks ?? repeat?.days ?? ANY_DAY.count),
@@ -45,7 +45,7 @@ export function daysFrom(form: DaysForm) {
   if (isMonthly(form)) return { calendar, business_day: optionalNumber(form.business_day) ?? 0 };
   return omitUndefined({
     calendar,
-    when_closed: calendar && form.rule !== "skip" ? form.rule : undefined,
+    when_closed: (calendar && form.rule) || undefined,
     repeat: form.unit ? { [form.unit]: optionalNumber(form.count), from: form.from } : undefined,
   });
 }

@@ -26,7 +26,6 @@ from tocsin.domain.calendars.model import (
     format_day,
     format_weekend,
 )
-from tocsin.domain.calendars.warnings import find_new_warnings
 from tocsin.domain.instant import format_instant
 from tocsin.pacing import cooperatively
 from tocsin.services.calendars.schemas import CalendarIn
@@ -114,7 +113,7 @@ def _change_json(change: CalendarChange) -> dict[str, Any]:
             if (is_open := after.open_days.is_open(day)) != before.open_days.is_open(day)
         ],
         "rehearsal": change.rehearsal.to_json(jobs=MAX_NAMED_JOBS),
-        "warnings": find_new_warnings(change.before, after),
+        "warnings": change.warnings,
         "left_out": change.left_out,
     }
 

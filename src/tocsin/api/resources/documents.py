@@ -160,7 +160,8 @@ def add_document_routes(
         found, new = await service.put(name, data, match=parse_if_match(request))
         if not dry_run and before and before != found and service.may_break_users(before, found):
             await warn_of_broken_users(request, name, deleted=False)
-        for warning in service.find_warnings(before, found):
+        harms = await service.warn_of_users(before, found) if before else ()
+        for warning in (*service.find_warnings(before, found), *harms):
             warn(request, warning)
         (item,) = await render([found])
         return json_response(item, 201 if new else 200)

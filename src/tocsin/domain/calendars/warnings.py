@@ -17,16 +17,17 @@ def _find_warnings(calendar: Calendar) -> Iterator[str]:
     if calendar.holidays is not None and (regions := calendar.holidays.regions):
         yield (
             "only the nationwide holidays are closed; for the others, set `region` to one of "
-            + _join([region for region in regions if region.isascii()])
+            + join_names([region for region in regions if region.isascii()])
         )
     opened = {day for dates in calendar.open for day in dates.days}
     if overridden := [dates.first for dates in calendar.closed if opened.issuperset(dates.days)]:
         yield (
-            f"`closed` has no effect on {_join(list(map(format_day, overridden)))}, "
+            f"`closed` has no effect on {join_names(list(map(format_day, overridden)))}, "
             "because `open` takes precedence; remove the date there"
         )
 
 
-def _join(names: list[str]) -> str:
+def join_names(names: list[str]) -> str:
+    """List the first names, and count the rest."""
     more = f" and {len(names) - MAX_NAMED:,} more" if len(names) > MAX_NAMED else ""
     return ", ".join(names[:MAX_NAMED]) + more

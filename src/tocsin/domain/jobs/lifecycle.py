@@ -215,8 +215,7 @@ def plan_edit(
         raise _never_fires_error(spec.schedule)
 
     status = old.status
-    # The copy of a calendar's days may differ although the request has the same schedule.
-    is_moved = rescheduled and spec.schedule.to_json() != old.spec.schedule.to_json()
+    is_moved = rescheduled and not spec.schedule.has_times_of(old.spec.schedule)
     if ended and can_run and (wake or is_moved):
         status = JobStatus.ACTIVE
     elif status is JobStatus.ACTIVE and not can_run:

@@ -39,9 +39,12 @@ def read_day_filter(reader: _Reader, kind: ScheduleKind | None) -> DayFilter | N
     for name in unknown[:1]:
         message = "is an unknown field; valid fields are days, weeks, from"
         reader.reject(f"repeat.{name[:64]}", message, "unknown_field")
+    calendar = reader.read("calendar", _read_name)
+    when_closed = reader.read("when_closed", _read_when_closed)
     days = DayFilter(
-        calendar=reader.read("calendar", _read_name),
-        when_closed=reader.read("when_closed", _read_when_closed) or WhenClosed.SKIP,
+        calendar=calendar,
+        when_closed=when_closed or WhenClosed.SKIP,
+        states_skip=when_closed is WhenClosed.SKIP and "business_day" not in given,
         business_day=reader.read("business_day", _read_business_day),
         repeat=None if unknown else reader.read("repeat", _read_repeat),
     )

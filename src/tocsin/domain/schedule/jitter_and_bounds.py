@@ -26,7 +26,7 @@ from tocsin.domain.schedule.kinds import (
     ScheduleKind,
 )
 from tocsin.domain.schedule.open_days import ALWAYS_OPEN
-from tocsin.domain.schedule.when_closed_and_repeat import DayFilter
+from tocsin.domain.schedule.when_closed_and_repeat import DayFilter, WhenClosed
 from tocsin.domain.schedule.zones import format_local_time, zone_offsets
 from tocsin.domain.value import Value
 
@@ -192,6 +192,14 @@ class Schedule(Value, frozen=True, kw_only=True, cache_hash=True, gc=False):
         if self.days is None:
             return self.kind.shortest_gap()
         return shortest_filtered_gap(self.kind, self.days)
+
+    def has_times_of(self, other: "Schedule") -> bool:
+        """Whether two definitions are the same, apart from ``when_closed: skip`` being stated.
+
+        The stored copies of a calendar's days may differ.
+        """
+        unsaid = {"when_closed": WhenClosed.SKIP.value}
+        return unsaid | self.to_json() == unsaid | other.to_json()
 
     def due(self, fire_time: Millis, job_id: str) -> Millis:
         """Return the fire time plus this job's jitter.

@@ -7,7 +7,7 @@
 from collections.abc import Iterator
 from functools import lru_cache
 
-from tocsin.domain.instant import DAY, SECOND, Millis
+from tocsin.domain.instant import DAY, MAX_INSTANT, SECOND, Millis
 from tocsin.domain.schedule.filtered_times import is_nominal_day, local_to_instant
 from tocsin.domain.schedule.jitter_and_bounds import Schedule
 from tocsin.domain.schedule.kinds import ScheduleKind
@@ -54,6 +54,29 @@ def nominal_schedule(schedule: Schedule) -> Schedule:
     if days is not None and days.business_day is None:
         days = None if days.repeat is None else DayFilter(repeat=days.repeat)
     return Schedule(kind=schedule.kind, timezone=schedule.timezone, days=days)
+
+
+def is_weekly_or_rarer(schedule: Schedule) -> bool:
+    """Whether a recurring schedule runs at most once a week, before a calendar moves its runs."""
+    return (nominal_schedule(schedule).shortest_gap() or 0) >= 6 * DAY
+
+
+@lru_cache(maxsize=1_024)
+def find_merged_day(schedule: Schedule, today: int) -> int | None:
+    """Return a closed day of the coming year whose run moves onto that of another day."""
+    if (days := schedule.days) is None or not days.has_moves:
+        return None
+    nominal, zone = nominal_schedule(schedule), schedule.timezone
+    start = max(today * DAY, schedule.starts_at or 0)
+    end = min(start + _YEAR * DAY, schedule.ends_at or MAX_INSTANT)
+    while (time := nominal.next_after(start)) is not None and time < end:
+        day, second = next(_clock_times(schedule, time))
+        if (moved := days.day_of(day)) is not None and moved != day:
+            others = set(days.nominal_days(moved)) - {day}
+            if any(_calls_for(schedule, other, second) for other in others):
+                return day
+        start = max(time, local_to_instant(day + 1, 0, zone) - 1)
+    return None
 
 
 def paired_time(child: Schedule, parent: Schedule, fire_time: Millis) -> Millis | None:

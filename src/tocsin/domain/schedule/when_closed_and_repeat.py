@@ -65,6 +65,8 @@ class DayFilter(Value, frozen=True, kw_only=True, cache_hash=True):
 
     calendar: str | None = None
     when_closed: WhenClosed = WhenClosed.SKIP
+    states_skip: bool = False
+    """Whether ``when_closed`` was given as ``skip``, instead of left out."""
     business_day: int | None = None
     """The open day of each month, from 1; negative counts from the end."""
     repeat: Repeat | None = None
@@ -76,6 +78,11 @@ class DayFilter(Value, frozen=True, kw_only=True, cache_hash=True):
     def moves_runs(self) -> bool:
         """Whether closing a day gives its runs another one."""
         return self.when_closed is not WhenClosed.SKIP or self.business_day is not None
+
+    @property
+    def states_when_closed(self) -> bool:
+        """Whether its author has said what happens to the runs of a closed day."""
+        return self.states_skip or self.when_closed is not WhenClosed.SKIP
 
     @property
     def has_moves(self) -> bool:
@@ -122,7 +129,7 @@ class DayFilter(Value, frozen=True, kw_only=True, cache_hash=True):
         repeat = self.repeat
         fields = {
             "calendar": self.calendar,
-            "when_closed": None if self.when_closed is WhenClosed.SKIP else self.when_closed.value,
+            "when_closed": self.when_closed.value if self.states_when_closed else None,
             "business_day": self.business_day,
             "repeat": repeat
             and {repeat.unit: repeat.count, "from": day_to_date(repeat.start).isoformat()},
@@ -144,6 +151,7 @@ def day_filter_from_json(data: Mapping[str, Any]) -> DayFilter:
     return DayFilter(
         calendar=data.get("calendar"),
         when_closed=WhenClosed(data.get("when_closed", WhenClosed.SKIP)),
+        states_skip=data.get("when_closed") == WhenClosed.SKIP,
         business_day=data.get("business_day"),
         repeat=repeat,
         open_days=decode_open_days(data["open_days"]) if "open_days" in data else ALWAYS_OPEN,

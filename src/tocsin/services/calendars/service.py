@@ -11,6 +11,7 @@ from typing_extensions import override
 from tocsin.domain.access.audit import AuditEntry
 from tocsin.domain.calendars.binding import outlasts_dates
 from tocsin.domain.calendars.imports import ImportedDates
+from tocsin.domain.calendars.lost_work import warn_of_merged_runs
 from tocsin.domain.calendars.model import (
     Calendar,
     calendar_definition,
@@ -21,6 +22,7 @@ from tocsin.domain.calendars.model import (
 from tocsin.domain.calendars.warnings import find_new_warnings
 from tocsin.domain.errors import Conflict, InvalidInput
 from tocsin.domain.instant import DAY, Millis
+from tocsin.domain.jobs.model import Job
 from tocsin.domain.rehearsal import Rehearsal
 from tocsin.domain.rehearsal.calendars import rehearse_calendar
 from tocsin.domain.resources.kinds import JOB
@@ -35,7 +37,7 @@ from tocsin.services.common.validation import require_name, require_object
 from tocsin.services.jobs.indirect_changes import IndirectChanges, IndirectChangeStore
 from tocsin.services.jobs.namespace_limits import LimitCache
 from tocsin.services.workers.pool import Offload
-from tocsin.store.port.documents import Document, DocumentKind
+from tocsin.store.port.documents import Document, DocumentKind, ResourceUser
 
 _SLOW_FIELDS = ("country", "market", "import_text")
 
@@ -50,6 +52,7 @@ class CalendarChange:
     before: Calendar | None
     after: Calendar
     rehearsal: Rehearsal
+    warnings: Sequence[str]
     left_out: Sequence[str]
     """The names of the entries in an imported file that close no day."""
 
@@ -98,15 +101,26 @@ class CalendarService(DocumentService[_Store]):
         old = None if before is None else calendar_from_json(before.data)
         return find_new_warnings(old, calendar_from_json(after.data))
 
+    @override
+    async def warn_of_users(self, before: Document, after: Document) -> Sequence[str]:
+        if before.data["open_days"] == after.data["open_days"]:
+            return ()
+        users = await self._store.find_users(self._scope.namespace, self.kind, after.name)
+        days = calendar_from_json(after.data).open_days
+        return warn_of_merged_runs(await self._load_jobs(users), days, self._now())
+
+    async def _load_jobs(self, users: Sequence[ResourceUser]) -> list[Job]:
+        names = [user.name for user in users if user.kind == JOB]
+        found = await self._store.find_jobs(self._scope.namespace, names)
+        return [job for _, job in sorted(found.items())]
+
     async def rehearse(self, name: str, data: object) -> CalendarChange:
         """Return what saving would change, or raise its errors. This is work for a worker."""
         require_name(name, "name")
         before = await self.find(name)
         after, imported = await self._read(name, data, before)
-        namespace = self._scope.namespace
-        users = await self._store.find_users(namespace, self.kind, name)
-        names = [user.name for user in users if user.kind == JOB]
-        jobs = [job for _, job in sorted((await self._store.find_jobs(namespace, names)).items())]
+        users = await self._store.find_users(self._scope.namespace, self.kind, name)
+        jobs = await self._load_jobs(users)
         others = {
             str(user): schedule
             for user in users
@@ -114,8 +128,13 @@ class CalendarService(DocumentService[_Store]):
         }
         rehearsal = rehearse_calendar(jobs, others, after.open_days, self._now())
         old = None if before is None else calendar_from_json(before.data)
+        merged = warn_of_merged_runs(jobs, after.open_days, self._now())
         return CalendarChange(
-            before=old, after=after, rehearsal=rehearsal, left_out=imported.left_out
+            before=old,
+            after=after,
+            rehearsal=rehearsal,
+            warnings=[*find_new_warnings(old, after), *merged],
+            left_out=imported.left_out,
         )
 
     async def rehearse_refresh(self, name: str) -> CalendarChange:

@@ -8,6 +8,7 @@ from typing import Protocol
 from msgspec.structs import replace
 
 from tocsin.domain.calendars.binding import bind_calendar
+from tocsin.domain.calendars.lost_work import require_no_lost_work
 from tocsin.domain.dependencies.graph import cycle_error, parent_job_names
 from tocsin.domain.errors import FieldProblem, Forbidden, InvalidInput
 from tocsin.domain.instant import Millis
@@ -195,6 +196,7 @@ class CreationValidator(ScopedService):
                 if runner:
                     new = mark_managed(new, runner, paused=paused)
                 spec = new.job.spec
+                require_no_lost_work(spec, new.job.created_at)
                 if limits.min_intervals:
                     limits.check_schedule(self._scope.namespace, spec.schedule)
                 if not whole:

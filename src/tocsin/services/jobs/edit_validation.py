@@ -5,6 +5,7 @@ from typing import Protocol
 
 from msgspec import structs
 
+from tocsin.domain.calendars.lost_work import require_no_lost_work
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.defaults import DEFAULTS_FORMAT
 from tocsin.domain.jobs.lifecycle import JobDefinition
@@ -79,6 +80,7 @@ class EditValidator(ScopedService):
             spec = await ParentFinder(self._store, self._scope).resolve(definition.spec, job)
             require_inherited_interval(spec, self._defaults.min_interval, job)
             definition = replace(definition, spec=spec)
+        require_no_lost_work(definition.spec, now, job.spec)
         handlers = HandlerFinder(self._store, self._scope)
         await handlers.require_still_fit(job, definition.spec)
         if definition.spec.on_failure:

@@ -74,7 +74,10 @@ _DAY_FIELDS: Final = {
     "calendar": _nullable({"type": "string", "pattern": NAME_PATTERN})
     | {"description": "The calendar that says which days are open."},
     "when_closed": _nullable({"type": "string", "enum": ["skip", "next", "previous"]})
-    | {"description": "Skip the runs of a closed day (default), or move them to an open one."},
+    | {
+        "description": "Skip the runs of a closed day, or move them to an open one. Required for a "
+        "job that runs weekly or less often; otherwise the default is `skip`."
+    },
     "business_day": _nullable({"type": "integer", "minimum": -31, "maximum": 31})
     | {"description": "Run only on this business day of each month; -1 is the last."},
     "repeat": _nullable({"$ref": "#/components/schemas/RepeatIn"})

@@ -231,6 +231,10 @@ class Planner:
         warnings += await warn_of_twins(steps, self._services.jobs.with_scope(self._scope))
         if not self._scope.sees_all_jobs:
             return warnings
+        calendars = self._services.calendars.with_scope(self._scope)
+        for step in steps:
+            if step.kind == DocumentKind.CALENDAR and step.before and step.after:
+                warnings += await calendars.warn_of_users(step.before.stored, step.after.stored)
         # Only a change of kind or settings can repair a failing channel.
         repaired = {
             step.name
