@@ -75,9 +75,34 @@ def test_rolling_deploy_runs_each_fire_in_a_worker_that_has_the_function(databas
         assert {(one.state, len(one.attempts)) for one in done} == {("succeeded", 1)}
         assert ran == [(one.id, one.job_name) for one in done]
         old.stop()
-        wait_until(lambda: "old" not in jobs(new), "the old job is deleted")
+        wait_until(lambda: "old" not in jobs(new), "the old job is retired")
         assert jobs(new).keys() == {"new", "both", "by-hand"}
         assert jobs(new)["both"].schedule["every"] == "2d"
+
+
+def test_a_removed_function_keeps_its_job_until_it_is_declared_again(database):
+    def start(*names):
+        declared.clear()
+        for name in names:
+            scheduled(name, every="1d")(lambda: None)
+        return Node(database=database)
+
+    with start("report", "paused", "kept") as node:
+        before, history = jobs(node), run(node.sync_client, "report")
+        node.sync_client.jobs.pause("paused")
+    with start("kept") as script:
+        client = script.sync_client
+        assert {client.jobs.get(name).status for name in ("report", "paused")} == {"retired"}
+        with pytest.raises(tocsin.Conflict, match="its program no longer declares the job"):
+            client.jobs.trigger("report")
+    with start("report", "paused", "kept") as node:
+        after = jobs(node)
+        assert [(after[name].id, after[name].status) for name in ("report", "paused")] == [
+            (before["report"].id, "active"),
+            (before["paused"].id, "paused"),
+        ]
+        assert node.sync_client.executions.get(history.id).state == "succeeded"
+        assert run(node.sync_client, "report").state == "succeeded"
 
 
 def test_declaration_does_not_take_over_another_job(database):

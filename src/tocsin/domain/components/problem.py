@@ -228,7 +228,7 @@ RUNNER_CLOCK = _register("runner_clock", "runner", "Wrong clock on runner {}", c
 JOB_RETIRED = _register(
     "job_retired",
     "schedule",
-    "Job {} removed from its runner's files",
+    "Job {} is no longer declared",
     critical=False,
     after=MINUTE,
     owner=SubjectKind.JOB,
@@ -405,7 +405,7 @@ NODE_LOST = _register("node_lost", "node", "Tocsin node {} lost", critical=False
 OUTAGE_SKIPPED_RUNS = _register(
     "outage_skipped_runs",
     "outage",
-    "Runs skipped while Tocsin was down",
+    "Runs skipped or delayed while Tocsin was down",
     critical=False,
     after=10 * SECOND,
 )

@@ -1,4 +1,4 @@
-"""The problem of a job that has left its runner's file, which may have been an accident."""
+"""The problem of a job that is no longer declared, which may have been an accident."""
 
 from msgspec.structs import replace
 
@@ -6,6 +6,8 @@ from tocsin.domain.alerts.subjects import own_timezone
 from tocsin.domain.components.problem import JOB_RETIRED, Problem
 from tocsin.domain.instant import DAY, Millis
 from tocsin.domain.jobs.model import Job, JobStatus
+from tocsin.domain.runners.warnings import describe_removal
+from tocsin.domain.sentences import capitalize
 
 REPORTED_FOR: Millis = DAY
 """After this long, a retirement is taken to be intended."""
@@ -23,9 +25,9 @@ def check_retirement(job: Job, now: Millis) -> Problem | None:
         job.name,
         namespace=job.namespace,
         since=since,
-        cause=f"The files of the runner {job.spec.managed_by} no longer schedule the job, so it "
-        "does not run, nor does any job that waits for it",
-        remedy="If that is a mistake, restore the command, and the job continues. Otherwise close "
+        cause=f"{capitalize(describe_removal(job))}, so it does not run, nor does any job that "
+        "waits for it",
+        remedy="If that is a mistake, put it back, and the job continues. Otherwise close "
         f"this incident, or run `tocsin jobs delete {job.name}`.",
     )
     return replace(problem, tags=job.spec.tags, timezone=own_timezone(job.spec.schedule))

@@ -21,10 +21,14 @@ def wanted_command(job: Job) -> CommandTarget | None:
 
 def describe_retirement(job: Job) -> str:
     """Say why a retired job does not run, and what to do about it."""
-    return (
-        f"{job.name} is retired, because the files of the runner {job.spec.managed_by} no longer "
-        "schedule it; restore its command there, or delete the job"
-    )
+    return f"{job.name} is retired: {describe_removal(job)}; put it back there, or delete the job"
+
+
+def describe_removal(job: Job) -> str:
+    """Say what no longer declares a retired job."""
+    if runner := job.spec.managed_by:
+        return f"the files of the runner {runner} no longer schedule the job"
+    return "its program no longer declares the job"
 
 
 def runner_warning(

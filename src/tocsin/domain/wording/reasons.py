@@ -18,7 +18,7 @@ from tocsin.domain.wording.phrases import count_noun
 
 WARNING_LABELS: Mapping[str, str] = {
     problem.BACKFILL_FAILING.name: "Backfill failed or stalled",
-    problem.JOB_RETIRED.name: "Removed from its runner",
+    problem.JOB_RETIRED.name: "No longer declared",
     problem.DELIVERY_REFUSED.name: "Trigger call refused",
     problem.DELIVERY_INVALID.name: "Invalid trigger call",
     problem.PARENT_INCOMPLETE.name: "Parent's work incomplete",

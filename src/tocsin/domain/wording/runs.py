@@ -19,7 +19,7 @@ RUN_WORDS: Final[Mapping[str, RunWords]] = {
     Reason.QUEUE_FULL: RunWords("queue full", "the queue was full"),
     Reason.PAUSED: RunWords("job paused", "the job was paused"),
     Reason.DELETED: RunWords("job deleted", "the job was deleted"),
-    Reason.RETIRED: RunWords("job retired", "the job was missing from its runner's file"),
+    Reason.RETIRED: RunWords("job retired", "the job was no longer declared"),
     Reason.CHANGED: RunWords("job changed", "the job was changed"),
     Reason.REPLACED: RunWords("replaced", "a newer run replaced it"),
     Reason.REQUESTED: RunWords("by user", "requested by a user"),

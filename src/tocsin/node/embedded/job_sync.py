@@ -6,11 +6,15 @@ from typing import Any
 
 import structlog
 
-from tocsin.client import AsyncClient, Conflict, Job, NotFound, Refused, TocsinError
-from tocsin.domain.errors import StoreError
+from tocsin.client import AsyncClient, Job, NotFound, Refused, TocsinError
+from tocsin.domain.access.audit import SYSTEM
+from tocsin.domain.errors import TocsinError as ServiceError
 from tocsin.domain.instant import Millis
+from tocsin.domain.jobs.model import JobStatus
 from tocsin.node.embedded.declared import Program
+from tocsin.services.common.scope import CallerScope
 from tocsin.services.jobs.dependencies import parents_first
+from tocsin.services.jobs.service import JobService
 from tocsin.store.port import Node, NodeReader
 
 log = structlog.stdlib.get_logger("tocsin.functions")
@@ -23,7 +27,7 @@ SETTLE_POLLS = 5
 
 
 class JobSync:
-    """Stores the declared jobs, and deletes those that no running worker declares."""
+    """Stores the declared jobs, and retires those that no running worker declares."""
 
     def __init__(
         self,
@@ -31,9 +35,12 @@ class JobSync:
         client: AsyncClient,
         store: NodeReader,
         now: Callable[[], Millis],
+        *,
+        jobs: JobService,
         excluded_jobs: set[str],
     ) -> None:
         self._program, self._client, self._store, self._now = program, client, store, now
+        self._jobs = jobs.with_scope(CallerScope(actor=SYSTEM))
         self._owner_path = f"/owners/program.{program.name}"
         self._ids: dict[str, str] = {}
         self._deleted: set[str] = set()
@@ -54,31 +61,27 @@ class JobSync:
                 self._ids[name] = job.id
             await self._put_job(name, definition)
         self._excluded_jobs.intersection_update(owned.values())
-        removed = {
-            name: job.data if (job := await self._client.jobs.find(owned[name])) else {}
-            for name in owned.keys() - self._program.jobs.keys()
-        }
-        for name in reversed(_sort_parents_first(removed)):
+        for name in sorted(owned.keys() - self._program.jobs.keys()):
             # Its target may need no capability: a route's URL, or what version 0.1.0 stored.
             self._excluded_jobs.add(owned[name])
             capability = self._program.job_capability(name)
             if not any(capability in node.capabilities for node in others):
-                try:
-                    await self._client.jobs.delete(owned[name])
-                    log.warning("function.job_deleted", job=name, reason="not declared any more")
-                except NotFound:
-                    pass
-                except Conflict as error:  # Another job still waits for it.
-                    log.warning("function.job_kept", job=name, error=str(error))
-                    continue
-                self._deleted.add(owned[name])
+                await self._retire(name, owned[name])
                 self._excluded_jobs.discard(owned[name])
+
+    async def _retire(self, name: str, job_id: str) -> None:
+        """Retire a job. It stays this program's until somebody deletes it."""
+        if (job := await self._client.jobs.find(job_id)) is None:
+            self._deleted.add(job_id)
+        elif job.status != JobStatus.RETIRED:
+            await self._jobs.retire(job_id)
+            log.warning("function.job_retired", job=name, reason="not declared any more")
 
     async def record_ownership(self) -> None:
         """Store the list of jobs that belong to this program.
 
         Call this only after the node has registered. Before that, a worker of another release would
-        find no node that declares these jobs, and delete them.
+        find no node that declares these jobs, and retire them.
         """
         before = await self._fetch_owned_jobs()
         owned = {name: id_ for name, id_ in before.items() if id_ not in self._deleted} | self._ids
@@ -98,7 +101,7 @@ class JobSync:
                     await self.apply()
                     await self.record_ownership()
                     self._deploying = False
-            except (TocsinError, StoreError) as error:
+            except (TocsinError, ServiceError) as error:
                 quiet_polls = 0
                 if self._deploying:
                     log.warning("function.sync_failed", error=str(error))

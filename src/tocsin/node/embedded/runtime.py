@@ -136,7 +136,12 @@ async def running_node(
         firing = _run_in_background(Node(parts), public, runs.drain)
         if program.jobs:
             sync = JobSync(
-                program, client, store, clock.now, parts.engine.core.claimer.excluded_jobs
+                program,
+                client,
+                store,
+                clock.now,
+                jobs=parts.services.jobs,
+                excluded_jobs=parts.engine.core.claimer.excluded_jobs,
             )
             await sync.apply()  # Before the first claim, so that overdue fires use today's code.
             await stack.enter_async_context(firing)

@@ -338,7 +338,7 @@ class JobService(JobLookup[_Store]):
         return view
 
     async def retire(self, ref: str) -> None:
-        """Retire a job that has left its runner's file; idempotent."""
+        """Retire a job that its runner or its program no longer declares; idempotent."""
 
         async def decide(view: JobView, now: Millis) -> JobChange | None:
             await require_maintainer(self._store, self._scope, view.job)

@@ -5,6 +5,7 @@ from typing import Protocol
 
 from msgspec.structs import replace
 
+from tocsin.domain.access.permissions import DEFAULT_NAMESPACE
 from tocsin.domain.components.problem import JOB_RETIRED, RUNNER_OFFLINE, Problem
 from tocsin.domain.components.retired_jobs import check_retirement
 from tocsin.domain.components.runners import check_runners
@@ -25,11 +26,12 @@ class _Store(DeferredStore, JobStore, RunnerReader, Protocol): ...
 async def find_runner_problems(
     store: _Store, known: Sequence[Problem], now: Millis
 ) -> list[Problem]:
-    """Return the problems of runners, and those of the jobs that have left their files."""
+    """Return the problems of runners, and those of retired jobs."""
     runners = await store.list_runners(None)
     found = await _note_waiting_commands(store, runners, list(check_runners(runners, known, now)))
     reported = [problem for problem in known if problem.kind == JOB_RETIRED.name]
     namespaces = {runner.namespace for runner in runners if runner.allow_schedules}
+    namespaces.add(DEFAULT_NAMESPACE)  # The jobs of Python programs are there.
     namespaces.update(problem.namespace for problem in reported if problem.namespace)
     for namespace in sorted(namespaces):
         own = [problem for problem in reported if problem.namespace == namespace]

@@ -26,6 +26,7 @@ from tocsin.store.sql.jobs.tables import (
     NOT_DELETED,
     NOT_ONE_OFF,
     PAUSED_OR_CANCELLED,
+    RETIRED,
     health,
     jobs,
     timers,
@@ -35,7 +36,6 @@ from tocsin.store.sql.jobs.tag_filters import (
     select_by_each_tag_set,
     tag_conditions,
 )
-from tocsin.store.sql.runners.tables import runners
 from tocsin.store.sql.stats import counters
 
 ENTRIES_PER_JOB = 50
@@ -45,13 +45,6 @@ ENTRIES_PER_JOB = 50
 _own = health.alias("own_health")
 LAST_STATE = select(_own.c.last_state).where(_own.c.job_id == jobs.c.id).scalar_subquery()
 
-_RETIRED = jobs.c.status == JobStatus.RETIRED.value
-_NAMED_AFTER_RUNNER = (
-    runners.c.namespace == jobs.c.namespace,
-    jobs.c.name > runners.c.name + ".",
-    jobs.c.name < runners.c.name + "/",
-)
-"""True for every retired job, which therefore needs no index of its own."""
 _FAILING = select(health.c.job_id).where(text(FAILING))
 _WITH_TIMER = select(timers.c.job_id)
 
@@ -91,7 +84,7 @@ def build_filter(conn: Connection, query: JobQuery) -> JobFilter | None:
     if JobStatus.DELETED not in statuses:
         conditions.append(text(NOT_DELETED))
     if query.hide_retired:
-        conditions.append(~_RETIRED)
+        conditions.append(jobs.c.status != JobStatus.RETIRED.value)
     if statuses and statuses != set(JobStatus):
         counts, shown = _count_by_status(conn, query)
         if JobStatus.DELETED not in statuses and not any(map(counts.get, statuses)):
@@ -167,7 +160,7 @@ def _list_candidates(query: JobQuery) -> Iterator[Candidates]:
             for status in sorted(statuses & {JobStatus.PAUSED, JobStatus.CANCELLED})
         ]
         if JobStatus.RETIRED in statuses:
-            parts.append(select_ids("jobs_name", text(NOT_DELETED), _RETIRED, *_NAMED_AFTER_RUNNER))
+            parts.append(select_ids("jobs_retired", text(RETIRED)))
         if JobStatus.ACTIVE in statuses:
             parts += [_WITH_TIMER, select_kind(OnDemand.name), WITH_UNFINISHED_RUN]
         yield Candidates([*parts, *deleted])

@@ -18,6 +18,7 @@ NOT_DELETED = "status <> 'deleted'"
 DELETED = "status = 'deleted'"
 PAUSED_OR_CANCELLED = "status IN ('paused', 'cancelled')"
 """Rare statuses, for which a partial index is worthwhile."""
+RETIRED = "status = 'retired'"
 TIMED_PAUSE = "status = 'paused' AND paused_until IS NOT NULL"
 EFFECTIVE_STATUS = """CASE
     WHEN jobs.status = 'active' AND jobs.kind <> 'on_demand'
@@ -56,6 +57,7 @@ Index("jobs_updated", jobs.c.namespace, jobs.c.updated_at, jobs.c.id)
 partial_index(
     "jobs_set_aside", jobs.c.namespace, jobs.c.status, jobs.c.id, where=PAUSED_OR_CANCELLED
 )
+partial_index("jobs_retired", jobs.c.namespace, jobs.c.id, where=RETIRED)
 partial_index("jobs_timed_pause", jobs.c.paused_until, where=TIMED_PAUSE)
 partial_index("jobs_deleted", jobs.c.updated_at, jobs.c.id, where=DELETED)
 partial_index("jobs_deleted_name", jobs.c.namespace, jobs.c.name, jobs.c.id, where=DELETED)
