@@ -32,7 +32,7 @@ def test_skipped_runs_cause_one_message_in_their_namespace(store):
         )
         (problem,) = await site.problems("shop")
         assert problem["kind"] == "outage_skipped_runs"
-        assert problem["cause"].endswith(f"and skipped {skipped} runs of poll")
+        assert f"and skipped {skipped} runs of poll. " in problem["cause"]
         for name in ("poll", "made-up"):
             await site.api("DELETE", f"/jobs/{name}", namespace="shop")
         await site.fast_forward(15 * MINUTE)
@@ -71,6 +71,24 @@ def test_an_outage_whose_runs_are_all_caught_up_is_quiet():
         assert (await site.problems(), site.events()) == ([], [])
 
     simulate(story)
+
+
+@pytest.mark.parametrize("store", STORES)
+def test_a_long_outage_counts_the_runs_that_started_late_and_names_the_longest_delay(store):
+    async def story(site):
+        for minute in (5, 10, 15, 59):
+            schedule = {"at": f"2027-01-12T00:{minute:02}:00Z"}
+            await site.api(
+                "PUT", f"/jobs/remind-{minute}", {"schedule": schedule, "target": TARGET}
+            )
+        await go_down(site, 25 * MINUTE - 20)
+        (problem,) = await site.problems()
+        assert problem["cause"].endswith(
+            "(UTC). It was up to 20m late in starting 3 runs of remind-10, remind-15, remind-5"
+        )
+        assert (site.events(), "skipped" in problem["remedy"]) == (["opened"], False)
+
+    simulate(story, store)
 
 
 def test_a_job_whose_undone_work_warns_is_not_reported_twice():

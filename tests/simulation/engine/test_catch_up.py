@@ -4,6 +4,7 @@ import asyncio
 
 import pytest
 
+from tests.support.stories.deployment import SLOW_POLLING
 from tests.support.stories.installation import MINUTE, simulate
 
 HOUR = 60 * MINUTE
@@ -24,6 +25,25 @@ def test_an_hourly_job_that_queues_makes_up_for_a_whole_day():
         assert len(site.ledger["hourly"]) == 24
 
     simulate(story)
+
+
+@pytest.mark.parametrize("overlap", ["queue", "allow"])
+def test_the_newest_runs_are_made_up_for_and_the_next_one_is_not_displaced(overlap):
+    async def story(site):
+        async def work():
+            await asyncio.sleep(4 * MINUTE)
+            return 200, None
+
+        site.receivers["hourly"] = work
+        misfire = {"policy": "all", "max": 15}
+        await site.add_job("hourly", "0 * * * *", "5m", overlap=overlap, misfire=misfire)
+        await miss_a_day(site)
+        await asyncio.sleep(70 * MINUTE)
+        runs = (await site.api("GET", "/executions?state=succeeded&sort=fire_time"))["items"]
+        hours = [int(run["fire_time"][11:13]) for run in runs]
+        assert hours == [*range(10, 24), 0, 1]
+
+    simulate(story, **SLOW_POLLING)
 
 
 @pytest.mark.slow

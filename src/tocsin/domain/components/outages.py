@@ -1,56 +1,79 @@
-"""The notice that follows an outage of Tocsin in which runs were skipped."""
+"""The notice that follows an outage of Tocsin in which runs were skipped or delayed."""
 
 from collections.abc import Mapping
+from typing import NamedTuple
 
 from tocsin.domain.components.problem import OUTAGE_SKIPPED_RUNS, Problem
-from tocsin.domain.instant import MINUTE, Millis
+from tocsin.domain.duration import format_duration
+from tocsin.domain.instant import MINUTE, SECOND, Millis
 from tocsin.domain.monitors.state import Outage
 from tocsin.domain.schedule.zones import to_local_datetime
+from tocsin.domain.wording.phrases import count_noun
 
 NOTICE_LASTS: Millis = 15 * MINUTE
 """Further outages within this time, as in a crash loop, add no incident."""
 
 SHORT_OUTAGE: Millis = 10 * MINUTE
-"""After a shorter outage, such as a reboot, runs that a later run has made up for are no news."""
+"""After a shorter outage, such as a reboot, late runs and those that a later run has made up
+for are no news."""
 
 MAX_READ = 2_000
-"""The most records of skipped runs that are counted, since each round of checks reads them."""
+"""The most skipped records, and late runs, that are counted. Each round of checks reads them."""
 
 MAX_NAMED = 3
 
 _AFTER_OUTAGE = (
-    "Tocsin is running again. If a job's skipped work is still needed, run it now with "
-    "`tocsin jobs trigger JOB`. Set TOCSIN_WATCHDOG_URL to hear of an outage while it lasts."
+    "Tocsin is running again. {}Set TOCSIN_WATCHDOG_URL to hear of an outage while it lasts."
+)
+_AFTER_SKIPS = (
+    "If a job's skipped work is still needed, run it now with `tocsin jobs trigger JOB`. "
 )
 _AFTER_RESTORE = (
     "These runs may have taken place after the backup. Check that before you retry one."
 )
 
 
+class AffectedRuns(NamedTuple):
+    """The runs of a namespace that an outage has skipped, or those that it has delayed."""
+
+    by_job: Mapping[str, int]
+    is_partial: bool
+    """Whether there may be more."""
+
+
 def outage_problem(
     outage: Outage,
     namespace: str,
-    skipped: Mapping[str, int],
     timezone: str,
     *,
-    is_partial: bool,
+    skipped: AffectedRuns,
+    late: AffectedRuns,
+    first_due: Millis,
     is_restore: bool,
 ) -> Problem:
-    """Describe an outage, given the number of skipped runs of a namespace's jobs by name."""
+    """Describe an outage. ``first_due`` is when the oldest of the ``late`` runs was due."""
     times = (to_local_datetime(time, timezone) for time in (outage.start, outage.end))
     start, end = (f"{time:%a} {time.day} {time:%b %H:%M}" for time in times)
-    runs, names = sum(skipped.values()), sorted(skipped, key=lambda name: (-skipped[name], name))
+    state, remedy = "was down", _AFTER_OUTAGE.format(_AFTER_SKIPS if skipped.by_job else "")
+    if is_restore:
+        state, remedy = "was restored from a backup, has no record", _AFTER_RESTORE
+    cause = f"Tocsin {state} from {start} to {end} ({timezone})"
+    if skipped.by_job:
+        cause += f", and skipped {_describe_runs(skipped)}"
+    if late.by_job:
+        delay = outage.end - first_due
+        unit = MINUTE if delay >= MINUTE else SECOND
+        longest = format_duration(max(unit, round(delay / unit) * unit))
+        cause += f". It was up to {longest} late in starting {_describe_runs(late)}"
+    return OUTAGE_SKIPPED_RUNS.problem(
+        "tocsin", namespace=namespace, since=outage.start, cause=cause, remedy=remedy
+    )
+
+
+def _describe_runs(runs: AffectedRuns) -> str:
+    names = sorted(runs.by_job, key=lambda name: (-runs.by_job[name], name))
     jobs = ", ".join(names[:MAX_NAMED])
     if len(names) > MAX_NAMED:
         jobs = f"{len(names):,} jobs, such as {jobs}"
-    state, remedy = "was down", _AFTER_OUTAGE
-    if is_restore:
-        state, remedy = "was restored from a backup, has no record", _AFTER_RESTORE
-    return OUTAGE_SKIPPED_RUNS.problem(
-        "tocsin",
-        namespace=namespace,
-        since=outage.start,
-        cause=f"Tocsin {state} from {start} to {end} ({timezone}), and skipped "
-        f"{'at least ' if is_partial else ''}{runs:,} {'run' if runs == 1 else 'runs'} of {jobs}",
-        remedy=remedy,
-    )
+    count = count_noun(sum(runs.by_job.values()), "run")
+    return f"{'at least ' if runs.is_partial else ''}{count} of {jobs}"

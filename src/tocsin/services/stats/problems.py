@@ -89,9 +89,9 @@ async def check_outages(
     known: Sequence[Problem],
     now: Millis,
 ) -> list[Problem]:
-    """Report each namespace's last outage that cost runs. The notice ends without a recovery.
+    """Report each namespace's last outage that cost or delayed runs. It ends without a recovery.
 
-    ``omit_examples`` takes the demonstration's jobs out of a namespace's skipped runs.
+    ``omit_examples`` takes the demonstration's jobs out of a namespace's runs.
     """
     found = {
         problem.id: replace(problem, dismissed=True)
@@ -111,15 +111,21 @@ async def check_outages(
             skipped = await store.count_misfires(
                 outage.start, outage.end, limit=outages.MAX_READ, omit_made_up=is_short
             )
-            for namespace, all_counts in skipped.by_namespace.items():
-                if not (counts := await omit_examples(namespace, all_counts)):
+            delayed = await store.count_late_runs(outage.start, outage.end, limit=outages.MAX_READ)
+            for namespace in sorted({*skipped.by_namespace, *delayed.by_namespace}):
+                lost, late = [
+                    await omit_examples(namespace, runs.by_namespace.get(namespace, {}))
+                    for runs in (skipped, delayed)
+                ]
+                if not lost and (is_short or is_restore or not late):
                     continue
                 problem = outages.outage_problem(
                     outage,
                     namespace,
-                    counts,
                     timezone,
-                    is_partial=skipped.is_partial,
+                    skipped=outages.AffectedRuns(lost, skipped.is_partial),
+                    late=outages.AffectedRuns(late, delayed.is_partial),
+                    first_due=min((delayed.first_due[namespace, job] for job in late), default=0),
                     is_restore=is_restore,
                 )
                 found[problem.id] = problem

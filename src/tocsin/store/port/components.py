@@ -31,6 +31,18 @@ class MisfireCounts:
     """Whether the limit was reached."""
 
 
+@dataclass(frozen=True, kw_only=True, slots=True)
+class LateRuns:
+    """The scheduled runs that were due during an outage, and were not skipped."""
+
+    by_namespace: Mapping[str, Mapping[str, int]]
+    """Their number, by namespace and the name of the job."""
+    first_due: Mapping[tuple[str, str], Millis]
+    """When the oldest of each of those jobs was due."""
+    is_partial: bool
+    """Whether the limit was reached."""
+
+
 class ComponentStore(Protocol):
     """Storage for the open problems of components."""
 
@@ -60,6 +72,12 @@ class ComponentStore(Protocol):
         Jobs that have alerted by themselves are left out: those in an incident that opened after
         ``since``, and those with undone work from that misfire on. With ``omit_made_up``, so
         are those whose policy ``latest`` has started a later run, unless the limit is reached.
+        """
+
+    async def count_late_runs(self, since: Millis, until: Millis, *, limit: int) -> LateRuns:
+        """Count the first ``limit`` scheduled runs that were due in ``[since, until)``.
+
+        Runs that were skipped or cancelled, or that had ended by ``until``, are left out.
         """
 
     async def list_expiring_keys(self, *, until: Millis, used_since: Millis) -> Sequence[ApiKey]:

@@ -1,4 +1,4 @@
-"""The search for jobs whose runs have lately been dropped as misfires."""
+"""The search for jobs whose runs have lately been dropped as misfires, or delayed."""
 
 from collections import Counter, defaultdict
 from collections.abc import Collection
@@ -6,11 +6,11 @@ from collections.abc import Collection
 from sqlalchemy import Connection, bindparam, exists, func, literal_column, or_, select, text
 
 from tocsin.domain.components.misfires import Drop
-from tocsin.domain.executions.model import Reason, State
+from tocsin.domain.executions.model import Reason, State, TriggerKind
 from tocsin.domain.instant import MINUTE, Millis
 from tocsin.domain.jobs.model import MisfirePolicy
 from tocsin.domain.periods.recovery import OVERLAP_SKIPS
-from tocsin.store.port.components import MisfireCounts
+from tocsin.store.port.components import LateRuns, MisfireCounts
 from tocsin.store.sql.alerts.signals import find_alerting_subjects
 from tocsin.store.sql.alerts.tables import incident_subjects
 from tocsin.store.sql.common.id_lists import in_ids
@@ -73,6 +73,31 @@ _OLDEST = (
     .limit(bindparam("limit"))
     .with_hint(executions, "INDEXED BY executions_notable", "sqlite")
 )
+_LATE = (
+    select(_run.namespace, _run.job_name, _run.due)
+    .where(
+        _run.id >= bindparam("first"),
+        _run.id < bindparam("before"),
+        _run.due < bindparam("until"),
+        _run.trigger == TriggerKind.SCHEDULE.value,
+        text("state NOT IN ('skipped', 'cancelled')"),
+        or_(_run.finished_at.is_(None), _run.finished_at >= bindparam("until")),
+    )
+    .order_by(_run.id)
+    .limit(bindparam("limit"))
+)
+
+
+def count_late_runs(conn: Connection, since: Millis, until: Millis, *, limit: int) -> LateRuns:
+    """Implement ``ComponentStore.count_late_runs``."""
+    within = {"first": min_id_at_time(since), "before": min_id_at_time(until), "limit": limit}
+    rows = conn.execute(_LATE, within | {"until": until}).all()
+    counts: defaultdict[str, Counter[str]] = defaultdict(Counter)
+    first_due: dict[tuple[str, str], Millis] = {}
+    for namespace, name, due in rows:
+        counts[namespace][name] += 1
+        first_due.setdefault((namespace, name), due)
+    return LateRuns(by_namespace=dict(counts), first_due=first_due, is_partial=len(rows) == limit)
 
 
 def count_misfires(
