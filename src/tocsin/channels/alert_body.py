@@ -133,7 +133,8 @@ def format_context(notice: Notification) -> list[str]:
     if hinted := next(filter(_find_hint, down), None):
         label = "Remedy" if hinted.kind is SubjectKind.COMPONENT else "Hint"
         if notice.incident.subject_count > 1:
-            label += f" for {format_subject_name(hinted)}"
+            name = format_subject_name(hinted)  # That of a component is a whole sentence.
+            label += f' for "{name}"' if hinted.kind is SubjectKind.COMPONENT else f" for {name}"
         lines.append(f"{label}: {truncate(one_line(_find_hint(hinted) or ''), 400)}")
     if not down and any(subject.open_periods for subject in notice.incident.subjects):
         lines.append(_UNDONE_HINT)

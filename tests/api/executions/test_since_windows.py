@@ -76,7 +76,8 @@ class Receiver:
 
     async def trigger(self, **options):
         self.api.clock.now += 1
-        return (await self.api.ask("POST", f"{JOB}/trigger", status=202, json=options)).json()
+        path = f"{JOB}/trigger?repeat=true"
+        return (await self.api.ask("POST", path, status=202, json=options)).json()
 
     def gaps(self):
         reached, gaps = NOW, []
@@ -398,11 +399,15 @@ class Payments(Receiver):
             command = remaining[0]["advice"].split("`")[1]
             assert command not in followed, "the advice has had no effect"
             followed.append(command)
+            query = {"repeat": command.endswith(" --repeat")}
+            command = command.removesuffix(" --repeat")
             if "--for" in command:
                 await self.trigger(fire_time=command.split("--for ")[1])
             else:
                 self.api.clock.now += 1
-                await self.api.client.post(f"{EXECUTIONS}/{command.split()[-1]}/retry")
+                await self.api.client.post(
+                    f"{EXECUTIONS}/{command.split()[-1]}/retry", params=query
+                )
             await self.drain(repeat=True)
         assert (self.gaps(), max(until for _, until in self.processed) >= end) == ([], True)
 

@@ -90,7 +90,7 @@ def test_a_repair_runs_the_parent_first_and_nothing_twice(shell, target):
     target.asked.clear()
     assert shell.run("jobs", "repair", "dump", "--dry-run") == f"would repair {STEPS}"
     assert shell.run("jobs", "repair", "dump", "--to", "2024-03-30").startswith(
-        "nothing is selected\n"
+        "nothing is selected: no run in this range has failed\n"
     )
 
     again = shell.run("jobs", "repair", "dump", "--wait", status=1)
@@ -101,7 +101,7 @@ def test_a_repair_runs_the_parent_first_and_nothing_twice(shell, target):
     assert shell.run("jobs", "repair", "purge", "--wait") == (
         f"repairing {STEPS}\ndump   1 of 1 period succeeded\npurge  1 of 1 period succeeded\n"
     )
-    assert shell.run("jobs", "repair", "dump", "--wait") == "nothing to repair\n"
+    assert shell.run("jobs", "repair", "dump", "--wait") == "nothing to repair: no work is undone\n"
     assert target.calls() == ["POST /dump", "POST /dump", "POST /purge"]
     assert shell.run("jobs", "backfill", "dump").startswith("Repair of dump  succeeded\n")
 
@@ -111,7 +111,9 @@ def test_a_repair_lists_what_it_leaves_with_a_command_that_works(shell, target):
     fail_second_day(shell, target)
     shell.run("jobs", "pause", "dump")
     left = shell.run("jobs", "repair", "dump", "--wait", status=1)
-    assert left.startswith("nothing can be repaired\n\n2 periods need your decision:\n")
+    assert left.startswith(
+        "nothing can be repaired without the steps below\n\n2 periods need your decision:\n"
+    )
     assert "   Resume the job, and repair again.\n" in left
     assert max(map(len, left.splitlines())) <= 80
     program, *command = shlex.split(left.splitlines()[-1])
@@ -227,7 +229,7 @@ def test_undone_work_is_shown_until_it_is_marked(shell, target):
     assert "also skips 1 period of purge" in shell.run(*mark, "--downstream", "--note", "Holiday")
     assert shell.run("undone") == "undone work: none\n"
     assert "Holiday" in shell.run("jobs", "periods", "dump", "-s", "skipped", *RANGE)
-    assert shell.run("jobs", "repair", "dump", "--wait") == "nothing to repair\n"
+    assert shell.run("jobs", "repair", "dump", "--wait") == "nothing to repair: no work is undone\n"
 
 
 def test_deliveries_that_a_pause_dropped_run_only_if_selected(shell, target):

@@ -27,8 +27,9 @@ class Site(Namespace):
         return response
 
     async def trigger(self, job, named=None, **body):
+        """Trigger a job as a user who has confirmed that it may repeat work."""
         return await self.act(
-            f"/jobs/{job}/trigger", body | ({"fire_time": named} if named else {})
+            f"/jobs/{job}/trigger?repeat=true", body | ({"fire_time": named} if named else {})
         )
 
     async def edit(self, job, **fields):

@@ -144,7 +144,8 @@ async def test_a_later_delivery_without_inputs_is_other_work_but_a_trigger_is_no
 @pytest.mark.parametrize("way", ["trigger", "retry", "bulk", "incident", "backfill"])
 @story
 async def test_a_request_that_may_repeat_work_is_refused_on_demand_and_else_warns(site, way):
-    await add_impatient_job(site, **DATED)
+    await site.add_job("bill", NIGHTLY, **DATED)
+    site.failures["bill"], site.error_status = 1, 502
     await site.visit("01-12T02:00")
     (run,), (incident,) = await site.executions("bill"), await site.incidents()
     path, body = {

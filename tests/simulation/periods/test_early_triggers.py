@@ -114,20 +114,15 @@ async def test_a_trigger_leaves_a_persons_skip_alone(site):
 
 
 @pytest.mark.parametrize(
-    ("fields", "request_body", "warns"),
-    [
-        ({}, {}, True),
-        (TRACKED, {}, True),
-        (ONCE, {"body": {"amount": 1}}, True),
-        ({"track": "latest"}, {}, False),
-    ],
+    ("fields", "request_body"),
+    [({}, {}), (TRACKED, {}), (ONCE, {"body": {"amount": 1}}), ({"track": "latest"}, {})],
     ids=["plain", "tracked", "other-body", "reminder"],
 )
 @story
-async def test_any_other_job_runs_again_and_a_tracked_one_warns(site, fields, request_body, warns):
+async def test_any_other_job_runs_again_and_says_so(site, fields, request_body):
     await add_refund(site, **fields)
     await site.trigger("refund", **request_body)
-    assert ("runs again at 2027-01-12T10:00" in (site.warning or "")) is warns
+    assert "runs again at 2027-01-12T10:00" in site.warning
     await site.visit(DUE)
     assert (len(site.received), await site.undone()) == (2, [])
 

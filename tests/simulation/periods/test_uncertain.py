@@ -65,7 +65,7 @@ async def test_naming_it_or_a_backfill_of_all_periods_repeats_it(site, action):
     if action == "for":
         await site.trigger("pay", "2027-01-13")
     elif action == "retry":
-        await site.act(f"/executions/{(await site.executions('pay'))[1]['id']}/retry")
+        await site.act(f"/executions/{(await site.executions('pay'))[1]['id']}/retry?repeat=true")
     else:
         await site.backfill("pay", NIGHTS[1], NIGHTS[1], all=True)
     assert site.successes("pay") == [NIGHTS[1]] * 2
@@ -144,7 +144,7 @@ async def test_a_backfill_of_the_released_version_leaves_it_out(site, monkeypatc
                 *given, **options | {"consent": Consent(2**60, uncertain=True)}
             ),
         )
-        assert (await site.act(*BACKFILL))["total"] == 2
+        assert (await site.act(f"{BACKFILL[0]}?repeat=true", BACKFILL[1]))["total"] == 2
     (backfill,) = await site.items("/jobs/pay/backfills")
     assert (backfill["succeeded"], backfill["uncertain"]) == (1, 1)
     assert site.successes("pay") == [NIGHTS[1], NIGHTS[0]]

@@ -107,7 +107,9 @@ async def test_a_blocked_payroll_that_a_person_has_touched_stays_listed(site, ac
     await fail(site, "hours", 12)
     (waiting,) = await site.executions("pay")
     await site.act(
-        f"/executions/{waiting['id']}/cancel" if action == "cancel" else "/jobs/pay/trigger"
+        f"/executions/{waiting['id']}/cancel"
+        if action == "cancel"
+        else "/jobs/pay/trigger?repeat=true"
     )
     await site.repair("hours")
     await site.press_repair("hours")

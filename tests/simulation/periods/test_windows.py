@@ -174,7 +174,7 @@ async def test_a_requested_repeat_does_the_whole_uncertain_window_once(site, rem
         call = (await site.executions("pay"))[1]["id"]
         remaining = (await site.repair("pay"))["remaining"]
         assert [f"runs retry {call}" in left["advice"] for left in remaining] == [True] * 2
-        await site.act(f"/executions/{call}/retry")
+        await site.act(f"/executions/{call}/retry?repeat=true")
     else:
         await site.act(
             "/executions:retry", {"since": "2027-01-12T00:00:00Z", "repeat_uncertain": True}

@@ -85,11 +85,11 @@ class Ledger:
         elif verb in {"skip", "pause", "resume", "cancel"}:
             await self._send("POST", f"{path}/{verb}")
         elif verb == "trigger":
-            await self._send("POST", f"{path}/trigger")
+            await self._send("POST", f"{path}/trigger?repeat=true")
             await self._run(rest)
         elif verb == "retry":
             newest = (await self.api.get(EXECUTIONS, job=name))["items"][0]
-            await self._send("POST", f"{EXECUTIONS}/{newest['id']}/retry")
+            await self._send("POST", f"{EXECUTIONS}/{newest['id']}/retry?repeat=true")
             await self._run(rest)
         elif verb:
             await self._run(verb)

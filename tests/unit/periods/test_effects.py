@@ -113,7 +113,8 @@ def test_a_change_matters_if_it_moves_resumes_or_ends_tracked_work(record, chang
             Effect("today", (T, NOON), [NOON, EVENING]),
         ),
         (job(WEEKLY, PAID), cron("0 6 * * WED"), Effect("this week", (T, TOMORROW))),
-        (job(MONTHLY, PAID), cron("0 6 13 * *"), Effect("this month", (T, TOMORROW))),
+        (job(MONTHLY, PAID), cron("0 6 13 * *"), Effect("this month", (T, TOMORROW), [TOMORROW])),
+        (job(MONTHLY, PAID, **LATEST), cron("0 6 13 * *"), Effect("this month", (T, TOMORROW))),
         (job(daily(12), **CANCELLED), daily(8), NOTHING),
     ],
 )

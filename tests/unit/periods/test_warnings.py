@@ -32,6 +32,7 @@ from tocsin.domain.errors import Conflict
 from tocsin.domain.jobs.lifecycle import JobView
 from tocsin.domain.periods.effects import Effect
 from tocsin.domain.periods.marks import Pause
+from tocsin.domain.periods.refusals import OnRepeat
 from tocsin.domain.periods.starts import PastSchedule
 from tocsin.domain.periods.tracking import Entry
 from tocsin.domain.periods.warnings import (
@@ -63,10 +64,10 @@ def assert_says(warnings, texts):
         assert text in warning
 
 
-def repeats(record, *times, refuse=False, **options):
+def repeats(record, *times, on_repeat=OnRepeat.RUN, **options):
     facts = Facts(record)
     entries = [Entry(facts.job, facts.period(time)) for time in times]
-    return warn_of_repeats(facts, entries, refuse=refuse, **options)
+    return warn_of_repeats(facts, entries, on_repeat=on_repeat, **options)
 
 
 @pytest.mark.parametrize(
@@ -110,7 +111,7 @@ def test_two_periods_of_one_day_repeat_each_other(first, times, risk):
 
 def test_a_request_can_have_a_repeat_refused():
     with pytest.raises(Conflict, match="which is done") as raised:
-        repeats(job(DAILY, ran("succeeded")), T, refuse=True)
+        repeats(job(DAILY, ran("succeeded")), T, on_repeat=OnRepeat.REFUSE)
     assert raised.value.code == "repeats_work"
 
 
@@ -153,7 +154,7 @@ DATED_RUN = triggered("pending", NOW, original_fire_time=T, extra=False)
     ],
 )
 def test_a_trigger_warns_of_a_repeat_or_of_the_period_that_it_does_not_do(record, run, texts):
-    assert_says(warn_of_trigger(Facts(record), record.subject, run, refuse_repeat=False), texts)
+    assert_says(warn_of_trigger(Facts(record), record.subject, run, on_repeat=OnRepeat.RUN), texts)
 
 
 @pytest.mark.parametrize(
@@ -164,7 +165,7 @@ def test_an_early_trigger_advises_a_skip_unless_it_may_be_for_earlier_work(
     yesterday, values, has_advice
 ):
     record = job(daily(12), ran(yesterday, TWELVE - DAY), **STRICT, **values)
-    warning, *_ = warn_of_trigger(Facts(record), record.subject, PLAIN, refuse_repeat=False)
+    warning, *_ = warn_of_trigger(Facts(record), record.subject, PLAIN, on_repeat=OnRepeat.RUN)
     assert f"{NOON}, which is still to run" in warning
     assert (SKIP_NEXT in warning) is has_advice
 

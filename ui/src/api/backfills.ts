@@ -1,5 +1,6 @@
 import { queryOptions } from "@tanstack/react-query";
 import { api, unwrap } from "./client";
+import type { OnRepeat } from "./queries";
 import type { BackfillIn, BackfillOut, BackfillState } from "./schema";
 
 const PATH = "/api/v1/jobs/{ref}/backfills";
@@ -32,10 +33,10 @@ export function previewBackfill(ref: string, body: BackfillIn, signal: AbortSign
   return unwrap(api.POST(`${PATH}:preview`, { params: { path: { ref } }, body, signal }));
 }
 
-export function startBackfill(ref: string, body: BackfillIn, key: string, refuse_repeat = false) {
+export function startBackfill(ref: string, body: BackfillIn, key: string, query: OnRepeat = {}) {
   return unwrap(
     api.POST(PATH, {
-      params: { path: { ref }, query: { refuse_repeat }, header: { "Idempotency-Key": key } },
+      params: { path: { ref }, query, header: { "Idempotency-Key": key } },
       body,
     }),
   );

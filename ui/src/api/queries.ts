@@ -295,16 +295,19 @@ export function previewQuery(schedule: JobIn["schedule"] | null, count = 5) {
 
 // --- mutations
 
+/** What a request wants if it may do work twice. */
+export type OnRepeat = { repeat?: boolean; refuse_repeat?: boolean };
+
 export const jobMutations = {
   create: (body: JobIn, key: string) =>
     unwrap(api.POST("/api/v1/jobs", { body, params: { header: { "Idempotency-Key": key } } })),
-  trigger: (ref: string, body: TriggerIn, refuse_repeat: boolean) =>
+  trigger: (ref: string, body: TriggerIn, query: OnRepeat = {}) =>
     unwrap(
       api.POST("/api/v1/jobs/{ref}/trigger", {
         body,
         params: {
           path: { ref },
-          query: { refuse_repeat },
+          query,
           header: { "Idempotency-Key": randomUuid() },
         },
       }),
@@ -319,12 +322,12 @@ export const jobMutations = {
   remove: async (ref: string) => {
     await unwrapResponse(api.DELETE("/api/v1/jobs/{ref}", { params: { path: { ref } } }));
   },
-  retry: (ref: string, refuse_repeat: boolean) =>
+  retry: (ref: string, query: OnRepeat = {}) =>
     unwrap(
       api.POST("/api/v1/executions/{ref}/retry", {
         params: {
           path: { ref },
-          query: { refuse_repeat },
+          query,
           header: { "Idempotency-Key": randomUuid() },
         },
       }),

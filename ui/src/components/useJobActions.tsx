@@ -87,7 +87,7 @@ export function useJobActions(onDone?: (action: JobAction, done: readonly JobRef
   ): Promise<void> {
     const labels = { noun: "job", progress: PROGRESS_LABELS[action], past: PAST_LABELS[action] };
     const changed = await applyToEach(jobs, labels, (job) => {
-      if (action === "trigger") return jobMutations.trigger(job.id, {}, false);
+      if (action === "trigger") return jobMutations.trigger(job.id, {});
       if (action !== "pause") return jobMutations[action](job.id);
       return jobMutations.pause(job.id, { until: job.paused_until ?? null, ...pause });
     });

@@ -89,7 +89,7 @@ async function skipRepeat(job: JobOut, time: string, name: string): Promise<void
   }
 }
 
-/** The server holds back the repeat of a job that must never repeat a call. */
+/** The server holds back the repeat of a monthly job, or of one that must never repeat a call. */
 async function allowRepeat(job: JobOut, time: string, name: string): Promise<void> {
   if (job.skipped_fire_at !== time) return;
   try {

@@ -89,7 +89,7 @@ function RangeForm({ job, hasChildren, onDone, first }: Props & { first: Backfil
   const uncertain = usePreview(job, range).data?.uncertain ?? 0;
   const preview = usePreview(job, request);
   const start = useMutation({
-    mutationFn: () => confirmRepeat((refuse) => startBackfill(job.id, request, key, refuse)),
+    mutationFn: () => confirmRepeat((choice) => startBackfill(job.id, request, key, choice)),
     onSuccess: (started) => started && onDone(),
     onSettled: () => client.invalidateQueries({ queryKey: backfillsQuery(job.id).queryKey }),
   });

@@ -49,14 +49,14 @@ export function SingleRun({ job, mode, time, zone, runners, earlier, onDone }: P
   const date = typed ?? (time ? formatPeriod(time, zone) : "");
   const start = useMutation({
     mutationFn: async () => {
-      if (repeated) return confirmRepeat((refuse) => jobMutations.retry(repeated.id, refuse));
+      if (repeated) return confirmRepeat((choice) => jobMutations.retry(repeated.id, choice));
       if (mode === "latest") await requireUndone(job.id, time);
       const request = {
         params,
         fire_time: typed?.trim() ?? time,
         runners: isNarrowed ? chosen : undefined,
       };
-      return confirmRepeat((refuse) => jobMutations.trigger(job.id, request, refuse));
+      return confirmRepeat((choice) => jobMutations.trigger(job.id, request, choice));
     },
     onSuccess: (run) => {
       if (!run) return;

@@ -1,6 +1,7 @@
 import { Text } from "@mantine/core";
 import { modals } from "@mantine/modals";
 import { ApiError } from "../api/problem";
+import type { OnRepeat } from "../api/queries";
 import { formatWarning } from "../lib/text";
 
 /**
@@ -8,13 +9,13 @@ import { formatWarning } from "../lib/text";
  * Resolves to `null` if the user declines.
  */
 export async function confirmRepeat<Result>(
-  send: (refuseRepeat: boolean) => Promise<Result>,
+  send: (onRepeat: OnRepeat) => Promise<Result>,
 ): Promise<Result | null> {
   try {
-    return await send(true);
+    return await send({ refuse_repeat: true });
   } catch (error) {
     if (!(error instanceof ApiError && error.code === "repeats_work")) throw error;
-    return (await ask(error.message)) ? send(false) : null;
+    return (await ask(error.message)) ? send({ repeat: true }) : null;
   }
 }
 

@@ -23,7 +23,7 @@ from tocsin.api.http.body import read_optional_json
 from tocsin.api.http.notes import note_docs, read_note
 from tocsin.api.http.openapi import request_docs, response_docs
 from tocsin.api.http.paging import DEFAULT_LIMIT, id_cursor, read_id_cursor
-from tocsin.api.http.parameters import CursorText, Limit, RefuseRepeat
+from tocsin.api.http.parameters import CursorText, Limit, RefuseRepeat, Repeat, read_on_repeat
 from tocsin.api.http.responses import items_json, json_response
 from tocsin.api.http.warnings import quote_names, warn
 from tocsin.api.jobs.hidden_parents import concealed_response
@@ -212,9 +212,13 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     )
     @requires(Action.RETRY)
     async def retry_incident(
-        ref: IncidentRef, request: Request, refuse_repeat: RefuseRepeat = False
+        ref: IncidentRef,
+        request: Request,
+        repeat: Repeat = False,
+        refuse_repeat: RefuseRepeat = False,
     ) -> Response:
+        on_repeat = read_on_repeat(repeat=repeat, refuse_repeat=refuse_repeat)
         data = await read_optional_json(request, context.body_limits.body)
         retries = context.services.incident_retries.with_scope(get_caller_scope(request))
-        found = await retries.retry(ref, data, refuse_repeat=refuse_repeat)
+        found = await retries.retry(ref, data, on_repeat=on_repeat)
         return retries_response(request, data, found)

@@ -17,7 +17,7 @@ from tocsin.api.context import ApiContext
 from tocsin.api.http.body import read_json, read_optional_json
 from tocsin.api.http.notes import note_docs, read_note
 from tocsin.api.http.openapi import IDEMPOTENCY_KEY, REPLAYED, request_docs, response_docs
-from tocsin.api.http.parameters import JobRef, RefuseRepeat
+from tocsin.api.http.parameters import JobRef, RefuseRepeat, Repeat, read_on_repeat
 from tocsin.api.http.responses import items_json, json_response, replay_headers
 from tocsin.api.http.warnings import warn
 from tocsin.api.jobs.hidden_parents import concealed_response
@@ -46,11 +46,12 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     )
     @requires(Action.RETRY)
     async def start_backfill(
-        ref: JobRef, request: Request, refuse_repeat: RefuseRepeat = False
+        ref: JobRef, request: Request, repeat: Repeat = False, refuse_repeat: RefuseRepeat = False
     ) -> Response:
+        on_repeat = read_on_repeat(repeat=repeat, refuse_repeat=refuse_repeat)
         data = await read_json(request, context.body_limits.body)
         started = await scoped(request).start(
-            ref, data, key=request.headers.get("idempotency-key"), refuse_repeat=refuse_repeat
+            ref, data, key=request.headers.get("idempotency-key"), on_repeat=on_repeat
         )
         warn(request, *started.warnings, *warn_of_uncertain(started.view.uncertain))
         return await concealed_response(

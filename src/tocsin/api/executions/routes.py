@@ -22,8 +22,10 @@ from tocsin.api.http.parameters import (
     HistoryFilterQuery,
     JobRef,
     RefuseRepeat,
+    Repeat,
     WindowParameters,
     read_instant,
+    read_on_repeat,
     read_window,
 )
 from tocsin.api.http.responses import items_json, json_response, replay_headers
@@ -106,11 +108,12 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     )
     @requires(Action.TRIGGER)
     async def trigger_job(
-        ref: JobRef, request: Request, refuse_repeat: RefuseRepeat = False
+        ref: JobRef, request: Request, repeat: Repeat = False, refuse_repeat: RefuseRepeat = False
     ) -> Response:
+        on_repeat = read_on_repeat(repeat=repeat, refuse_repeat=refuse_repeat)
         data = await read_optional_json(request, limits.body)
         key = request.headers.get("idempotency-key")
-        requested = await triggers(request).trigger(ref, data, key=key, refuse_repeat=refuse_repeat)
+        requested = await triggers(request).trigger(ref, data, key=key, on_repeat=on_repeat)
         return await _accepted_response(context, request, requested)
 
     @app.post(
@@ -194,10 +197,13 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         openapi_extra=request_docs(RetriesIn, {"since": "2026-12-24T02:00:00Z", "dry_run": True}),
     )
     @requires(Action.RETRY)
-    async def retry_executions(request: Request, refuse_repeat: RefuseRepeat = False) -> Response:
+    async def retry_executions(
+        request: Request, repeat: Repeat = False, refuse_repeat: RefuseRepeat = False
+    ) -> Response:
+        on_repeat = read_on_repeat(repeat=repeat, refuse_repeat=refuse_repeat)
         data = await read_json(request, limits.body)
         retries = context.services.retries.with_scope(get_caller_scope(request))
-        found = await retries.retry(data, refuse_repeat=refuse_repeat)
+        found = await retries.retry(data, on_repeat=on_repeat)
         return retries_response(request, data, found)
 
     @app.get(
@@ -262,14 +268,18 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     )
     @requires(Action.RETRY)
     async def retry_execution(
-        ref: ExecutionRef, request: Request, refuse_repeat: RefuseRepeat = False
+        ref: ExecutionRef,
+        request: Request,
+        repeat: Repeat = False,
+        refuse_repeat: RefuseRepeat = False,
     ) -> Response:
+        on_repeat = read_on_repeat(repeat=repeat, refuse_repeat=refuse_repeat)
         key = request.headers.get("idempotency-key")
         retries = context.services.retries.with_scope(get_caller_scope(request))
         return await _accepted_response(
             context,
             request,
-            *await retries.retry_execution(ref, key=key, refuse_repeat=refuse_repeat),
+            *await retries.retry_execution(ref, key=key, on_repeat=on_repeat),
         )
 
 

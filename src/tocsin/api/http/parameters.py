@@ -12,6 +12,7 @@ from tocsin.domain.executions.model import ErrorKind
 from tocsin.domain.instant import DAY, MINUTE, Millis, parse_instant
 from tocsin.domain.jobs.health import JobHealth
 from tocsin.domain.jobs.model import JobStatus
+from tocsin.domain.periods.refusals import OnRepeat
 from tocsin.services.jobs.previews import DEFAULT_COUNT, MAX_COUNT
 
 MAX_WINDOW: Millis = 7 * DAY
@@ -26,7 +27,14 @@ RefuseRepeat: TypeAlias = Annotated[
     bool,
     Query(
         description="Change nothing, and respond with 409 `repeats_work`, if this may do work "
-        "twice. Without it, the response has a warning."
+        "twice, whether or not the job is tracked."
+    ),
+]
+Repeat: TypeAlias = Annotated[
+    bool,
+    Query(
+        description="Run even if this may repeat the work of an `at_most_once` job, which "
+        "otherwise gets 409 `repeats_work`."
     ),
 ]
 
@@ -385,3 +393,12 @@ def parse_bounded_duration(text: str, field: str, low: Millis, high: Millis, bou
     if not low <= duration <= high:
         raise InvalidInput.of(field, f"{text!r} is out of range; use {bounds}", "out_of_range")
     return duration
+
+
+def read_on_repeat(*, repeat: bool, refuse_repeat: bool) -> OnRepeat:
+    """Return what a request wants if it may do work twice; raises ``InvalidInput`` for both."""
+    if repeat and refuse_repeat:
+        raise InvalidInput.of("repeat", "cannot be combined with refuse_repeat", "conflict")
+    if repeat:
+        return OnRepeat.RUN
+    return OnRepeat.REFUSE if refuse_repeat else OnRepeat.UNSAID

@@ -12,6 +12,7 @@ from tocsin.cli.common.failure import CommandFailed
 from tocsin.cli.common.groups import create_command_group
 from tocsin.cli.common.parameters import (
     DEFAULT_SERVER,
+    AllowRepeat,
     AsJson,
     Note,
     RepeatUncertain,
@@ -169,6 +170,7 @@ def retry(
         str, typer.Option(metavar="DURATION", help="Time between two retries; up to 1m.")
     ] = "1s",
     repeat_uncertain: RepeatUncertain = False,
+    repeat: AllowRepeat = False,
     dry_run: Annotated[bool, typer.Option("--dry-run", help="Only count them.")] = False,
     server: Server = DEFAULT_SERVER,
 ) -> None:
@@ -178,7 +180,8 @@ def retry(
         body["repeat_uncertain"] = True
     options = {"repeat_uncertain": "--repeat-uncertain"}
     with connect(server) as client, errors_with_option_names(options):
-        result = send_after_asking(client, resource_path("incidents", ref, "retry"), body=body)
+        path = resource_path("incidents", ref, "retry")
+        result = send_after_asking(client, path, repeat=repeat, body=body)
     if dry_run:
         print_line(f"to retry: {result['found']:,} (at most once: {result['at_most_once']:,})")
         # If the response does not list the uncertain periods, the server's warning mentions them.

@@ -170,8 +170,8 @@ Calendar: TypeAlias = Annotated[
 WhenClosed: TypeAlias = Annotated[
     str | None,
     typer.Option(
-        help="Skip a closed day's runs (default), or move them to the next or previous "
-        "business day.",
+        help="Skip a closed day's runs, or move them to the next or previous business day. "
+        "A weekly or rarer job must say which.",
         metavar="POLICY",
         autocompletion=complete_choices("skip", "next", "previous"),
         rich_help_panel=SCHEDULE_PANEL,
@@ -240,8 +240,13 @@ RepeatUncertain = Annotated[
     bool,
     typer.Option(
         "--repeat-uncertain",
-        help="Also repeat runs that broke a bound, and at-most-once calls without a response.",
+        help="Also repeat work that may be done, such as a call that timed out.",
     ),
+]
+
+AllowRepeat = Annotated[
+    bool,
+    typer.Option("--repeat", help="Run even if an at-most-once job may do its work twice."),
 ]
 
 

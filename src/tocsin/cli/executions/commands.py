@@ -7,6 +7,7 @@ import typer
 from tocsin.cli.common.groups import CONTROL_PANEL, READ_PANEL, create_command_group
 from tocsin.cli.common.parameters import (
     DEFAULT_SERVER,
+    AllowRepeat,
     AsJson,
     ExecutionRef,
     ExecutionRefs,
@@ -164,7 +165,9 @@ def cancel(
 
 @app.command(rich_help_panel=CONTROL_PANEL)
 def retry(
+    *,
     execution: ExecutionRef,
+    repeat: AllowRepeat = False,
     wait: Wait = False,
     idempotency_key: IdempotencyKey = None,
     server: Server = DEFAULT_SERVER,
@@ -174,6 +177,6 @@ def retry(
     headers = {} if idempotency_key is None else {"Idempotency-Key": idempotency_key}
     with connect(server) as client:
         new = send_after_asking(
-            client, resource_path("executions", execution, "retry"), headers=headers
+            client, resource_path("executions", execution, "retry"), repeat=repeat, headers=headers
         )
         print_new_execution(client, new, wait=wait, as_json=as_json)

@@ -10,6 +10,7 @@ from rich.text import Text
 from tocsin.cli.common.failure import ExitCode, usage_error
 from tocsin.cli.common.parameters import (
     DEFAULT_SERVER,
+    AllowRepeat,
     AsJson,
     Note,
     RepeatUncertain,
@@ -65,6 +66,7 @@ def backfill(
         bool, typer.Option("--all", help="Also run done, uncertain, waived and unknown periods.")
     ] = False,
     repeat_uncertain: RepeatUncertain = False,
+    repeat: AllowRepeat = False,
     param: Annotated[
         list[str] | None,
         typer.Option("--param", "-p", metavar="NAME=VALUE", help="Set a parameter; repeatable."),
@@ -113,7 +115,7 @@ def backfill(
             action = "cancel" if cancel else "resume"
             found = client.call("POST", f"{path}:{action}", body=note_body(note))
         elif start is not None:
-            found = send_after_asking(client, path, body=request)
+            found = send_after_asking(client, path, repeat=repeat, body=request)
         elif (found := next(iter(client.get(path)["items"]), None)) is None:
             print_note(f"{job} has no backfill; start one with --from")
             return

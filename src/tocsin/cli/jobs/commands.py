@@ -11,6 +11,7 @@ from tocsin.cli.common.failure import ExitCode
 from tocsin.cli.common.groups import CONTROL_PANEL, READ_PANEL, WRITE_PANEL, create_command_group
 from tocsin.cli.common.parameters import (
     DEFAULT_SERVER,
+    AllowRepeat,
     AsJson,
     IdempotencyKey,
     Limit,
@@ -292,6 +293,7 @@ def trigger(
         list[str] | None,
         typer.Option(metavar="NAME", help="Run only on this one of the job's runners; repeatable."),
     ] = None,
+    repeat: AllowRepeat = False,
     wait: Wait = False,
     idempotency_key: IdempotencyKey = None,
     server: Server = DEFAULT_SERVER,
@@ -306,7 +308,9 @@ def trigger(
     with connect(server) as client:
         path = resource_path("jobs", job, "trigger")
         with errors_with_option_names(options):
-            execution = send_after_asking(client, path, body=payload, headers=headers)
+            execution = send_after_asking(
+                client, path, repeat=repeat, body=payload, headers=headers
+            )
         print_new_execution(client, execution, wait=wait, as_json=as_json)
 
 

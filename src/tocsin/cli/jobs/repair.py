@@ -134,7 +134,7 @@ def repair(
         with requiring_version(client.server, PERIODS_VERSION, "repairs"):
             found = client.call("POST", f"{path}:preview" if dry_run else path, body=request)
         if not as_json:
-            _print_steps(found, dry_run=dry_run)
+            _print_steps(found, request, dry_run=dry_run)
         if wait and found["steps"]:
             found["steps"] = [_wait_for_step(client, step) for step in found["steps"]]
             # A run of the repair may have left a period to the user, or have done several.
@@ -179,15 +179,25 @@ def _is_complete(found: Item) -> bool:
     return succeeded and not (found["remaining_total"] or found["more"])
 
 
-def _print_steps(found: Item, *, dry_run: bool) -> None:
+def _explain_empty_repair(found: Item, request: Item) -> str:
+    """Say why a repair runs nothing."""
+    if found["remaining_total"]:
+        return "nothing can be repaired without the steps below"
+    if not found.get("other_entries_total"):
+        where = " in this selection" if any(request.values()) else ""
+        return f"nothing to repair: no work{where} is undone"
+    if "periods" not in request:
+        where = " in this range" if any(request.values()) else ""
+        return f"nothing is selected: no run{where} has failed"
+    if not request["periods"]:
+        return "nothing is selected: --undone leaves out work that needs a check"
+    return "nothing is selected: the work below has other dates, or may be done"
+
+
+def _print_steps(found: Item, request: Item, *, dry_run: bool) -> None:
     steps = found["steps"]
     if not steps:
-        if found.get("other_entries_total"):
-            print_line("nothing is selected")
-        else:
-            print_line(
-                "nothing can be repaired" if found["remaining_total"] else "nothing to repair"
-            )
+        print_line(_explain_empty_repair(found, request))
         return
     verb = "would repair" if dry_run else "repairing"
     order = ", in this order" if len(steps) > 1 else ""

@@ -14,20 +14,23 @@ if TYPE_CHECKING:
     from tocsin.cli.remote.client import Client
 
 
-def send_after_asking(client: "Client", path: str, *, method: str = "POST", **options: Any) -> Any:
+def send_after_asking(
+    client: "Client", path: str, *, method: str = "POST", repeat: bool = False, **options: Any
+) -> Any:
     """Send a request that starts runs. At a terminal, ask first if it may repeat work.
 
-    Raises ``CommandFailed`` on a no. A script gets the server's warning instead of the question.
+    ``repeat`` answers in advance. Raises ``CommandFailed`` on a no. A script gets the server's
+    warning or refusal instead of the question.
     """
-    if is_interactive():
+    if is_interactive() and not repeat:
         try:
             return client.call(method, path, params={"refuse_repeat": "true"}, **options)
         except ApiError as error:
-            if error.problem.get("code") == "repeats_work":
-                _confirm(single_line(error.problem["detail"]))
-            elif not (error.status == 422 and "refuse_repeat" in str(error.problem)):
-                raise  # Otherwise the server is an older one, which can only warn.
-    return client.call(method, path, **options)
+            if error.problem.get("code") != "repeats_work":
+                raise
+            _confirm(single_line(error.problem["detail"]))
+            repeat = method == "POST"  # An edit is refused only on request.
+    return client.call(method, path, params={"repeat": "true"} if repeat else None, **options)
 
 
 def _confirm(risk: str) -> None:

@@ -51,12 +51,13 @@ class AsyncBackfills:
         start: Bound,
         end: Bound | None = None,
         *,
+        repeat: bool = False,
         refuse_repeat: bool = False,
         **options: Unpack[BackfillOptions],
     ) -> Backfill:
         """Start a backfill; raise ``Conflict`` if the job has a running one."""
         path, body = _path("jobs", job, "backfills"), _request(start, end, options)
-        query = {"refuse_repeat": refuse_repeat or None}
+        query = {"repeat": repeat or None, "refuse_repeat": refuse_repeat or None}
         return Backfill.of(
             await self._transport.call("POST", path, params=query, body=body, once=True)
         )

@@ -50,12 +50,13 @@ class Backfills:
         start: Bound,
         end: Bound | None = None,
         *,
+        repeat: bool = False,
         refuse_repeat: bool = False,
         **options: Unpack[BackfillOptions],
     ) -> Backfill:
         """Start a backfill; raise ``Conflict`` if the job has a running one."""
         path, body = _path("jobs", job, "backfills"), _request(start, end, options)
-        query = {"refuse_repeat": refuse_repeat or None}
+        query = {"repeat": repeat or None, "refuse_repeat": refuse_repeat or None}
         return Backfill.of(self._transport.call("POST", path, params=query, body=body, once=True))
 
     def list(self, job: str) -> Sequence[Backfill]:

@@ -130,15 +130,19 @@ class Jobs:
         params: Mapping[str, Any] | None = None,
         fire_time: Instant | date | None = None,
         runners: Sequence[str] | None = None,
+        repeat: bool = False,
         refuse_repeat: bool = False,
     ) -> Execution:
-        """Run a job now, optionally with another body, parameters, time, or on some runners."""
+        """Run a job now, optionally with another body, parameters, time, or on some runners.
+
+        Without ``repeat``, raises ``Conflict`` if an at-most-once job would do its work twice.
+        """
         options = plain({"params": params, "fire_time": fire_time, "runners": runners})
         return Execution.of(
             self._transport.call(
                 "POST",
                 _path("jobs", ref, "trigger"),
-                params={"refuse_repeat": refuse_repeat or None},
+                params={"repeat": repeat or None, "refuse_repeat": refuse_repeat or None},
                 body=given({"body": body, **options}),
                 once=True,
             )
@@ -198,10 +202,12 @@ class Executions:
         body = given({"note": note})
         return Execution.of(self._transport.call("POST", path, params=params, body=body))
 
-    def retry(self, execution_id: str, *, refuse_repeat: bool = False) -> Execution:
+    def retry(
+        self, execution_id: str, *, repeat: bool = False, refuse_repeat: bool = False
+    ) -> Execution:
         """Run a finished execution again, and return the new execution."""
         path = _path("executions", execution_id, "retry")
-        query = {"refuse_repeat": refuse_repeat or None}
+        query = {"repeat": repeat or None, "refuse_repeat": refuse_repeat or None}
         return Execution.of(self._transport.call("POST", path, params=query, once=True))
 
 

@@ -20,7 +20,6 @@ from tocsin.domain.executions.since_windows import period_start
 from tocsin.domain.instant import MAX_INSTANT, Millis
 from tocsin.domain.jobs.model import Job
 from tocsin.domain.jobs.parameters import with_defaults
-from tocsin.domain.periods.identity import PeriodKey
 from tocsin.domain.periods.parents import CheckedNeed, NeedStatus, check_needs_of_period, is_stuck
 from tocsin.domain.periods.reader import PeriodReader
 from tocsin.domain.periods.repeats import find_done_runners, repeat_context
@@ -149,12 +148,8 @@ def _give_up(
 
 def find_repair_params(job: Job, period: Period) -> dict[str, str]:
     """Return the parameters that a repair sends for a period."""
-    before = None if _takes_defaults(job, period.key) or not period.runs else period.runs[0].context
+    before = period.runs[0].context if period.runs else None
     return with_defaults(job.spec.params, (before or NO_CONTEXT).params)
-
-
-def _takes_defaults(job: Job, key: PeriodKey) -> bool:
-    return key.is_regular and not job.spec.schedule.is_on_demand
 
 
 def _build_run(
@@ -166,13 +161,10 @@ def _build_run(
 ) -> Execution:
     now, key = reader.now, period.key
     before = reader.load_execution(period.runs[0].id) if backfill.repair and period.runs else None
-    if before is None or _takes_defaults(job, key):
+    if before is None:
         context = update_context(
-            with_nominal_time(None, job.spec.schedule, key.time)
-            if before is None
-            else repeat_context(job, before, period),
+            with_nominal_time(None, job.spec.schedule, key.time),
             params=backfill.params,
-            since=None,
             partial=bool(backfill.variant),
             variant=backfill.variant,
             for_children=backfill.for_children,

@@ -26,6 +26,7 @@ from tocsin.domain.periods.listing import find_unsettled
 from tocsin.domain.periods.monitors import list_standbys
 from tocsin.domain.periods.parents import CheckedNeed, NeedStatus, check_parents, needs_parents
 from tocsin.domain.periods.reader import PeriodReader
+from tocsin.domain.periods.refusals import refuses_repeats
 from tocsin.domain.periods.reruns import Consent, ExclusionReason, find_exclusion_reason
 from tocsin.domain.periods.same_work import find_repeated
 from tocsin.domain.periods.state import Cause, DoubtKind, Period, PeriodState, Status
@@ -250,9 +251,9 @@ class _Planner:
             text = "A child needs this period. To do it after all,"
         else:
             return None
-        return _advise_run(text, job, period, repeat)._replace(
-            is_choice=period.status is Status.CHECK
-        )
+        is_check = period.status is Status.CHECK
+        advice = _advise_run(text, job, period, repeat, is_repeat=is_check)
+        return advice._replace(is_choice=is_check)
 
     def _find_obstacle(self, job: Job, period: Period) -> Advice | None:
         if job.status is JobStatus.PAUSED:
@@ -264,14 +265,11 @@ class _Planner:
             return _advise_run("The job's only run has moved. For this time too,", job, period)
         if period.reason is Cause.NOT_STARTED and not job.spec.after:
             return Advice("The job never ran for this period.")
-        if (
-            not period.key.is_regular
-            and period.runs
-            and not self._accepts_input(job, period.runs[0])
-        ):
-            return Advice(
-                "The job no longer accepts the parameters of this run. Trigger it with others."
-            )
+        if period.runs and not self._accepts_input(job, period.runs[0]):
+            text = "The job no longer accepts the parameters of this run."
+            if period.key.is_regular:
+                return _advise_run(f"{text} To send today's defaults,", job, period)
+            return Advice(f"{text} Trigger it with others.")
         return None
 
     def _find_covering_call(self, job: Job, period: Period) -> str | None:
@@ -371,14 +369,17 @@ def _block(node: _Node, need: Need) -> None:
             node.advice = _advise_run(f"{node.advice.text} To do without,", node.job, node.period)
 
 
-def _advise_run(start: str, job: Job, period: Period, retry: str | None = None) -> Advice:
+def _advise_run(
+    start: str, job: Job, period: Period, retry: str | None = None, *, is_repeat: bool = False
+) -> Advice:
     """End a sentence with the command that runs a period, or that retries the given run."""
     if retry is None and not period.key.is_regular and period.runs:
         retry = period.runs[0].id
         if period.runs[0].live:
             start += " cancel its run, and"
     trigger = f"jobs trigger {job.name} --for {format_period(job, period)}"
-    command = f"run `tocsin {f'runs retry {retry}' if retry else trigger}`"
+    option = " --repeat" if is_repeat and refuses_repeats(job) else ""
+    command = f"run `tocsin {f'runs retry {retry}' if retry else trigger}{option}`"
     return Advice(f"{start} {command}.", command)
 
 

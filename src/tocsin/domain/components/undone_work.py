@@ -4,6 +4,7 @@ from collections.abc import Sequence
 
 from msgspec.structs import replace
 
+from tocsin.domain.access.permissions import DEFAULT_NAMESPACE
 from tocsin.domain.alerts.subjects import own_timezone
 from tocsin.domain.components.problem import PARENT_INCOMPLETE, WORK_DROPPED, Problem
 from tocsin.domain.executions.model import Reason, TriggerKind
@@ -41,12 +42,29 @@ def dropped_work_problem(job: Job, periods: Sequence[Period], now: Millis) -> Pr
         job.name,
         namespace=job.namespace,
         cause=f"The work of {first}{more} may not be done. {_explain(periods[0])}",
-        remedy="Find it under Undone work on the overview, or with `tocsin undone`. If it is still "
-        f"needed, run it with `tocsin jobs repair {job.name}`. Otherwise record that with "
-        "`tocsin jobs mark`.",
+        remedy=f"If it is still needed, run `{_format_repair(job, periods)}`. Otherwise record "
+        "that with `tocsin jobs mark`. `tocsin undone` and the overview list all undone work.",
         since=now,
     )
     return replace(problem, tags=job.spec.tags, timezone=own_timezone(job.spec.schedule))
+
+
+def _format_repair(job: Job, periods: Sequence[Period]) -> str:
+    """Return the command that repairs periods. A plain repair takes only those that have failed."""
+    if all(period.key.is_regular and period.is_repaired_by_range for period in periods):
+        times = sorted(period.key.time for period in periods)
+        selection = (
+            f"{job.name} --period {_format_time(job, times[0])}..{_format_time(job, times[-1])}"
+        )
+    elif len(periods) == 1:
+        key = periods[0].key
+        selection = (
+            f"{job.name} --period {_format_time(job, key.time) if key.is_regular else key.id}"
+        )
+    else:
+        selection = f"--name {job.name} --repeat-uncertain"
+    namespace = "" if job.namespace == DEFAULT_NAMESPACE else f" --namespace {job.namespace}"
+    return f"tocsin jobs repair {selection}{namespace}"
 
 
 def _format_time(job: Job, time: Millis) -> str:

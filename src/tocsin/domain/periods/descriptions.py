@@ -82,7 +82,7 @@ def _describe_state(period: Period) -> str:
     if period.owed_since is not None and reason is not Reason.RESTORED:
         return "The job was paused at this time, and the run is owed."
     if period.is_prevented:
-        return "Tocsin held back this run, because the job must never repeat a call."
+        return "Tocsin held back this run, because it may repeat the work of another."
     if period.was_dropped_by_outage:
         return _WORDS[Reason.MISFIRE]
     if reason is Cause.RUNNING:

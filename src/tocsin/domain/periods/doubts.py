@@ -1,8 +1,9 @@
 """Whether any call can have done the work of a period that is not done.
 
 ``find_doubt`` is the one rule for that. A period with a doubt has the status Check, so Repair does
-not preselect it, a plain repair leaves it out, and a retry or a backfill warns. Its state does not
-change. To add a reason, add a ``DoubtKind``, a function in ``_FINDERS``, and its description.
+not preselect it, a plain repair leaves it out, and a retry or a backfill warns or leaves it out.
+Its state does not change. To add a reason, add a ``DoubtKind``, a function in ``_FINDERS``, and its
+description.
 """
 
 from collections.abc import Callable, Iterator, Mapping, Sequence
@@ -12,7 +13,7 @@ from functools import cached_property
 import msgspec
 from msgspec.structs import replace
 
-from tocsin.domain.executions.model import ErrorKind, Execution, Reason, State
+from tocsin.domain.executions.model import Attempt, ErrorKind, Execution, Reason, State
 from tocsin.domain.executions.run_context import NO_CONTEXT
 from tocsin.domain.executions.since_windows import find_window, window_includes
 from tocsin.domain.executions.unknown_outcomes import has_timed_out, may_have_worked, was_aborted
@@ -133,11 +134,27 @@ def add_doubts(
     if undone and _may_have_doubts(reader, job):
         history = _History(reader, job, undone)
         found |= {
-            period.key: replace(period, doubt=doubt)
+            period.key: replace(
+                period, doubt=doubt, needs_consent=_needs_consent(job, period, doubt)
+            )
             for period in undone
             if (doubt := find_doubt(history, period))
         }
     return found
+
+
+def _needs_consent(job: Job, period: Period, doubt: Doubt) -> bool:
+    """Whether a period with a doubt runs again only if a request asks for uncertain ones.
+
+    A proxy's 502 leaves a doubt too. But the job's own policy repeats that call, so a bulk retry
+    after an outage does as well.
+    """
+    if doubt.kind is DoubtKind.REPEATABLE_CALL:
+        return False
+    if job.spec.delivery is DeliveryMode.AT_MOST_ONCE:
+        return True
+    failed = next((run for run in period.runs if run.state is State.FAILED and run.attempts), None)
+    return failed is not None and not _is_retried(job, failed.attempts[-1])
 
 
 def _may_have_doubts(reader: PeriodReader, job: Job) -> bool:
@@ -211,17 +228,21 @@ def _find_own_calls(history: _History, period: Period) -> Iterator[Doubt]:
         if run.state is not State.SUCCEEDED and can_have_worked(run):
             is_strict, at = history.is_strict(period), run.finished_at or 0
             if is_strict or period.status is not Status.SKIPPED:
-                is_repeatable = not is_strict and _is_retried(history.job, run)
+                is_repeatable = not is_strict and _repeats_each_call(history.job, run)
                 yield Doubt(DoubtKind.REPEATABLE_CALL if is_repeatable else DoubtKind.CALL, at)
 
 
-def _is_retried(job: Job, run: Execution) -> bool:
+def _repeats_each_call(job: Job, run: Execution) -> bool:
     """Whether a job's own policy repeats each of a run's calls that may have worked."""
-    return not _lost_call(run) and all(
+    calls = filter(may_have_worked, run.attempts)
+    return not _lost_call(run) and all(_is_retried(job, attempt) for attempt in calls)
+
+
+def _is_retried(job: Job, attempt: Attempt) -> bool:
+    return (
         attempt.error_kind is ErrorKind.LOST
         or job.spec.target.is_retryable(attempt, job.spec.retry)
         or (job.spec.retries_one_timeout and has_timed_out(attempt))
-        for attempt in filter(may_have_worked, run.attempts)
     )
 
 

@@ -19,6 +19,7 @@ from tocsin.domain.periods.same_work import (
     ENDED,
     find_pending_time,
     find_repeated,
+    holds_moved_run,
     list_shared_spans,
     may_hold_repeats,
 )
@@ -37,7 +38,7 @@ class Effect(NamedTuple):
     repeat: tuple[Millis, Millis] | None = None
     """A time that was due, and the time at which the new schedule does its work again."""
     prevented: Sequence[Millis] = ()
-    """The repeating times that do not start, because the job must never repeat a call."""
+    """The repeating times that do not start. See ``holds_moved_run``."""
     lost: Sequence[Millis] = ()
     """The times, already past, to which the new schedule moves runs that had not happened yet."""
     restored: Sequence[Millis] = ()
@@ -173,7 +174,7 @@ def _compare_in_span(
         (done.key.time, time) for time, done in others.items() if done and done.key.is_regular
     ]
     if repeats:
-        holds = was != becomes and may_hold_repeats(new)
+        holds = was != becomes and holds_moved_run(old, new)
         return Effect(span.name, repeats[0], prevented=[time for _, time in repeats if holds])
     if surplus > 0:
         return Effect(span.name, second=(due[-1], coming[0]))

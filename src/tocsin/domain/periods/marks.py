@@ -38,7 +38,7 @@ class Mark(Value, frozen=True, kw_only=True):
         """Whether another run may have done the work of ``time``, which was then in the future.
 
         An edit has moved a run that was due, or somebody has triggered a one-off job early. The job
-        skips that time, because it must never repeat a call.
+        skips that time, because it may repeat another run's work.
         """
         return self.kind is MarkKind.MOVED and self.at < time
 

@@ -30,6 +30,8 @@ class Consent(NamedTuple):
     """Periods whose work may have been done or given up. A repair runs them only if selected."""
     later_doubts: bool = True
     """Periods that get a doubt after the request. A repair never runs them."""
+    by_parent: bool = False
+    """Whether a parent's success starts the run, which is no repeat that a person has asked for."""
 
 
 class ExclusionReason(Enum):
@@ -64,6 +66,8 @@ def find_exclusion_reason(period: Period, consent: Consent) -> ExclusionReason |
             return ExclusionReason.IN_DOUBT
         case PeriodState.OPEN if is_newer and replace(period, doubt=None).is_in_doubt:
             return ExclusionReason.IN_DOUBT
+    if period.needs_consent and not (consent.uncertain or consent.by_parent):
+        return ExclusionReason.UNCERTAIN
     return None
 
 

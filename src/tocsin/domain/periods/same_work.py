@@ -32,6 +32,7 @@ from tocsin.domain.periods.tracking import (
     find_recorded_extra,
     find_track,
     is_extra,
+    runs_monthly,
     tracks_schedule,
 )
 from tocsin.domain.schedule import Schedule
@@ -61,6 +62,8 @@ def find_repeated(
         period.state is PeriodState.DONE or period.may_be_done or period.reason is Cause.RUNNING
     ):
         return period
+    if period and job.spec.schedule.is_once and any(map(can_have_worked, period.runs)):
+        return period  # An untracked one-off call has no doubts.
     after = edited or job
     if after.spec.target.uses_since or (period and not period.is_usual):
         return None
@@ -96,11 +99,22 @@ def is_done_by_later_run(reader: PeriodReader, job: Job, period: Period) -> bool
 
 
 def may_hold_repeats(job: Job) -> bool:
-    """Whether an edit must not give a job's day, week or month a second run that starts.
+    """Whether a job's day, week or month must not get a second run that starts by itself.
 
     The windows of a job with ``{{ since }}`` do not overlap, so it repeats nothing.
     """
     return job.spec.delivery is DeliveryMode.AT_MOST_ONCE and not job.spec.target.uses_since
+
+
+def holds_moved_run(old: Job, new: Job) -> bool:
+    """Whether an edit must not start a second run in the day, week or month whose run it moves.
+
+    A monthly run is often a payment, even if its job does not say so. More frequent jobs are
+    moved to try them, or to get today's report later, so their second run starts.
+    """
+    is_monthly = runs_monthly(old.spec.schedule) and runs_monthly(new.spec.schedule)
+    matters = new.spec.track is not Track.LATEST and not new.spec.target.uses_since
+    return may_hold_repeats(new) or (is_monthly and matters)
 
 
 def find_pending_time(reader: PeriodReader, job: Job) -> Millis | None:

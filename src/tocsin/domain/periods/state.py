@@ -150,6 +150,8 @@ class Period(Value, frozen=True, kw_only=True):
     """Whether the overlap policy dropped it, and no other run will do its work."""
     doubt: Doubt | None = None
     """Why its work may be done all the same. See ``doubts``."""
+    needs_consent: bool = False
+    """Whether it may be done, and its job would not call again by itself. See ``doubts``."""
     done_singly: tuple[str, ...] = ()
     """The runners on which a narrowed trigger for its time has succeeded, while it is not done."""
     former_timezone: str | None = None
@@ -171,6 +173,12 @@ class Period(Value, frozen=True, kw_only=True):
     def is_undone(self) -> bool:
         """Whether it needs a run or a person's decision."""
         return self.status in {Status.NOT_DONE, Status.CHECK}
+
+    @property
+    def is_repaired_by_range(self) -> bool:
+        """Whether a repair of a range of dates runs it. Others must be named one by one."""
+        is_open = self.status is Status.NOT_DONE or self.state is PeriodState.DROPPED
+        return is_open and not self.may_be_done
 
     @property
     def is_marked(self) -> bool:

@@ -15,6 +15,7 @@ from tocsin.domain.periods.listing import find_unsettled
 from tocsin.domain.periods.reader import PeriodReader
 from tocsin.domain.periods.starts import find_schedule_at
 from tocsin.domain.periods.state import Cause, DoubtKind, Period, PeriodState, is_frequent
+from tocsin.domain.schedule import Schedule
 
 MAX_ENTRIES = 1_000
 ENTRY_RETENTION: Millis = 400 * DAY
@@ -92,12 +93,17 @@ def is_dated(job: Job) -> bool:
     return any(name.startswith(("fire_time", *DATE_NAMES)) for name in names)
 
 
+def runs_monthly(schedule: Schedule) -> bool:
+    """Whether a recurring schedule runs monthly or less often."""
+    return (schedule.shortest_gap() or 0) >= _MONTH
+
+
 def _needs_every_period(reader: PeriodReader, job: Job, has_url: Callable[[Job], bool]) -> bool:
     spec = job.spec
     if spec.schedule.is_once:
         return spec.delivery is DeliveryMode.AT_MOST_ONCE or _tracks_own_runs(reader, job)
     gap = spec.schedule.shortest_gap() or 0
-    if spec.makes_up_missed_times or gap >= _MONTH:
+    if spec.makes_up_missed_times or runs_monthly(spec.schedule):
         return True
     return has_url(job) or (
         gap >= HOUR

@@ -14,14 +14,19 @@ from tocsin.domain.periods.descriptions import format_period
 from tocsin.domain.periods.effects import Effect, overtakes_schedule
 from tocsin.domain.periods.identity import PeriodKey, period_key
 from tocsin.domain.periods.reader import PeriodReader
+from tocsin.domain.periods.refusals import (
+    REPEATS_WORK,
+    OnRepeat,
+    as_tracked,
+    refuses_repeats,
+    refuses_trigger,
+    warn_or_refuse,
+)
 from tocsin.domain.periods.same_work import ENDED, find_pending_time, find_repeated
 from tocsin.domain.periods.state import Cause, Period, PeriodState
 from tocsin.domain.periods.tracking import Entry, find_latest_period, find_track
 from tocsin.domain.schedule.zones import format_local_time
 from tocsin.domain.wording.phrases import count_noun
-
-REPEATS_WORK = "repeats_work"
-"""The code of the error for a request with ``refuse_repeat`` that may do work twice."""
 
 
 class DroppedRun(NamedTuple):
@@ -32,11 +37,11 @@ class DroppedRun(NamedTuple):
 
 
 def warn_of_repeats(
-    reader: PeriodReader, entries: Sequence[Entry], *, refuse: bool, is_single: bool = False
+    reader: PeriodReader, entries: Sequence[Entry], *, on_repeat: OnRepeat, is_single: bool = False
 ) -> list[str]:
     """Warn of those periods of a request whose work may be done, or is about to be.
 
-    With ``refuse``, raises ``Conflict`` instead, so that a client can ask its user first.
+    Raises ``Conflict`` instead if the request or one of those periods' jobs refuses that.
     ``is_single`` is for a request that starts one run of a job that the user has named.
     """
     starting: dict[str, set[PeriodKey]] = defaultdict(set)
@@ -49,19 +54,13 @@ def warn_of_repeats(
         starting[job.id].add(period.key)
     if not repeats:
         return []
-    job, other, risk = repeats[0]
+    job, other, risk = max(repeats, key=lambda repeat: refuses_repeats(repeat[0]))
     name = f"the period {format_period(job, other)}"
     warning = f"this run repeats {name}" if is_single else f"this repeats {name} of {job.name}"
     warning += f", which {risk}"
     if more := len(repeats) - 1:
         warning += f", and {count_noun(more, 'more such period')}"
-    return _warn_or_refuse(warning, refuse=refuse)
-
-
-def _warn_or_refuse(warning: str, *, refuse: bool) -> list[str]:
-    if refuse:
-        raise Conflict(warning, code=REPEATS_WORK)
-    return [warning]
+    return warn_or_refuse(warning, on_repeat, is_strict=refuses_repeats(job))
 
 
 def _describe_risk(job: Job, period: Period, started: PeriodKey | None = None) -> str:
@@ -77,7 +76,7 @@ def _describe_risk(job: Job, period: Period, started: PeriodKey | None = None) -
 
 
 def warn_of_trigger(
-    reader: PeriodReader, job: Job, run: Execution, *, refuse_repeat: bool
+    reader: PeriodReader, job: Job, run: Execution, *, on_repeat: OnRepeat
 ) -> list[str]:
     """Warn if a trigger repeats work, or will not count for a latest period that is not done.
 
@@ -85,23 +84,24 @@ def warn_of_trigger(
     """
     if run.original_fire_time is not None:
         (period,) = reader.load_periods(job, [period_key(job.spec, run)]).values()
-        return warn_of_repeats(reader, [Entry(job, period)], refuse=refuse_repeat, is_single=True)
+        return warn_of_repeats(reader, [Entry(job, period)], on_repeat=on_repeat, is_single=True)
     if job.spec.schedule.is_on_demand or job.spec.target.uses_since:
         return []
     found, extra = [], _warn_of_extra_run(reader, job, run)
-    if not run.is_custom and (other := find_repeated(reader, job, run.fire_time)):
+    judged = as_tracked(job) if on_repeat is OnRepeat.REFUSE else job
+    if not run.is_custom and (other := find_repeated(reader, judged, run.fire_time)):
         name, risk = format_period(job, other), _describe_risk(job, other)
         warning = f"this run repeats the period {name}, which {risk}"
         # If an earlier period is undone, the trigger is probably for that, and not for the next.
         if other.reason is Cause.EXPECTED and not (job.is_paused or extra):
             warning += f"; if this does its work, use `tocsin jobs mark {job.name} skipped next`"
-        found = _warn_or_refuse(warning, refuse=refuse_repeat)
+        found = warn_or_refuse(warning, on_repeat, is_strict=refuses_trigger(job, run))
     return found + extra
 
 
 def _warn_of_extra_run(reader: PeriodReader, job: Job, run: Execution) -> list[str]:
     if job.spec.schedule.is_once and (time := find_pending_time(reader, job)):
-        return _warn_of_early_trigger(reader, job, run, time)
+        return _warn_of_early_trigger(job, run, time)
     if run.is_custom:
         return []
     latest = find_latest_period(reader, job)
@@ -115,9 +115,7 @@ def _warn_of_extra_run(reader: PeriodReader, job: Job, run: Execution) -> list[s
     ]
 
 
-def _warn_of_early_trigger(
-    reader: PeriodReader, job: Job, run: Execution, time: Millis
-) -> list[str]:
+def _warn_of_early_trigger(job: Job, run: Execution, time: Millis) -> list[str]:
     skip = f"`tocsin jobs mark {job.name} skipped next`"
     if overtakes_schedule(job, run):
         return [
@@ -125,8 +123,6 @@ def _warn_of_early_trigger(
             f"itself, and will then be listed as Check; if this run does the work, use {skip}; to "
             f"let it start, use `tocsin jobs unskip {job.name}`"
         ]
-    if find_track(reader, job) is Track.LATEST:
-        return []
     return [f"the job runs again at {_format(job, time)}; to skip that run, use {skip}"]
 
 
@@ -244,7 +240,7 @@ def _describe_effect(old: Job, job: Job, effect: Effect) -> Iterator[str]:
         outcome, choice = f"and runs again at {again}", ""
         if effect.prevented:
             prevented = " or ".join(_format(job, time) for time in effect.prevented)
-            outcome = f"and must never repeat a call, so it will not run at {prevented} by itself"
+            outcome = f"so it will not run at {prevented} by itself"
             choice = f"; to let it start, use `tocsin jobs unskip {job.name}`"
         yield (
             f"the job was due {effect.span} at {was}, {outcome}; to skip that run after this "

@@ -9,6 +9,7 @@ from tocsin.domain.alerts.incident import AlertType, Subject, SubjectKind
 from tocsin.domain.executions.model import Execution, State
 from tocsin.domain.instant import FOREVER
 from tocsin.domain.jobs.model import Job
+from tocsin.domain.periods.refusals import OnRepeat
 from tocsin.domain.periods.repeats import is_missed_run
 from tocsin.domain.periods.state import has_given_up
 from tocsin.services.alerts.incidents import IncidentService
@@ -52,7 +53,7 @@ class IncidentRetryService(ScopedService):
         self._scheduler = scheduler
 
     async def retry(
-        self, ref: str, data: object, *, refuse_repeat: bool = False
+        self, ref: str, data: object, *, on_repeat: OnRepeat = OnRepeat.UNSAID
     ) -> BulkRetryResult:
         """Schedule the retries of an open or closed incident, oldest first; a dry run only counts.
 
@@ -93,7 +94,7 @@ class IncidentRetryService(ScopedService):
             selection,
             interval=interval,
             dry_run=bool(fields.get("dry_run")),
-            refuse_repeat=refuse_repeat,
+            on_repeat=on_repeat,
         )
         return result
 

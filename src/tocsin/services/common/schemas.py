@@ -35,7 +35,7 @@ Tag: TypeAlias = Annotated[str, Field(pattern=TAG_PATTERN, max_length=50)]
 RepeatUncertain: TypeAlias = Annotated[
     bool | None,
     Field(
-        description="Also run the uncertain periods: those of `at_most_once` calls that got no "
-        "response and may have succeeded, and those whose run broke a bound of `expect`."
+        description="Also run the periods that may be done, and whose last failure the job would "
+        "not retry, such as a timeout or a broken bound of `expect`."
     ),
 ]

@@ -12,6 +12,7 @@ from tocsin.domain.errors import Conflict, FieldProblem, InvalidInput
 from tocsin.domain.executions.model import ErrorKind, Execution, Reason, State
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.model import Job, JobStatus
+from tocsin.domain.periods.refusals import OnRepeat, refuses_repeats
 from tocsin.domain.periods.repeats import find_duplicate_run, is_range_lost
 from tocsin.domain.periods.tracking import Entry
 from tocsin.services.common.durations import read_optional_duration
@@ -82,7 +83,9 @@ class RetryService(ScopedService):
         self._jobs = jobs
         self._scheduler = scheduler
 
-    async def retry(self, data: object, *, refuse_repeat: bool = False) -> BulkRetryResult:
+    async def retry(
+        self, data: object, *, on_repeat: OnRepeat = OnRepeat.UNSAID
+    ) -> BulkRetryResult:
         """Retry the failed executions that match a filter, oldest first; a dry run only counts.
 
         Done, unfinished and uncertain periods are left out, so repeating a request is safe.
@@ -96,19 +99,19 @@ class RetryService(ScopedService):
             await self._select_failures(query, fields),
             interval=interval,
             dry_run=bool(fields.get("dry_run")),
-            refuse_repeat=refuse_repeat,
+            on_repeat=on_repeat,
         )
         return result
 
     async def retry_execution(
-        self, ref: str, *, key: str | None = None, refuse_repeat: bool = False
+        self, ref: str, *, key: str | None = None, on_repeat: OnRepeat = OnRepeat.UNSAID
     ) -> tuple[RequestedExecution, BulkRetryResult | None]:
         """Retry a finished execution, or return the retry of its period that is under way.
 
         A skipped range is a bulk retry of its periods: this returns the first, and the counts.
         Raises ``NotFound`` if the execution or its job no longer exists, and ``Conflict`` if the
-        execution is unfinished, a retry of it has succeeded, the job is cancelled, or
-        ``refuse_repeat`` is set and the period of an unsuccessful execution may be done.
+        execution is unfinished, a retry of it has succeeded, the job is cancelled, or the
+        retry is a repeat that the request or the job refuses.
         """
         executions = self._executions.with_scope(self._scope)
         retries = self._periods.with_scope(self._scope)
@@ -129,16 +132,17 @@ class RetryService(ScopedService):
         covering = list(filter(None, duplicates))
         wanted = [repeat for repeat, run in zip(periods, duplicates, strict=True) if run is None]
         if wanted and (len(periods) == 1 or not is_runnable(job)):
-            # To name a success is to ask for its repeat.
-            entries = [] if before.state is State.SUCCEEDED else [Entry(job, wanted[0].period)]
-            warnings = await retries.warn_of_repeats(entries, refuse=refuse_repeat, is_single=True)
+            # To name a success is to ask for its repeat, but a payment needs that said.
+            is_asked = before.state is State.SUCCEEDED and not refuses_repeats(job)
+            entries = [] if is_asked else [Entry(job, wanted[0].period)]
+            warnings = await retries.warn_of_repeats(entries, on_repeat, is_single=True)
             requested = await retries.retry_period(wanted[0], keyed=keyed)
             return replace(requested, warnings=() if requested.replayed else warnings), None
         result, added = await self._scheduler.with_scope(self._scope).schedule(
             RetrySelection(periods=wanted, jobs={job.id: job}),
             interval=DEFAULT_INTERVAL,
             keyed=keyed,
-            refuse_repeat=refuse_repeat,
+            on_repeat=on_repeat,
         )
         counts = result if len(periods) > 1 else None
         if added:

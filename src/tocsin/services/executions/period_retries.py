@@ -15,6 +15,7 @@ from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.model import Job
 from tocsin.domain.periods.parents import needs_parents
 from tocsin.domain.periods.reader import PeriodReader
+from tocsin.domain.periods.refusals import OnRepeat
 from tocsin.domain.periods.repeats import (
     Repeat,
     find_covering_run,
@@ -55,10 +56,10 @@ class PeriodRetries(RunRequestService):
         return await self._store.read_periods(read, now=self._now())
 
     async def warn_of_repeats(
-        self, entries: Sequence[Entry], *, refuse: bool, is_single: bool = False
+        self, entries: Sequence[Entry], on_repeat: OnRepeat, *, is_single: bool = False
     ) -> list[str]:
-        """Warn if these retries may do work twice; with ``refuse``, raise ``Conflict``."""
-        warn = partial(warn_of_repeats, entries=entries, refuse=refuse, is_single=is_single)
+        """Warn if these retries may do work twice, or raise ``Conflict`` if that is refused."""
+        warn = partial(warn_of_repeats, entries=entries, on_repeat=on_repeat, is_single=is_single)
         return await self._store.read_periods(warn, now=self._now()) if entries else []
 
     async def omit_done(self, repeats: Sequence[Repeat], jobs: Mapping[str, Job]) -> list[Repeat]:

@@ -20,7 +20,7 @@ from tocsin.domain.executions.model import (
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.lifecycle import reject_retired
 from tocsin.domain.jobs.model import Job
-from tocsin.domain.periods.warnings import REPEATS_WORK
+from tocsin.domain.periods.refusals import REPEATS_WORK
 from tocsin.services.common.idempotency import IdempotencyKey
 from tocsin.services.common.scope import AuditedService
 from tocsin.services.executions.service import ExecutionService

@@ -11,6 +11,7 @@ from tocsin.domain.errors import Conflict, Forbidden, NotFound
 from tocsin.domain.executions.model import Execution, State, TriggerKind
 from tocsin.domain.instant import MINUTE, SECOND, Millis
 from tocsin.domain.jobs.model import DeliveryMode, Job, Overlap
+from tocsin.domain.periods.refusals import OnRepeat
 from tocsin.domain.periods.repeats import Repeat, is_range_lost, select_undone
 from tocsin.domain.periods.reruns import Consent, ExclusionReason, find_exclusion_reason
 from tocsin.domain.periods.state import has_unknown_outcome
@@ -130,12 +131,12 @@ class RetryScheduler(ScopedService):
         interval: Millis | None,
         dry_run: bool = False,
         keyed: IdempotencyKey | None = None,
-        refuse_repeat: bool = False,
+        on_repeat: OnRepeat = OnRepeat.UNSAID,
     ) -> tuple[BulkRetryResult, Sequence[RequestedExecution]]:
         """Schedule one retry per ``interval``, or all at once; a dry run only counts.
 
         The retries of a job that does not allow overlap queue. ``keyed`` is stored with the first.
-        With ``refuse_repeat``, raises ``Conflict`` if one of the periods may be done.
+        Raises ``Conflict`` for a repeat that the request or its job refuses.
         """
         jobs, job_ids = selection.jobs, [repeat.execution.job_id for repeat in selection.periods]
         fitting = await self._limit_to_queue_space(selection.periods, jobs)
@@ -143,7 +144,9 @@ class RetryScheduler(ScopedService):
         # The option that runs uncertain periods says that a repeat is wanted.
         is_wanted = selection.consent is not None and selection.consent.uncertain
         unasked = [Entry(jobs[run.job_id], period) for run, period in fitting if not is_wanted]
-        repeats = await self._periods.warn_of_repeats(unasked, refuse=refuse_repeat and not dry_run)
+        repeats = await self._periods.warn_of_repeats(
+            unasked, OnRepeat.RUN if dry_run else on_repeat
+        )
         result = BulkRetryResult(
             found=found,
             left_out=found - len(fitting),

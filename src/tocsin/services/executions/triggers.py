@@ -20,6 +20,7 @@ from tocsin.domain.json_text import json_text
 from tocsin.domain.periods.effects import overtakes_schedule
 from tocsin.domain.periods.identity import PeriodKey, period_key
 from tocsin.domain.periods.reader import PeriodReader
+from tocsin.domain.periods.refusals import OnRepeat, refuses_trigger
 from tocsin.domain.periods.repeats import find_done_runners
 from tocsin.domain.periods.warnings import warn_of_trigger
 from tocsin.domain.runners.model import Runner
@@ -43,7 +44,12 @@ class TriggerService(RunRequestService):
     """Triggers jobs."""
 
     async def trigger(
-        self, ref: str, data: object, *, key: str | None = None, refuse_repeat: bool = False
+        self,
+        ref: str,
+        data: object,
+        *,
+        key: str | None = None,
+        on_repeat: OnRepeat = OnRepeat.UNSAID,
     ) -> RequestedExecution:
         """Run a job now, even if paused or completed; ``key`` is an idempotency key.
 
@@ -83,7 +89,8 @@ class TriggerService(RunRequestService):
         entry = self._new_audit_entry("job.trigger", subject, after=describe_trigger(execution))
         holds = overtakes_schedule(job, execution)
         # Under the job's lock, so that a replay is not refused, and one of two triggers is.
-        guard = partial(warn_of_trigger, job=job, run=execution, refuse_repeat=True)
+        guard = partial(warn_of_trigger, job=job, run=execution, on_repeat=on_repeat)
+        may_refuse = on_repeat is OnRepeat.REFUSE or refuses_trigger(job, execution)
         stored = await self._store_execution(
             job,
             execution,
@@ -93,7 +100,7 @@ class TriggerService(RunRequestService):
             period=named,
             is_alone=is_alone,
             holds_schedule=holds,
-            guard=guard if refuse_repeat else None,
+            guard=guard if may_refuse else None,
         )
         if stored.replayed or (holds and not stored.execution.live):
             return stored
@@ -117,7 +124,7 @@ def _place_trigger(
         run = structs.replace(run, context=context)
     # An unscheduled job may have followers in a batch that is not stored completely.
     may_start = job.spec.schedule.is_on_demand or job.spec.after or reader.list_children(job.id, 1)
-    return run, warn_of_trigger(reader, job, run, refuse_repeat=False), not may_start
+    return run, warn_of_trigger(reader, job, run, on_repeat=OnRepeat.RUN), not may_start
 
 
 def _require_own_runners(names: Sequence[str], job: Job, registered: Sequence[Runner]) -> None:

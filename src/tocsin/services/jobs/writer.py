@@ -25,6 +25,7 @@ from tocsin.domain.periods.effects import (
     may_have_effect,
     predict_ended,
 )
+from tocsin.domain.periods.refusals import as_tracked
 from tocsin.domain.periods.warnings import find_dropped, refuse_repeating_change, warn_of_change
 from tocsin.services.common.masking import masked_definition, masked_diff
 from tocsin.services.common.scope import AuditedService
@@ -70,7 +71,11 @@ class JobWriter(AuditedService[WriterStore]):
             indirect += await reviewer.review_end_of_backfill(view.job)
         effect, now = await self._find_effect(view.job, change.job), self._now()
         if refuse_repeat:
-            refuse_repeating_change(change.job, effect)
+            is_judged = change.job.spec.is_tracked_once or not change.job.spec.schedule.is_once
+            risk = (
+                effect if is_judged else await self._find_effect(view.job, as_tracked(change.job))
+            )
+            refuse_repeating_change(change.job, risk)
         stored: JobChange | None = change
 
         def rebase(fire_at: Millis, last_planned: Millis | None) -> JobChange | None:

@@ -16,7 +16,7 @@ from tocsin.domain.periods.identity import PeriodKey
 from tocsin.domain.periods.marking import find_next_time, require_period
 from tocsin.domain.periods.reader import PeriodReader
 from tocsin.domain.periods.starts import find_timezone_of
-from tocsin.domain.periods.state import Period, PeriodState, Status
+from tocsin.domain.periods.state import Period
 from tocsin.domain.periods.tracking import Entry, find_latest_period, list_undone_between
 from tocsin.services.common.local_times import read_local_time
 from tocsin.services.executions.trigger_times import read_period_time
@@ -107,6 +107,5 @@ def read_past_periods(reader: PeriodReader, job: Job, texts: Sequence[str]) -> l
         for text in filter(spans.get, spans)
         for member, _ in find_descendants(reader, job, MAX_SEARCHED) or ()
         for period in list_undone_in_range(reader, job, member, text)
-        if period.status is Status.NOT_DONE or period.state is PeriodState.DROPPED
-        if not period.may_be_done
+        if period.is_repaired_by_range
     ]

@@ -7,7 +7,7 @@ from tocsin.domain.jobs.model import Job
 from tocsin.domain.periods.effects import Effect, find_effect, is_moved
 from tocsin.domain.periods.identity import PeriodKey
 from tocsin.domain.periods.marks import Mark, MarkKind
-from tocsin.domain.periods.same_work import may_hold_repeats
+from tocsin.domain.periods.same_work import holds_moved_run
 from tocsin.store.sql.common.transaction import Transaction
 from tocsin.store.sql.periods.marks import delete_mark, save_marks
 from tocsin.store.sql.periods.reader import read_periods_in
@@ -15,7 +15,7 @@ from tocsin.store.sql.periods.reader import read_periods_in
 
 def find_skipped_times(tx: Transaction, old: Job, new: Job, now: Millis) -> Effect:
     """Return the effect of an edit that is not stored yet, if it may hold back or skip runs."""
-    if not (is_moved(old, new) and (may_hold_repeats(new) or old.skipped_fire_at)):
+    if not (is_moved(old, new) and (holds_moved_run(old, new) or old.skipped_fire_at)):
         return Effect()
     return find_effect(read_periods_in(tx, now), old, new)
 

@@ -162,7 +162,7 @@ class _Starter:
         reader = SqlPeriodReader(self._tx.conn, self._tx.cache, self._work.now, unstarted=False)
         reader.preload_periods((job.id, key) for job in jobs)
         periods = ((job, reader.load_periods(job, [key])[key]) for job in jobs)
-        consent = Consent(self._work.now, unknown=True)
+        consent = Consent(self._work.now, unknown=True, by_parent=True)
         return [
             job
             for job, own in periods
