@@ -3,7 +3,7 @@
 import re
 from collections import defaultdict
 from collections.abc import Iterator
-from datetime import date, datetime, time, timedelta
+from datetime import date, datetime, time, timedelta, tzinfo
 from functools import cache
 from itertools import islice
 from typing import Any
@@ -86,6 +86,7 @@ def _skip_zone_definitions(lines: Iterator[str]) -> Iterator[str]:
 
 
 def _list_occurrences(events: list[Any], years: range, budget: DateBudget) -> Iterator[ImportEntry]:
+    series = {str(event.get("UID")): event for event in events if _recurs(event)}
     replacements = defaultdict(list)
     for event in events:
         if "RECURRENCE-ID" in event:
@@ -94,19 +95,23 @@ def _list_occurrences(events: list[Any], years: range, budget: DateBudget) -> It
     @cache
     def list_replaced(uid: str) -> set[date]:
         """Return the occurrences of a recurring event that other events move or cancel."""
-        return {_date_of(occurrence.dt) for occurrence in replacements[uid]}
+        start = series[uid].start
+        return {_local_date(occurrence.dt, start) for occurrence in replacements[uid]}
 
     first_day, end = (date(year, 1, 1).toordinal() for year in (years.start, years.stop))
     marks_holidays = any(_special_day(event) == "WORK-HOLIDAY" for event in events)
     for event in events:
-        name = str(event.get("SUMMARY", ""))
+        name, uid = str(event.get("SUMMARY", "")), str(event.get("UID"))
         try:
-            if str(event.get("STATUS", "")).upper() == "CANCELLED" or not (days := _length(event)):
+            if str(event.get("STATUS", "")).upper() == "CANCELLED":
+                continue
+            start = _local_start(event, series.get(uid))
+            if not (days := _length(start, event.end)):
                 continue
             meaning, labels = _classify(event, marks_holidays=marks_holidays)
-            starts = _list_starts(event, range(first_day - days + 1, end), budget)
+            starts = _list_starts(event, start, range(first_day - days + 1, end), budget)
             if _recurs(event):
-                starts = starts - list_replaced(str(event.get("UID")))
+                starts = starts - list_replaced(uid)
             for first in map(date_to_day, sorted(starts)):
                 dates = make_date_range(first, first + days - 1, name)
                 name = dates.name  # A long one is cut only once.
@@ -144,10 +149,18 @@ def _classify(event: Any, *, marks_holidays: bool) -> tuple[Meaning, str]:
     return meaning, "\n".join(labels)
 
 
-def _length(event: Any) -> int:
-    """Return the number of days of an all-day event, and 0 for any other."""
+def _local_start(event: Any, series: Any) -> date:
+    """Return an event's start. A moved occurrence may give its series' midnight in UTC."""
     start: date = event.start
-    end: date = event.end
+    has_time = isinstance(start, datetime) and start.time() != time()
+    if has_time and series is not None and "RECURRENCE-ID" in event:
+        return _in_zone_of(start, series.start)
+    return start
+
+
+def _length(start: date, end: date) -> int:
+    """Return the number of days of an all-day event, and 0 for any other."""
+    end = _in_zone_of(end, start)
     if not isinstance(start, datetime):
         return max(1, (_date_of(end) - start).days)  # Some programs end it on its own date.
     # Others write midnight to midnight, or to a minute before.
@@ -157,36 +170,44 @@ def _length(event: Any) -> int:
     return (length + timedelta(minutes=1)).days
 
 
-def _date_of(value: Any) -> date:
-    value = value[0] if isinstance(value, tuple) else value
-    found: date = value.date() if isinstance(value, datetime) else value
-    return found
-
-
-def _list_starts(event: Any, wanted: range, budget: DateBudget) -> set[date]:
+def _list_starts(event: Any, start: date, wanted: range, budget: DateBudget) -> set[date]:
     """Return the days on which an event starts, among some ordinals."""
-    first = _date_of(event.start)
-    starts = {first, *map(_date_of, event.rdates)}
+    first = _date_of(start)
+    starts = {first, *(_local_date(added, start) for added in event.rdates)}
     for rule in map(dict, event.rrules):
-        ends = (_last_date(until, event.start).toordinal() + 1 for until in rule.get("UNTIL", ()))
+        ends = (_local_date(until, start).toordinal() + 1 for until in rule.get("UNTIL", ()))
         starts.update(
             expand_rule(rule, first, range(wanted.start, min([wanted.stop, *ends])), budget)
         )
-    starts.difference_update(map(_date_of, event.exdates))
-    return {start for start in starts if start.toordinal() in wanted}
+    starts.difference_update(_local_date(excluded, start) for excluded in event.exdates)
+    return {day for day in starts if day.toordinal() in wanted}
 
 
 def _recurs(event: Any) -> bool:
     return "RECURRENCE-ID" not in event and ("RRULE" in event or "RDATE" in event)
 
 
-def _last_date(until: date, start: date) -> date:
-    """Return the last local date on which a rule may start an event."""
-    if not isinstance(until, datetime) or until.tzinfo is None:
-        return _date_of(until)
-    if isinstance(start, datetime) and start.tzinfo is not None:
-        return until.astimezone(start.tzinfo).date()
-    # Programs write the local start or end of the last day in UTC, without naming the zone.
-    if until.second == 59:
-        return (until + timedelta(seconds=1) + _EASTERN_OFFSET).date() - timedelta(1)
-    return (until + _EASTERN_OFFSET).date()
+def _local_date(value: Any, start: date) -> date:
+    """Return the day that a date, time or period means for an event with this start."""
+    moment: date = value[0] if isinstance(value, tuple) else value
+    if _zone_of(start) or not isinstance(moment, datetime) or moment.tzname() != "UTC":
+        return _date_of(_in_zone_of(moment, start))
+    # Programs write the local start or end of a day in UTC, without naming the zone.
+    if moment.second == 59:
+        return (moment + timedelta(seconds=1) + _EASTERN_OFFSET).date() - timedelta(1)
+    return (moment + _EASTERN_OFFSET).date()
+
+
+def _in_zone_of(moment: date, start: date) -> date:
+    """Convert a time to the zone of an event's start, if both have a zone."""
+    if isinstance(moment, datetime) and moment.tzinfo and (zone := _zone_of(start)):
+        return moment.astimezone(zone)
+    return moment
+
+
+def _zone_of(moment: date) -> tzinfo | None:
+    return moment.tzinfo if isinstance(moment, datetime) else None
+
+
+def _date_of(moment: date) -> date:
+    return moment.date() if isinstance(moment, datetime) else moment
