@@ -5,6 +5,7 @@ import pwd
 import shutil
 import signal
 import subprocess
+import sys
 import tempfile
 from pathlib import Path
 
@@ -193,6 +194,40 @@ def test_node_finds_the_packages_of_the_jobs_directory(node, directory, statemen
     script = f"#!{shutil.which('node')}\n{statement}\nconsole.log(pad)"
     assert run_script(node, script, directory=str(directory)) == (0, "padded\n")
     assert (package / "index.js").exists()
+
+
+DOTENV = f"#!{sys.executable}\nimport os, pathlib, dotenv\n"
+SHOW_MODE = "\nprint(os.environ.get('MODE', 'dry run'))"
+
+DOTENV_USES = {
+    "it searches from the script's file": ("dotenv.load_dotenv()", "MODE=live", "live"),
+    "it names the script's folder": (
+        "dotenv.load_dotenv(pathlib.Path(__file__).parent / '.env')",
+        "MODE=live",
+        "live",
+    ),
+    "the directory has no such file": ("dotenv.load_dotenv()", None, "dry run"),
+    "a script that does not ask gets nothing": ("", "MODE=live", "dry run"),
+}
+
+
+@pytest.mark.parametrize(("use", "content", "mode"), DOTENV_USES.values(), ids=list(DOTENV_USES))
+def test_python_finds_the_dotenv_of_the_jobs_directory(node, directory, use, content, mode):
+    if content:
+        (directory / ".env").write_text(content)
+    run = node.offer(DOTENV + use + SHOW_MODE, shell="/bin/sh", directory=str(directory))
+    assert (run.wait()["exit_code"], run.result.get("error"), run.output) == (0, None, f"{mode}\n")
+    assert [path.read_text() for path in directory.iterdir()] == ([content] if content else [])
+
+
+def test_a_dotenv_that_replaces_the_link_is_kept_and_fails_the_run(node, directory):
+    (directory / ".env").write_text("TOKEN=old\n")
+    script = DOTENV + "dotenv.set_key(dotenv.find_dotenv(), 'TOKEN', 'new')"
+    run = node.offer(script, shell="/bin/sh", directory=str(directory))
+    folder = Path(run.wait()["error"].rpartition(" ")[2])
+    kept = [path.read_text() for path in folder.rglob(".env")]
+    shutil.rmtree(folder)
+    assert kept == ["TOKEN='new'\n"]
 
 
 def test_bash_reads_its_startup_file_from_the_jobs_directory(node, directory):

@@ -4,6 +4,7 @@ A run has a folder of its own, which only its user can enter. The script lies on
 that what it writes to the parent of its own folder is noticed too::
 
     tocsin-1f0e…/script/NAME
+    tocsin-1f0e…/script/.env     a link to that of the job's directory, for ``load_dotenv()``
     tocsin-1f0e…/line            where bash notes the line at which -e stops it
     tocsin-1f0e…/node_modules    a link to the packages of the job's directory
     tocsin-1f0e…/package.json    keeps Node.js from following that of a folder further up
@@ -21,6 +22,7 @@ from tocsin.standalone.runner.policy import NotStarted, ProcessSpec, Script
 from tocsin.standalone.runner.shell_script import LINE_SIZE, replace_first_line
 
 _INNER, _LINE, _MODULES, _PACKAGE = "script", "line", "node_modules", "package.json"
+_DOTENV = ".env"
 
 _LAST_RESORTS = ("/dev/shm", "/tmp")  # noqa: S108
 """Every user can write here. They let a script run that is to clean up a full disk."""
@@ -111,6 +113,7 @@ def _fill_folder(folder: Path, spec: ProcessSpec, script: Script) -> None:
     else:
         files = {f"{_INNER}/{script.name}": script.text, _PACKAGE: "{}"}
         (folder / _MODULES).symlink_to(Path(spec.directory, _MODULES))  # NODE_PATH misses `import`.
+        (folder / _INNER / _DOTENV).symlink_to(Path(spec.directory, _DOTENV))
     for name, content in files.items():
         descriptor = os.open(folder / name, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o700)
         with os.fdopen(descriptor, "wb") as file:
@@ -139,6 +142,10 @@ def _empty_folder(folder: Path, name: str) -> int | None:
             inner = open_own(_INNER, os.O_DIRECTORY, outer)
             with suppress(FileNotFoundError):
                 os.unlink(name, dir_fd=inner)
+            with suppress(FileNotFoundError):
+                # A script that saves a value there replaces the link with the only copy of it.
+                if stat.S_ISLNK(os.lstat(_DOTENV, dir_fd=inner).st_mode):
+                    os.unlink(_DOTENV, dir_fd=inner)
             os.rmdir(_INNER, dir_fd=outer)
         # A runner of 0.8.0 has put the script itself here, and made the folder read-only.
         os.fchmod(outer, 0o700)
