@@ -1,5 +1,6 @@
 """A job's script that begins with ``#!`` runs as its line says, in the job's directory."""
 
+import json
 import os
 import pwd
 import shutil
@@ -11,6 +12,7 @@ from pathlib import Path
 
 import pytest
 
+from tests.integration.standalone import programs
 from tests.support.processes.process import wait_until
 
 pytestmark = pytest.mark.needs("linux", "python39")
@@ -67,6 +69,51 @@ def test_a_line_that_linux_would_refuse_keeps_its_options(node, line):
 )
 def test_a_chosen_shell_or_a_missing_interpreter_leaves_the_script_to_the_shell(node, line, shell):
     assert run_script(node, f'{line}\nfalse\necho "$0 $1"', shell, args=["a"]) == (0, "job a\n")
+
+
+PERL = 'print "@ARGV ", <STDIN>; exit 3'
+
+
+@pytest.mark.parametrize(
+    ("shell", "script", "output"),
+    [
+        pytest.param("perl", PERL, "-a in", id="perl would only check the syntax"),
+        pytest.param("perl", f"#!/opt/missing/perl\n{PERL}", "-a in", id="the line's is missing"),
+        pytest.param(
+            "node",
+            "console.log(process.argv[2], require('fs').readFileSync(0, 'utf8')); process.exit(3)",
+            "-a in\n",
+            id="node would only check the syntax",
+            marks=pytest.mark.needs("ui"),
+        ),
+        pytest.param(
+            "php",
+            "<?php echo $argv[1], ' ', fgets(STDIN); exit(3);",
+            "-a in",
+            id="php would look for its settings",
+            marks=pytest.mark.needs("php"),
+        ),
+        pytest.param("bash", 'echo "$0 $1"; exit 3', "job -a\n", id="a shell keeps -c"),
+        pytest.param(
+            "python3",
+            "import sys; print(*sys.argv); sys.exit(3)",
+            "-c job -a\n",
+            id="python keeps -c, and so the positions of its arguments",
+        ),
+    ],
+)
+def test_a_shell_that_cannot_take_text_gets_a_file(node, shell, script, output):
+    assert run_script(node, script, shutil.which(shell), args=["-a"], stdin="in") == (3, output)
+
+
+@pytest.mark.parametrize(("shell", "status"), [("/usr/bin/perl", 0), ("/opt/missing/perl", 2)])
+def test_a_named_command_can_have_such_a_shell_too(host, node, shell, status):
+    fields = f"shell = {json.dumps(shell)}\nscript = 'print 6 * 7'"
+    host.config.write_text(f"[commands.named]\n{fields}")
+    run = node.offer("named")
+    run.wait()
+    checked = programs.run(host.program, "runner", "--check", "--config", host.config)
+    assert (checked.returncode, run.output) == (status, "" if status else "42")
 
 
 def test_a_named_command_ignores_its_first_line(node):

@@ -449,6 +449,7 @@ NEEDS: dict[str, Need] = {
         Program("nginx", apt="nginx-light", brew="nginx"),
         Program("openssl", apt="openssl", conda="openssl", brew="openssl"),
         Program("pgbouncer", apt="pgbouncer", brew="pgbouncer"),
+        Program("php", apt="php-cli", conda="php", brew="php"),
         Program("powershell", "pwsh", conda="powershell"),
         Program("redis", "redis-server", apt="redis-server", conda="redis-server", brew="redis"),
         Program("serf", apt="serf"),

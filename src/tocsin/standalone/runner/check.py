@@ -79,7 +79,7 @@ def check_command(policy: Policy, name: str) -> ProcessSpec:
     """Return how a command would start; raise ``NotStarted`` if it could not."""
     spec = policy.build_process_spec({"id": "", "command": name})
     _check_paths(spec)
-    if policy.commands[name].script:
+    if policy.commands[name].script and not spec.script:
         _check_syntax(spec)
     return spec
 
@@ -133,7 +133,8 @@ def _check_paths(spec: ProcessSpec) -> None:
     """Raise ``NotStarted`` unless a command's directory and its program or shell exist."""
     if not os.path.isdir(spec.directory):  # noqa: PTH112  # does not raise
         raise NotStarted(f"this host has no directory {spec.directory}")
-    program, search_path = spec.argv[0], spec.env["PATH"]
+    program = (spec.script.interpreter if spec.script else spec.argv)[0]
+    search_path = spec.env["PATH"]
     folders = [""] if "/" in program else search_path.split(":")
     if not any(os.access(Path(spec.directory, folder, program), os.X_OK) for folder in folders):
         where = "" if "/" in program else f" in PATH={search_path}"

@@ -17,7 +17,7 @@ from tocsin.standalone.cron.shells import SHELLS
 from tocsin.standalone.runner.config import Command
 from tocsin.standalone.runner.files import ConfigFiles
 from tocsin.standalone.runner.log import log
-from tocsin.standalone.runner.shebang import find_shebang
+from tocsin.standalone.runner.shebang import Shebang, find_shebang, imply_shebang
 
 Assignment = Mapping[str, Any]
 """The server's description of a run that this runner has taken."""
@@ -55,7 +55,7 @@ class Account(NamedTuple):
 
 
 class Script(NamedTuple):
-    """A job's script that runs from a file, as its ``#!`` line says."""
+    """A script that runs from a file, as its ``#!`` line or its ``shell`` says."""
 
     name: str
     text: str
@@ -165,7 +165,10 @@ class Policy:
         if command.unit:
             scope = "--user" if command.user_unit else "--system"
             argv = ("systemctl", scope, command.unit, *command.conditions)
-        script = _find_script(run, env, directory) if run.get("shell") else None
+        line = _find_usable_shebang(run, env["PATH"]) or imply_shebang(command.shell)
+        script = None
+        if line and command.script:
+            script = _prepare_script(script_name, command.script, line, env, directory)
         return ProcessSpec(
             argv=[*(() if script else argv), *(run.get("args") or ())],
             script=script,
@@ -218,18 +221,25 @@ class Policy:
         return command
 
 
-def _find_script(run: Assignment, env: dict[str, str], directory: str) -> Script | None:
-    """Return a job's script if its ``#!`` line runs it, and add what that needs to ``env``.
+def _find_usable_shebang(run: Assignment, search_path: str) -> Shebang | None:
+    """Return the ``#!`` line that runs a job's script.
 
     If this host lacks the line's programs, the job's ``shell`` runs the script instead.
     """
-    text = run["command"].removeprefix("\ufeff")
-    if (line := find_shebang(text, run["shell"])) is None:
+    if not run.get("shell") or (line := find_shebang(run["command"], run["shell"])) is None:
         return None
     program = line.interpreter[0]
-    if not all(shutil.which(needed, path=env["PATH"]) for needed in (line.path, program)):
+    if not all(shutil.which(needed, path=search_path) for needed in (line.path, program)):
         log("run.interpreter_missing", run=run["id"], interpreter=program, shell=run["shell"])
         return None
+    return line
+
+
+def _prepare_script(
+    name: str, text: str, line: Shebang, env: dict[str, str], directory: str
+) -> Script:
+    """Return a script that runs as a ``#!`` line says, and add what that needs to ``env``."""
+    text, program = text.removeprefix("\ufeff"), line.interpreter[0]
     if basename(program).startswith("python"):
         # Python imports from the folder of a file, where a job's script has no modules.
         env["PYTHONPATH"] = ":".join(filter(None, (env.get("PYTHONPATH"), directory)))
@@ -241,7 +251,7 @@ def _find_script(run: Assignment, env: dict[str, str], directory: str) -> Script
     if basename(program) == "busybox":
         program = line.interpreter[:2][-1]
     # A name such as `email.py` or `sync.json` would mean something to the interpreter.
-    return Script(run["job_name"].replace(".", "-"), text, line.argv, basename(program))
+    return Script(name.replace(".", "-"), text, line.argv, basename(program))
 
 
 def find_account(user: str | None, group: str | None) -> Account:

@@ -12,6 +12,14 @@ _LINE = re.compile(r"\ufeff?#![ \t]*(/\S+)(.*)")
 _WORD = re.compile(r"""(?:"[^"]*"|'[^']*'|\S)+""")
 _COMMENT = re.compile(r"\s#.*")
 
+_NEEDS_FILE = re.compile(
+    r"(perl|raku|node(js)?|bun|deno|php|ruby|lua(jit)?|Rscript|julia|tclsh)([\d.-].*)?"
+)
+"""The interpreters in which ``-c`` does not run text, with any version in their name.
+
+Other programs keep ``-c``, because saved jobs may rely on it, as with Python or a shell's wrapper.
+"""
+
 
 class Shebang(NamedTuple):
     """A script's first line: a program, and what it gets before the path of the script."""
@@ -59,6 +67,11 @@ def default_shell(script: str) -> str:
     """Return the ``shell`` that is stored for a script if the user has chosen none."""
     line = read_shebang(script)
     return line.shell if line else DEFAULT_SHELL
+
+
+def imply_shebang(shell: str) -> Shebang | None:
+    """Return the ``#!`` line that a ``shell`` stands for, if it cannot take text with ``-c``."""
+    return Shebang(shell, "") if _NEEDS_FILE.fullmatch(basename(shell)) else None
 
 
 def find_shebang(script: str, shell: str) -> Shebang | None:
