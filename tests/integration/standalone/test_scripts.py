@@ -283,6 +283,70 @@ def test_bash_reads_its_startup_file_from_the_jobs_directory(node, directory):
     assert run_script(node, BASH + "echo $DB", **fields) == (0, "shop\n")
 
 
+@pytest.mark.parametrize("start", ["cd /", ":"], ids=["with cd", "without cd"])
+@pytest.mark.parametrize(
+    ("line", "file"),
+    [
+        pytest.param("#!/bin/bash -l", ".bash_profile", id="a login shell"),
+        pytest.param("#!/bin/bash -el --", ".bash_profile", id="among other options"),
+        pytest.param("#!/usr/bin/env -S bash --login", ".bash_profile", id="through env"),
+        pytest.param("#!/bin/bash -i", ".bashrc", id="an interactive shell"),
+        pytest.param("#!/bin/bash", "settings", id="BASH_ENV"),
+        pytest.param("#!/bin/sh -l", ".profile", id="sh"),
+        pytest.param("#!/usr/bin/env zsh", ".zshenv", id="zsh", marks=pytest.mark.needs("zsh")),
+    ],
+)
+def test_a_script_starts_in_its_directory_whatever_its_startup_file_does(
+    node, directory, tmp_path, line, file, start
+):
+    (tmp_path / file).write_text(f'greet() {{ echo "hello $1"; }}\n{start}')
+    env = {"HOME": str(tmp_path), "BASH_ENV": "~/settings" if file == "settings" else ""}
+    script = f'{line}\ngreet "$1"; cat; echo "$0"; cd "$(dirname "$0")"; pwd; (exit 3)'
+    fields = {"directory": str(directory), "env": env, "args": ["a b"], "stdin": "in\n"}
+    status, output = run_script(node, script, **fields)
+    assert (status, output.splitlines()[-4:]) == (3, ["hello a b", "in", "./job", str(directory)])
+
+
+@pytest.mark.parametrize(
+    ("line", "guard"),
+    [
+        pytest.param("#!/bin/bash -l", '[[ ${BASH_SOURCE[0]} == "$0" ]] &&', id="by its name"),
+        pytest.param("#!/bin/bash -l", "(return 0 2>/dev/null) ||", id="by a return"),
+        pytest.param("#!/bin/bash -l", "return 2>/dev/null;", id="by a bare return"),
+        pytest.param("#!/bin/bash -l", "(( ${#BASH_SOURCE[@]} == 1 )) &&", id="by its depth"),
+        pytest.param("#!/bin/bash -l", '[[ $(caller) == "0 NULL" ]] &&', id="by its caller"),
+        pytest.param(
+            "#!/bin/bash -l", "f() { [[ ${FUNCNAME[1]} == main ]]; }; f &&", id="by a function"
+        ),
+        pytest.param(
+            "#!/usr/bin/env zsh",
+            "[[ $ZSH_EVAL_CONTEXT == toplevel ]] &&",
+            id="by its context",
+            marks=pytest.mark.needs("zsh"),
+        ),
+    ],
+)
+def test_a_script_that_works_only_if_it_is_not_sourced_does_its_work(node, tmp_path, line, guard):
+    result = run_script(node, f"{line}\n{guard} echo work", env={"HOME": str(tmp_path)})
+    assert result == (0, "work\n")
+
+
+@pytest.mark.parametrize(
+    ("script", "line"),
+    [
+        pytest.param("echo a\nfalse\necho b", 3, id="a command"),
+        pytest.param("work() {\n  false\n}\nwork", 3, id="in a function"),
+        pytest.param("echo false >library\nsource ./library", 3, id="in a library"),
+        pytest.param("echo a\nfalse && true", None, id="the last status is no stop"),
+    ],
+)
+def test_a_login_shell_reports_the_line_at_which_it_stops(node, directory, script, line):
+    (directory / ".bash_profile").write_text("cd /")
+    fields = {"directory": str(directory), "env": {"HOME": str(directory)}}
+    result = node.offer(f"#!/bin/bash -le\n{script}", shell="/bin/sh", **fields).wait()
+    assert (result["exit_code"], result.get("failed_line")) == (1, line)
+
+
 def test_only_a_script_gets_the_standard_folders_and_unbuffered_python(host, node):
     show = 'echo "$PATH [$PYTHONUNBUFFERED]"'
     standard = "/usr/bin:/bin:/usr/local/bin:/usr/local/sbin:/usr/sbin:/sbin"

@@ -459,6 +459,7 @@ NEEDS: dict[str, Need] = {
         Program("systemd-analyze", apt="systemd"),
         Program("vault", conda="vault"),
         Program("wget", apt="wget", brew="wget"),
+        Program("zsh", apt="zsh", brew="zsh"),
     )
 }
 

@@ -62,6 +62,8 @@ class Script(NamedTuple):
     interpreter: list[str]
     program: str
     """The name of the program that reads it, such as ``bash``."""
+    options: list[str]
+    """What that program gets before the path of the script."""
 
     @property
     def is_shell(self) -> bool:
@@ -239,7 +241,7 @@ def _prepare_script(
     name: str, text: str, line: Shebang, env: dict[str, str], directory: str
 ) -> Script:
     """Return a script that runs as a ``#!`` line says, and add what that needs to ``env``."""
-    text, program = text.removeprefix("\ufeff"), line.interpreter[0]
+    text, (program, *options) = text.removeprefix("\ufeff"), line.interpreter
     if basename(program).startswith("python"):
         # Python imports from the folder of a file, where a job's script has no modules.
         env["PYTHONPATH"] = ":".join(filter(None, (env.get("PYTHONPATH"), directory)))
@@ -248,10 +250,10 @@ def _prepare_script(
     if startup := env.get("BASH_ENV", ""):
         # Bash reads this file before it is in the job's directory.
         env["BASH_ENV"] = startup if startup[0] in "/$~" else f"{directory}/{startup}"
-    if basename(program) == "busybox":
-        program = line.interpreter[:2][-1]
+    if basename(program) == "busybox" and options:
+        program, *options = options
     # A name such as `email.py` or `sync.json` would mean something to the interpreter.
-    return Script(name.replace(".", "-"), text, line.argv, basename(program))
+    return Script(name.replace(".", "-"), text, line.argv, basename(program), options)
 
 
 def find_account(user: str | None, group: str | None) -> Account:

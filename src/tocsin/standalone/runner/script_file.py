@@ -19,7 +19,7 @@ from pathlib import Path
 from typing import Any, NamedTuple
 
 from tocsin.standalone.runner.policy import NotStarted, ProcessSpec, Script
-from tocsin.standalone.runner.shell_script import LINE_SIZE, replace_first_line
+from tocsin.standalone.runner.shell_script import LINE_SIZE, replace_first_line, start_shell
 
 _INNER, _LINE, _MODULES, _PACKAGE = "script", "line", "node_modules", "package.json"
 _DOTENV = ".env"
@@ -37,9 +37,7 @@ class ScriptFile(NamedTuple):
     def write(self, spec: ProcessSpec, script: Script, state_directory: Path) -> ProcessSpec:
         """Write the script, and return the process that runs it.
 
-        The interpreter is started with a path, so the file system need not allow executing it. A
-        shell starts beside its file, and its first line takes it to the job's directory. The folder
-        of ``$0``, which is ``.``, is then that directory.
+        The interpreter is started with a path, so the file system need not allow executing it.
         """
         reasons = []
         for parent in sorted(_list_parents(state_directory), key=_has_shared_ancestor):
@@ -50,9 +48,10 @@ class ScriptFile(NamedTuple):
                 reasons.append(f"{parent}: {error.strerror}")
                 self.remove(state_directory)
                 continue
-            path = f"./{self.name}" if script.is_shell else str(folder / _INNER / self.name)
-            start_in = str(folder / _INNER) if script.is_shell else None
-            return spec._replace(argv=[*script.interpreter, path, *spec.argv], start_in=start_in)
+            if script.is_shell:
+                return start_shell(spec, script, str(folder / _INNER))
+            path = str(folder / _INNER / self.name)
+            return spec._replace(argv=[*script.interpreter, path, *spec.argv])
         raise NotStarted(f"cannot write the script to {'; '.join(reasons)}")
 
     def remove(self, state_directory: Path) -> dict[str, Any]:

@@ -1,6 +1,6 @@
 """What the runner adds to a shell script with a ``#!`` line, and how it guards the script's ``$0``.
 
-The shell is started as ``./NAME``, and changes to the job's directory before the script's first
+The shell opens the script as ``./NAME``, and changes to the job's directory before its first
 command. So ``dirname "$0"`` is that directory, but ``$0`` itself names no file there.
 """
 
@@ -39,6 +39,14 @@ A trap of its own or of its libraries fires in more places. And a subshell stays
 command instead of becoming it, which changes ``$!`` and what ``pgrep`` counts.
 """
 
+_STARTUP_OPTION = re.compile(r"-[A-Za-z]*[il][A-Za-z]*|(--)?login")
+_END_OF_OPTIONS = re.compile(r"(^|\s)--?$")
+_NOTICES_SOURCING = re.compile(
+    r"\( ?return\b|\breturn( \S{1,9})? [2&]?>|#BASH_SOURCE|\bcaller\b|(?i:zsh_eval_context)"
+    r"|\bFUNCNAME\b.{0,200}\b(main|source)\b"
+)
+"""How a script asks whether it is sourced. If it is, it usually succeeds without doing its work."""
+
 _OWN_PATH = re.compile(r"\$\{?(?:0|BASH_SOURCE)\b")
 _VARIABLE = r"\"?\$\{?(\w{1,99})(?:\[0\])?\}?\"?(?![^\s;&|)])"
 _OWN_FILE_VARIABLE = re.compile(
@@ -55,6 +63,26 @@ _IS_MISSING = re.compile(
 )
 """How the shells and the usual programs say that a file is missing. Only zsh names it last."""
 _LONGEST_MESSAGE = 1_000
+
+
+def start_shell(spec: ProcessSpec, script: Script, folder: str) -> ProcessSpec:
+    """Return the process in which a shell opens its script, which is in ``folder``, as ``./NAME``.
+
+    A shell opens a script only after its start-up files, which may change the directory. A shell
+    that has such files is therefore told to go to the folder after them, and to source the script.
+    """
+    path = f"./{script.name}"
+    has_startup_files = (
+        script.program == "zsh"
+        or (script.program == "bash" and spec.env.get("BASH_ENV"))
+        or any(map(_STARTUP_OPTION.fullmatch, script.options))
+    )
+    if not has_startup_files or _NOTICES_SOURCING.search(_COMMENT.sub("", script.text)):
+        return spec._replace(argv=[*script.interpreter, path, *spec.argv], start_in=folder)
+    *words, last = script.interpreter
+    words += filter(None, [_END_OF_OPTIONS.sub("", last)])  # It would make `-c` a file's name.
+    source = f"cd -- {shlex.quote(folder)} || exit; . {shlex.quote(path)}"
+    return spec._replace(argv=[*words, "-c", source, path, *spec.argv])
 
 
 def replace_first_line(script: Script, directory: str, line_file: str) -> str:
