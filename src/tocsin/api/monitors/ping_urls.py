@@ -28,12 +28,13 @@ from tocsin.domain.errors import (
     StoreError,
     TocsinError,
 )
+from tocsin.domain.executions.keyword_matching import GAP
 from tocsin.domain.monitors.model import MonitorSpec
 from tocsin.domain.monitors.state import ReportStatus
 from tocsin.domain.value import Value
 from tocsin.services.check_ins.service import CheckInService
 from tocsin.services.common.store_wait import STORE_TIMEOUT, retry_while_unavailable
-from tocsin.services.monitors.keywords import GAP, KeywordScanner
+from tocsin.services.monitors.keywords import KeywordScanner
 from tocsin.services.monitors.ping_urls import Ping, PingResult
 from tocsin.services.monitors.schemas import MAX_BODY
 

@@ -23,6 +23,7 @@ from tocsin.api.http.responses import json_response
 from tocsin.api.http.routing import warn_of_unknown_parameters
 from tocsin.domain.calls.placeholder_values import format_fire_time
 from tocsin.domain.errors import StoreUnavailable
+from tocsin.domain.executions.keywords import Keywords
 from tocsin.domain.instant import DAY, SECOND
 from tocsin.domain.runners.command_runs import CommandResult
 from tocsin.domain.runners.model import COMMAND_NAME, MAX_POLL, Runner, RunnerHost
@@ -99,6 +100,8 @@ class _ResultIn(_ClaimIn, total=False):
     stopped_processes: _Bytes | None
     during_shutdown: bool
     failed_line: _Bytes | None
+    failure_keyword_index: _Bytes | None
+    success_keyword_index: _Bytes | None
 
 
 def add_routes(app: FastAPI, context: ApiContext) -> None:
@@ -249,6 +252,7 @@ async def _cancel_on_disconnect(request: Request, work: Coroutine[Any, Any, T]) 
 
 def _command_json(taken: TakenRun) -> dict[str, object]:
     target, execution = taken.target, taken.run.execution
+    keywords = taken.run.attempt.keywords or Keywords()
     return {
         "id": run_id(taken.run.attempt),
         "execution_id": execution.id,
@@ -269,6 +273,8 @@ def _command_json(taken: TakenRun) -> dict[str, object]:
         "timeout_ms": target.timeout,
         "kill_after_ms": target.kill_after,
         "keep_background": target.keep_background,
+        "failure_keywords": keywords.failure,
+        "success_keywords": keywords.success,
         "heartbeat_ms": HEARTBEAT_INTERVAL,
         "mask": list(taken.secrets.values()),
     }

@@ -23,6 +23,8 @@ _SOURCES = (
     "client/state.py",
     "client/tls.py",
     "domain/__init__.py",
+    "domain/executions/__init__.py",
+    "domain/executions/keyword_matching.py",
     "domain/secrets/__init__.py",
     "domain/secrets/encodings.py",
     "domain/sources/__init__.py",

@@ -1,10 +1,9 @@
 """Success and failure keywords: case-sensitive text that decides whether a run succeeded."""
 
-import json
-from collections.abc import Iterable, Mapping, Sequence
-from functools import lru_cache
+from collections.abc import Iterable, Mapping
 from typing import Any
 
+from tocsin.domain.executions.keyword_matching import encode_keyword, find_keyword
 from tocsin.domain.value import Value
 
 SLOW_SEARCH = 5_000_000
@@ -13,37 +12,10 @@ SLOW_SEARCH = 5_000_000
 The size of a search is the bytes of the text times the number of encoded forms of the keywords.
 """
 
-_STEP = 65_536
-"""How many bytes one ``bytes.find`` searches. It holds the GIL, so other threads wait for it."""
-
-
-@lru_cache(maxsize=4_096)
-def encode_keyword(keyword: str) -> tuple[bytes, ...]:
-    """Return a keyword in UTF-8, and as JSON encoders escape it, with hex digits in either case.
-
-    ASCII stays as it is, since a keyword such as ``"city": "Zürich"`` is already written as JSON.
-    """
-    lower = [char if char.isascii() else json.dumps(char)[1:-1] for char in keyword]
-    upper = [part if len(part) == 1 else part.upper().replace("U", "u") for part in lower]
-    return tuple(dict.fromkeys("".join(parts).encode() for parts in (keyword, lower, upper)))
-
 
 def is_slow_search(keywords: Iterable[str], size: int) -> bool:
     """Whether searching so many bytes could hold up the node. Such a search needs a thread."""
     return sum(len(encode_keyword(keyword)) for keyword in keywords) * size > SLOW_SEARCH
-
-
-def contains(data: bytes, form: bytes) -> bool:
-    """Whether ``data`` contains ``form``. It searches in steps, so that other threads can run."""
-    starts = range(0, len(data), _STEP)
-    return any(data.find(form, start, start + _STEP + len(form)) >= 0 for start in starts)
-
-
-def find_keyword(keywords: Sequence[str], data: bytes) -> str | None:
-    """Return the first of the keywords that UTF-8 text contains."""
-    return next(
-        (key for key in keywords for form in encode_keyword(key) if contains(data, form)), None
-    )
 
 
 def describe_mismatch(searched: str, failure_keyword: str | None) -> str:

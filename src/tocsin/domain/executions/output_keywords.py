@@ -1,7 +1,8 @@
 """Applies a job's keywords and bounds to the output of deferred work and of commands.
 
 Output is searched as it arrives, because only its beginning and end are kept. Each ``source``, a
-runner's name, has a search of its own; deferred work has one source without a name.
+runner's name, has a search of its own; deferred work has one source without a name. A runner
+drops output that comes too fast, so it searches too, and its result says what it has found.
 """
 
 from msgspec.structs import replace
@@ -26,6 +27,21 @@ def search_output(
         scan = scan_chunk(rules.scanned, attempt.scans.get(source, Scan()), data, offset)
         run = update_attempt(run, scans={**attempt.scans, source: scan})
     return run
+
+
+def add_found_keywords(
+    run: DeferredRun, source: str, *, failure: int | None, success: int | None
+) -> DeferredRun:
+    """Add the keywords that a runner has found, by their positions in the attempt's lists."""
+    attempt = run.attempt
+    if attempt.keywords is None:
+        return run
+    search = attempt.searches.get(source, KeywordSearch())
+    if search.failure is None and failure is not None and failure < len(attempt.keywords.failure):
+        search = replace(search, failure=attempt.keywords.failure[failure])
+    if success is not None:
+        search = replace(search, success=True)
+    return update_attempt(run, searches={**attempt.searches, source: search})
 
 
 def check_output(

@@ -4,7 +4,8 @@ from msgspec.structs import replace
 
 from tocsin.domain.alerts.incident import SubjectKind
 from tocsin.domain.duration import format_duration
-from tocsin.domain.executions.keywords import describe_mismatch, find_keyword
+from tocsin.domain.executions.keyword_matching import find_keyword
+from tocsin.domain.executions.keywords import describe_mismatch
 from tocsin.domain.instant import Millis
 from tocsin.domain.monitors.model import Monitor, MonitorSpec, UnmatchedPolicy
 from tocsin.domain.monitors.state import NO_RESULTS, Report, ReportStatus, SkipReason

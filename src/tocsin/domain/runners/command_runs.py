@@ -60,6 +60,9 @@ class CommandResult(Value, frozen=True, kw_only=True):
     during_shutdown: bool = False
     failed_line: int | None = None
     """The line at which ``-e`` stopped a bash script."""
+    failure_keyword_index: int | None = None
+    success_keyword_index: int | None = None
+    """Which of the attempt's keywords the runner has found, also in output that it has dropped."""
 
 
 class RunnerProgress(Value, frozen=True, kw_only=True):

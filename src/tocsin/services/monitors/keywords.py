@@ -6,14 +6,11 @@ place, and numbers at the end. The history then also shows why a report failed.
 
 from functools import partial
 
-from tocsin.domain.executions.keywords import contains, encode_keyword, is_slow_search
+from tocsin.domain.executions.keyword_matching import KeywordFinder
+from tocsin.domain.executions.keywords import is_slow_search
 from tocsin.domain.monitors.model import MonitorSpec
 from tocsin.domain.numbers.scanner import CUT, Reading, Scan, finish_scan, read_numbers, scan_chunk
 from tocsin.pacing import run_aside
-
-GAP = "\n[…]\n".encode()
-"""Marks an omitted part of a body. It has no word or number that a keyword could match."""
-
 
 _TURN = "*keywords"
 """The slow searches of all monitors take turns, because a ping's namespace is not known yet."""
@@ -29,12 +26,7 @@ class KeywordScanner:
             else ()
         )
         self._kinds = kinds
-        self._wanted = [
-            [form for keyword in kind for form in encode_keyword(keyword)] for kind in kinds if kind
-        ]
-        self._longest = max((len(keyword) for kind in self._wanted for keyword in kind), default=0)
-        self._overlap = b""
-        self._found: list[bytes] = []
+        self._finder = KeywordFinder(*kinds)
         rules = spec and spec.number_rules
         self._names = rules.scanned if rules else []
         self._scan = Scan()
@@ -42,32 +34,20 @@ class KeywordScanner:
     @property
     def is_needed(self) -> bool:
         """Whether the monitor has keywords or numbers to search for."""
-        return self._longest > 0 or bool(self._names)
+        return any(self._kinds) or bool(self._names)
 
     async def feed(self, chunk: bytes) -> None:
         """Search the next chunk of the body."""
         if self._names:
             self._scan = scan_chunk(self._names, self._scan, chunk)
         if any(is_slow_search(kind, len(chunk)) for kind in self._kinds):
-            await run_aside(_TURN, partial(self._search, chunk))
+            await run_aside(_TURN, partial(self._finder.feed, chunk))
         else:
-            self._search(chunk)
-
-    def _search(self, chunk: bytes) -> None:
-        if not self._wanted:
-            return
-        text = self._overlap + chunk
-        self._overlap = text[-self._longest :]
-        for kind in self._wanted.copy():
-            if found := next((form for form in kind if contains(text, form)), None):
-                self._found.append(found)
-                self._wanted.remove(kind)
+            self._finder.feed(chunk)
 
     def omitted_keywords(self, *kept: bytes) -> bytes:
         """Return the keywords found outside the ``kept`` parts, each followed by ``GAP``."""
-        return b"".join(
-            keyword + GAP for keyword in self._found if not any(keyword in part for part in kept)
-        )
+        return self._finder.omitted_keywords(*kept)
 
     def restate_numbers(self, kept: bytes, *, is_complete: bool = True) -> bytes:
         """Return the ``kept`` body, with a line for each number that it would give wrongly.

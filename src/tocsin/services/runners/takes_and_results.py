@@ -13,7 +13,7 @@ from tocsin.domain.calls.placeholders import SECRET, Template
 from tocsin.domain.deferred.attempts import DeferredAttempt, DeferredRun, Phase, WorkerResult
 from tocsin.domain.errors import Conflict, StoreUnavailable
 from tocsin.domain.executions.model import ErrorKind, Execution, State
-from tocsin.domain.executions.output_keywords import search_output
+from tocsin.domain.executions.output_keywords import add_found_keywords, search_output
 from tocsin.domain.instant import Millis
 from tocsin.domain.restores.model import HELD
 from tocsin.domain.runners import command_runs
@@ -252,11 +252,13 @@ class CommandRunService:
         masker = await self._deferred.build_masker(found)
         reported = command_runs.result_from_report(found, share, report)
         result = await masker.mask_result(reported, runner.namespace)
-        await self._deferred.update(
-            found.execution.id,
-            found.attempt.number,
-            lambda run, now: command_runs.finish(masker.flush(run), runner.name, result, now),
-        )
+        failure, success = report.failure_keyword_index, report.success_keyword_index
+
+        def decide(run: DeferredRun, now: Millis) -> DeferredRun:
+            run = add_found_keywords(run, runner.name, failure=failure, success=success)
+            return command_runs.finish(masker.flush(run), runner.name, result, now)
+
+        await self._update_run(found, decide)
 
     async def _fail_before_start(
         self, run: DeferredRun, runner: Runner, kind: ErrorKind, error: str

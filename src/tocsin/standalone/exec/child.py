@@ -25,7 +25,7 @@ from tocsin.standalone.exec.messages import print_warning
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
-    from collections.abc import Callable, Sequence
+    from collections.abc import Callable, Iterable, Sequence
 
 MAX_OUTPUT = 100_000
 """How many bytes from the end of the output are kept for the report."""
@@ -67,6 +67,8 @@ class ChildProcess:
         self._errors = bytearray()
         """The part of the output that came from standard error."""
         self._log = LogFile()
+        self.on_output: Callable[[int, bytes], None] | None = None
+        """Gets all output that is relayed, with the number of its stream."""
         self._piped_on: bool | None = None
         self._wake_reader, self._wake_writer = os.pipe()
         os.set_blocking(self._wake_writer, False)
@@ -138,13 +140,21 @@ class ChildProcess:
         """Return the end of the command's output, without stdout if that was redirected alone."""
         if not (self._capture and self._pid):
             return bytes(self._output)
-        relayed = self._errors if self._output and self._is_piped_on() else self._output
-        return (bytes(relayed) + self._log.tail(MAX_OUTPUT))[-MAX_OUTPUT:]
+        relayed = self._output if 1 in self.reported_streams() else self._errors
+        return b"".join([relayed, *self._log.read(MAX_OUTPUT)])[-MAX_OUTPUT:]
+
+    def reported_streams(self) -> tuple[int, ...]:
+        """Return the streams whose relayed output counts. What is piped on is probably data."""
+        return (2,) if self._output and self._is_piped_on() else (1, 2)
+
+    def read_log(self) -> Iterable[bytes]:
+        """Return the chunks of all output that went to a log file, instead of being relayed."""
+        return self._log.read() if self._capture and self._pid else ()
 
     def sees_stdout(self) -> bool:
         """Return whether ``output`` has what the command wrote to its standard output."""
         if any(stream.target == 1 for stream in self._streams):
-            return not (self._output and self._is_piped_on())
+            return 1 in self.reported_streams()
         return self._capture and self._log.has_stdout()
 
     def _is_piped_on(self) -> bool:
@@ -232,6 +242,8 @@ class ChildProcess:
             self._capture_output(stream, stream.transfer(ready))
 
     def _capture_output(self, stream: _OutputRelay, data: bytes) -> None:
+        if self.on_output:
+            self.on_output(stream.target, data)
         for buffer in (self._output, self._errors) if stream.target == 2 else (self._output,):
             buffer.extend(data)
             if len(buffer) > 2 * MAX_OUTPUT:

@@ -1,9 +1,17 @@
 """Checks of where stdout and stderr lead, which decide how a command's output is captured."""
 # ruff: noqa: PTH116, PTH123, PTH208  # pathlib is slow to import
 
+from __future__ import annotations
+
 import os
 import stat
 from contextlib import suppress
+
+TYPE_CHECKING = False
+if TYPE_CHECKING:
+    from collections.abc import Iterable
+
+_CHUNK = 1_048_576
 
 
 def can_relay_output(stream: int) -> bool:
@@ -39,18 +47,31 @@ class LogFile:
         """Return whether standard output goes to this file too."""
         return stat.S_ISREG(os.fstat(2).st_mode) and os.path.sameopenfile(1, 2)
 
-    def tail(self, limit: int) -> bytes:
-        """Return the last ``limit`` bytes written to the log in this run; empty if unreadable."""
+    def read(self, limit: int | None = None) -> Iterable[bytes]:
+        """Return the chunks that this run has written so far, or only their last ``limit`` bytes.
+
+        They are read when they are used. A log that cannot be read has none.
+        """
         with suppress(OSError):
             info = os.fstat(2)
             if stat.S_ISREG(info.st_mode):
                 truncated = info.st_size < self._size_before
-                start = max(0 if truncated else self._size_before, info.st_size - limit)
-                with suppress(OSError):  # shells open it write-only
-                    return os.pread(2, limit, start)
+                start = 0 if truncated else self._size_before
+                if limit is not None:
+                    start = max(start, info.st_size - limit)
+                return _read_log(start, info.st_size)
+        return ()
+
+
+def _read_log(start: int, end: int) -> Iterable[bytes]:
+    with suppress(OSError):
+        for offset in range(start, end, _CHUNK):
+            size = min(_CHUNK, end - offset)
+            try:
+                yield os.pread(2, size, offset)
+            except OSError:  # shells open it write-only
                 with open(_log_path(), "rb") as file:
-                    return os.pread(file.fileno(), limit, start)
-        return b""
+                    yield os.pread(file.fileno(), size, offset)
 
 
 def _log_path() -> bytes:

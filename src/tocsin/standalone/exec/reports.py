@@ -11,6 +11,7 @@ from contextlib import suppress
 
 from tocsin.client.resending import OTHER_KEY, Refusal, Round, Verdict, describe_loss
 from tocsin.client.state import claim_warning
+from tocsin.standalone.exec.keywords import OutputSearch
 from tocsin.standalone.exec.messages import print_warning
 from tocsin.standalone.exec.options import CHECKS
 from tocsin.standalone.exec.send import DeliveryError, ReportClient, format_rfc3339
@@ -65,6 +66,7 @@ class RunReporter:
         """Which options the server did not apply, and why."""
         settings = MonitorSettings(options)
         self._settings = None if options.unknown else settings
+        self.search = OutputSearch(settings.definition)
         self._may_create = bool(options.unknown and settings.definition)
         """Whether to create a missing monitor without settings, so that a failure alerts."""
         self._unchecked: str | None = None
@@ -102,6 +104,7 @@ class RunReporter:
         elif not child.sees_stdout():
             end["output_unseen"] = True
         self._withhold_success(end)
+        self.search.finish(child.reported_streams(), child.read_log())
         self._queue.append((child.ended_at, end))
         self._ended = True
         self._wake_sender()
@@ -118,6 +121,7 @@ class RunReporter:
         try:
             # Files sort by time, and a short command starts and ends in the same millisecond.
             for index, (at, report) in enumerate(unsent):
+                self._restore_keywords(report)
                 self._spool.save(self._monitor, at + index, report)
         except OSError as error:
             return f"{self._monitor}: {reason}; the report cannot be kept: {error}"
@@ -168,8 +172,9 @@ class RunReporter:
     def _deliver(self, report: Report, this_round: Round) -> bool:
         """Send a report; return false if it must be sent again."""
         self._withhold_success(report)  # The response to the start may have come after the end.
+        self._restore_keywords(report)
         try:
-            ignored, warning = self._server.send_report(self._monitor, report)
+            monitor = self._server.send_report(self._monitor, report)
         except DeliveryError as error:
             if error.refusal.is_monitor_missing and self._may_create:
                 self._may_create = False
@@ -182,6 +187,9 @@ class RunReporter:
             elif not error.refusal.is_monitor_missing:  # That only follows from the start's error.
                 self._last_error = error
             return not verdict.keeps_report
+        self.search.learn(monitor)
+        ignored = [str(name) for name in monitor.get("ignored_fields") or ()]
+        warning = str(monitor.get("warning") or "")
         options = self._settings.format_options(ignored) if self._settings else ""
         if warning:
             self._ignored = self._ignored or warning
@@ -193,6 +201,11 @@ class RunReporter:
                 "change the monitor or these options"
             )
         return True
+
+    def _restore_keywords(self, report: Report) -> None:
+        """Complete the output as late as possible, when the server may have named the keywords."""
+        if "message" in report:
+            report["message"] = self.search.restore_keywords(str(report["message"]))
 
     def _withhold_success(self, report: Report) -> None:
         """Turn a success into an unknown result if an option that may check it was not applied."""

@@ -39,8 +39,8 @@ class ReportClient:
         self.namespace = options.get("--namespace") or os.environ.get("TOCSIN_NAMESPACE") or ""
         self._key = options.get("--key")
 
-    def send_report(self, monitor: str, report: Mapping[str, object]) -> tuple[list[str], str]:
-        """Send a report to a monitor; return the fields that the server ignored, and its warning.
+    def send_report(self, monitor: str, report: Mapping[str, object]) -> dict[str, Any]:
+        """Send a report; return the monitor, with any ``ignored_fields`` and ``warning``.
 
         Raises ``DeliveryError``.
         """
@@ -64,7 +64,7 @@ class ReportClient:
             key = saved_key(self.address) or local_bootstrap_key(self.address)
         return key or ""
 
-    def _post(self, monitor: str, report: Mapping[str, object]) -> tuple[list[str], str]:
+    def _post(self, monitor: str, report: Mapping[str, object]) -> dict[str, Any]:
         headers = {"Content-Type": "application/json", "Accept": "application/json"}
         headers |= self._build_auth_headers()
         headers["Tocsin-Host"] = quote(socket.gethostname(), errors="replace")
@@ -82,8 +82,7 @@ class ReportClient:
         # A sign-in page in front of the server may respond with 200 too.
         if document is None or not 200 <= status < 300:
             raise _response_error(self.address, status, document or {})
-        ignored = [str(name) for name in document.get("ignored_fields") or ()]
-        return ignored, str(document.get("warning") or "")
+        return document
 
     def _build_auth_headers(self) -> dict[str, str]:
         headers = {"Tocsin-Namespace": self.namespace} if self.namespace else {}

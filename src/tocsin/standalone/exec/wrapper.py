@@ -7,6 +7,7 @@ in ``cli.exec``.
 - ``options``: the arguments
 - ``child``: the child process, with its output, OS signals and exit status
 - ``reports``: the thread that sends the run's reports
+- ``keywords``: the search of the output that is too long to report
 - ``settings``: the monitor's definition, from the options
 - ``send``: the client of the reports route
 - ``spool``: the disk queue of undelivered reports
@@ -53,8 +54,10 @@ def run(options: ExecOptions) -> int:
         print_warning(f"this run is not reported: {error}")
         child.wait()
         return child.detach()
+    child.on_output = reporter.search.feed
     while not child.wait(HEARTBEAT_INTERVAL):
         reporter.send_heartbeat()
+    child.on_output = None  # What its background processes print later is not the run's.
     succeeded = child.status in {0, *parse_success_codes(options.values.get("--success-codes", ""))}
     reporter.finish(child, succeeded=succeeded)
     child.relay_output_until(

@@ -1,14 +1,16 @@
-"""Secret masking and size-limited buffering of a command's output before it is sent."""
+"""Masking, searching and size-limited buffering of a command's output before it is sent."""
 
 from __future__ import annotations
 
 import os
 import struct
 import threading
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 from contextlib import suppress
 from pathlib import Path
+from typing import Any
 
+from tocsin.domain.executions.keyword_matching import KeywordFinder
 from tocsin.domain.secrets.encodings import encoded_forms
 
 MASK = b"***"
@@ -63,6 +65,27 @@ class Masker:
                 if secret.startswith(data[start:]):
                     cut = start
         return cut
+
+
+class OutputSearch:
+    """Searches for a job's keywords, because the server cannot search output that is dropped."""
+
+    def __init__(self, run: Mapping[str, Any]) -> None:
+        self._lists = {kind: run.get(f"{kind}_keywords") or [] for kind in ("failure", "success")}
+        self._finder = KeywordFinder(*self._lists.values())
+
+    def feed(self, masked: bytes) -> None:
+        """Search the next output. It must be masked, or a job's keywords could guess a secret."""
+        self._finder.feed(masked)
+
+    def describe(self) -> dict[str, int]:
+        """Return the result's fields. They are positions, as keywords may not fit the journal."""
+        return {
+            f"{kind}_keyword_index": keywords.index(keyword)
+            for kind, keywords in self._lists.items()
+            for keyword in self._finder.found
+            if keyword in keywords
+        }
 
 
 class OutputBuffer:

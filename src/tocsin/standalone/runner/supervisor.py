@@ -11,7 +11,7 @@ from tocsin.standalone.runner import clock
 from tocsin.standalone.runner.journal import Entry, Journal, State
 from tocsin.standalone.runner.log import log
 from tocsin.standalone.runner.mail import OutputMail
-from tocsin.standalone.runner.output import Masker, OutputBuffer
+from tocsin.standalone.runner.output import Masker, OutputBuffer, OutputSearch
 from tocsin.standalone.runner.policy import KILL_AFTER, Assignment, NotStarted, Policy
 from tocsin.standalone.runner.processes import (
     Launcher,
@@ -177,10 +177,12 @@ class Supervisor:
             if self._script and spec.script:
                 spec = self._script.write(spec, spec.script, self._journal.directory)
             mail, guard = OutputMail(spec, run["job_name"]), OwnFileGuard(spec)
+            search = OutputSearch(run)
 
             def keep(data: bytes, *, final: bool = False) -> None:
                 guard.feed(data)
                 self._output.append(data := masker.feed(data, final=final))
+                search.feed(data)
                 mail.append(data)
 
             self._tree = tree = ProcessTree(launcher, spec, self._waker, keep)
@@ -197,6 +199,7 @@ class Supervisor:
         reporter = self._start_reporter(run.get("heartbeat_ms", 0) / 1_000 or HEARTBEAT_INTERVAL)
         result = tree.wait(lambda: reporter.cancelled)
         keep(b"", final=True)
+        result |= search.describe()
         self._output.append(mail.send().encode())
         if guard.error and result["stopped"] is None:
             result["error"] = guard.error
