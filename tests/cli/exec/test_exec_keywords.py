@@ -1,5 +1,7 @@
 """``tocsin exec`` finds a monitor's keywords in output that is too long to send."""
 
+import json
+
 import pytest
 
 from tests.cli.exec.test_exec_checks import cron
@@ -48,9 +50,11 @@ def test_keywords_count_in_output_that_is_not_sent(
     assert (monitor["health"], monitor["error"]) == ("down" if error else "up", error)
 
 
-def test_a_keyword_that_is_set_on_the_server_counts_from_the_first_byte(cron, shell):
+@pytest.mark.parametrize("rights", ["--role operator", "--action ping"])
+def test_a_keyword_that_is_set_on_the_server_counts_from_the_first_byte(cron, shell, rights):
     shell.run("monitors", "create", "m", "--every", "1d", "--failure-keyword", "ERROR")
-    assert cron(f"-- sh -c 'echo ERROR; {FILL}'")[1]["error"] == FOUND
+    key = json.loads(shell.run("keys", "create", "host", *rights.split(), "--json"))["key"]
+    assert cron(f"--key {key} -- sh -c 'echo ERROR; {FILL}'")[1]["error"] == FOUND
 
 
 def test_a_kept_report_has_the_keyword_but_not_its_line(cron, tmp_path):

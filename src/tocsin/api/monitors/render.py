@@ -94,7 +94,10 @@ def _entry_json(entry: SourceEntry, spec: MonitorSpec) -> dict[str, Any]:
 
 
 def redacted_monitor_json(record: MonitorWithState, now: Millis) -> dict[str, Any]:
-    """Render a monitor without its definition, errors or runs, for keys without read permission."""
+    """Render a monitor without its definition, errors or runs, for keys without read permission.
+
+    It keeps the failure and success keywords, for which ``tocsin exec`` searches long output.
+    """
     blank = {
         **monitor_spec_to_json(MonitorSpec()),
         "slug": "",
@@ -103,6 +106,7 @@ def redacted_monitor_json(record: MonitorWithState, now: Millis) -> dict[str, An
         "advice": None,
         "runs": [],
     }
+    del blank["failure_keywords"], blank["success_keywords"]
     return monitor_json(record, now, ping_base=None) | blank
 
 
