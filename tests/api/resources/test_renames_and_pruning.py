@@ -78,7 +78,7 @@ async def test_nothing_is_pruned_that_a_job_or_monitor_outside_the_file_uses(api
         calendars=[{"name": "office"}],
         channels=[{"name": name, **WEBHOOK} for name in "ab"],
     )
-    schedule = YEARLY | {"calendar": "office"}
+    schedule = YEARLY | {"calendar": "office", "when_closed": "skip"}
     await api.create(name="load", schedule=schedule, pool="db")
     monitor = {"name": "backup", "schedule": schedule, "channels": ["a", "b"]}
     await api.ask("POST", f"{API}/monitors", status=201, json=monitor)

@@ -135,7 +135,7 @@ async def test_a_retry_or_repair_covers_only_the_hosts_that_have_not_succeeded(
     assert (await quick.api.get("/api/v1/undone"))["total"] == 0
     newest = (await quick.api.get(EXECUTIONS, job="export"))["items"][0]
     assert (newest["state"], newest["done_runners"]) == ("succeeded", ["a", "b"])
-    await quick.api.ask("POST", f"{EXECUTIONS}/{newest['id']}/retry", status=202)
+    await quick.api.ask("POST", f"{EXECUTIONS}/{newest['id']}/retry?repeat=true", status=202)
     assert await work(quick, hosts) == "abc", "a user has asked to repeat a success"
 
 

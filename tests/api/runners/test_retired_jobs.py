@@ -31,7 +31,7 @@ async def test_a_returning_command_gets_its_job_back_with_pause_and_waiting_run(
     await send(runner)
     retired = await lab.api.get(BACKUP)
     assert (retired["status"], retired["next_fire_at"]) == ("retired", None)
-    assert "restore its command there, or delete the job" in retired["warning"]
+    assert "put it back there, or delete the job" in retired["warning"]
     assert (await names(lab), await names(lab, status="retired")) == ([], ["db-1.backup"])
     assert (await lab.api.get("/api/v1/stats"))["jobs"]["retired"] == 1
     for action in "trigger", "pause", "resume", "skip", "cancel":

@@ -29,7 +29,7 @@ async def test_with_apschedulers_defaults_a_function_neither_repeats_nor_overlap
         jobs, executions = node.client.jobs, node.client.executions
         first = await jobs.trigger("mail")
         await asyncio.wait_for(started.wait(), 60)
-        second = await executions.wait((await jobs.trigger("mail")).id, timeout=60)
+        second = await executions.wait((await jobs.trigger("mail", repeat=True)).id, timeout=60)
         release.set()
         first = await executions.wait(first.id, timeout=60)
         assert (first.state, len(first.attempts), second.state) == ("failed", 1, "skipped")

@@ -9,6 +9,8 @@ import pytest
 from tests.support.schedule.library_times import kubernetes_millis
 from tocsin.cli.watch.kubernetes.objects import translate_schedule
 from tocsin.domain.instant import DAY, parse_instant
+from tocsin.domain.monitors.due_times import next_due_time
+from tocsin.domain.monitors.model import MonitorSpec
 from tocsin.domain.schedule import parse_schedule
 
 START, END = parse_instant("2027-01-01T00:00:00Z"), parse_instant("2028-01-01T00:00:00Z")
@@ -41,7 +43,7 @@ def test_every_expected_run_is_one_that_kubernetes_starts(tmp_path):
     for (expression, zone), started in zip(cases, reference, strict=True):
         schedule = parse_schedule(translate_schedule(expression, zone), now=START)
         expected, due = set(), START
-        while (due := schedule.next_after(due)) < END:
+        while (due := next_due_time(MonitorSpec(schedule=schedule), due)) < END:
             expected.add(due)
         invented += [(expression, zone, at) for at in expected - started]
         # Kubernetes runs a repeated time twice. An additional run causes no alert.
@@ -58,4 +60,6 @@ def test_every_expected_run_is_one_that_kubernetes_starts(tmp_path):
 def test_a_time_that_a_clock_change_skips_is_not_due():
     before = parse_instant("2027-03-27T12:00:00Z")
     schedule = parse_schedule(translate_schedule("30 2 * * *", "Europe/Berlin"), now=before)
-    assert schedule.next_after(before) == parse_instant("2027-03-29T02:30:00+02:00")
+    assert next_due_time(MonitorSpec(schedule=schedule), before) == parse_instant(
+        "2027-03-29T02:30:00+02:00"
+    )

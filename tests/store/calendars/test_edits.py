@@ -16,7 +16,12 @@ from tocsin.store.sql.dependencies import store as dependencies
 
 BERLIN = ZoneInfo("Europe/Berlin")
 CALENDAR = "/api/v1/calendars/office"
-PAYDAY = {"cron": "0 7 25 * *", "timezone": "Europe/Berlin", "calendar": "office"}
+PAYDAY = {
+    "cron": "0 7 25 * *",
+    "timezone": "Europe/Berlin",
+    "calendar": "office",
+    "when_closed": "skip",
+}
 DAILY = PAYDAY | {"cron": "0 7 * * *"}
 MONITOR = "/api/v1/monitors/feed"
 

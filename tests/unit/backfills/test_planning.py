@@ -102,9 +102,9 @@ async def test_a_repair_ignores_what_is_settled_or_cannot_end_yet(store, fields,
 
 @pytest.mark.parametrize(
     ("key", "accepts", "runs"),
-    [(CUSTOM, True, True), (CUSTOM, False, False), (REGULAR, False, True)],
+    [(CUSTOM, True, True), (CUSTOM, False, False), (REGULAR, False, False)],
 )
-async def test_only_a_custom_period_needs_its_parameters_accepted(store, key, accepts, runs):
+async def test_a_period_needs_its_parameters_accepted(store, key, accepts, runs):
     failed = period(key=key, runs=[triggered(LOAD, state=State.FAILED)])
     assert bool((await repair(store, [LOAD], failed, accepts)).steps) is runs
 

@@ -147,7 +147,7 @@ DATED_RUN = triggered("pending", NOW, original_fire_time=T, extra=False)
         (job(DAILY, ran("failed"), **SINCE), PLAIN, []),
         (job(ON_DEMAND, ran("failed"), **EVERY), PLAIN, []),
         (job(DAILY, **EVERY), PLAIN, []),
-        (job(build.at(TWELVE), **LATEST), PLAIN, []),
+        (job(build.at(TWELVE), **LATEST), PLAIN, ["runs again at"]),
         (job(build.at(TWELVE)), PLAIN, [f"the job runs again at {NOON}"]),
         (job(build.at(TWELVE), **STRICT), PLAIN, [f"will not run at {NOON} by itself"]),
         (job(ONCE, ran("failed"), **EVERY), PLAIN, [UNCOUNTED]),

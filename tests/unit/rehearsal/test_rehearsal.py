@@ -52,8 +52,8 @@ def test_a_fire_that_the_clocks_skip_moves_to_the_change() -> None:
     ]
 
 
-def test_six_fields_follow_the_clock_where_it_skips_and_repeats() -> None:
-    found = said(None, cron("0 30 2 * * *", BERLIN))
+def test_a_step_of_hours_follows_the_clock_where_it_skips_and_repeats() -> None:
+    found = said(None, cron("30 */2 * * *", BERLIN))
     assert found[1:] == [
         "billing does not run at 02:30 on 28 March, when the clocks go forward (Europe/Berlin)",
         "billing runs twice at 02:30 on 31 October, when the clocks go back (Europe/Berlin)",

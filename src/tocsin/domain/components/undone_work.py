@@ -52,10 +52,11 @@ def dropped_work_problem(job: Job, periods: Sequence[Period], now: Millis) -> Pr
 def _format_repair(job: Job, periods: Sequence[Period]) -> str:
     """Return the command that repairs periods. A plain repair takes only those that have failed."""
     if all(period.key.is_regular and period.is_repaired_by_range for period in periods):
-        times = sorted(period.key.time for period in periods)
-        selection = (
-            f"{job.name} --period {_format_time(job, times[0])}..{_format_time(job, times[-1])}"
-        )
+        times = [period.key.time for period in periods]
+        bounds = [_format_time(job, time) for time in (min(times), max(times))]
+        if (job.spec.schedule.shortest_gap() or DAY) >= DAY:
+            bounds = [bound.partition("T")[0] for bound in bounds]
+        selection = f"{job.name} --period {'..'.join(bounds)}"
     elif len(periods) == 1:
         key = periods[0].key
         selection = (

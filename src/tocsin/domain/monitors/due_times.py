@@ -1,5 +1,7 @@
 """Due times and deadlines of monitors."""
 
+from datetime import UTC
+
 from msgspec.structs import replace
 
 from tocsin.domain.alerts.incident import AlertType
@@ -15,7 +17,7 @@ from tocsin.domain.monitors.state import MonitorState, Overdue, ReplacedSchedule
 from tocsin.domain.schedule import Schedule
 from tocsin.domain.schedule.parsing import schedule_from_json
 from tocsin.domain.schedule.previous_time import newest_at_or_before
-from tocsin.domain.schedule.zones import zone_offsets
+from tocsin.domain.schedule.zones import to_local_datetime, zone_offsets
 
 INTERVAL_DIVISOR = 10
 """By default, ``grace`` and ``early`` are a tenth of the time between runs, within bounds."""
@@ -38,7 +40,22 @@ def next_due_time(spec: MonitorSpec, since: Millis) -> Millis | None:
         return None
     if schedule.interval:
         return _none_if_past_end(schedule, max(since, schedule.starts_at or 0) + schedule.interval)
-    return schedule.next_after(since)
+    return _next_expected(schedule, since)
+
+
+def _next_expected(schedule: Schedule, since: Millis) -> Millis | None:
+    """Return a schedule's next time, unless it has six cron fields and the clocks skip that time.
+
+    Tocsin runs such a job when the clocks change. Other schedulers with six fields, and Kubernetes,
+    leave the run out, so a monitor does not expect it.
+    """
+    due = schedule.next_after(since)
+    if due is None or len((schedule.expression or "").split()) != 6:
+        return due
+    local = to_local_datetime(due, schedule.timezone).replace(tzinfo=UTC)
+    shown = round(local.timestamp()) * SECOND
+    is_skipped = not schedule.kind.fire_times("UTC").count(shown, shown + 1)
+    return schedule.next_after(due) if is_skipped else due
 
 
 def due_after_report(spec: MonitorSpec, reported_at: Millis) -> Millis | None:
@@ -53,7 +70,7 @@ def due_after_report(spec: MonitorSpec, reported_at: Millis) -> Millis | None:
     if spec.early is None and reported_at < due - MAX_EARLY:
         # No schedule accepts a report this early, so skip the slow computation of the exact bound.
         return due
-    return schedule.next_after(due) if reported_at >= earliest_report_time(spec, due) else due
+    return _next_expected(schedule, due) if reported_at >= earliest_report_time(spec, due) else due
 
 
 def expect_from(spec: MonitorSpec, state: MonitorState, since: Millis) -> MonitorState:
@@ -109,7 +126,7 @@ def due_not_before(spec: MonitorSpec, due: Millis | None, earliest: Millis) -> M
         return due
     if spec.schedule.interval:
         return _none_if_past_end(spec.schedule, earliest)
-    return spec.schedule.next_after(earliest - 1)
+    return _next_expected(spec.schedule, earliest - 1)
 
 
 def first_due_not_yet_missed(spec: MonitorSpec, state: MonitorState) -> Millis | None:

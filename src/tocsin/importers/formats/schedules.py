@@ -46,7 +46,7 @@ def convert_go_cron(expression: str, timezone: str) -> dict[str, str]:
         text = "* * * * *"
     fields = ["*" if field == "?" else field for field in text.split()]
     if len(fields) == 6 and fields[0] == "0":
-        del fields[0]  # With five fields, a clock change does not skip the fire.
+        del fields[0]
     if len(fields) > 4:
         days, weekdays = (
             "*" if {"*", "*/1"} & set(field.split(",")) else field for field in fields[-3::2]

@@ -135,7 +135,7 @@ def translate_schedule(expression: str, timezone: str) -> dict[str, str]:
     """Return a schedule that expects only runs which Kubernetes starts."""
     schedule = convert_go_cron(expression, timezone)
     if "cron" in schedule and schedule["timezone"] not in {"UTC", "Etc/UTC"}:
-        # With seconds, a time that a clock change skips is not due, as in Kubernetes.
+        # With seconds, a monitor expects no run at a time that the clocks skip, as in Kubernetes.
         schedule["cron"] = f"0 {MACROS.get(schedule['cron'], schedule['cron'])}"
     return schedule
 
