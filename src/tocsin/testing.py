@@ -33,6 +33,7 @@ __all__ = ["sign", "temporary_server"]
 _START_TIMEOUT = 90.0
 _ADDRESS = re.compile(r"http://127\.0\.0\.1:\d+")
 _SETTINGS = {
+    "backup_dir": "off",
     "rate_limit": "off",
     # A job with a production URL must not reach production from a test.
     "egress_allow": "127.0.0.0/8,::1",

@@ -13,7 +13,7 @@ from tocsin.domain.alerts.incident import (
     SubjectKind,
 )
 from tocsin.domain.components.problem import DISK_FULL
-from tocsin.domain.errors import StoreCorrupt, StoreError, StoreFull, StoreLocked
+from tocsin.domain.errors import StoreCorrupt, StoreError, StoreFull, StoreLocked, StoreLost
 from tocsin.domain.instant import SECOND, Millis
 from tocsin.engine.clock import Clock
 from tocsin.engine.loop import MaintenanceTask
@@ -29,7 +29,13 @@ _CAUSES: dict[type[Exception], str] = {
     StoreFull: DISK_FULL,
     StoreLocked: "Another program has locked the database",
     StoreCorrupt: "The database is corrupt",
+    StoreLost: "A file of the database was deleted or replaced",
 }
+_AFTER_FAILURE = "Look for store.failed in the node's log."
+_AFTER_LOSS = (
+    "Before you stop the node, look for store.lost in its log. That says where it has saved the "
+    "data, and how to go on."
+)
 
 
 class _Store(DocumentStore, MaintenanceStore, Protocol): ...
@@ -39,6 +45,7 @@ class OutageReporter:
     """Notifies the default channels when this node's database has failed for ``after`` ms.
 
     ``failing`` returns what the failure means for this node, as a sentence; empty if all is well.
+    With ``has_files``, the database is a local file, whose loss is reported at once.
     """
 
     def __init__(
@@ -53,6 +60,7 @@ class OutageReporter:
         node_name: str,
         timezone: str,
         replicated: bool,
+        has_files: bool = False,
     ) -> None:
         self._store = store
         self._clock = clock
@@ -68,6 +76,7 @@ class OutageReporter:
         self._after = after / SECOND
         self._node_name = node_name
         self._database = "The majority of the cluster" if replicated else "The database"
+        self._has_files = has_files
         self._version = 0
         self._loaded_version: int | None = None
         self._failing_since: float | None = None
@@ -108,7 +117,7 @@ class OutageReporter:
             if self._failing_since is None:
                 self._failing_since = monotonic
             lasted = monotonic - self._failing_since
-            if lasted >= self._after and not self._reported:
+            if not self._reported and (lasted >= self._after or await self._is_lost()):
                 error = f"{await self._diagnose_outage()}. {consequence}"
                 self._open_incidents(error, now - round(lasted * SECOND), now)
         elif monotonic - self._failed_at >= self._after / 4:
@@ -118,6 +127,10 @@ class OutageReporter:
                 self._alerts.close(now - round((monotonic - self._failed_at) * SECOND))
                 self._reported = False
         await self._alerts.send_due()
+
+    async def _is_lost(self) -> bool:
+        """Whether the database's files are gone, which no waiting will mend."""
+        return self._has_files and await self._diagnose_outage() == _CAUSES[StoreLost]
 
     async def _diagnose_outage(self) -> str:
         if self._is_disk_full():
@@ -139,7 +152,7 @@ class OutageReporter:
             since=since,
             last_at=now,
             error=error,
-            hint="Look for store.failed in the node's log.",
+            hint=_AFTER_LOSS if error.startswith(_CAUSES[StoreLost]) else _AFTER_FAILURE,
         )
         self._alerts.open(subject, uuid4())
         self._reported = True

@@ -5,14 +5,17 @@ from uuid import NAMESPACE_URL, uuid5
 from tocsin.channels.direct_alerts import DirectAlerts
 from tocsin.domain.alerts.incident import AlertType, Subject, SubjectKind
 from tocsin.domain.instant import DAY, HOUR, Millis
-from tocsin.domain.restores.model import Restore
+from tocsin.domain.restores.model import Restore, RestoreKind
 
 FIRST_AFTER: Millis = HOUR
 REPEAT_AFTER: Millis = DAY
 
 
 class HoldReminders:
-    """Alerts an hour after the restore and then daily, and sends a recovery after the release."""
+    """Alerts an hour after the restore and then daily, and sends a recovery after the release.
+
+    Whoever has put a backup in place by hand may not know that it is held, and is told at once.
+    """
 
     def __init__(self, alerts: DirectAlerts) -> None:
         self.alerts = alerts
@@ -21,7 +24,7 @@ class HoldReminders:
 
     async def remind(self, restore: Restore, now: Millis) -> None:
         """Send the reminder that is due, if any."""
-        first = restore.restored_at + FIRST_AFTER
+        first = restore.restored_at + (0 if restore.kind is RestoreKind.BY_HAND else FIRST_AFTER)
         due = now - (now - first) % REPEAT_AFTER
         if due >= first and due != self._sent_for:
             await self.alerts.load_channels()
@@ -47,7 +50,7 @@ def _describe(restore: Restore, due: Millis) -> Subject:
         trouble=AlertType.UNAVAILABLE,
         since=restore.restored_at,
         last_at=due,
-        error=f"Tocsin is still held after the restore of {restore.describe_backup()}. "
+        error=f"Tocsin is held after the restore of {restore.describe_backup()}. "
         "It runs no jobs, and sends no other alerts.",
         hint=f"This needs an admin of all namespaces. {restore.remedy}",
     )

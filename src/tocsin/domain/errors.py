@@ -137,6 +137,10 @@ class StoreLocked(StoreUnavailable):
     """Another program has the database locked; nothing was changed."""
 
 
+class StoreLost(StoreUnavailable):
+    """A file of the open database was deleted or replaced; nothing was changed."""
+
+
 NO_LEADER = "the cluster has no leader; a majority of the nodes must run and reach each other"
 
 

@@ -2,7 +2,6 @@
 
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from functools import partial
-from pathlib import Path
 from typing import TypeAlias
 from urllib.parse import urlsplit
 
@@ -18,8 +17,8 @@ from tocsin.engine.maintenance.components import NodeCheck, StoredCheck
 from tocsin.node.certificates import CertificateFiles, check_stored_certificates
 from tocsin.node.checks.registry import list_checks
 from tocsin.node.checks.repeater import CheckRepeater
-from tocsin.node.daily_backup import DailyBackup
-from tocsin.node.databases import database_kind, sqlite_path
+from tocsin.node.daily_backup import DailyBackup, find_backup_folder
+from tocsin.node.databases import database_kind
 from tocsin.node.outbound import OutboundComponents
 from tocsin.node.saturation import SaturationCheck
 from tocsin.node.settings import Settings
@@ -37,7 +36,7 @@ from tocsin.services.jobs.namespace_limits import LimitCache
 from tocsin.services.monitors.problems import check_monitor_problems
 from tocsin.services.numbers.problems import check_numbers
 from tocsin.services.periods.problems import check_undone_work
-from tocsin.services.restores.problems import check_restore
+from tocsin.services.restores.problems import check_migration_backup
 from tocsin.services.runners.problems import find_runner_problems
 from tocsin.services.secrets.external import ExternalSecrets, SecretKey
 from tocsin.services.sources.service import find_source_problems
@@ -66,8 +65,8 @@ def list_background_checks(
     checks: list[BackgroundCheck] = [
         CheckRepeater(check) for check in list_checks(settings, now, store, out)
     ]
-    if settings.backup_dir and (path := sqlite_path(settings.database)):
-        checks.append(DailyBackup(path, Path(settings.backup_dir), store))
+    if backups := find_backup_folder(settings):
+        checks.append(DailyBackup(backups, store))
     return checks
 
 
@@ -91,7 +90,7 @@ def list_stored_checks(
         partial(check_backfills, store),
         partial(check_hooks, store),
         partial(check_undone_work, store),
-        partial(check_restore, store),
+        partial(check_migration_backup, store),
         partial(check_left_credentials, store),
         partial(_check_batches, store),
         MisfireCheck(store),

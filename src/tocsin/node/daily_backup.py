@@ -8,11 +8,14 @@ from pathlib import Path
 import structlog
 
 from tocsin.domain.components.problem import BACKUP_FAILING, Problem
+from tocsin.domain.doctor_findings import CheckResult, Finding
 from tocsin.domain.errors import TocsinError
 from tocsin.domain.instant import DAY, MINUTE, SECOND, Millis
 from tocsin.engine.loop import MaintenanceTask
+from tocsin.node.databases import sqlite_path
+from tocsin.node.settings import Settings
 from tocsin.node.watchdog_reasons import WatchdogStore, is_empty
-from tocsin.store.sqlite.automatic_backups import BackupFolder
+from tocsin.store.sqlite.automatic_backups import BackupFolder, BackupsBeside
 
 log = structlog.stdlib.get_logger("tocsin.store")
 
@@ -22,11 +25,36 @@ MAX_AGE: Millis = DAY - CHECK_INTERVAL // 2
 """Slightly under a day, so that the backups do not come a little later each day."""
 
 
+def find_backup_folder(settings: Settings) -> BackupFolder | None:
+    """Return where a node keeps its daily backups, if it makes any."""
+    path = sqlite_path(settings.database)
+    if path is None or settings.backup_dir == "off":
+        return None
+    if settings.backup_dir:
+        return BackupFolder(path, Path(settings.backup_dir))
+    return None if settings.demo else BackupsBeside(path)
+
+
+def check_backups(settings: Settings) -> CheckResult:
+    """Name the newest daily backup, or say why there is none."""
+    if (path := sqlite_path(settings.database)) is None:
+        return CheckResult(skipped=True, detail="back up PostgreSQL with pg_dump")
+    if (backups := find_backup_folder(settings)) is None:
+        return CheckResult(skipped=True, detail="this node makes none; see TOCSIN_BACKUP_DIR")
+    if Path(path).exists() and (shortage := backups.find_shortage()):
+        problem = f"no daily backup is made, because {shortage}"
+        remedy = "make room, or set TOCSIN_BACKUP_DIR to a directory on another disk, or to off"
+        return CheckResult(findings=[Finding(code="no_backup", problem=problem, remedy=remedy)])
+    if newest := max(backups.list_backups(), default=None):
+        return CheckResult(detail=f"the newest is {newest}")
+    return CheckResult(skipped=True, detail="none yet; they begin with the first job or monitor")
+
+
 class DailyBackup:
     """Makes a backup whenever the directory has none of the last day."""
 
-    def __init__(self, database: str, folder: Path, store: WatchdogStore) -> None:
-        self._backups = BackupFolder(database, folder)
+    def __init__(self, backups: BackupFolder, store: WatchdogStore) -> None:
+        self._backups = backups
         self._store = store
         self._problems: list[Problem] = []
         self._error_type: type | None = None
@@ -58,7 +86,13 @@ class DailyBackup:
             self._error_type, self._problems = None, []
 
     async def _is_due(self, now: Millis) -> bool:
-        if await asyncio.to_thread(self._backups.has_backup_within, MAX_AGE, now):
+        backups = self._backups
+
+        def is_wanted() -> bool:
+            backups.make_room()
+            return not (backups.has_backup_within(MAX_AGE, now) or backups.find_shortage())
+
+        if not await asyncio.to_thread(is_wanted):
             return False
         # A backup of an empty database would displace a good one, or delay the first useful one.
         return not await is_empty(self._store, now)
@@ -85,7 +119,7 @@ class DailyBackup:
         return BACKUP_FAILING.problem(
             "daily",
             cause=f"The backup to {self._backups.folder} failed: {reason or error}",
-            remedy="Check that the node can create and write TOCSIN_BACKUP_DIR and that it has "
-            "room, and run `tocsin doctor`. The node tries again every 10 minutes, and keeps the "
-            "earlier backups.",
+            remedy="Check that the node can create and write that directory and that it has room, "
+            "or set another in TOCSIN_BACKUP_DIR. The node tries again every 10 minutes, and keeps "
+            "the earlier backups.",
         )

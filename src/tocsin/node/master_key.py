@@ -1,9 +1,12 @@
 """Loading master keys, and checking that they belong to the database."""
 
 import os
+import shlex
 from collections.abc import Callable
+from contextlib import suppress
 from dataclasses import dataclass
 from functools import partial
+from hashlib import blake2b
 from pathlib import Path
 from typing import Protocol
 
@@ -20,6 +23,7 @@ from tocsin.services.secrets.master_key_encryption import Cipher, new_key, parse
 from tocsin.store.port import DocumentStore, SecretStore
 from tocsin.store.port.documents import DocumentKind
 from tocsin.store.port.people import PeopleStore
+from tocsin.store.sqlite.open_files import list_rescue_folders
 
 log = structlog.stdlib.get_logger("tocsin.secrets")
 
@@ -75,6 +79,38 @@ async def check_key_in_use(
         "channels again and run `tocsin signing rotate`"
     )
     return CheckResult(findings=[Finding(code="master_key", problem=problem, remedy=remedy)])
+
+
+def check_key_file(settings: Settings, cipher: Cipher | None) -> CheckResult:
+    """Report it if the key's file no longer has the key that a node has loaded.
+
+    The next start would lose all secrets. So the key of the default file is saved under another
+    name. One that an operator supplies is never written to a disk.
+    """
+    default = find_key_file(settings)
+    if cipher is None or not (file := default or settings.secret_key_file):
+        return CheckResult()
+    with suppress(StoreError):
+        if _read_key_file(Path(file)).can_decrypt(cipher.encrypt("", "probe"), "probe"):
+            return CheckResult()
+    remedy = "put the file back from your copy before the node stops, or the secrets are lost"
+    if default and (saved := _save_key(default, cipher)):
+        move = shlex.join(["mv", str(saved), str(default)])
+        remedy = f"the node has saved the key from its memory; keep it with `{move}`"
+    problem = f"the file {file} no longer has the master key, which the next start needs"
+    return CheckResult(findings=[Finding(code="master_key_lost", problem=problem, remedy=remedy)])
+
+
+def _save_key(lost: Path, cipher: Cipher) -> Path | None:
+    keys = cipher.format_keys()
+    # The name differs for each key, so that one from an earlier loss is not taken for this one.
+    name = f"{lost.name}.saved-{blake2b(keys.encode(), digest_size=4).hexdigest()}"
+    for folder in list_rescue_folders(lost):
+        with suppress(OSError):
+            if not (saved := folder / name).exists() and _create_key_file(saved, keys):
+                log.error("secrets.key_lost", file=str(lost), saved_as=str(saved))
+            return saved
+    return None
 
 
 async def _check_cipher(
@@ -169,8 +205,8 @@ def _parse_cipher(text: str, field: str) -> Cipher:
 
 def _cipher_from_file(path: Path) -> Cipher:
     try:
-        if not path.exists():
-            _create_key_file(path)
+        if not path.exists() and _create_key_file(path, f"{new_key()}\n"):
+            log.info("secrets.key_made", file=str(path))
         if path.stat().st_mode & 0o077:
             log.warning("secrets.key_is_readable", file=str(path), remedy=f"chmod 600 {path}")
     except OSError as error:
@@ -193,19 +229,20 @@ def _key_file_error(path: Path, error: Exception) -> StoreError:
     )
 
 
-def _create_key_file(path: Path) -> None:
-    """Create the master key file atomically, unless another process has just created it."""
+def _create_key_file(path: Path, keys: str) -> bool:
+    """Create a key file atomically; return ``False`` if another process has just created it."""
     draft = path.with_name(f"{path.name}.{os.getpid()}")
-    descriptor = os.open(draft, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600)
+    draft.unlink(missing_ok=True)
+    descriptor = os.open(draft, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600)
     try:
         with os.fdopen(descriptor, "w") as file:
-            file.write(f"{_HEAD}{new_key()}\n")
+            file.write(_HEAD + keys)
             file.flush()
             os.fsync(file.fileno())
         try:
             os.link(draft, path)
         except FileExistsError:
-            return
-        log.info("secrets.key_made", file=str(path))
+            return False
+        return True
     finally:
         draft.unlink(missing_ok=True)

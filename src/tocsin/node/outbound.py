@@ -27,6 +27,7 @@ from tocsin.engine.clock import Clock
 from tocsin.engine.lease import Lease
 from tocsin.engine.loop import MaintenanceTask
 from tocsin.engine.reserve import RESERVE
+from tocsin.node.databases import sqlite_path
 from tocsin.node.embedding import Embedding
 from tocsin.node.external_secrets import make_external_secrets
 from tocsin.node.listening import link_base
@@ -172,6 +173,7 @@ class OutboundComponents:
                 node_name=settings.node_name,
                 timezone=settings.alert_timezone,
                 replicated=settings.replicated,
+                has_files=sqlite_path(settings.database) is not None and not settings.replicated,
             ).maintenance_tasks()
         tasks += (
             MaintenanceTask(

@@ -97,8 +97,8 @@ class Settings(BaseSettings, SsoSettings, ExternalSecretSettings, RunnerSettings
         None,
         min_length=1,
         description="A directory in which a node on SQLite makes a verified backup every day, and "
-        "keeps the last seven. You get an alert if a backup fails. In a replicated cluster, each "
-        "node backs up its own copy.",
+        "keeps the last seven. By default, `tocsin serve` keeps two beside the database while "
+        "there is room. `off` makes none. Each node of a replicated cluster backs up its own copy.",
     )
     redis: Annotated[str | None, AfterValidator(checks.validate_redis_url)] = Field(
         None,
@@ -732,7 +732,7 @@ class Settings(BaseSettings, SsoSettings, ExternalSecretSettings, RunnerSettings
             raise ValueError(
                 "poll_interval must be at most half of claim_horizon, or runs are claimed late"
             )
-        if self.backup_dir and self.database.startswith("postgres"):
+        if self.backup_dir not in {None, "off"} and self.database.startswith("postgres"):
             raise ValueError("backup_dir is only for SQLite; back up PostgreSQL with pg_dump")
         if self.metrics_port == self.port and self.metrics_host in {None, self.host}:
             raise ValueError("metrics_port must differ from the port of the API")

@@ -23,6 +23,7 @@ from tocsin.engine.maintenance.clock_sync import create_store_clock
 from tocsin.node import databases
 from tocsin.node.assembly import NodeParts
 from tocsin.node.listening import listen, listener_url
+from tocsin.node.lost_database import require_database_in_place
 from tocsin.node.master_key import require_master_key
 from tocsin.node.node import Node
 from tocsin.node.processes.launch import child_command
@@ -61,6 +62,8 @@ def run(settings: Settings) -> int:
         process=None if alone else settings.node_name,
     )
     try:
+        if role is None:
+            require_database_in_place(settings)
         if role is None and not alone:
             return asyncio.run(_supervise(settings, notify_ready))
         sys.setswitchinterval(SWITCH_INTERVAL)
@@ -79,6 +82,7 @@ def run(settings: Settings) -> int:
 
 def migrate(settings: Settings, report: FindingReporter) -> None:
     """Migrate the database schema; raises ``StoreError`` on failure."""
+    require_database_in_place(settings)
     databases.migrate(settings.database, report)
 
 

@@ -8,6 +8,8 @@ from types import SimpleNamespace
 import pytest
 
 from tests.integration.released.databases import restored
+from tests.integration.released.releases import MASTER_KEY
+from tests.support.processes.process import Tocsin, wait_until
 from tocsin.node import databases
 from tocsin.store.sqlite import automatic_backups
 
@@ -50,6 +52,23 @@ def test_without_room_the_migration_goes_on_and_says_so(tmp_path, backup, monkey
     url = restored("sqlite", "0037", tmp_path)
     monkeypatch.setattr(automatic_backups.shutil, "disk_usage", lambda _: SimpleNamespace(free=1))
     assert (migrate(url), backup.exists()) == (["no_backup"], False)
+
+
+@pytest.mark.slow
+def test_a_node_opens_a_warning_about_the_missing_backup(tmp_path, backup):
+    restored("sqlite", "0045", tmp_path)
+    backup.mkdir()  # The backup cannot take this name.
+    with closing(
+        Tocsin(tmp_path, env={"TOCSIN_SECRET_KEY": MASTER_KEY, "TOCSIN_AUTH": "off"})
+    ) as node:
+        node.start()
+
+        def find_warning():
+            problems = node.get("/alerting")["problems"]
+            return [problem for problem in problems if problem["kind"] == "backup_skipped"]
+
+        (warning,) = wait_until(find_warning, "the warning opens")
+    assert warning["cause"].startswith("No backup was made before the migration")
 
 
 def test_a_new_database_gets_none(tmp_path, backup):

@@ -200,23 +200,24 @@ async def test_more_times_than_the_list_holds_are_counted(site):
 
 
 @story
-async def test_a_backup_that_is_put_in_place_by_hand_protects_only_never_repeat_jobs(site):
+async def test_a_backup_that_is_put_in_place_by_hand_is_held_and_alerts_at_once(site):
     await site.add_channel()
     await site.add_job("pay", NIGHTLY, **ONCE)
     await site.add_job("import", NIGHTLY, **TRACKED)
     await site.visit("01-12T01:00")
     await site.restore("01-13T12:00", "by_hand")
-    await asyncio.sleep(3 * STEP)
-    assert not (await site.require("GET", "/restore"))["held"]
-    assert (site.called(), await site.checks("pay")) == (["import"], [13])
+    assert (await site.require("GET", "/restore"))["held"]
+    assert [message["type"] for message in site.messages] == ["incident.opened"]
+    assert "Tocsin is held" in str(site.messages)
 
-    await site.visit("01-14T01:00", "01-15T01:00")
-    await site.world.kill()
-    await site.world.restart()
-    assert site.days("pay") == [14, 15]
-    about_restore = [m for m in site.messages if "database_restored" in str(m)]
-    assert sum(message["type"] == "incident.opened" for message in about_restore) == 1
-    assert not [name for name in await site.down() if name.startswith("database/")]
+    await site.release()
+    assert (site.called(), await site.checks("pay"), await site.checks("import")) == (
+        [],
+        [13],
+        [13],
+    )
+    await site.visit("01-14T01:00")
+    assert site.days("pay") == site.days("import") == [14]
 
 
 @pytest.mark.parametrize("store", ON_STORES)

@@ -56,7 +56,7 @@ SLOW_POLLING = {
 
 @cache
 def _settings(name, **polling):
-    defaults = {"auth": "off", "secret_key": "ab" * 32}
+    defaults = {"auth": "off", "secret_key": "ab" * 32, "backup_dir": "off"}
     return Settings(node_name=name, rate_limit="off", **defaults | polling)
 
 

@@ -307,8 +307,8 @@ DELIVERIES_UNATTRIBUTED = _register(
 SSO_RULE_REFUSED = _register(
     "sso_rule_refused", "sso", "Single sign-on rule not in force: {}", critical=True
 )
-DATABASE_RESTORED = _register(
-    "database_restored", "database", "Tocsin restored from a backup", critical=False
+BACKUP_SKIPPED = _register(
+    "backup_skipped", "backup", "Tocsin upgraded without a backup", critical=False
 )
 CREDENTIALS_LEFT = _register(
     "credentials_left", "person", "Credentials still known to {}", critical=False
@@ -395,6 +395,9 @@ VACUUM_BLOCKED = _register(
 )
 MASTER_KEY_MISSING = _register(
     "master_key_missing", "key", "Master key missing on a Tocsin node", critical=True
+)
+MASTER_KEY_LOST = _register(
+    "master_key_lost", "key", "Master key of Tocsin lost from its file", critical=True
 )
 BACKUP_FAILING = _register(
     "backup_failing", "backup", "Daily backup of Tocsin failed", critical=False

@@ -32,7 +32,7 @@ class RestoreKind(StrEnum):
     DRILL = "drill"
     """Like ``COMMAND``, but it cannot be released, and nobody is reminded of the hold."""
     BY_HAND = "by_hand"
-    """A node found the mark of a backup, and released it at once."""
+    """A node found the mark of a backup, so nobody may know of the hold yet."""
 
 
 class Restore(Value, frozen=True, kw_only=True, omit_defaults=True):
@@ -59,7 +59,7 @@ class Restore(Value, frozen=True, kw_only=True, omit_defaults=True):
     @property
     def is_first_review(self) -> bool:
         """Whether nobody can have changed anything since the restore."""
-        return self.released_at is None or self.kind is RestoreKind.BY_HAND
+        return self.released_at is None
 
     @property
     def remedy(self) -> str:

@@ -15,7 +15,7 @@ from tocsin.domain.periods.identity import PeriodKey
 from tocsin.domain.periods.reader import PeriodReader
 from tocsin.domain.periods.state import Period
 from tocsin.domain.periods.tracking import find_track, tracks_schedule
-from tocsin.domain.restores.model import Restore, RestoreKind
+from tocsin.domain.restores.model import Restore
 
 MAX_FOLLOWERS = 1_000
 
@@ -36,7 +36,7 @@ class Protection(NamedTuple):
 
 
 def find_protection(reader: PeriodReader, restore: Restore, job: Job) -> Protection:
-    """Protect never-repeat jobs, and unless the restore was made by hand, tracked ones too.
+    """Protect never-repeat and tracked jobs.
 
     A job whose success would start a protected one is protected as well.
     """
@@ -45,8 +45,6 @@ def find_protection(reader: PeriodReader, restore: Restore, job: Job) -> Protect
     chain = [job, *list_followers(reader, job)]
     if any(member.spec.delivery is DeliveryMode.AT_MOST_ONCE for member in chain):
         return Protection(scheduled=True, triggered=True, backfills=True)
-    if restore.kind is RestoreKind.BY_HAND:
-        return Protection()
     is_tracked = any(find_track(reader, member) is Track.EVERY for member in chain)
     is_tracked = is_tracked or _is_lost_one_off(restore, job)
     scheduled = is_tracked if job.spec.schedule.is_once else tracks_schedule(reader, job)

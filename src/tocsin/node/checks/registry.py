@@ -9,10 +9,10 @@ from typing import Protocol
 from tocsin.domain.components import problem as kinds
 from tocsin.domain.components.problem import ProblemKind
 from tocsin.domain.doctor_findings import CheckResult
-from tocsin.domain.instant import DAY, HOUR, MINUTE, Millis
+from tocsin.domain.instant import DAY, HOUR, MINUTE, SECOND, Millis
 from tocsin.node import databases
 from tocsin.node.checks import machine, services
-from tocsin.node.master_key import EncryptedDataStore, check_key_in_use
+from tocsin.node.master_key import EncryptedDataStore, check_key_file, check_key_in_use
 from tocsin.node.outbound import OutboundComponents
 from tocsin.node.settings import Settings
 from tocsin.store.port import NodeStore
@@ -72,4 +72,6 @@ def list_checks(
     if out is not None:
         key = partial(check_key_in_use, store, settings, out.cipher)
         checks.append(Check(kinds.MASTER_KEY_MISSING, "master", "integrations", key, 15 * MINUTE))
+        file = partial(asyncio.to_thread, check_key_file, settings, out.cipher)
+        checks.append(Check(kinds.MASTER_KEY_LOST, "file", "integrations", file, 20 * SECOND))
     return checks

@@ -16,6 +16,7 @@ from tocsin.domain.instant import Millis
 from tocsin.domain.restores.model import HELD
 from tocsin.node.checks.registry import CheckStore, list_checks
 from tocsin.node.components import check_secrets
+from tocsin.node.daily_backup import check_backups
 from tocsin.node.doctor import addresses, cluster, database, integrations
 from tocsin.node.doctor.chains import check_chains
 from tocsin.node.doctor.namespaces import NamespaceCheckStore, check_namespaces
@@ -44,6 +45,7 @@ _HEADINGS = (
     "clock",
     "open files",
     "disk space",
+    "backups",
     "workers",
     "public URL",
     "channels",
@@ -94,6 +96,7 @@ class Examination:
             ("database", asyncio.to_thread(database.check_database, settings.database)),
             ("blockers", self._check_locks()),
             ("upgrade", self._check_versions()),
+            ("backups", asyncio.to_thread(check_backups, settings)),
             ("workers", check_worker(worker_limits(settings))),
             ("public URL", asyncio.to_thread(addresses.check_public_url, settings)),
             ("channels", self._check_channels(send_test=send_test)),

@@ -68,7 +68,8 @@ async def running_node(
     With ``clients_only``, only the private API is served: nothing joins the cluster or fires.
     """
     allowed = ",".join([settings.egress_allow, *map(_host_and_port, program.own_urls)])
-    settings = settings.model_copy(update={"egress_allow": allowed})
+    backups = settings.backup_dir or "off"  # The program's files are its own matter.
+    settings = settings.model_copy(update={"egress_allow": allowed, "backup_dir": backups})
     async with AsyncExitStack() as stack:
         stack.callback(invoker.close)
         public = private = stack.enter_context(closing(listen("127.0.0.1", 0)))

@@ -22,7 +22,8 @@ from tocsin.services.restores.service import RestoreService
 from tocsin.store import sqlite
 from tocsin.store.port import NodeReader, Store  # noqa: TID251
 from tocsin.store.sqlite import restoring
-from tocsin.store.sqlite.backup_and_compaction import Progress, draft_of
+from tocsin.store.sqlite.backup_and_compaction import Progress
+from tocsin.store.sqlite.drafts import draft_of
 
 KEY_LIFETIME: Millis = DAY
 

@@ -34,21 +34,17 @@ class Hold:
         # In this order, because another node may be replacing the mark by a restore.
         is_marked = await self._store.has_backup_mark()
         restore = await self._restores.get()
-        if restore is not None and restore.is_held and restore.kind is not RestoreKind.BY_HAND:
+        if restore is not None and restore.is_held:
             log.warning("restore.held", meaning=HELD, remedy=restore.remedy)
             self._restore = restore
         if is_marked or (restore is not None and restore.is_held):
             self._core.set_held(True)
 
     async def accept_backup(self) -> None:
-        """Record the restore of a backup that was put in place by hand, which ends its sessions."""
+        """Hold a backup that was put in place by hand, which ends its sessions."""
         if await self._store.has_backup_mark():
             await self._restores.begin(RestoreKind.BY_HAND)
-            log.warning(
-                "restore.by_hand",
-                meaning="the database is a backup; never-repeat work since then needs a check",
-                remedy="run: tocsin undone",
-            )
+            await self.load()
 
     async def follow(self) -> None:
         """Finish an interrupted review, and end the hold if the database is released."""
@@ -72,7 +68,7 @@ class Hold:
         restore = self._restore
         if restore is None:
             await self._reminders.end(now)
-        elif restore.kind is RestoreKind.COMMAND:
+        elif restore.kind is not RestoreKind.DRILL:
             live = (node for node in await self._store.nodes() if node.lease_until >= now)
             first = next(live, None)
             if first is not None and first.incarnation == self._core.lease.incarnation:

@@ -1,35 +1,31 @@
-"""The warning that a backup was put in place by hand."""
+"""The warning that the database was migrated without a backup."""
 
 from collections.abc import Sequence
 
 from msgspec.structs import replace
 
-from tocsin.domain.components.problem import DATABASE_RESTORED, Problem
+from tocsin.domain.components.problem import BACKUP_SKIPPED, Problem
 from tocsin.domain.instant import HOUR, Millis
-from tocsin.domain.restores.model import RestoreKind
-from tocsin.store.port import RestoreStore
+from tocsin.domain.sentences import capitalize
+from tocsin.store.port.maintenance import MetadataReader
+from tocsin.store.port.restores import MIGRATED_WITHOUT_BACKUP
 
 WARNING_LASTS: Millis = 23 * HOUR
 """It ends before a closed incident would be opened again."""
 
 
-async def check_restore(
-    store: RestoreStore, known: Sequence[Problem], now: Millis
+async def check_migration_backup(
+    store: MetadataReader, _known: Sequence[Problem], now: Millis
 ) -> list[Problem]:
-    """Return the warning. It ends without a recovery, because the lost time stays lost."""
-    restore = await store.get_restore()
-    if restore is None or restore.kind is not RestoreKind.BY_HAND:
-        return [
-            replace(problem, dismissed=True)
-            for problem in known
-            if problem.kind == DATABASE_RESTORED.name
-        ]
-    problem = DATABASE_RESTORED.problem(
-        "tocsin",
-        cause=f"The database was restored from {restore.describe_backup()}, and jobs run again",
-        remedy="Check the never-repeat work that `tocsin undone` lists. Other work may have been "
-        "repeated. Remove again the people, keys, runners and trigger URLs that were removed "
-        "after the backup. Next time, use `tocsin database restore`.",
-        since=restore.restored_at,
+    """Return the warning. It ends without a recovery, because that backup can never be made."""
+    if (record := await store.get_metadata(MIGRATED_WITHOUT_BACKUP)) is None:
+        return []
+    time, _, reason = record.partition(" ")
+    problem = BACKUP_SKIPPED.problem(
+        "upgrade",
+        cause=capitalize(reason),
+        remedy="The earlier version may not open the database now. To be able to go back, keep "
+        "your last backup from before the upgrade.",
+        since=int(time),
     )
-    return [replace(problem, dismissed=now - restore.restored_at > WARNING_LASTS)]
+    return [replace(problem, dismissed=now - int(time) > WARNING_LASTS)]

@@ -34,6 +34,10 @@ class Cipher:
         """Pickle the keys, for a worker that compares the credentials of channels."""
         return Cipher, (self._keys,)
 
+    def format_keys(self) -> str:
+        """Return the keys as a key file has them."""
+        return "".join(f"{base64.b64encode(key).decode()}\n" for key in self._keys)
+
     def encrypt(self, text: str, name: str) -> str:
         """Encrypt a string, binding it to ``name`` as associated data."""
         nonce = os.urandom(_NONCE_BYTES)

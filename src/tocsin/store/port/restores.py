@@ -8,6 +8,9 @@ from tocsin.domain.access.credentials import Credential
 from tocsin.domain.instant import Millis
 from tocsin.domain.restores.model import AffectedJob, Restore, RestoreKind, UpcomingJob
 
+MIGRATED_WITHOUT_BACKUP = "migrated_without_backup"
+"""The metadata key of the last migration whose backup failed: its time, a space and the reason."""
+
 
 class RestoreStore(Protocol):
     """Storage for the latest restore, and the review of the work that it affects."""
@@ -25,7 +28,7 @@ class RestoreStore(Protocol):
 
         This ends sessions and unused links, forgets the backup's nodes and its mark, and raises
         the format, because an older node would ignore the hold. With ``BY_HAND``, nothing happens
-        unless ``has_backup_mark``, and a backup that was made during a hold stays held.
+        unless ``has_backup_mark``, and a backup that was made during a hold keeps its kind.
         """
 
     async def release_restore(self, *, now: Millis, audit: Sequence[AuditEntry] = ()) -> bool:

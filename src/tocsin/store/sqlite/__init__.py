@@ -8,12 +8,13 @@
 - ``checks``, ``integrity``: whether a file is suitable and intact, and who locks it
 - ``backup_and_compaction``: backup and compaction
 - ``automatic_backups``: the daily backups, and the one before a migration
+- ``open_files``: noticing that the files in use are lost, and saving their data
 - ``errors``: error translation
 """
 
 from tocsin.store.sqlite.checks import check_database, list_blockers, try_write
 from tocsin.store.sqlite.integrity import find_damage
-from tocsin.store.sqlite.schema import check_schema, migrate
+from tocsin.store.sqlite.schema import check_schema, has_tables, migrate
 from tocsin.store.sqlite.store import SqliteStore
 from tocsin.store.sqlite.threads import BlockingRunner, InlineRunner, ThreadRunner
 
@@ -25,6 +26,7 @@ __all__ = [
     "check_database",
     "check_schema",
     "find_damage",
+    "has_tables",
     "list_blockers",
     "migrate",
     "try_write",

@@ -4,33 +4,62 @@ import fcntl
 import os
 import re
 import shutil
+import time
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from datetime import UTC, datetime
 from pathlib import Path
+from typing import NamedTuple
+
+from typing_extensions import override
 
 from tocsin.domain.doctor_findings import Finding, FindingReporter
 from tocsin.domain.errors import StoreFull, TocsinError
 from tocsin.domain.instant import SECOND, Millis
 from tocsin.store import migrations
+from tocsin.store.port.restores import MIGRATED_WITHOUT_BACKUP
 from tocsin.store.sql.common.errors import translated_errors
+from tocsin.store.sql.common.metadata_keys import swap_metadata
 from tocsin.store.sqlite.backup_and_compaction import SPARE_BYTES, Progress, back_up, format_mib
-from tocsin.store.sqlite.engine import connect
+from tocsin.store.sqlite.engine import connect, transaction
 from tocsin.store.sqlite.errors import translate_error
 
 KEPT = 7
+KEPT_BESIDE = 2
+RESERVE = 2**30
+"""Bytes that stay free beside the database, in addition to three times its size."""
 
 _TIME = "%Y%m%dT%H%M%SZ"
 
 
 class BackupFolder:
-    """The daily backups of one database. Other files in the directory are never touched."""
+    """The daily backups of one database in a directory. Other files there are never touched."""
+
+    _kept = KEPT
 
     def __init__(self, database: str, folder: Path) -> None:
         self._database = database
         self.folder = folder.absolute()
-        self._stem = Path(database).stem
-        self._name = re.compile(rf"{re.escape(self._stem)}-(\d{{8}}T\d{{6}}Z)\.db")
+        self._start, self._end = self._name_parts()
+        self._name = re.compile(
+            rf"{re.escape(self._start)}(\d{{8}}T\d{{6}}Z){re.escape(self._end)}"
+        )
+
+    def _name_parts(self) -> tuple[str, str]:
+        return f"{Path(self._database).stem}-", ".db"
+
+    def make_room(self) -> None:
+        """Delete backups if the database needs their space."""
+
+    def _delete_oldest(self, *, besides: Path) -> None:
+        earlier = [file for file in self.list_backups() if file != besides]
+        for file in earlier[: 1 - self._kept]:
+            file.unlink()
+        self.make_room()
+
+    def find_shortage(self) -> str | None:
+        """Say why no backup is attempted, if that is so."""
+        return None
 
     def list_backups(self) -> dict[Path, Millis]:
         """Return when each backup was made, oldest first."""
@@ -56,16 +85,52 @@ class BackupFolder:
         with _locked(self.folder):
             if self.has_backup_within(age, now):
                 return None
-            earlier = list(self.list_backups())
             for file in self.folder.iterdir():
                 if self._name.match(file.name) and ".partial" in file.name:
                     file.unlink()  # A process was killed while it wrote this.
             made = datetime.fromtimestamp(now // SECOND, UTC)
-            target = self.folder / f"{self._stem}-{made:{_TIME}}.db"
+            target = self.folder / f"{self._start}{made:{_TIME}}{self._end}"
             back_up(self._database, target, progress)
-            for file in earlier[: 1 - KEPT]:
-                file.unlink()
+            self._delete_oldest(besides=target)
             return target
+
+
+class BackupsBeside(BackupFolder):
+    """The daily backups that nobody has asked for. They give way to the database on its disk."""
+
+    _kept = KEPT_BESIDE
+
+    def __init__(self, database: str) -> None:
+        super().__init__(database, Path(database).parent)
+
+    @override
+    def _name_parts(self) -> tuple[str, str]:
+        return f"{Path(self._database).name}.daily-", ""
+
+    @override
+    def make_room(self) -> None:
+        for file in self.list_backups():
+            if self._measure().spare < 0:
+                file.unlink(missing_ok=True)
+
+    @override
+    def find_shortage(self) -> str | None:
+        size, spare = self._measure()
+        # A new backup can take the place of the oldest. Without one, it needs room of its own.
+        if (missing := (0 if self.list_backups() else size) - spare) <= 0:
+            return None
+        return f"{self.folder} lacks {format_mib(missing)} of free space"
+
+    def _measure(self) -> "_Room":
+        size = Path(self._database).stat().st_size
+        return _Room(size, shutil.disk_usage(self.folder).free - 3 * size - RESERVE)
+
+
+class _Room(NamedTuple):
+    size: int
+    """The size of the database."""
+    spare: int
+    """The free space that backups may use. It is negative if they use too much."""
 
 
 @contextmanager
@@ -78,9 +143,24 @@ def backup_before_migration(path: str, version: str, report: FindingReporter) ->
         yield
         return
     with _locked(Path(path).absolute().parent):
+        finding = None
         if _is_outdated(path):  # Another process may have had the lock.
-            report(_back_up_beside(path, Path(f"{path}.before-{version}").absolute()))
+            report(finding := _back_up_beside(path, Path(f"{path}.before-{version}").absolute()))
         yield
+        if finding and finding.code == "no_backup":
+            _record_missing_backup(path, finding)
+
+
+def _record_missing_backup(path: str, finding: Finding) -> None:
+    """Store the finding, so that a node opens a warning. An unattended upgrade has no reader."""
+    record = f"{time.time_ns() // 1_000_000} {finding.problem}"
+    with (
+        suppress(TocsinError),
+        translated_errors(translate_error, path),
+        connect(path, "rw") as conn,
+        transaction(conn, "BEGIN IMMEDIATE"),
+    ):
+        swap_metadata(conn, MIGRATED_WITHOUT_BACKUP, record)
 
 
 def _is_outdated(path: str) -> bool:

@@ -3,7 +3,6 @@
 import os
 import shutil
 import sqlite3
-import tempfile
 import time
 from collections.abc import Callable, Iterator
 from contextlib import closing, contextmanager
@@ -26,6 +25,7 @@ from tocsin.store.sql.common.errors import translated_errors
 from tocsin.store.sql.nodes.heartbeats import list_nodes
 from tocsin.store.sql.restores.record import BACKUP_MARK, BackupMark
 from tocsin.store.sqlite.checkpoints import CheckpointLock
+from tocsin.store.sqlite.drafts import draft_of, publish
 from tocsin.store.sqlite.engine import connect
 from tocsin.store.sqlite.errors import translate_error
 from tocsin.store.sqlite.idle_file import attach_idle_file
@@ -74,25 +74,6 @@ def copy_verified(driver: sqlite3.Connection, source: str, draft: Path, progress
     with _reporting(driver, lambda: progress("copying", draft.stat().st_size / size)):
         _copy(driver, draft)
     _verify(draft, source, progress)
-
-
-@contextmanager
-def draft_of(target: Path) -> Iterator[Path]:
-    """Yield a private, empty file beside ``target``, which is deleted unless it is published."""
-    descriptor, name = tempfile.mkstemp(".partial", f"{target.name}.", target.parent)
-    os.close(descriptor)
-    try:
-        yield Path(name)
-    finally:
-        for end in ("", "-journal", "-wal", "-shm"):
-            Path(name + end).unlink(missing_ok=True)
-
-
-def publish(draft: Path, target: Path) -> None:
-    """Rename a draft to its target, so that a crash leaves either no file or a complete one."""
-    _sync(draft)
-    draft.rename(target)
-    _sync(target.parent)
 
 
 def compact(path: str, progress: Progress, *, is_unused: bool = False) -> tuple[int, int]:
@@ -198,14 +179,6 @@ def _add_mark(draft: Path, made_at: Millis) -> None:
             )
             mark = BackupMark(made_at, stored.get(LAST_AVAILABLE_AT)).encode()
             copy.execute("REPLACE INTO facts (name, value) VALUES (?, ?)", (BACKUP_MARK, mark))
-
-
-def _sync(path: Path) -> None:
-    descriptor = os.open(path, os.O_RDONLY)
-    try:
-        os.fsync(descriptor)
-    finally:
-        os.close(descriptor)
 
 
 def _copy(driver: sqlite3.Connection, draft: Path) -> None:

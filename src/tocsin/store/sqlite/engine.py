@@ -20,6 +20,7 @@ from tocsin.store.sql.common.idle_times import find_idle_times
 from tocsin.store.sqlite.checkpoints import CheckpointLock, autocheckpoint_pages
 from tocsin.store.sqlite.errors import translate_error
 from tocsin.store.sqlite.idle_file import attach_idle_file
+from tocsin.store.sqlite.open_files import OpenFiles
 from tocsin.store.sqlite.statements import raw_connection
 
 MEMORY = ":memory:"
@@ -162,11 +163,14 @@ class ConnectionPool:
     """One write connection and a pool of read connections, opened on demand.
 
     Only ``read`` is thread-safe. A connection is replaced after a database error, so the store
-    recovers as soon as the cause (a full disk, a replaced file) is gone.
+    recovers as soon as the cause (such as a full disk) is gone. With ``guards_files``, writes and
+    new connections raise ``StoreLost`` once a file of the database is deleted or replaced.
     """
 
-    def __init__(self, path: str) -> None:
+    def __init__(self, path: str, *, guards_files: bool = False) -> None:
         self.path = path
+        self._guards_files = guards_files and path != MEMORY
+        self._guard: tuple[Connection, OpenFiles] | None = None
         self._writer: Connection | None = None
         self._idle: list[Connection] = []
         self._lock = Lock()
@@ -185,7 +189,8 @@ class ConnectionPool:
         with self._lock:
             idle, self._idle = self._idle, []
         writer, self._writer = self._writer, None
-        for conn in (*idle, writer):
+        guard, self._guard = self._guard, None
+        for conn in (*idle, writer, guard and guard[0]):
             if conn is not None:
                 _close_connection(conn)
 
@@ -205,6 +210,7 @@ class ConnectionPool:
 
     def _write(self, work: Callable[[Connection], T]) -> T:
         with self._translate_errors():
+            self._require_files()
             conn = self._writer
             if conn is None:
                 conn = self._writer = self._connect(timeout=LOCK_POLL_INTERVAL)
@@ -247,10 +253,21 @@ class ConnectionPool:
                         self._idle.append(conn)
 
     def _connect(self, *, reader: bool = False, timeout: int | None = None) -> Connection:
+        self._require_files()
         conn = connect(self.path, "rw", reader=reader, timeout=timeout)
         if self.path != MEMORY:
             attach_idle_file(conn, self.path)
         return conn
+
+    def _require_files(self) -> None:
+        if self._guards_files and self._guard is None:
+            with self._lock, ExitStack() as stack:
+                if self._guard is None:
+                    conn = stack.enter_context(connect(self.path, "rw"))
+                    self._guard = conn, OpenFiles(self.path, raw_connection(conn))
+                    stack.pop_all()
+        if self._guard is not None:
+            self._guard[1].require_in_place()
 
     def _translate_errors(self) -> AbstractContextManager[None]:
         if self._closed:

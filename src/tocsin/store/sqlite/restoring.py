@@ -14,7 +14,8 @@ from tocsin.domain.errors import Conflict, NotFound, SchemaMismatch, StoreCorrup
 from tocsin.store import migrations
 from tocsin.store.sql.common.errors import translated_errors
 from tocsin.store.sqlite import idle_file
-from tocsin.store.sqlite.backup_and_compaction import Progress, copy_verified, publish
+from tocsin.store.sqlite.backup_and_compaction import Progress, copy_verified
+from tocsin.store.sqlite.drafts import publish
 from tocsin.store.sqlite.engine import connect
 from tocsin.store.sqlite.errors import translate_error
 

@@ -76,6 +76,14 @@ def check_schema(path: str) -> None:
         migrations.require_current_schema(conn, path)
 
 
+def has_tables(path: str) -> bool:
+    """Whether a file holds a database of Tocsin, of any version; raises ``StoreError``."""
+    if not (os.path.isfile(path) and os.path.getsize(path)):  # noqa: PTH113, PTH202  # `Path` may raise
+        return False
+    with translated_errors(translate_error, path), _connect_with_retries(path) as conn:
+        return migrations.current_revision(conn) is not None
+
+
 def create_tables(conn: Connection) -> None:
     """Create all tables without Alembic, which would stay in memory."""
     for statement in (*_schema_ddl_statements(), _VERSION_TABLE, _FORMAT_TRIGGER):

@@ -47,7 +47,7 @@ class _SqliteDatabase:
     """The ``Database`` implementation for SQLite: one writer and several readers."""
 
     def __init__(self, path: str, runner: BlockingRunner) -> None:
-        self._connections = ConnectionPool(path)
+        self._connections = ConnectionPool(path, guards_files=True)
         self._runner = runner
         self._bulk_turn = asyncio.Lock()
 

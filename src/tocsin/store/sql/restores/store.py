@@ -83,10 +83,7 @@ class SqlRestores(StoreBase, RestoreStore):
             kind = earlier.kind if kind is RestoreKind.BY_HAND else kind
         _forget_the_past(conn)
         raise_format(conn, now)
-        released_at = now if kind is RestoreKind.BY_HAND else None
-        save_restore(
-            conn, Restore(kind=kind, backup_at=backup_at, restored_at=now, released_at=released_at)
-        )
+        save_restore(conn, Restore(kind=kind, backup_at=backup_at, restored_at=now))
         write_audit(tx, audit, ())
 
     @override

@@ -1,0 +1,53 @@
+"""The refusal to take a lost SQLite database for a first start.
+
+A new, empty installation would run nothing and tell nobody, because the channels were in the lost
+file. What an earlier installation has left behind shows that there was one.
+"""
+
+import glob
+import shlex
+from pathlib import Path
+
+from tocsin.domain.errors import InvalidInput
+from tocsin.node import databases
+from tocsin.node.settings import Settings
+from tocsin.store import sqlite
+from tocsin.store.sqlite.automatic_backups import BackupFolder, BackupsBeside
+
+
+def require_database_in_place(settings: Settings) -> None:
+    """Raise ``InvalidInput`` if the database is missing or empty, but its key or backups exist.
+
+    A node of a replicated cluster gets its copy from the others.
+    """
+    if (path := databases.sqlite_path(settings.database)) is None or settings.replicated:
+        return
+    file = Path(path).absolute()
+    # These come first, because a process that starts at the same time creates its tables first.
+    backups, key = _list_backups(file, settings.backup_dir), Path(f"{file}.key")
+    found = [*backups[-1:], *filter(Path.exists, [key])]
+    if not found or sqlite.has_tables(path):
+        return
+    restore = shlex.join(
+        [str(backups[-1]) if backups else "BACKUP", "--database", settings.database]
+    )
+    left = ["the backups"] * bool(backups) + ["the key file"] * key.exists()
+    raise InvalidInput.of(
+        "database",
+        f"{file} is {'empty' if file.exists() else 'missing'}, but an earlier installation has "
+        f"left {' and '.join(map(str, found))}; put the database back, or restore it with "
+        f"`tocsin database restore {restore}`; to start anew, move {' and '.join(left)} away",
+        "lost",
+    )
+
+
+def _list_backups(file: Path, folder: str | None) -> list[Path]:
+    """List the copies that Tocsin has made of a database, oldest first."""
+    folders = [BackupsBeside(str(file)), BackupFolder(str(file), file.parent)]
+    if folder not in {None, "off"}:
+        folders.append(BackupFolder(str(file), Path(str(folder))))
+    found = {backup for backups in folders for backup in backups.list_backups()}
+    for kind in ("before", "saved"):
+        named = file.parent.glob(f"{glob.escape(file.name)}.{kind}-*[0-9Z]")
+        found.update(filter(Path.is_file, named))
+    return sorted(found, key=lambda backup: backup.stat().st_mtime)

@@ -1,0 +1,195 @@
+"""Lost data is never taken for a first start, nor an open file for a stored one."""
+
+import json
+import re
+import shlex
+import shutil
+import subprocess
+from pathlib import Path
+
+import pytest
+
+from tests.support.processes.process import KEY, clean_environment, run_tocsin, wait_until
+from tests.support.standalone.runner_host import small_disk
+
+JOB = {"schedule": {"at": "2100-01-01T00:00:00Z"}, "target": {"log": "here"}}
+
+
+@pytest.fixture
+def server(node, tmp_path):
+    """A node that is not started, with its data in a folder of its own."""
+    (tmp_path / "data").mkdir()
+    (tmp_path / "home").mkdir()
+    return node(database=tmp_path / "data" / "tocsin.db", env={"HOME": str(tmp_path / "home")})
+
+
+def command(server, *words, code=0):
+    address = {"TOCSIN_SERVER": f"http://127.0.0.1:{server.port}", "TOCSIN_KEY": KEY}
+    ended = run_tocsin(*map(str, words), env=clean_environment(server.env | address))
+    assert code is None or ended.returncode == code, ended.stdout
+    return " ".join(ended.stdout.split())
+
+
+def add_job(server, name="pay", expect=201):
+    return server.post("/jobs", {"name": name, **JOB}, expect=expect)
+
+
+def add_channel(server, receiver):
+    channel = {"kind": "webhook", "default": True, "settings": {"url": receiver.url("/ok")}}
+    server.client.put("/api/v1/channels/ops", json=channel).raise_for_status()
+
+
+def restart(server):
+    """A node looks for a due backup at its start, and then each minute."""
+    assert server.terminate() == 0
+    server.start()
+
+
+def daily_backups(server):
+    return sorted(server.database.parent.glob("tocsin.db.daily-*Z"))
+
+
+def doctor_on_backups(server):
+    checks = server.post("/doctor", {}, expect=200)["checks"]
+    return json.dumps(next(check for check in checks if check["name"] == "backups"))
+
+
+def test_two_daily_backups_are_kept_beside_the_database(server):
+    add_job(server.start())
+    old = [Path(f"{server.database}.daily-2001010{day}T000000Z") for day in (1, 2)]
+    mine = server.database.with_name("tocsin-20010101T000000Z.db")
+    for file in (*old, mine):
+        file.touch()
+    restart(server)
+    wait_until(lambda: not old[0].exists(), "the oldest backup is replaced")
+    kept, newest = daily_backups(server)
+    assert (kept, mine.exists(), newest.stat().st_mode & 0o077) == (old[1], True, 0)
+    assert f"the newest is {newest}" in doctor_on_backups(server)
+
+
+@pytest.mark.parametrize("setting", [{"TOCSIN_BACKUP_DIR": "off"}, {"TOCSIN_DEMO": "true"}])
+def test_off_and_the_demonstration_make_none(server, setting):
+    server.env |= setting
+    add_job(server.start())
+    restart(server)
+    assert "this node makes none" in doctor_on_backups(server)
+    assert daily_backups(server) == []
+
+
+@pytest.mark.needs("linux", "root")
+def test_backups_give_way_on_a_small_disk_without_an_incident(server):
+    server.database.parent.rmdir()
+    with small_disk(server.database.parent, megabytes=600):
+        add_job(server.start())
+        (old := Path(f"{server.database}.daily-20010101T000000Z")).touch()
+        restart(server)
+        wait_until(lambda: not old.exists(), "the backup is deleted")
+        assert "no daily backup is made, because" in doctor_on_backups(server)
+        assert (daily_backups(server), server.get("/alerting")["problems"]) == ([], [])
+        add_job(server, "more")
+        assert server.terminate() == 0
+
+
+@pytest.mark.parametrize(
+    ("loss", "left"),
+    [
+        pytest.param(Path.unlink, "key", id="the key file shows that there was a database"),
+        pytest.param(lambda file: file.write_bytes(b""), "key", id="an empty file is no better"),
+        pytest.param(Path.unlink, "beside", id="so does a backup beside it"),
+        pytest.param(Path.unlink, "directory", id="or one in its backup directory"),
+    ],
+)
+def test_a_lost_database_is_refused_until_it_is_restored_or_given_up(server, tmp_path, loss, left):
+    if left != "key":
+        server.env |= {"TOCSIN_SECRET_KEY": "ab" * 32}
+    folders = {"key": "off", "directory": str(tmp_path / "backups")}
+    server.env |= {"TOCSIN_BACKUP_DIR": folders[left]} if left in folders else {}
+    add_job(server.start())
+    if left != "key":
+        restart(server)
+        wait_until(lambda: any(server.events("backup.made")), "a backup is made")
+    assert server.terminate() == 0
+    loss(server.database)
+    refusal = " ".join(server.run_to_end().output.split())
+    assert server.wait() != 0
+    assert "to start anew, move the" in refusal
+    assert "earlier installation" in command(
+        server, "migrate", "--database", server.database_url(), code=None
+    )
+    if left == "key":
+        Path(f"{server.database}.key").unlink()
+    else:
+        command(server, *shlex.split(re.search("`tocsin (.*?)`", refusal)[1]))
+    names = [job["name"] for job in server.start().get("/jobs")["items"]]
+    assert names == ([] if left == "key" else ["pay"])
+
+
+def replace_by_a_copy(file):
+    shutil.copy(file, copy := file.with_name("copy"))
+    copy.rename(file)
+
+
+@pytest.mark.parametrize(
+    "loss",
+    [
+        pytest.param(Path.unlink, id="the database is deleted"),
+        pytest.param(replace_by_a_copy, id="another file takes its place"),
+        pytest.param(lambda file: Path(f"{file}-wal").unlink(), id="its log is deleted"),
+        pytest.param(lambda file: shutil.rmtree(file.parent), id="its folder is deleted"),
+    ],
+)
+def test_a_node_without_its_files_stops_confirming_alerts_and_saves_its_data(
+    server, receiver, loss
+):
+    server.env |= {"TOCSIN_SECRET_KEY": "ab" * 32}
+    add_channel(server.start(), receiver)
+    add_job(server)
+    wait_until(lambda: any(server.events("outage.channels_loaded")), "the channel is known")
+    loss(server.database)
+    wait_until(lambda: not server.is_ready(), "it is not ready")
+    add_job(server, "later", expect=503)
+    wait_until(receiver.count, "it alerts", timeout=59)
+    (event,) = server.events("store.lost")
+    server.kill()
+    if match := re.search("run: tocsin (.*)", event["remedy"]):
+        server.database.parent.mkdir(exist_ok=True)
+        command(server, *shlex.split(match[1]))
+    assert [job["name"] for job in server.start().get("/jobs")["items"]] == ["pay"]
+
+
+def test_what_sqlite_itself_does_to_its_files_is_no_loss(server):
+    add_job(server.start())
+    url = ("--database", server.database_url())
+    command(server, "database", "backup", server.database.with_name("copy.db"), *url)
+    command(server, "database", "compact", *url)
+    add_job(server, "after")
+    restart(server)
+    add_job(server, "last")
+    assert (server.is_ready(), "store.lost" in server.whole_log()) == (True, False)
+
+
+def test_a_lost_master_key_alerts_with_the_command_that_saves_it(server, receiver):
+    add_channel(server.start(), receiver)
+    Path(f"{server.database}.key").unlink()
+    (problem,) = wait_until(
+        lambda: server.get("/alerting")["problems"], "it is noticed", timeout=59
+    )
+    wait_until(receiver.count, "it alerts")
+    subprocess.run(shlex.split(re.search("`(mv .*?)`", problem["remedy"])[1]), check=True)
+    restart(server)
+    before = receiver.count()
+    server.post("/channels/ops/test", {}, expect=200)
+    assert receiver.count() > before
+
+
+def test_a_backup_that_is_started_is_held_and_alerts_at_once(server, receiver):
+    add_channel(server.start(), receiver)
+    add_job(server)
+    backup = server.database.with_name("copy.db")
+    command(server, "database", "backup", backup, "--database", server.database_url())
+    assert server.terminate() == 0
+    backup.rename(server.database)
+    assert server.start().get("/restore")["held"]
+    wait_until(receiver.count, "it alerts")
+    command(server, "database", "release", "--yes")
+    assert not server.get("/restore")["held"]
