@@ -1,20 +1,23 @@
 """The first admin key: created at the first start on an empty database, and printed once.
 
 It goes to standard error, as in Jupyter, and never to the log: logs are kept for years and read by
-many. JSON on standard error implies a log collector, so no random key is created then; use
-``TOCSIN_BOOTSTRAP_KEY`` or ``tocsin keys recover`` instead.
+many. Docker and systemd keep standard error too, so only a terminal is shown the secret that lasts.
+Anything else gets a temporary one. JSON on standard error implies a log collector, so no random key
+is created then; use ``TOCSIN_BOOTSTRAP_KEY`` or ``tocsin keys recover`` instead.
 """
 
 import sys
+import textwrap
 from typing import Any
 
 import structlog
 
 from tocsin.api.access.schemas import key_json
 from tocsin.domain.access.keys import secret_hash
-from tocsin.domain.instant import Millis
+from tocsin.domain.instant import HOUR, Millis
 from tocsin.node.logins import save_key
-from tocsin.services.access.keys import KeyService
+from tocsin.services.access.keys import TEMPORARY_LIFETIME, KeyService
+from tocsin.services.access.random_secrets import new_key_secret
 from tocsin.store.port import AccessStore
 
 log = structlog.stdlib.get_logger("tocsin")
@@ -54,7 +57,10 @@ async def ensure_first_key(
                 remedy="set TOCSIN_BOOTSTRAP_KEY, or run: tocsin keys recover --database URL",
             )
         return
-    created = await keys.create_first_admin(bootstrap_key)
+    temporary = None
+    if bootstrap_key is None and not _prints_to_terminal():
+        temporary, _ = new_key_secret()
+    created = await keys.create_first_admin(bootstrap_key, temporary_secret=temporary)
     if created is None:
         if announce and remind:
             sys.stderr.write(_REMINDER.format(url=public_url or url))
@@ -67,7 +73,7 @@ async def ensure_first_key(
         return
     log.info("first_key.made", name=created.key.name, prefix=created.key.prefix)
     if bootstrap_key is None:
-        _print_key(created.secret, url, public_url or url)
+        _print_key(created.secret, temporary, url, public_url or url)
     elif len(bootstrap_key) < STRONG_KEY_LENGTH:
         log.warning(
             "first_key.short",
@@ -84,24 +90,41 @@ async def create_key_directly(
     return {**key_json(created.key, now), "key": created.secret}
 
 
-def _print_key(secret: str, url: str, link_base: str) -> None:
-    lines = [
-        "",
-        "    This is the admin's key. It is shown this once:",
-        "",
-        f"        {secret}",
-        "",
-        f"    In a browser    {link_base}/sign-in#key={secret}",
-        f"    In a shell      export TOCSIN_KEY={secret}",
-        f"    For `tocsin`    {_try_save_key(secret, url)}",
-    ]
-    sys.stderr.write("\n".join([*lines, "", ""]))
-    sys.stderr.flush()
+def _prints_to_terminal() -> bool:
+    # An application that embeds a node may have replaced the stream with one that only writes.
+    return hasattr(sys.stderr, "isatty") and sys.stderr.isatty()
 
 
-def _try_save_key(secret: str, url: str) -> str:
-    """Try to save the API key for the CLI, and return a message that tells the user the outcome."""
+def _print_key(secret: str, temporary: str | None, url: str, link_base: str) -> None:
+    """Save the key for the CLI, and print it, or its ``temporary`` secret if it has one."""
     try:
-        return f"saved in {save_key(url, secret)}"
+        is_saved, outcome = True, f"saved in {save_key(url, secret)}"
     except OSError as error:
-        return f"not saved ({error}); `tocsin login` does it"
+        is_saved, outcome = False, f"not saved ({error})"
+    if temporary is None:
+        heading = "This is the admin's key. It is shown this once:"
+        advice = [f"For `tocsin`    {outcome}{'' if is_saved else '; `tocsin login` does it'}"]
+    else:
+        heading = (
+            "This output may be kept in a log, so this admin key works for "
+            f"{TEMPORARY_LIFETIME // HOUR} hours:"
+        )
+        advice = [
+            f"For `tocsin`    a key that lasts is {outcome}",
+            "",
+            "To get in later, create your account in the web UI now, or run on this machine:",
+            *(["The saved key   tocsin login --show"] if is_saved else []),
+            "A new key       tocsin keys recover --database URL",
+        ]
+    shown = temporary or secret
+    lines = [
+        heading,
+        "",
+        f"    {shown}",
+        "",
+        f"In a browser    {link_base}/sign-in#key={shown}",
+        f"In a shell      export TOCSIN_KEY={shown}",
+        *advice,
+    ]
+    sys.stderr.write("\n" + textwrap.indent("\n".join(lines), "    ") + "\n\n")
+    sys.stderr.flush()

@@ -13,6 +13,7 @@ from typing import Any
 import httpx
 import pytest
 
+from tests.support.processes.first_start import Plain
 from tests.support.processes.forked_children import fork_children
 from tests.support.processes.preludes import prelude
 from tests.support.processes.process import (
@@ -25,16 +26,6 @@ from tests.support.processes.process import (
 from tocsin.cli.main import run
 
 SECRET = re.compile(r"tcs_[a-z0-9]{8}_[A-Za-z0-9]{43}")
-
-
-class Plain(Tocsin):
-    """A node with the log format that people get who ask for none."""
-
-    def command(self) -> list[str]:
-        """The command line."""
-        found = super().command()
-        at = found.index("--log-format")
-        return [*found[:at], *found[at + 2 :]]
 
 
 @pytest.fixture
@@ -89,7 +80,8 @@ def test_the_first_key_is_printed_once_and_saved_privately(
     assert ask(one, None).status_code == 401
     # The lines of the log say that there is a key, and not which.
     assert not [entry for entry in one.events() if secret in json.dumps(entry)]
-    assert [entry["prefix"] for entry in one.events("first_key.made")] == [secret.split("_")[1]]
+    prefix = ask(one, secret).json()["key"]["prefix"]
+    assert [entry["prefix"] for entry in one.events("first_key.made")] == [prefix]
     one.terminate()
     assert secret not in log_file.read_text()
     for file in tmp_path.glob("tocsin.db*"):

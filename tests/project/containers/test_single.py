@@ -225,7 +225,7 @@ def test_a_backup_and_the_master_key_restore_the_installation(host, api, receive
     assert [job["name"] for job in restored("GET", "/jobs")["items"]] == ["tick"]
     if heading != "Restore":
         assert "tocsin-new" in host.shell("docker volume ls")
-        host.shell(f"echo {api.key} | docker compose exec -T tocsin tocsin login")
+        host.shell(f"{EXEC} tocsin keys recover | docker compose exec -T tocsin tocsin login")
     before = receiver.ticks()
     assert "tick" in host.shell(f"{EXEC} tocsin database release --yes")
     # The job is protected: it repeats nothing of the lost time, which is listed for a check.

@@ -33,7 +33,12 @@ export function KeySignIn({ given, onSignedIn }: { given?: string; onSignedIn: (
     >
       <PasswordInput
         label="API key"
-        description="The first admin key is printed when the server first starts."
+        description={
+          <>
+            The first admin key is printed when the server first starts. If yours has expired or is
+            lost, run <code>tocsin keys recover</code> on the server.
+          </>
+        }
         placeholder="tcs_…"
         autoComplete="current-password"
         autoFocus={!features.has("sso")}

@@ -44,6 +44,9 @@ MAX_ENDED = 10_000
 DEFAULT_OVERLAP: Millis = DAY
 MAX_OVERLAP: Millis = 90 * DAY
 
+TEMPORARY_LIFETIME: Millis = DAY
+"""How long the temporary secret of the first admin key works."""
+
 FIRST_NAME = "first-admin"
 WATCHER_NAME = "watcher"
 
@@ -193,8 +196,14 @@ class KeyService(AuditedService[_Store]):
         await self._store.replace_key(key, if_hash=old.hash, audit=[entry])
         self._forget()
 
-    async def create_first_admin(self, configured: str | None) -> KeyWithSecret | None:
+    async def create_first_admin(
+        self, configured: str | None, *, temporary_secret: str | None = None
+    ) -> KeyWithSecret | None:
         """Create the first admin key, with the ``configured`` secret or a random one.
+
+        A ``temporary_secret`` works too, for ``TEMPORARY_LIFETIME``, like the old secret after a
+        rotation. A separate key that expires would not do: it could create no account, and the
+        keys that it creates would expire with it.
 
         Returns ``None`` if the database has ever had a key.
         """
@@ -205,6 +214,10 @@ class KeyService(AuditedService[_Store]):
             # Never reveal any part of a user-chosen secret.
             secret, prefix = configured, secret_hash(configured)[:8]
         key = self._build_admin_key(FIRST_NAME, KeyOrigin.FIRST, secret, prefix, now)
+        if temporary_secret is not None:
+            key = replace(
+                key, old_hash=secret_hash(temporary_secret), old_until=now + TEMPORARY_LIFETIME
+            )
         entry = self._audit_entry("key.create", key)
         created = await self._store.add_key(key, audit=[entry])
         return KeyWithSecret(key=key, secret=secret) if created else None
