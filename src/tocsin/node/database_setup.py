@@ -7,7 +7,7 @@ import structlog
 from tocsin.domain.access.permissions import ALL_NAMESPACES, DEFAULT_NAMESPACE
 from tocsin.domain.errors import StoreError
 from tocsin.node.demo import prepare_demo
-from tocsin.node.first_key import ensure_first_key
+from tocsin.node.first_key import ensure_first_key, reinstate_saved_key
 from tocsin.node.listening import replace_wildcard
 from tocsin.node.restores.hold import Hold
 from tocsin.node.settings import Settings
@@ -69,5 +69,6 @@ class DatabaseSetup:
             announce=settings.log_format != "json",
             remind=settings.demo and self._is_first_process,
         )
+        await reinstate_saved_key(self._store, self._url)
         if settings.watcher_key is not None:
             await keys.ensure_watcher_key(settings.watcher_key)

@@ -13,9 +13,10 @@ from typing import Any
 import structlog
 
 from tocsin.api.access.schemas import key_json
+from tocsin.client.logins import saved_key
 from tocsin.domain.access.keys import secret_hash
 from tocsin.domain.instant import HOUR, Millis
-from tocsin.node.logins import save_key
+from tocsin.node.logins import read_replaced_keys, save_key_keeping_previous
 from tocsin.services.access.keys import TEMPORARY_LIFETIME, KeyService
 from tocsin.services.access.random_secrets import new_key_secret
 from tocsin.store.port import AccessStore
@@ -82,6 +83,29 @@ async def ensure_first_key(
         )
 
 
+async def reinstate_saved_key(store: AccessStore, url: str) -> None:
+    """Give the CLI this database's key again, if the start of another database has replaced it.
+
+    A saved key that this database knows stays, because the user may have chosen it. Raises
+    ``StoreError`` if the keys cannot be read.
+    """
+    if not (replaced := read_replaced_keys()):
+        return
+    known = {hashed for key in await store.list_keys() for hashed in (key.hash, key.old_hash)}
+    own = [secret for secret in replaced if secret_hash(secret) in known]
+    saved = saved_key(url)
+    if not own or (saved is not None and secret_hash(saved) in known):
+        return
+    try:
+        log.info("saved_key.reinstated", path=str(save_key_keeping_previous(url, own[0])))
+    except OSError as error:
+        log.warning(
+            "saved_key.not_reinstated",
+            error=str(error),
+            remedy="correct that and start again, or run: tocsin keys recover --database URL",
+        )
+
+
 async def create_key_directly(
     keys: KeyService, request: Any, name: str, now: Millis
 ) -> dict[str, Any]:
@@ -98,7 +122,7 @@ def _prints_to_terminal() -> bool:
 def _print_key(secret: str, temporary: str | None, url: str, link_base: str) -> None:
     """Save the key for the CLI, and print it, or its ``temporary`` secret if it has one."""
     try:
-        is_saved, outcome = True, f"saved in {save_key(url, secret)}"
+        is_saved, outcome = True, f"saved in {save_key_keeping_previous(url, secret)}"
     except OSError as error:
         is_saved, outcome = False, f"not saved ({error})"
     if temporary is None:
