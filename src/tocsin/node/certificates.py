@@ -65,8 +65,9 @@ class CertificateFiles:
     def __init__(self, settings: Settings, tls: ServerTls | None) -> None:
         self._settings = settings
         self._tls = tls
+        cluster_folder = settings.cluster_certificates
         loaded_once = {
-            "cluster_tls": settings.cluster_tls and str(Path(settings.cluster_tls, "ca.pem")),
+            "cluster_tls": cluster_folder and str(Path(cluster_folder, "ca.pem")),
             "etcd_ca": settings.etcd_ca,
             "etcd_cert": settings.etcd_cert,
             "SSL_CERT_FILE": os.environ.get("SSL_CERT_FILE"),

@@ -232,8 +232,9 @@ class Settings(BaseSettings, SsoSettings, ExternalSecretSettings, RunnerSettings
     )
     cluster_tls: str | None = Field(
         None,
-        description="The directory of certificates that `tocsin cluster certs` has created. If it "
-        "is set, the nodes use TLS with each other.",
+        description="The directory of certificates that `tocsin cluster certs` has created, with "
+        "which the nodes use TLS with each other, or `off`. A new cluster needs one of the two, "
+        "unless its addresses are on loopback.",
     )
     leader_timeout: Duration = Field(
         2_000,
@@ -703,6 +704,11 @@ class Settings(BaseSettings, SsoSettings, ExternalSecretSettings, RunnerSettings
     def replicated(self) -> bool:
         """Whether this is a node of a replicated cluster."""
         return bool(self.cluster or self.etcd)
+
+    @property
+    def cluster_certificates(self) -> str | None:
+        """The directory of the cluster's certificates; ``None`` if its nodes use no TLS."""
+        return None if self.cluster_tls == "off" else self.cluster_tls
 
     @property
     def accepts_passwords(self) -> bool:

@@ -43,7 +43,7 @@ def network() -> Iterator[Hosts]:
 @pytest.fixture
 def machines(network: Hosts, tmp_path: Path, request: Any) -> Iterator[Replicas]:
     """Each node has a network and a disk of its own."""
-    env = SETTINGS | {"TOCSIN_EGRESS_ALLOW": f"{NETWORK}.0/24"}
+    env = SETTINGS | {"TOCSIN_EGRESS_ALLOW": f"{NETWORK}.0/24", "TOCSIN_CLUSTER_TLS": "off"}
     with contextlib.ExitStack() as disks, Replicas(tmp_path, env=env, network=NETWORK) as cluster:
         at_own_addresses(cluster)
         for node in cluster.nodes:

@@ -69,7 +69,8 @@ class Installation:
         env["TOCSIN_HEARTBEAT_INTERVAL"] = "500ms"
         if store == "replicated":
             self.network = stack.enter_context(hosts(3))
-            self.nodes = stack.enter_context(Replicas(home, env=STEADY, network=NETWORK)).nodes
+            without_tls = STEADY | {"TOCSIN_CLUSTER_TLS": "off"}
+            self.nodes = stack.enter_context(Replicas(home, env=without_tls, network=NETWORK)).nodes
             for node in self.nodes:
                 node.host, node.network = node.address, self.network[node.address].file
             for node in self.nodes if disk else ():

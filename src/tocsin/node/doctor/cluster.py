@@ -1,9 +1,13 @@
-"""Checks of the other nodes: their versions, and the members of a replicated cluster."""
+"""Checks of the other nodes: their versions, and the members and TLS of a replicated cluster."""
 
 from collections import defaultdict
 
+from tocsin.cluster.addresses import Address
+from tocsin.cluster.discovery import PeerDiscovery
 from tocsin.domain.doctor_findings import CheckResult, Finding
 from tocsin.domain.instant import Millis
+from tocsin.node import cluster_tls
+from tocsin.node.settings import Settings
 from tocsin.store.port import NodeReader
 from tocsin.store.port.replication import ReplicationOverview
 
@@ -44,3 +48,27 @@ def check_replication(seen: ReplicationOverview) -> CheckResult:
             )
     leader = [f"{seen.leader} leads"] if seen.leader else []
     return CheckResult(findings=findings, detail="; ".join([*leader, *seen.problems]))
+
+
+def check_tls(settings: Settings) -> list[CheckResult]:
+    """Return a result if this is a replicated node whose ports TLS does not protect."""
+    address = _find_own_address(settings) if settings.replicated else None
+    if address is None or not cluster_tls.is_unprotected(settings, address):
+        return []
+    if cluster_tls.lacks_tls_choice(settings, address):
+        return [CheckResult(findings=[cluster_tls.no_tls_finding(address)])]
+    return [CheckResult(detail="TLS is off, so only your firewall protects the cluster's ports")]
+
+
+def _find_own_address(settings: Settings) -> Address | None:
+    """Return ``None`` for a node that discovers its address, if it has none on record."""
+    from tocsin.node.replication.directory import NodeDirectory  # gRPC is slow to import
+
+    if listed := PeerDiscovery.parse(settings.cluster).listed:
+        return listed[settings.node_name]
+    try:
+        return Address.parse(
+            settings.cluster_address or NodeDirectory(settings.database).metadata["cluster_address"]
+        )
+    except (KeyError, OSError, ValueError):
+        return None

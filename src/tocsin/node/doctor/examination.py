@@ -117,9 +117,10 @@ class Examination:
         }
         by_heading["components"].append(await _complete(self._check_components(repeated)))
         found = {heading: _combine(by_heading[heading]) for heading in _HEADINGS}
-        if self.membership is None:
-            return found
-        return {"cluster": cluster.check_replication(self.membership.overview()), **found}
+        replication = cluster.check_tls(settings)
+        if self.membership is not None:
+            replication.insert(0, cluster.check_replication(self.membership.overview()))
+        return {"cluster": _combine(replication), **found} if replication else found
 
     async def _check_versions(self) -> CheckResult:
         if self.store is None:

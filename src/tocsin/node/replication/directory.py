@@ -113,18 +113,11 @@ class NodeDirectory:
 
     def issue_node_certificate(self, settings: Settings, address: Address) -> NodeTls | None:
         """Issue this node's certificate if TLS is enabled."""
-        if settings.cluster_tls is None:
-            if not address.is_loopback:
-                log.warning(
-                    "cluster.no_tls",
-                    meaning=f"whoever reaches ports {address.port} and {address.etcd_peer.port} "
-                    "can read and change everything",
-                    remedy="run `tocsin cluster certs` and start a new cluster with --cluster-tls",
-                )
+        if (folder := settings.cluster_certificates) is None:
             return None
         try:
             return issue_certificate(
-                Path(settings.cluster_tls), {address.host, address.etcd_client.host}, self.folder
+                Path(folder), {address.host, address.etcd_client.host}, self.folder
             )
         except (OSError, ValueError, TypeError) as error:
             reason = f"{error.filename}: {error.strerror}" if isinstance(error, OSError) else error

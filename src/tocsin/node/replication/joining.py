@@ -132,6 +132,13 @@ class ClusterJoiner:
                 self._waits(f"{first.name} is founding the cluster")
             await asyncio.sleep(PAUSE)
 
+    async def finds_cluster(self) -> bool:
+        """Whether this node has etcd's data, or reaches a node that belongs to a cluster."""
+        if self._process.has_data:
+            return True
+        others, _ = await self._query_peers()
+        return any(peer.is_member for peer in others)
+
     async def supervise(self, responded_at: Callable[[], float]) -> None:
         """Restart the etcd member if it exits or hangs; raise if the cluster has removed it."""
         pause, loop = PAUSE, asyncio.get_running_loop()

@@ -18,6 +18,7 @@ from tocsin.cluster.peers import PeerClient
 from tocsin.cluster.wire import IDLE_TIMEOUT, PeerConnections
 from tocsin.domain.errors import InvalidInput, SchemaMismatch, StoreError, StoreUnavailable
 from tocsin.engine.clock import SystemClock
+from tocsin.node import cluster_tls
 from tocsin.node.listening import listen
 from tocsin.node.replication.compaction import LogCompactor
 from tocsin.node.replication.directory import NodeDirectory, build_etcd_config, own_address
@@ -97,7 +98,7 @@ class _Startup:
         self._join_settings = {
             "node_name": settings.node_name,
             "cluster_address": str(address),
-            "cluster_tls": settings.cluster_tls is not None,
+            "cluster_tls": settings.cluster_certificates is not None,
             "etcd": bool(settings.etcd),
         }
         home.require_same_settings(**({"etcd": True} if settings.etcd else self._join_settings))
@@ -255,6 +256,7 @@ class _Startup:
         """
         if self._process is None:
             await self._check_external_etcd()
+            await self._check_tls()
             return 0
         joining = self._joining = ClusterJoiner(
             process=self._process,
@@ -265,10 +267,27 @@ class _Startup:
             own=self._own_peer_info,
             waits=self._log_wait_reason,
         )
+        await self._check_tls()
         await joining.start()
         self._start_critical_task(joining.supervise(lambda: self._compactor.responded_at))
         self._start_critical_task(self.participant.members.promote_learners())
         return joining.size if joining.founded else 0
+
+    async def _check_tls(self) -> None:
+        """Refuse to begin a cluster without TLS by accident, and warn if this one has none."""
+        settings, address = self._settings, self._address
+        if cluster_tls.lacks_tls_choice(settings, address) and not await self._cluster_exists():
+            raise cluster_tls.new_cluster_error(address)
+        if cluster_tls.is_unprotected(settings, address):
+            finding = cluster_tls.no_tls_finding(address)
+            log.warning("cluster.no_tls", meaning=finding.problem, remedy=finding.remedy)
+
+    async def _cluster_exists(self) -> bool:
+        if self._home.metadata:
+            return True
+        if self._joining is None:
+            return bool(self._replica.roster.identity.id)
+        return await self._joining.finds_cluster()
 
     async def _check_external_etcd(self) -> None:
         loop = asyncio.get_running_loop()
