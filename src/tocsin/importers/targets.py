@@ -10,6 +10,7 @@ from contextlib import suppress
 from typing import Any
 
 from tocsin.delivery.http.wire import RESERVED
+from tocsin.domain.calls.placeholders import SECRET_REFERENCE
 from tocsin.domain.duration import parse_duration
 from tocsin.importers.commands.runner_file import find_secret_variables
 from tocsin.importers.errors import Untranslatable
@@ -71,6 +72,7 @@ class TargetBuilder:
         if "sqs" in target:
             target.update(self._to_job_template(target))
             require_resolved("".join(self._unresolved), "the message")
+            self._note_secrets_in_body(target)
             self.comments.append(plaintext_secret_warning(target | {"url": target["sqs"]}))
             return target
         host = split_url(target["url"])[0]
@@ -95,8 +97,19 @@ class TargetBuilder:
                     f"the timeout of {target['timeout']} is cut to the maximum, {MAX_TIMEOUT}"
                 )
                 target["timeout"] = MAX_TIMEOUT
+        self._note_secrets_in_body(target)
         self.comments.append(plaintext_secret_warning(target))
         return target
+
+    def _note_secrets_in_body(self, target: Mapping[str, Any]) -> None:
+        used = set(
+            SECRET_REFERENCE.findall(json.dumps([target.get("body"), target.get("body_text")]))
+        )
+        commands = tuple(f"tocsin secrets set {name}" for name in used)
+        self.comments[:] = [
+            f"{comment} --in-body" if comment.endswith(commands) else comment
+            for comment in self.comments
+        ]
 
     def _convert_headers(self, headers: Mapping[str, str], host: str) -> dict[str, str]:
         result = {}

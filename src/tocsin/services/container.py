@@ -269,6 +269,7 @@ def make_services(
             store=store,
             new_id=new_id,
             ensure_signing=stored.secrets.ensure_signing_key,
+            vault=vault,
         ),
         stats=StatsService(store=store, now=now, limits=limits, degraded_ratio=degraded_ratio),
         insights=JobHistoryService(store=store, now=now, retention=retention),

@@ -92,7 +92,7 @@ async def test_a_job_with_an_unknown_secret_is_refused(api: Api) -> None:
     patch = {"target": {"url": "https://x/?{{ secret.TOKEN }}"}}
     found = await api.problems("PATCH", f"{JOBS}/{plain['id']}", json=patch)
     assert found == [("target.url", "unknown_secret")]
-    await put(api, "TOKEN")
+    await put(api, "TOKEN", in_body=True)
     for job in list(fields.values())[:-1]:
         await api.ask("POST", JOBS, status=201, json=job)
 

@@ -5,7 +5,7 @@ import type { SecretIn, SecretOut } from "../api/schema";
 import { DurationInput, EditResource, InlineForm, type Resource } from "../forms";
 import { optionalText } from "../lib/fields";
 
-const NEW_SECRET = { name: "", external: false, value: "", source: "", overlap: "" };
+const NEW_SECRET = { name: "", external: false, value: "", source: "", overlap: "", in_body: false };
 
 /** The API has no route for a single secret, so this searches the list. */
 async function find(name: string, signal?: AbortSignal): Promise<SecretOut | undefined> {
@@ -26,29 +26,30 @@ const SECRET: Resource<typeof NEW_SECRET, SecretOut> = {
   read(response) {
     const secret = JSON.parse(response) as SecretOut;
     // The value is write-only. Its version replaces it here, so that concurrent changes conflict.
-    const { source, version } = secret;
-    return { ...secret, definition: source ? { source } : { value: version } };
+    const { source, version, in_body } = secret;
+    return { ...secret, definition: { ...(source ? { source } : { value: version }), in_body } };
   },
-  toForm: ({ name, source }) => ({ ...NEW_SECRET, name, external: !!source, source: source ?? "" }),
-  toBody: ({ name, external, value, source, overlap }) =>
+  toForm: ({ name, source, in_body }) => ({ ...NEW_SECRET, name, external: !!source, source: source ?? "", in_body }),
+  toBody: ({ name, external, value, source, overlap, in_body }) =>
     external
-      ? { name: name.trim(), source: source.trim() }
-      : { name: name.trim(), value, overlap: optionalText(overlap) },
+      ? { name: name.trim(), source: source.trim(), in_body }
+      : { name: name.trim(), value, overlap: optionalText(overlap), in_body },
   replaces: () => ["value", "source"],
   secrets: ["value"],
   fetch: fetchSecret,
-  async write({ name: newName, value, source, overlap }, base) {
+  async write({ name: newName, value, source, overlap, in_body }, base) {
     const name = base?.name ?? String(newName);
     if (!base && (!name || (await find(name)))) {
       const message = name ? "is already used by another secret" : "is required";
       throw new ApiError(422, { errors: [{ field: "name", message, code: "name" }] });
     }
-    // The user chose to keep the value that someone else has stored.
-    if (typeof value === "number") return fetchSecret(name);
+    // A number is the value that someone else has stored, which the user chose to keep.
+    const keeps = typeof value === "number" || (value === "" && !!base && !base.source);
+    const content = value === undefined ? { source } : { value, overlap };
     const request = api.PUT("/api/v1/secrets/{name}", {
       ...FOR_DEFINITIONS,
       params: { path: { name } },
-      body: (value === undefined ? { source } : { value, overlap }) as SecretIn,
+      body: { ...(keeps ? {} : content), in_body } as SecretIn,
       headers: base ? { "If-Match": `"${base.version}"` } : {},
     });
     return unwrap(request);
@@ -82,12 +83,18 @@ export function SecretForm({ name, onDone }: { name: string | undefined; onDone:
           ) : (
             <PasswordInput
               label="Value"
-              required
+              description={editor.stored && "Leave it empty to keep the stored value."}
+              required={!editor.stored}
               autoComplete="off"
               autoFocus={!!editor.stored}
               {...editor.input("value", 12)}
             />
           )}
+          <Switch
+            label="Allow it in a job's body"
+            description="Leave this off if bodies contain text from your customers."
+            {...editor.toggle("in_body")}
+          />
           {editor.stored && !editor.form.external && (
             <DurationInput
               label="Overlap"

@@ -61,6 +61,7 @@ class DialectJobs:
         scope = get_caller_scope(request)
         self.service = context.services.jobs.with_scope(scope)
         self._executions = context.services.executions.with_scope(scope)
+        self._as_shown = scope.as_shown
         self._dialect = dialect
         self._field_names = field_names
         self._now = context.now
@@ -75,7 +76,7 @@ class DialectJobs:
             view = None
         if view is None or not self._has_dialect_tag(view.job):
             raise NotFound(f"{ref[:100]!r} was not found")
-        return view
+        return self._as_shown(view)
 
     def _has_dialect_tag(self, job: Job) -> bool:
         return self._dialect in job.spec.tags
@@ -89,7 +90,7 @@ class DialectJobs:
         query = JobQuery(tags=(self._dialect,), sort=JobSort.CREATED, limit=_PAGE, now=self._now())
         while len(found) < MAX_JOBS:
             page = await self.service.page(query)
-            found += map(render, page.items)
+            found += (render(self._as_shown(view)) for view in page.items)
             if page.next is None:
                 break
             query = replace(query, cursor=page.next)

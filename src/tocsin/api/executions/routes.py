@@ -130,7 +130,8 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         runs = await service.stop_job(ref, force=force)
         if runs.has_backfill:
             warn(request, "the job's backfill or repair goes on with its next run; cancel it too")
-        body = {"job": job_json(runs.view), "stopped": runs.stopped, "stopping": runs.stopping}
+        job = job_json(get_caller_scope(request).as_shown(runs.view))
+        body = {"job": job, "stopped": runs.stopped, "stopping": runs.stopping}
         return await concealed_response(context, request, body)
 
     @app.get(

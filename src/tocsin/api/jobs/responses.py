@@ -24,6 +24,7 @@ from tocsin.domain.wording.reasons import explain_job
 from tocsin.pacing import cooperatively
 from tocsin.services.jobs.creation import SavedBatch
 from tocsin.services.jobs.hidden_failures import describe_hidden_failures, has_shell_text
+from tocsin.services.jobs.typed_text import SAVED_AS_TEXT, has_text_for_placeholder
 from tocsin.store.port import JobView
 
 BATCH_SLICE = 20
@@ -39,9 +40,9 @@ async def render_jobs(
     context: ApiContext, request: Request, views: Sequence[JobView], *, with_health: bool
 ) -> list[JobOut]:
     """Render jobs, and look up their health if it is wanted."""
-    rendered = list(map(job_json, views))
+    scope, services = get_caller_scope(request), context.services
+    rendered = [job_json(scope.as_shown(view)) for view in views]
     if with_health:
-        scope, services = get_caller_scope(request), context.services
         conditions = await services.jobs.with_scope(scope).get_conditions(views)
         named = [as_named(view.job) for view in views]
         warnings = await services.attention.with_scope(scope).list_warnings(named)
@@ -92,6 +93,12 @@ async def batch_response(
         parts.append(orjson.dumps(jobs)[1:-1])
     parts.append(b"]}")
     return Response(b"".join(parts), status, replay_headers(again is not None), JSON)
+
+
+def warn_of_text(request: Request, saved: Sequence[object]) -> None:
+    """Warn if the body of one of the ``saved`` definitions had a ``{{`` that became text."""
+    if has_text_for_placeholder(saved):
+        warn(request, SAVED_AS_TEXT)
 
 
 async def warn_of_definitions(context: ApiContext, request: Request, jobs: Sequence[Job]) -> None:

@@ -35,6 +35,7 @@ from tocsin.api.jobs.responses import (
     job_response,
     render_jobs,
     warn_of_definitions,
+    warn_of_text,
 )
 from tocsin.api.jobs.schemas import JobBatchOut, JobCountOut, JobOut, JobPage
 from tocsin.api.jobs.stream import MAX_STREAMS, MAX_STREAMS_PER_KEY, JobStreamResponse
@@ -124,6 +125,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         data = await read_json(request, limits.body)
         _warn_of_echoed_fields(request, [data])
         saved = await scoped(request).create(data, key=request.headers.get("idempotency-key"))
+        warn_of_text(request, [data])
         headers = {"Location": f"{PREFIX}/{saved.view.job.id}", **replay_headers(saved.replayed)}
         return await saved_response(request, saved.view, 201, headers)
 
@@ -172,6 +174,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         key = request.headers.get("idempotency-key")
         _warn_of_echoed_fields(request, data.get("jobs") if isinstance(data, dict) else None)
         saved = await scoped(request).create_batch(data, key=key)
+        warn_of_text(request, data["jobs"])
         await warn_of_definitions(context, request, [new.job for new in saved.fresh])
         return await batch_response(context, request, saved, 201)
 
@@ -251,6 +254,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         saved = await scoped(request).put(
             ref, data, match=match, only_new=only_new, refuse_repeat=refuse_repeat
         )
+        warn_of_text(request, [data])
         if saved.created:
             headers = {"Location": f"{PREFIX}/{saved.view.job.id}"}
             return await saved_response(request, saved.view, 201, headers)
@@ -274,6 +278,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         data = await read_json(request, limits.body)
         _warn_of_echoed_fields(request, [data])
         view = await scoped(request).patch(ref, data, match=match, refuse_repeat=refuse_repeat)
+        warn_of_text(request, [data])
         return await edited_response(request, view)
 
     @app.delete(

@@ -13,7 +13,7 @@ from tocsin.api.http.parameters import RefuseRepeat
 from tocsin.api.http.warnings import quote_names, warn
 from tocsin.api.http.workers import read_batch, respond_from_worker
 from tocsin.api.jobs.examples import BATCH, BATCH_PUT
-from tocsin.api.jobs.responses import warn_of_definitions
+from tocsin.api.jobs.responses import warn_of_definitions, warn_of_text
 from tocsin.api.jobs.routes import PREFIX
 from tocsin.api.jobs.upsert_responses import EXAMPLE, JobPutsOut, bulk_upsert_response
 from tocsin.domain.access.permissions import Action
@@ -62,6 +62,8 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
                 context.metrics.count_rejection(outcome.limit)
         saved = [outcome for outcome in outcomes if isinstance(outcome, UpsertedJob)]
         _warn_of_changes(request, saved, context.now())
+        results = zip(items, outcomes, strict=True)
+        warn_of_text(request, [item for item, put in results if isinstance(put, UpsertedJob)])
         changed = [put.job for put in saved if put.result is not Result.UNCHANGED]
         await warn_of_definitions(context, request, changed)
         return await bulk_upsert_response(items, outcomes, stored=True)

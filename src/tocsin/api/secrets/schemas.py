@@ -23,6 +23,7 @@ class SecretOut(TypedDict):
     ]
     used_by: Annotated[int, Field(description="How many jobs use it.")]
     source: Annotated[str | None, Field(description="null: Tocsin stores the value.")]
+    in_body: Annotated[bool, Field(description="Whether a job's body may use it.")]
     error: Annotated[
         str | None, Field(description="Why the responding node's last read of the source failed.")
     ]
@@ -65,6 +66,7 @@ def secret_json(view: SecretView) -> dict[str, Any]:
         "previous_until": format_optional(view.previous_until),
         "used_by": view.used_by,
         "source": view.source,
+        "in_body": view.in_body,
         "error": view.error,
     }
 

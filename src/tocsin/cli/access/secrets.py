@@ -50,6 +50,14 @@ def set_secret(
             metavar="DURATION", help="For a signing key: how long the previous value also signs."
         ),
     ] = None,
+    in_body: Annotated[
+        bool | None,
+        typer.Option(
+            "--in-body/--no-in-body",
+            help="Whether a job's body may use it. With this option, an empty value keeps the "
+            "stored one.",
+        ),
+    ] = None,
     server: Server = DEFAULT_SERVER,
     as_json: AsJson = False,
 ) -> None:
@@ -59,7 +67,11 @@ def set_secret(
     """
     if source is not None and file is not None:
         raise typer.BadParameter("give either --source or --file")
-    body = {"value": _read_secret_value(name, file)} if source is None else {"source": source}
+    body: dict[str, Any] = {} if in_body is None else {"in_body": in_body}
+    if source is not None:
+        body["source"] = source
+    elif (value := _read_secret_value(name, file, may_keep=bool(body))) or not body:
+        body["value"] = value
     if overlap is not None:
         body["overlap"] = overlap
     with connect(server) as client:
@@ -81,11 +93,13 @@ def list_secrets(server: Server = DEFAULT_SERVER, as_json: AsJson = False) -> No
         print_json_lines(items)
         return
     source = ["SOURCE"] if any(secret.get("source") for secret in items) else []
+    in_body = ["IN BODY"] if any(secret.get("in_body") for secret in items) else []
     table = ListTable(
         "NAME",
         "UPDATED",
         "VERSION",
         "USED BY",
+        *in_body,
         *source,
         flexible=("NAME", *source),
         right=("VERSION", "USED BY"),
@@ -96,6 +110,7 @@ def list_secrets(server: Server = DEFAULT_SERVER, as_json: AsJson = False) -> No
             secret["updated_at"],
             str(secret["version"]),
             f"{secret['used_by']:,}",
+            *(["yes" if secret["in_body"] else "no"] if in_body else []),
             *([Text(secret["source"] or "stored")] if source else []),
         )
     table.print("there are no secrets; `tocsin secrets set NAME` makes one")
@@ -185,8 +200,16 @@ def _warn_if_unavailable(secret: dict[str, Any]) -> None:
         print_note(f"warning: cannot read {secret['name']}: {secret['error']}")
 
 
-def _read_secret_value(name: str, file: Path | None) -> str:
-
+def _read_secret_value(name: str, file: Path | None, *, may_keep: bool) -> str:
     if file is None and sys.stdin.isatty():
-        return str(typer.prompt(f"Value of {name}", hide_input=True, confirmation_prompt=True))
+        text = f"Value of {name}" + (" (empty keeps the stored one)" if may_keep else "")
+        return str(
+            typer.prompt(
+                text,
+                default="" if may_keep else None,
+                show_default=False,
+                hide_input=True,
+                confirmation_prompt=True,
+            )
+        )
     return read_input("-" if file is None else str(file)).removesuffix("\n")

@@ -89,13 +89,10 @@ class Template:
                     )
                 literal += _OPEN
                 continue
-            name = token[1].strip()
-            if _DATE_OR_PARAM.fullmatch(name):
-                name = name.replace(" ", "")
-            elif name not in NAMES and not is_secret_name(name.removeprefix(SECRET), name):
+            if not _is_known(name := token[1].strip()):
                 raise ValueError(_unknown_placeholder_message(name))
             texts.append(literal)
-            names.append(name)
+            names.append(name.replace(" ", ""))
             literal = ""
         texts.append(literal + text[end:])
         return cls(tuple(texts), tuple(names))
@@ -214,13 +211,32 @@ def find_templates(value: object) -> list[Template]:
 
 def escape_placeholders(value: Json) -> Json:
     """Escape ``{{`` in a JSON value, so that it renders unchanged."""
+    return _change_strings(value, lambda text: text.replace(_OPEN, _OPEN * 2))
+
+
+def escape_unknown(value: Json) -> Json:
+    """Escape each ``{{`` in a JSON value that begins no placeholder, so that it stays text."""
+
+    def escape(token: re.Match[str]) -> str:
+        is_valid = token[0] != _OPEN if token[1] is None else _is_known(token[1].strip())
+        return token[0] if is_valid else _OPEN + token[0]
+
+    return _change_strings(value, lambda text: _TOKEN.sub(escape, text))
+
+
+def _change_strings(value: Json, change: Callable[[str], str]) -> Json:
     if isinstance(value, str):
-        return value.replace(_OPEN, _OPEN * 2)
+        return change(value)
     if isinstance(value, list):
-        return [escape_placeholders(item) for item in value]
+        return [_change_strings(item, change) for item in value]
     if isinstance(value, dict):
-        return {key: escape_placeholders(item) for key, item in value.items()}
+        return {key: _change_strings(item, change) for key, item in value.items()}
     return value
+
+
+def _is_known(name: str) -> bool:
+    is_secret = is_secret_name(name.removeprefix(SECRET), name)
+    return is_secret or name in NAMES or _DATE_OR_PARAM.fullmatch(name) is not None
 
 
 def is_secret_name(name: str, placeholder: str = SECRET) -> bool:

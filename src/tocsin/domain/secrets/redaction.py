@@ -1,6 +1,7 @@
 """Redaction of likely secrets in JSON values and URLs, for the audit log, plans and previews."""
 
 import re
+from collections.abc import Mapping, Sequence
 from typing import Any
 from urllib.parse import unquote_plus
 
@@ -29,6 +30,27 @@ def mask_sensitive(value: Any, name: str = "") -> Any:
     if value not in (None, "") and not isinstance(value, bool) and is_credential_name(name):
         return value if isinstance(value, str) and _PLACEHOLDER.fullmatch(value) else MASK
     return mask_credentials(value) if isinstance(value, str) else value
+
+
+def mask_arguments(arguments: Sequence[str]) -> list[str]:
+    """Mask the credentials among a command's arguments."""
+    pairs = zip(["", *arguments], arguments, strict=False)
+    return [_mask_argument(f"{before} ", argument) for before, argument in pairs]
+
+
+def mask_variables(variables: Mapping[str, str]) -> dict[str, str]:
+    """Mask the credentials among a command's variables."""
+    return {
+        name: _mask_argument(f"{name}=", mask_sensitive(value, name))
+        for name, value in variables.items()
+    }
+
+
+def _mask_argument(prefix: str, value: str) -> str:
+    """Mask credentials in a command argument, or all of it after a flag like ``--password``."""
+    masked = mask_credentials(value)
+    is_marked = mask_credentials(prefix + masked) != mask_credentials(prefix) + masked
+    return MASK if is_marked else masked
 
 
 def mask_parameters(url: str) -> str:

@@ -14,6 +14,9 @@ SIGNING_PREFIX = "whsec_"
 
 SIGNING_FIELD = "target.signing.secret"
 
+BODY_FIELDS = frozenset({"target.body", "target.body_text"})
+"""The fields in which a secret may appear only if it has ``in_body``."""
+
 
 class UsesSecrets(Protocol):
     """A target, a credential or the settings of a channel."""

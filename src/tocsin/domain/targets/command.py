@@ -16,7 +16,7 @@ from tocsin.domain.executions.retry_policy import RetryPolicy
 from tocsin.domain.executions.terminal_output import plain_text
 from tocsin.domain.instant import DAY, MINUTE, Millis
 from tocsin.domain.secrets.credential_patterns import mask_credentials
-from tocsin.domain.secrets.redaction import MASK, mask_sensitive
+from tocsin.domain.secrets.redaction import MASK, mask_arguments, mask_variables
 from tocsin.domain.secrets.references import find_secret_refs
 from tocsin.domain.targets.all_runners_output import select_shared_lines
 from tocsin.domain.targets.base import Target
@@ -175,15 +175,9 @@ class CommandTarget(Target, frozen=True, kw_only=True):
         redacted = dict(data) | ({"stdin": MASK} if "stdin" in data else {})
         redacted["command"] = mask_credentials(data["command"])
         if arguments := data.get("args"):
-            pairs = zip(["", *arguments], arguments, strict=False)
-            redacted["args"] = [
-                _mask_argument(f"{before} ", argument) for before, argument in pairs
-            ]
+            redacted["args"] = mask_arguments(arguments)
         if "env" in data:
-            redacted["env"] = {
-                name: _mask_argument(f"{name}=", mask_sensitive(value, name))
-                for name, value in data["env"].items()
-            }
+            redacted["env"] = mask_variables(data["env"])
         return redacted
 
     @override
@@ -263,10 +257,3 @@ def _format_hosts(results: Mapping[str, Mapping[str, Any]]) -> str | None:
     if more > 0:
         return f"{named} and {more} more"
     return named or None
-
-
-def _mask_argument(prefix: str, value: str) -> str:
-    """Mask credentials in a command argument, or all of it after a flag like ``--password``."""
-    masked = mask_credentials(value)
-    is_marked = mask_credentials(prefix + masked) != mask_credentials(prefix) + masked
-    return MASK if is_marked else masked

@@ -12,7 +12,9 @@ from tocsin.domain.access.permissions import DEFAULT_NAMESPACE, UNLIMITED, Actio
 from tocsin.domain.access.sso_users import User
 from tocsin.domain.errors import Forbidden
 from tocsin.domain.instant import Millis
+from tocsin.domain.jobs.lifecycle import JobView
 from tocsin.domain.jobs.model import Job, Json
+from tocsin.domain.secrets.typed_credentials import mask_target
 from tocsin.domain.targets.base import Target
 from tocsin.domain.value import Value
 from tocsin.store.port import AuditStore
@@ -58,6 +60,18 @@ class CallerScope(Value, frozen=True, kw_only=True):
     def can_see(self, job: Job) -> bool:
         """Whether the caller can see a job."""
         return job.namespace == self.namespace and self.grant.allows_tags(job.spec.tags)
+
+    def mask(self, job: Job) -> Job:
+        """Return a job as the caller may read it: without typed credentials, unless it may edit."""
+        if self.grant.allows(Action.DEFINE):
+            return job
+        target = job.spec.target
+        masked = target.from_json(mask_target(target.to_json()))
+        return replace(job, spec=replace(job.spec, target=masked))
+
+    def as_shown(self, view: JobView) -> JobView:
+        """Apply ``mask`` to a view."""
+        return view if (job := self.mask(view.job)) is view.job else replace(view, job=job)
 
     def require_tag(self, tags: Iterable[str]) -> None:
         """Raise ``Forbidden`` if the caller could not see a job with these tags."""

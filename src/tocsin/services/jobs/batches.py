@@ -28,6 +28,7 @@ from tocsin.domain.jobs.model import JobSpec
 from tocsin.domain.json_text import json_text
 from tocsin.domain.schedule import At, Every, Schedule
 from tocsin.domain.schedule.parsing import parse_schedule_cached
+from tocsin.domain.secrets.credential_patterns import MASK
 from tocsin.domain.targets.base import Target, lane_for_key
 from tocsin.domain.targets.http import HttpTarget
 from tocsin.services.common.ids import is_name
@@ -134,6 +135,8 @@ class BulkJobParser:
         text = json_text(call)
         placeholders = text.count("{{")
         if problems or placeholders > MAX_PLACEHOLDERS or (placeholders and PARAM in text):
+            return None
+        if MASK in text:  # It may stand for a credential.
             return None
         if placeholders and target.uses_since:  # That affects the defaults and the timer.
             return None

@@ -55,6 +55,7 @@ from tocsin.services.jobs.targets.registry import (
     drop_replaced_fields,
     read_target,
 )
+from tocsin.services.jobs.typed_text import resolve_typed_text
 from tocsin.standalone.runner.shebang import read_shebang
 
 MAX_GRACE: Millis = 7 * DAY
@@ -133,10 +134,12 @@ def read_definition(
         require_min_interval(schedule, defaults.min_interval, previous)
     except InvalidInput as error:
         problems.extend(error.with_prefix("schedule").problems)
+    is_once = schedule is not None and schedule.is_once
+    typed = resolve_typed_text(job["target"], previous_target, problems, is_once=is_once)
     parsed: dict[str, Any] = {
         "schedule": schedule,
         "misfire": misfire,
-        "target": unknown or read_target(job["target"], problems, defaults),
+        "target": unknown or read_target(typed, problems, defaults),
         "retry": _read_retry(job.get("retry"), defaults.retry, problems),
         "success": _read_success(job.get("success"), defaults.success, problems),
         "tags": read_tags(job.get("tags"), problems),

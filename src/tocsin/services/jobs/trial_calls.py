@@ -19,6 +19,7 @@ from tocsin.services.common.slots import SlotLimiter
 from tocsin.services.common.store_metadata import HEADERS_SINCE, SAMPLED_UNTIL
 from tocsin.services.jobs.creation import EnsureSigning
 from tocsin.services.jobs.definitions import JobDefaults, read_definition
+from tocsin.services.secrets.cache import Vault
 from tocsin.store.port import AuditStore, Claim, MetadataReader
 
 MAX_TIMEOUT: Millis = 30 * SECOND
@@ -94,12 +95,14 @@ class TrialService(AuditedService[_Store]):
         store: _Store,
         new_id: Callable[[], str],
         ensure_signing: EnsureSigning,
+        vault: Vault,
     ) -> None:
         self._call = call
         self._show = render
         self._defaults = defaults
         super().__init__(store=store, now=now, new_id=new_id)
         self._ensure_signing = ensure_signing
+        self._vault = vault
         # Shared by all scoped copies.
         self._slots = SlotLimiter(total=MAX_TRIALS, per_key=MAX_TRIALS_PER_KEY)
 
@@ -123,6 +126,7 @@ class TrialService(AuditedService[_Store]):
                 "a test call has no value for a required parameter; save the job and trigger it",
                 code="not_supported",
             )
+        await self._vault.require_secrets(self._scope.namespace, definition.spec.target)
         holder = self._scope.actor.id
         refusal = self._slots.limit_reached(holder)
         if refusal is not None:

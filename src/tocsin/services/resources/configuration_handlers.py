@@ -206,7 +206,7 @@ class SecretHandler(Handler[SecretView]):
 
     @override
     def export(self, stored: SecretView) -> dict[str, Any]:
-        return {"source": stored.source}
+        return {"source": stored.source} | ({"in_body": True} if stored.in_body else {})
 
     @override
     def left_out(self, stored: SecretView, now: int) -> str | None:

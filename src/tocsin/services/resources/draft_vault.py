@@ -60,6 +60,12 @@ class DraftVault(Vault):
         return self._vault.has(namespace, name)
 
     @override
+    def allows_body(self, namespace: str, name: str) -> bool:
+        if name in self._written:
+            return (secret := self._written[name]) is not None and secret.in_body
+        return self._vault.allows_body(namespace, name)
+
+    @override
     async def check_source(self, namespace: str, source: SecretSource) -> None:
         if self._with_values:
             self._values[source] = await self._vault.read_source(namespace, source)

@@ -35,6 +35,7 @@ from tocsin.services.jobs.dependencies import parents_first
 from tocsin.services.jobs.hidden_failures import describe_hidden_failures
 from tocsin.services.jobs.service import JobService
 from tocsin.services.jobs.stated_fields import stated_json
+from tocsin.services.jobs.typed_text import SAVED_AS_TEXT, has_text_for_placeholder
 from tocsin.services.jobs.upserts import JobUpserter, UpsertedJob
 from tocsin.services.jobs.writer import job_fields
 from tocsin.services.monitors import schemas as monitor_schemas
@@ -191,7 +192,7 @@ class JobHandler(Handler[Job]):
 
     @override
     def export(self, stored: Job) -> dict[str, Any]:
-        fields = stated_json(stored.spec)
+        fields = stated_json(self._scope.mask(stored).spec)
         if fields.pop(INHERITED_SCHEDULE, None):
             del fields["schedule"]
         return _exported(fields, paused=stored.status is JobStatus.PAUSED)
@@ -221,7 +222,8 @@ class JobHandler(Handler[Job]):
         if step.action not in {StepAction.CREATE, StepAction.UPDATE} or step.after is None:
             return None
         job = step.after.stored
-        warnings = describe_hidden_failures(job), await self._jobs.check_parent_order(job)
+        as_text = SAVED_AS_TEXT if has_text_for_placeholder([step.definition]) else None
+        warnings = describe_hidden_failures(job), await self._jobs.check_parent_order(job), as_text
         return "; ".join(filter(None, warnings)) or None
 
     @override

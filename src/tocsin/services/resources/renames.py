@@ -7,6 +7,7 @@ from typing import Any
 from tocsin.domain.errors import InvalidInput
 from tocsin.domain.jobs.model import Job, JobStatus
 from tocsin.domain.resources.kinds import JOB, MONITOR
+from tocsin.domain.secrets.credential_patterns import MASK, mask_credentials
 from tocsin.services.jobs.service import JobService
 from tocsin.services.resources.handlers import Handlers
 from tocsin.services.resources.steps import Step, StepAction, to_save
@@ -87,7 +88,13 @@ def _identify_calls(job: Job) -> tuple[str, int]:
 
 
 async def _list_possible_twins(new: Sequence[Job], jobs: JobService) -> AsyncIterator[Job]:
-    searches = {(job.spec.schedule.kind.name, job.spec.target.search_text) for job in new}
+    searches = {
+        (
+            job.spec.schedule.kind.name,
+            mask_credentials(job.spec.target.search_text).partition(MASK)[0],
+        )
+        for job in new
+    }
     if len(searches) > _MAX_SEARCHES:
         searches = {(kind, "") for kind, _ in searches}
     for kind, text in sorted(searches):

@@ -10,7 +10,7 @@ import structlog
 from tocsin.domain.errors import FieldProblem, InvalidInput, StoreError
 from tocsin.domain.instant import Millis
 from tocsin.domain.secrets.external_sources import SecretSource, SourceRule
-from tocsin.domain.secrets.references import SIGNING_FIELD, SIGNING_PREFIX, UsesSecrets
+from tocsin.domain.secrets.references import BODY_FIELDS, SIGNING_FIELD, SIGNING_PREFIX, UsesSecrets
 from tocsin.services.common.validation import add_problem
 from tocsin.services.secrets.external import ExternalSecret, ExternalSecrets, SecretKey
 from tocsin.services.secrets.master_key_encryption import Cipher, DecryptionError
@@ -40,6 +40,7 @@ class VaultContent:
     undecryptable: frozenset[SecretKey]
     external: dict[SecretKey, ExternalSecret]
     rules: Sequence[SourceRule]
+    in_body: frozenset[SecretKey]
     changes: int
 
 
@@ -71,6 +72,7 @@ class Vault:
         self._seen: int | None = None
         self._decrypted: dict[tuple[str, str], DecryptedSecret] = {}
         self.undecryptable: frozenset[tuple[str, str]] = frozenset()
+        self._in_body: frozenset[SecretKey] = frozenset()
         self._failed = False
         self.changes = 0
         """Incremented on each reload, to invalidate derived caches."""
@@ -105,6 +107,10 @@ class Vault:
         key = (namespace, name)
         return key in self._decrypted or key in self.undecryptable or key in self.external.secrets
 
+    def allows_body(self, namespace: str, name: str) -> bool:
+        """Whether a job's body may use a secret."""
+        return (namespace, name) in self._in_body
+
     async def check_source(self, namespace: str, source: SecretSource) -> None:
         """Raise ``SourceError`` unless the namespace can read a secret from a source."""
         await self.read_source(namespace, source)
@@ -122,6 +128,7 @@ class Vault:
                 key: value for key, value in self.external.secrets.items() if key[0] == namespace
             },
             rules=self.external.rules,
+            in_body=frozenset(key for key in self._in_body if key[0] == namespace),
             changes=self.changes,
         )
 
@@ -139,16 +146,28 @@ class Vault:
         return (decrypted.value,)
 
     async def require_secrets(self, namespace: str, target: UsesSecrets) -> None:
-        """Raise ``InvalidInput`` if a target, credential or channel uses an unknown secret."""
+        """Raise ``InvalidInput`` if a target, credential or channel uses an unknown secret.
+
+        A body may hold a customer's text, so it can use only the secrets that allow that.
+        """
         uses = list(target.secret_refs())
         if not uses:
             return
-        if not all(self.has(namespace, name) for _, name in uses):
-            await self.refresh()  # It may have been made on another node a moment ago.
+        if not all(
+            (self.allows_body if field in BODY_FIELDS else self.has)(namespace, name)
+            for field, name in uses
+        ):
+            await self.refresh()  # It may have been set on another node a moment ago.
         problems: list[FieldProblem] = []
         for field, name in uses:
             if not self.has(namespace, name):
                 message, code = self._unknown_secret_message(name), "unknown_secret"
+            elif field in BODY_FIELDS and not self.allows_body(namespace, name):
+                message = (
+                    f"uses the secret {name}, which is not allowed in a body; allow that with "
+                    f"`tocsin secrets set {name} --in-body`, or send it in a header"
+                )
+                code = "secret_in_body"
             elif field == SIGNING_FIELD and not self._can_sign(namespace, name):
                 message = f"is {name}, whose value is not a signing key (whsec_…)"
                 code = "not_a_signing_key"
@@ -183,7 +202,8 @@ class Vault:
         decrypted: dict[tuple[str, str], DecryptedSecret] = {}
         unreadable = set()
         sources = {}
-        for stored in await self._store.list_secrets():
+        secrets = await self._store.list_secrets()
+        for stored in secrets:
             key = (stored.namespace, stored.name)
             if stored.source is not None:
                 with suppress(ValueError):  # A kind of source from a newer version.
@@ -204,6 +224,9 @@ class Vault:
                         remedy="give the key that it was encrypted with in TOCSIN_SECRET_KEY, too",
                     )
         self._decrypted, self.undecryptable = decrypted, frozenset(unreadable)
+        self._in_body = frozenset(
+            (secret.namespace, secret.name) for secret in secrets if secret.in_body
+        )
         self.external.track(sources)
         self._fingerprint = mark
         self._mark_changed()

@@ -34,6 +34,13 @@ class SecretIn(TypedDict, total=False):
             "days, by default 0."
         ),
     ]
+    in_body: Annotated[
+        bool,
+        Field(
+            description="Whether a job's body may use it. If left out, it stays as it is, or "
+            "false. It can be sent alone."
+        ),
+    ]
 
 
 @with_config(STRICT)

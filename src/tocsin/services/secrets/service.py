@@ -68,6 +68,7 @@ class SecretView:
     used_by: int
     """How many jobs use it."""
     source: str | None
+    in_body: bool
     error: str | None
     """Why this node's last read of the source failed."""
 
@@ -128,24 +129,29 @@ class SecretService(AuditedService[_Store]):
         fields = validate_input(SecretIn, data)
         await require_format(self._store, "secret", fields)
         overlap = _read_overlap(fields.get("overlap"), 0)
+        sealed, in_body = None, fields.get("in_body")
         if "source" in fields:
-            if len(fields) > 1:
+            if "value" in fields or "overlap" in fields:
                 raise InvalidInput.of(
                     "source", "cannot be combined with value or overlap", "conflict"
                 )
             sealed = EXTERNAL + await self._check_source(namespace, fields["source"])
         elif "value" in fields:
             sealed = self._encrypt(namespace, name, _check_value(fields["value"]))
-        else:
-            raise InvalidInput.of("value", "is required, unless there is a source", "required")
 
         async def change(stored: StoredSecret | None) -> StoredSecret:
             require_version(match, name, None if stored is None else stored.version)
+            is_allowed = bool(stored and stored.in_body) if in_body is None else in_body
+            if stored and (stored.sealed == sealed or (sealed is None and in_body is not None)):
+                if is_allowed == stored.in_body:
+                    return stored
+                return replace(stored, version=stored.version + 1, in_body=is_allowed)
+            if sealed is None:
+                raise InvalidInput.of("value", "is required, unless there is a source", "required")
             if stored is None:
                 await self._require_capacity(namespace)
-            elif stored.sealed == sealed:
-                return stored
             secret = self._next_version(namespace, name, sealed, before=stored, overlap=overlap)
+            secret = replace(secret, in_body=is_allowed)
             return replace(secret, created_at=created_at) if created_at and not stored else secret
 
         before, after = await self._change_with_retry(namespace, name, change, "secret.set")
@@ -323,20 +329,21 @@ class SecretService(AuditedService[_Store]):
             if after is before or await self._store.put_secret(
                 after,
                 if_version=None if before is None else before.version,
-                audit=[self._audit_entry(action, namespace, name, after.source)],
+                audit=[self._audit_entry(action, namespace, name, after)],
             ):
                 await self._vault.refresh()
                 return before, after
         raise _contention_error(name)
 
     def _audit_entry(
-        self, action: str, namespace: str, name: str, source: str | None = None
+        self, action: str, namespace: str, name: str, secret: StoredSecret | None = None
     ) -> AuditEntry:
+        fields = {"source": secret.source, "in_body": secret.in_body} if secret else {}
         shown = "" if name == SIGNING else name
         return self._new_audit_entry(
             action,
             AuditSubject(type=action.partition(".")[0], name=shown),
-            after=None if source is None else {"source": source},
+            after={field: value for field, value in fields.items() if value} or None,
             namespace=namespace,
         )
 
@@ -398,6 +405,7 @@ class SecretService(AuditedService[_Store]):
             previous_until=_previous_value_expiry(stored, self._now()),
             used_by=used_by,
             source=stored.source,
+            in_body=stored.in_body,
             error=None if external is None else external.error,
         )
 

@@ -217,6 +217,7 @@ class _NodeVault(Vault):
 
     def _load(self, content: VaultContent) -> None:
         self._decrypted, self.undecryptable = content.decrypted, content.undecryptable
+        self._in_body = content.in_body
         self.external.secrets, self.changes = content.external, content.changes
 
 

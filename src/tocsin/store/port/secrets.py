@@ -29,6 +29,8 @@ class StoredSecret:
     """The previous encrypted value, while it is still valid."""
     previous_until: Millis | None = None
     """When the previous value expires."""
+    in_body: bool = False
+    """Whether a job's body may use it."""
 
     @property
     def source(self) -> str | None:

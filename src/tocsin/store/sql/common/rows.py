@@ -23,6 +23,7 @@ from tocsin.domain.jobs.codec import attempts_from_json, attempts_to_json, spec_
 from tocsin.domain.jobs.model import Job, JobSpec, JobStatus, Json
 from tocsin.domain.jobs.sizes import LARGE_SIZE, decoded_size
 from tocsin.domain.json_text import json_text
+from tocsin.domain.secrets.credential_patterns import mask_credentials
 from tocsin.domain.stats.counters import ExecutionCounters
 from tocsin.domain.targets.http import EncodedBody
 from tocsin.store.port import IdempotentRequest, Node
@@ -139,8 +140,12 @@ def job_with_status(job: Job, status: str) -> Job:
 
 
 def build_search_text(job: Job) -> str:
-    """Join a job's name, description and target into case-folded text for searching."""
-    return fold_case(f"{job.name}\x1f{job.spec.description}\x1f{job.spec.target.search_text}")
+    """Join a job's name, description and target into case-folded text for searching.
+
+    It has no credentials, which a viewer could otherwise find out letter by letter.
+    """
+    target = mask_credentials(job.spec.target.search_text)
+    return fold_case(f"{job.name}\x1f{job.spec.description}\x1f{target}")
 
 
 def fold_case(text: str) -> str:

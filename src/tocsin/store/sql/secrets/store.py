@@ -32,7 +32,9 @@ class SqlSecrets(StoreBase, SecretStore):
     @read_transaction
     def list_secrets(self, conn: Connection) -> Sequence[StoredSecret]:
         return [
-            StoredSecret(**{**row._asdict(), "shown": bool(row.shown)})
+            StoredSecret(
+                **{**row._asdict(), "shown": bool(row.shown), "in_body": bool(row.in_body)}
+            )
             for row in conn.execute(_ALL)
         ]
 

@@ -24,5 +24,6 @@ secrets = Table(
     # Encrypted: nothing in the database can be read without the master key.
     Column("sealed", Text, nullable=False),
     Column("previous_sealed", Text),
+    Column("in_body", Boolean),
     sqlite_with_rowid=False,
 )

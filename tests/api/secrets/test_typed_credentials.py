@@ -1,0 +1,125 @@
+"""A credential that is typed into a job is hidden from readers, and `***` keeps it in an edit."""
+
+import pytest
+
+from tests.api.access.callers import guarded
+from tests.api.harness import JOBS
+from tests.api.resources.plans import API, errors, job, send
+
+TOKEN = "hunter2hunter2"
+URL = "https://example.com/orders/ord8f3k2m9x1q7w5"
+SCRIPT = {"runner": ["db"], "shell": "/bin/sh"}
+HIDING = [
+    pytest.param({"url": URL, "headers": {"Authorization": f"Bearer {TOKEN}"}}, id="a header"),
+    pytest.param({"url": f"{URL}?page=1&key={TOKEN}"}, id="a parameter"),
+    pytest.param({"url": f"https://hooks.slack.com/services/{TOKEN}"}, id="a known webhook"),
+    pytest.param({"url": URL, "body": {"logins": [{"password": TOKEN}]}}, id="a body"),
+    pytest.param({"url": URL, "body_text": f"user=ana&password={TOKEN}"}, id="a form"),
+    pytest.param({"command": "dump", "env": {"PGPASSWORD": TOKEN}, **SCRIPT}, id="a variable"),
+    pytest.param({"command": "dump", "args": ["--token", TOKEN], **SCRIPT}, id="an argument"),
+    pytest.param({"command": f"PGPASSWORD={TOKEN} pg_dump", **SCRIPT}, id="a script"),
+    pytest.param({"function": "shop/sync", "arguments": {"api_key": TOKEN}}, id="a function"),
+]
+
+
+@pytest.fixture
+async def server(store):
+    async with guarded(store) as made:
+        yield made
+
+
+async def read_target(client):
+    return (await client.get(f"{JOBS}/pay")).json()["target"]
+
+
+@pytest.mark.parametrize("target", HIDING)
+async def test_a_viewers_export_has_no_credential_and_keeps_it_when_applied(server, target):
+    admin, viewer = server.api.client, await server.of(role="viewer")
+    await server.api.create(**job("pay", target=target))
+    before = await read_target(admin)
+    exported = (await viewer.get(f"{API}/export")).json()["resources"]
+    assert (TOKEN in str(before), TOKEN in str(exported)) == (True, False)
+    assert [step["action"] for step in (await send(admin, "plan", **exported))["steps"]] == ["keep"]
+    exported["jobs"][0]["description"] = "edited"
+    assert errors(await send(admin, "apply", **exported)) == {}
+    assert await read_target(admin) == before
+    assert (await viewer.get(JOBS, params={"text": TOKEN[:8]})).json()["items"] == []
+
+
+@pytest.mark.parametrize("role", ["viewer", "operator"])
+async def test_no_response_shows_a_credential_to_a_key_without_define(server, role):
+    target = {"url": f"{URL}?token={TOKEN}", "headers": {"X-Key": TOKEN}, "body": {"secret": TOKEN}}
+    dialects = ["job-scheduler", "distributed-scheduler", "scheduled-db", "task-scheduler"]
+    made = await server.api.create(**job("pay", target=target, tags=dialects))
+    run = (await server.api.ask("POST", f"{JOBS}/pay/trigger", status=202)).json()
+    await server.api.run(ok=False)
+    client, shown = await server.of(role=role), []
+    for path, methods in (await server.api.get("/api/openapi.json"))["paths"].items():
+        if "events" in path or "stream" in path:
+            continue
+        ref = run["id"] if "/executions/" in path else made["id"]
+        url = "/".join(ref if part.startswith("{") else part for part in path.split("/"))
+        for method in methods.keys() & {"get", "post"} if "/auth" not in path else ():
+            response = await client.request(method, url)
+            assert TOKEN not in response.text, (method, path)
+            shown.append("token=***" in response.text)
+    assert sum(shown) >= 3
+
+
+async def test_what_an_operator_needs_stays_readable(server):
+    body = {"key": "reports/2027.csv", "max_tokens": 100, "pin_password": 1234}
+    headers = {"X-Key": "{{ secret.PAY }}", "Accept": "text/csv"}
+    await server.api.ask("PUT", f"{API}/secrets/PAY", status=201, json={"value": "text"})
+    await server.api.create(**job("pay", target={"url": URL, "body": body, "headers": headers}))
+    seen = await read_target(await server.of(role="viewer"))
+    assert (seen["url"], seen["headers"]) == (URL, headers)
+    assert seen["body"] == body | {"pin_password": "***"}
+
+
+STORED = {"url": f"{URL}?token={TOKEN}", "headers": {"X-Key": TOKEN}, "body_text": f"token={TOKEN}"}
+
+
+@pytest.mark.parametrize(
+    ("change", "result"),
+    [
+        pytest.param({"headers": {"X-Key": "***"}}, {}, id="a header is kept"),
+        pytest.param(
+            {"url": "https://example.com/new?page=2&token=***"},
+            {"url": f"https://example.com/new?page=2&token={TOKEN}"},
+            id="a parameter is kept by its name",
+        ),
+        pytest.param({"url": "https://example.com/orders/***?token=***"}, {}, id="as a plan shows"),
+        pytest.param({"headers": {"X-Note": "***"}}, {"X-Note": "***"}, id="elsewhere it is text"),
+        pytest.param(
+            {"headers": {"X-Token": "***"}}, "target.headers.X-Token", id="none is stored"
+        ),
+        pytest.param({"url": f"{URL}?secret=***"}, "target.url", id="not under this name"),
+        pytest.param({"body_text": "token=***&a=1"}, "target.body_text", id="it would be lost"),
+    ],
+)
+async def test_three_stars_keep_a_stored_credential_or_are_refused(api, change, result):
+    before = (await api.create(**job("pay", target=STORED)))["target"]
+    response = await api.client.patch(f"{JOBS}/pay", json={"target": change})
+    if isinstance(result, str):
+        assert [problem["field"] for problem in response.json()["errors"]] == [result]
+    elif "X-Note" in result:
+        assert response.json()["target"]["headers"] == before["headers"] | result
+    else:
+        assert response.json()["target"] == before | result
+
+
+@pytest.mark.parametrize("path", [JOBS, f"{JOBS}:batch"])
+@pytest.mark.parametrize(
+    ("target", "status"),
+    [
+        pytest.param({"url": URL, "headers": {"X-Key": "***"}}, 422, id="a header"),
+        pytest.param({"url": URL, "body": {"token": "***"}}, 422, id="a member of the body"),
+        pytest.param({"url": URL, "body": {"note": "***Hi***", "stars": "***"}}, 201, id="text"),
+        pytest.param({"url": URL, "body": ["Your password: ***"]}, 201, id="a customer's note"),
+        pytest.param({"command": "echo 'password: ***'", **SCRIPT}, 201, id="a script's message"),
+    ],
+)
+async def test_a_new_job_has_no_stored_credential(api, path, target, status):
+    definition = job("pay", target=target)
+    body = definition if path == JOBS else {"jobs": [definition]}
+    await api.ask("POST", path, status=status, json=body)
