@@ -119,3 +119,13 @@ async def test_a_stored_job_that_merges_runs_can_still_be_edited(api):
     await api.ask("PUT", OFFICE, json=WINTER_BREAK)
     await api.ask("PUT", f"{JOBS}/pay", json=definition | {"tags": ["money"]})
     await api.ask("PATCH", f"{JOBS}/pay", status=422, json={"schedule": {"cron": "0 8 * * MON"}})
+
+
+async def test_the_export_of_a_job_from_before_the_rule_can_be_applied_elsewhere(api, monkeypatch):
+    with monkeypatch.context() as before:
+        before.setattr("tocsin.domain.calendars.lost_work.lacks_when_closed", lambda _: False)
+        await api.create(**job(MONDAYS))
+    exported = await api.get("/api/v1/export")
+    await api.ask("DELETE", f"{JOBS}/pay", status=204)
+    await api.ask("POST", "/api/v1/apply", json={"resources": exported["resources"]})
+    assert (await api.get(f"{JOBS}/pay"))["schedule"]["when_closed"] == "skip"

@@ -105,6 +105,17 @@ def test_a_removed_function_keeps_its_job_until_it_is_declared_again(database):
         assert run(node.sync_client, "report").state == "succeeded"
 
 
+def test_a_job_that_replaces_a_retired_one_is_no_longer_the_programs(database):
+    scheduled("report", every="1d")(lambda: None)
+    Node(database=database).start().stop()
+    declared.clear()
+    scheduled("kept", every="1d")(lambda: None)
+    with Node(database=database) as node:
+        node.sync_client.jobs.put("report", every="1d", log="moved out of the program")
+    with Node(database=database) as node:
+        assert jobs(node)["report"].status == "active"
+
+
 def test_declaration_does_not_take_over_another_job(database):
     with Node(database=database) as node:
         before = node.sync_client.jobs.put("report", every="1d", log="hello")

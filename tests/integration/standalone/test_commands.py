@@ -197,13 +197,13 @@ def test_the_shorter_timeout_applies(host, node):
 @pytest.mark.parametrize(
     ("script", "stopped", "alive"),
     [
-        pytest.param("sleep 600 &", "1 process", 0, id="an upload without wait is cut off"),
-        pytest.param("nohup sleep 600 &", "1 process", 0, id="nohup stays in the session"),
+        pytest.param("sleep 600 &", "sleep", 0, id="an upload without wait is cut off"),
+        pytest.param("nohup sleep 600 &", "sleep", 0, id="nohup stays in the session"),
         pytest.param(
-            "bash -c 'set -m; sleep 600 & sleep 600 &'", "2 processes", 0, id="so do other groups"
+            "bash -c 'set -m; sleep 600 & sleep 600 &'", "sleep", 0, id="so do other groups"
         ),
         pytest.param(
-            "setsid sleep 600 & sleep 600 &", "1 process", 1, id="a daemon outlives cut-off work"
+            "setsid sleep 600 & sleep 600 &", "sleep", 1, id="a daemon outlives cut-off work"
         ),
         pytest.param("setsid sleep 600 &", None, 1, id="a daemon has left the session"),
         pytest.param("sleep 0.2 &", None, 0, id="work that ends in two seconds is done"),
@@ -215,12 +215,14 @@ def test_work_that_is_left_running_fails_the_run_and_daemons_live_on(
     host, node, script, stopped, alive
 ):
     start(host, node, left=script)
-    result = node.offer("left").wait()
+    run = node.offer("left")
+    result = run.wait()
+    assert ("left running as a daemon: sleep" in run.output) == bool(alive)
     assert (result["exit_code"], result["stopped"], len(host.sleepers())) == (0, None, alive)
     assert result.get("error") == (
         stopped
-        and f"the runner stopped {stopped} that the command left running; "
-        "add `wait` to the script, or set keep_background"
+        and f"the runner stopped what the command left running ({stopped}); "
+        "add `wait` to the script, stop it there, or set keep_background"
     )
 
 

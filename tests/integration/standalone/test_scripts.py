@@ -106,6 +106,12 @@ def test_a_shell_that_cannot_take_text_gets_a_file(node, shell, script, output):
     assert run_script(node, script, shutil.which(shell), args=["-a"], stdin="in") == (3, output)
 
 
+@pytest.mark.needs("php")
+def test_php_does_not_succeed_by_printing_its_script(node):
+    run = node.offer("exit(3);", shell=shutil.which("php"))
+    assert "begin it with <?php" in run.wait()["error"]
+
+
 @pytest.mark.parametrize(("shell", "status"), [("/usr/bin/perl", 0), ("/opt/missing/perl", 2)])
 def test_a_named_command_can_have_such_a_shell_too(host, node, shell, status):
     fields = f"shell = {json.dumps(shell)}\nscript = 'print 6 * 7'"

@@ -37,6 +37,21 @@ def test_a_value_is_read_from_standard_input(
     assert "{{ secret.TOKEN }}" in out
 
 
+@pytest.mark.parametrize(
+    ("option", "text", "sent"),
+    [
+        pytest.param("--in-body", "value", {"in_body": True, "value": "value"}, id="with a value"),
+        pytest.param("--in-body", "", {"in_body": True}, id="an empty value keeps the stored one"),
+        pytest.param("--no-in-body", "\n", {"in_body": False}, id="taken back"),
+    ],
+)
+def test_a_secret_can_be_allowed_in_bodies(api, monkeypatch, option, text, sent):
+    api.on("PUT", "/secrets/TOKEN", SECRET)
+    typed(monkeypatch, text)
+    assert api.tocsin("secrets", "set", "TOKEN", option) == 0
+    assert api.asked[0].body == sent
+
+
 def test_a_value_is_read_from_a_file(
     api: FakeApi, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:

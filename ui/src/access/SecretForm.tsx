@@ -5,7 +5,14 @@ import type { SecretIn, SecretOut } from "../api/schema";
 import { DurationInput, EditResource, InlineForm, type Resource } from "../forms";
 import { optionalText } from "../lib/fields";
 
-const NEW_SECRET = { name: "", external: false, value: "", source: "", overlap: "", in_body: false };
+const NEW_SECRET = {
+  name: "",
+  external: false,
+  value: "",
+  source: "",
+  overlap: "",
+  in_body: false,
+};
 
 /** The API has no route for a single secret, so this searches the list. */
 async function find(name: string, signal?: AbortSignal): Promise<SecretOut | undefined> {
@@ -29,7 +36,13 @@ const SECRET: Resource<typeof NEW_SECRET, SecretOut> = {
     const { source, version, in_body } = secret;
     return { ...secret, definition: { ...(source ? { source } : { value: version }), in_body } };
   },
-  toForm: ({ name, source, in_body }) => ({ ...NEW_SECRET, name, external: !!source, source: source ?? "", in_body }),
+  toForm: ({ name, source, in_body }) => ({
+    ...NEW_SECRET,
+    name,
+    external: !!source,
+    source: source ?? "",
+    in_body,
+  }),
   toBody: ({ name, external, value, source, overlap, in_body }) =>
     external
       ? { name: name.trim(), source: source.trim(), in_body }

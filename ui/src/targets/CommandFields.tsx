@@ -227,7 +227,7 @@ export function CommandFields(form: FieldsProps<CommandForm>) {
           duration
           span={4}
           label="Start timeout"
-          placeholder="5m"
+          placeholder="5m to 1h"
         />
         <TargetInput
           form={form}

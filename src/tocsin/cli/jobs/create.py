@@ -249,11 +249,15 @@ def create(
         bool | None,
         _command(
             "--keep-background/--no-keep-background",
-            help="For a script: let its processes go on after it. Default: stop them.",
+            help="For a script: let what it starts with & go on. Default: stop that, and fail.",
         ),
     ] = None,
     start_timeout: Annotated[
-        str | None, _command(help="How long to wait for a runner. Default: 5m.", metavar="DURATION")
+        str | None,
+        _command(
+            help="How long to wait for a runner. Default: 5m, or up to 1h for a scheduled run.",
+            metavar="DURATION",
+        ),
     ] = None,
     preset: Annotated[
         str | None,

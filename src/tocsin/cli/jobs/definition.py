@@ -387,7 +387,8 @@ def refuse_hidden_failures(script: str, path: str) -> None:
         raise usage_error(
             f"--script: {input_name(path)} has no #! line, and hides failures: "
             f"{finding.removesuffix(f'; {cure}').rstrip('.')}. "
-            f"Either {cure}, or pass --shell {shell} to run it as it is"
+            f"Either {cure}, or pass --shell {shell} to run it as it is. "
+            "A script in another language needs that language's #! line"
         )
 
 

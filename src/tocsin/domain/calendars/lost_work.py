@@ -23,8 +23,7 @@ def require_no_lost_work(spec: JobSpec, now: Millis, previous: JobSpec | None = 
     if days is None or days.calendar is None:
         return
     is_kept = previous is not None and previous.schedule.has_times_of(schedule)
-    is_chosen = days.states_when_closed or days.business_day is not None or spec.inherits_schedule
-    if not (is_kept or is_chosen) and is_weekly_or_rarer(schedule):
+    if not is_kept and lacks_when_closed(spec):
         message = (
             "is required if a job with a calendar runs weekly or less often; give previous or next "
             "to move the run of a closed day, or skip to leave it out"
@@ -40,6 +39,15 @@ def require_no_lost_work(spec: JobSpec, now: Millis, previous: JobSpec | None = 
         )
         field = "after" if spec.inherits_schedule else "schedule.when_closed"
         raise InvalidInput.of(field, message, "conflict")
+
+
+def lacks_when_closed(spec: JobSpec) -> bool:
+    """Whether a job leaves out a ``when_closed`` that a new one would have to state."""
+    days = spec.schedule.days
+    if days is None or days.calendar is None or spec.inherits_schedule:
+        return False
+    is_chosen = days.states_when_closed or days.business_day is not None
+    return not is_chosen and is_weekly_or_rarer(spec.schedule)
 
 
 def warn_of_merged_runs(jobs: Iterable[Job], open_days: OpenDays, now: Millis) -> list[str]:

@@ -43,7 +43,7 @@ class JobSync:
         self._jobs = jobs.with_scope(CallerScope(actor=SYSTEM))
         self._owner_path = f"/owners/program.{program.name}"
         self._ids: dict[str, str] = {}
-        self._deleted: set[str] = set()
+        self._released: set[str] = set()
         self._deploying = False
         self._excluded_jobs = excluded_jobs
 
@@ -56,7 +56,7 @@ class JobSync:
             definition = self._program.jobs[name]
             job = await self._client.jobs.find(name)
             if job is not None:
-                if job.id != owned.get(name):
+                if job.id != owned.get(name) and job.status != JobStatus.RETIRED:
                     self._require_same_target(job, definition["target"])
                 self._ids[name] = job.id
             await self._put_job(name, definition)
@@ -70,12 +70,11 @@ class JobSync:
                 self._excluded_jobs.discard(owned[name])
 
     async def _retire(self, name: str, job_id: str) -> None:
-        """Retire a job. It stays this program's until somebody deletes it."""
-        if (job := await self._client.jobs.find(job_id)) is None:
-            self._deleted.add(job_id)
-        elif job.status != JobStatus.RETIRED:
+        """Retire a job and give it up, so that it stays whatever somebody replaces it with."""
+        if await self._client.jobs.find(job_id) is not None:
             await self._jobs.retire(job_id)
             log.warning("function.job_retired", job=name, reason="not declared any more")
+        self._released.add(job_id)
 
     async def record_ownership(self) -> None:
         """Store the list of jobs that belong to this program.
@@ -84,7 +83,7 @@ class JobSync:
         find no node that declares these jobs, and retire them.
         """
         before = await self._fetch_owned_jobs()
-        owned = {name: id_ for name, id_ in before.items() if id_ not in self._deleted} | self._ids
+        owned = {name: id_ for name, id_ in before.items() if id_ not in self._released} | self._ids
         if owned != before:
             await self._client.request("PUT", self._owner_path, {"owns": {"jobs": owned}})
 

@@ -9,6 +9,7 @@ from uuid import UUID, uuid4
 
 from typing_extensions import override
 
+from tocsin.domain.calendars.lost_work import lacks_when_closed
 from tocsin.domain.dependencies.graph import parent_job_names
 from tocsin.domain.errors import TocsinError
 from tocsin.domain.jobs.codec import INHERITED_SCHEDULE
@@ -25,6 +26,7 @@ from tocsin.domain.resources.references import (
     job_references,
 )
 from tocsin.domain.schedule import Schedule
+from tocsin.domain.schedule.when_closed_and_repeat import WhenClosed
 from tocsin.domain.secrets.redaction import MASK
 from tocsin.domain.sources.names import source_tag
 from tocsin.pacing import cooperatively
@@ -195,6 +197,8 @@ class JobHandler(Handler[Job]):
         fields = stated_json(self._scope.mask(stored).spec)
         if fields.pop(INHERITED_SCHEDULE, None):
             del fields["schedule"]
+        elif lacks_when_closed(stored.spec):  # Another installation would refuse the file.
+            fields["schedule"] = fields["schedule"] | {"when_closed": WhenClosed.SKIP.value}
         return _exported(fields, paused=stored.status is JobStatus.PAUSED)
 
     @override

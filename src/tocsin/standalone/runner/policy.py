@@ -245,6 +245,8 @@ def _prepare_script(
     if basename(program).startswith("python"):
         # Python imports from the folder of a file, where a job's script has no modules.
         env["PYTHONPATH"] = ":".join(filter(None, (env.get("PYTHONPATH"), directory)))
+    if basename(program).startswith("php") and "<?" not in text:
+        raise NotStarted("PHP would only print this script; begin it with <?php")
     if text.partition("\n")[0].endswith("\r"):
         text = text.replace("\r\n", "\n")
     if startup := env.get("BASH_ENV", ""):

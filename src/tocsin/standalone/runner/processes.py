@@ -205,6 +205,15 @@ def signal_descendants(*numbers: int, session: int | None = None) -> list[Proces
     return living
 
 
+def name_processes(processes: Iterable[Process]) -> str:
+    """Name the programs that processes run, up to five, and never their arguments."""
+    names = set()
+    for process in processes:
+        with suppress(OSError):  # it has ended
+            names.add(Path(f"/proc/{process.pid}/comm").read_text(errors="replace").strip())
+    return ", ".join(sorted(names)[:5])
+
+
 def find_orphans(run_id: str, known: Collection[Process]) -> list[Process]:
     """Return the processes that are still running for a run whose supervisor has died.
 

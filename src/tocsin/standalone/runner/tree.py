@@ -13,7 +13,7 @@ from contextlib import suppress
 from typing import Any
 
 from tocsin.standalone.runner.policy import ProcessSpec
-from tocsin.standalone.runner.processes import Launcher, signal_descendants
+from tocsin.standalone.runner.processes import Launcher, name_processes, signal_descendants
 
 LEFTOVER_GRACE = 2.0
 """Seconds for which other processes may outlive the main one, such as a ``tee`` of its output."""
@@ -142,20 +142,24 @@ class ProcessTree:
         Such a process is unfinished work, as after ``upload &``. One that has left the session is
         a daemon that means to stay, such as the database of ``pg_ctl start`` or ``gpg-agent``.
         """
-        if not (count := self._terminate(session=self.pid)):
+        work = signal_descendants(session=self.pid)
+        if daemons := [process for process in signal_descendants() if process not in work]:
+            self._write_notice(f"left running as a daemon: {name_processes(daemons)}")
+        if not work:
             return {}
-        processes = "1 process" if count == 1 else f"{count} processes"
-        stopped = f"stopped {processes} that the command left running"
+        stopped = f"stopped what the command left running ({name_processes(work)})"
+        self._terminate(session=self.pid)
         self._write_notice(stopped)
-        return {"error": f"the runner {stopped}; add `wait` to the script, or set keep_background"}
+        cures = "add `wait` to the script, stop it there, or set keep_background"
+        return {"error": f"the runner {stopped}; {cures}"}
 
-    def _terminate(self, session: int | None = None) -> int:
-        """Stop all processes, or one session's, with SIGTERM and then SIGKILL; count them."""
+    def _terminate(self, session: int | None = None) -> None:
+        """Stop all processes, or one session's, with SIGTERM and then SIGKILL."""
 
         def have_ended() -> bool:
             return self._is_empty or not (session is None or signal_descendants(session=session))
 
-        processes = signal_descendants(signal.SIGTERM, signal.SIGCONT, session=session)
+        signal_descendants(signal.SIGTERM, signal.SIGCONT, session=session)
         self._relay_until(have_ended, self._spec.kill_after, lambda: self._kill_by)
         note_at, interval = time.monotonic() + UNKILLABLE_AFTER, KILL_INTERVAL
         while not have_ended():
@@ -165,7 +169,6 @@ class ProcessTree:
                 self._write_notice(f"cannot kill process {pids}; the run ends when it does")
                 note_at, interval = float("inf"), 1.0
             self._relay_until(have_ended, interval)
-        return len(processes)
 
     def _relay_until(
         self,
