@@ -59,7 +59,7 @@ def test_calls_leave_through_the_proxy_and_wait_for_it_where_it_is_down(
 
     proxy.stop()
     assert proxy.requests() == [f"ops CONNECT 127.0.0.1:{receiver.port}"]
-    second = behind.post("/jobs/beyond/trigger", {}, expect=202)["id"]
+    second = behind.post("/jobs/beyond/trigger?repeat=true", {}, expect=202)["id"]
     tried = wait_until(
         lambda: behind.get(f"/executions/{second}")["attempts"], "a call has met no proxy"
     )

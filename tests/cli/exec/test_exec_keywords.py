@@ -4,10 +4,7 @@ import json
 
 import pytest
 
-from tests.cli.exec.test_exec_checks import cron
 from tests.support.delivery.refused import REFUSED
-
-__all__ = ["cron"]
 
 FILL = "yes line | head -c 1000000"
 FOUND = 'the output contains "ERROR"'

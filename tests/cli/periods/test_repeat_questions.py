@@ -20,9 +20,8 @@ def target(shell):
     """The target of ``bill``, whose call for ``DAY`` has ended with a proxy's timeout."""
     with serving_fake() as fake:
         url = f"--url={fake.url}/bill"
-        shell.run(
-            "jobs", "create", "bill", "--cron=0 3 * 3 *", "--track=every", "--max-attempts=1", url
-        )
+        policy = "--track=every", "--max-attempts=1", "--retry-on=504"
+        shell.run("jobs", "create", "bill", "--cron=0 3 * 3 *", *policy, url)
         fake.on("POST", "/bill", Answer(status=504), {})
         shell.run("jobs", "trigger", "bill", "--for", DAY, "--wait", status=1)
         yield fake

@@ -298,7 +298,7 @@ def test_the_editor_decides_about_a_repeat_that_would_be_held_back(look, node, d
     page.get_by_label("Cron expression").fill("0 22 * * *")
     page.get_by_role("button", name="Save changes").tap()
     page.get_by_label("Skip the run at").set_checked(skips)
-    expect(page.get_by_role("dialog")).to_contain_text("must never repeat a call")
+    expect(page.get_by_role("dialog")).to_contain_text("so it will not run at")
     assert_plain_dialog(look)
     submit(page, "Save")
     page.wait_for_url(f"**/jobs/{job}")

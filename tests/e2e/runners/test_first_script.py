@@ -57,8 +57,9 @@ def test_a_pasted_script_is_guarded_and_its_page_says_what_the_runner_saw(visit,
     target = {"command": "#!/bin/sh\nsleep 60 &", "runner": ["server"]}
     node.post("/jobs", {"name": "restart", "schedule": {"on_demand": True}, "target": target})
     node.post("/jobs/restart/trigger", expect=202)
-    note = browser.open("/jobs/restart").locator(".note.warn")
-    expect(note).to_contain_text("set keep_background in the job")
+    expect(
+        browser.open("/jobs/restart").get_by_text("or set keep_background").first
+    ).to_be_visible()
 
 
 @pytest.mark.exhaustive

@@ -17,7 +17,7 @@ WORDS = re.findall(r"^\| `([^`]+)` \| ((?:At|Every|Once) .*) \|$", PAGE, re.MULT
 
 
 def test_the_page_has_examples() -> None:
-    assert (len(JSON), len(EXAMPLES), len(CHANGES), len(WORDS)) == (4, 1, 3, 7)
+    assert (len(JSON), len(EXAMPLES), len(CHANGES), len(WORDS)) == (4, 1, 2, 7)
 
 
 @pytest.mark.parametrize("written", JSON)

@@ -49,7 +49,7 @@ def test_an_apply_that_fails_after_a_new_weekend_reports_the_stopped_job(monkeyp
 
     async def story(site):
         async def apply(weekend, day):
-            schedule = {"cron": f"0 9 * * {day}", "calendar": "office"}
+            schedule = {"cron": f"0 9 * * {day}", "calendar": "office", "when_closed": "skip"}
             resources = {
                 "calendars": [{"name": "office", "weekend": weekend}],
                 "jobs": [{"name": "pay", "schedule": schedule, "target": {"log": "x"}}],

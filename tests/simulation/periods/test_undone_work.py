@@ -140,7 +140,14 @@ async def test_the_nights_of_an_outage_warn_once_and_run_only_if_selected(site, 
     assert await site.undone() == [
         (job, f"01-{day}", "check") for job in ("bill", "load") for day in lost
     ]
-    assert [incident["severity"] for incident in await site.incidents()] == ["warning"]
+    warned = [
+        (incident["severity"], *sorted(subject["name"] for subject in incident["subjects"]))
+        for incident in await site.incidents()
+    ]
+    assert sorted(warned) == [
+        ("warning", "outage/tocsin"),
+        ("warning", "undone/bill", "undone/load"),
+    ]
     assert (await site.repair("bill"))["other_entries_total"] == 2
     await site.press_repair("load")
     assert site.days("load") == site.days("bill") == [ran]

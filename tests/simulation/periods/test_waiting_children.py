@@ -42,7 +42,7 @@ async def _block_payroll(site, cause):
     await site.visit("01-25T05:00")
     await cause(site)
     await asyncio.sleep(ALERT - STEP)
-    warned = {"undone/sync": "degraded"} if cause is _outage else {}
+    warned = dict.fromkeys(("undone/sync", "outage/tocsin"), "degraded") if cause is _outage else {}
     assert await site.down() == {"payroll": "late", **warned}
     await site.visit("01-25T07:00", "01-25T08:00")
     assert site.successes("sync")[-1] == "01-25T08:00"

@@ -39,7 +39,7 @@ A trap of its own or of its libraries fires in more places. And a subshell stays
 command instead of becoming it, which changes ``$!`` and what ``pgrep`` counts.
 """
 
-_STARTUP_OPTION = re.compile(r"-[A-Za-z]*[il][A-Za-z]*|(--)?login")
+_STARTUP_OPTION = re.compile(r"-[A-Za-hjkm-z]*[il][A-Za-z]*|(--)?login")
 _END_OF_OPTIONS = re.compile(r"(^|\s)--?$")
 _NOTICES_SOURCING = re.compile(
     r"\( ?return\b|\breturn( \S{1,9})? [2&]?>|#BASH_SOURCE|\bcaller\b|(?i:zsh_eval_context)"

@@ -104,6 +104,12 @@ class _Child:
     def sees_stdout(self):
         return True
 
+    def reported_streams(self):
+        return 1, 2
+
+    def read_log(self):
+        return ()
+
     def start(self):
         self.started_at = round(self._world.time * 1_000)
         self.ended_at = self.started_at + round(self.duration * 1_000)
