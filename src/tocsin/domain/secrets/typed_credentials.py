@@ -16,7 +16,7 @@ if TYPE_CHECKING:
     from tocsin.domain.targets.base import Target
 
 _ENDS_AS_CREDENTIAL = re.compile(rf"{UNAMBIGUOUS}$", re.IGNORECASE)
-_PARAMETER = re.compile(r"(?<=[?&])([^=&]+)=([^&]*)")
+_PARAMETER = re.compile(r"(?<=[?&])([^=&?]+)=([^&]*)")
 _PROBE = "Pr0be4Cred3ntialValue"
 """Looks like a credential, to find out whether a place is masked."""
 
