@@ -29,7 +29,7 @@ _CAUSES: dict[type[Exception], str] = {
     StoreFull: DISK_FULL,
     StoreLocked: "Another program has locked the database",
     StoreCorrupt: "The database is corrupt",
-    StoreLost: "A file of the database was deleted or replaced",
+    StoreLost: "A file of the database was deleted, moved or replaced",
 }
 _AFTER_FAILURE = "Look for store.failed in the node's log."
 _AFTER_LOSS = (

@@ -25,18 +25,22 @@ def require_database_in_place(settings: Settings) -> None:
     file = Path(path).absolute()
     # These come first, because a process that starts at the same time creates its tables first.
     backups, key = _list_backups(file, settings.backup_dir), Path(f"{file}.key")
-    found = [*backups[-1:], *filter(Path.exists, [key])]
+    is_prepared = settings.secret_key_file and Path(settings.secret_key_file).absolute() == key
+    keys = [key] if key.exists() and not is_prepared else []
+    found = [*backups[-1:], *keys]
     if not found or sqlite.has_tables(path):
         return
     restore = shlex.join(
         [str(backups[-1]) if backups else "BACKUP", "--database", settings.database]
     )
-    left = ["the backups"] * bool(backups) + ["the key file"] * key.exists()
+    left = ["the backups"] * bool(backups) + ["the key file"] * len(keys)
+    prepared = "" if backups else ", or name it in TOCSIN_SECRET_KEY_FILE if you have prepared it"
     raise InvalidInput.of(
         "database",
         f"{file} is {'empty' if file.exists() else 'missing'}, but an earlier installation has "
         f"left {' and '.join(map(str, found))}; put the database back, or restore it with "
-        f"`tocsin database restore {restore}`; to start anew, move {' and '.join(left)} away",
+        f"`tocsin database restore {restore}`; to start anew, move {' and '.join(left)} away"
+        + prepared,
         "lost",
     )
 

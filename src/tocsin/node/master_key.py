@@ -1,5 +1,6 @@
 """Loading master keys, and checking that they belong to the database."""
 
+import glob
 import os
 import shlex
 from collections.abc import Callable
@@ -60,9 +61,10 @@ async def check_master_key(store: EncryptedDataStore, settings: Settings) -> Mas
 async def require_master_key(store: EncryptedDataStore, settings: Settings) -> None:
     """Raise ``InvalidInput`` if no encrypted data decrypts, unless the key is declared lost."""
     if not settings.secret_key_lost and (check := await check_master_key(store, settings)).problem:
+        saved = "".join(f", which may be {file}" for file in _list_saved_keys(settings)[:1])
         raise InvalidInput.of(
             "secret_key" if settings.secret_key_file is None else "secret_key_file",
-            f"{check.problem}; restore the key that encrypted them, or set "
+            f"{check.problem}; restore the key that encrypted them{saved}, or set "
             "TOCSIN_SECRET_KEY_LOST=true to go on without them",
             "missing_key",
         )
@@ -99,6 +101,15 @@ def check_key_file(settings: Settings, cipher: Cipher | None) -> CheckResult:
         remedy = f"the node has saved the key from its memory; keep it with `{move}`"
     problem = f"the file {file} no longer has the master key, which the next start needs"
     return CheckResult(findings=[Finding(code="master_key_lost", problem=problem, remedy=remedy)])
+
+
+def _list_saved_keys(settings: Settings) -> list[Path]:
+    """List the keys that a node has saved after their file was lost, newest first."""
+    if (lost := find_key_file(settings)) is None:
+        return []
+    pattern = f"{glob.escape(lost.name)}.saved-*"
+    found = [file for folder in list_rescue_folders(lost) for file in folder.glob(pattern)]
+    return sorted(found, key=lambda file: -file.stat().st_mtime)
 
 
 def _save_key(lost: Path, cipher: Cipher) -> Path | None:

@@ -123,3 +123,33 @@ async def test_a_new_job_has_no_stored_credential(api, path, target, status):
     definition = job("pay", target=target)
     body = definition if path == JOBS else {"jobs": [definition]}
     await api.ask("POST", path, status=status, json=body)
+
+
+ANA, BEN = {"user": "ana", "password": "***"}, {"user": "ben", "password": "***"}
+
+
+@pytest.mark.parametrize(
+    ("logins", "status"),
+    [
+        pytest.param([ANA], 200, id="the last is removed"),
+        pytest.param([BEN], 422, id="the first is removed"),
+        pytest.param([BEN, ANA], 422, id="they change places"),
+    ],
+)
+async def test_an_entry_of_a_list_never_gets_the_credential_of_another(api, logins, status):
+    stored = [ANA | {"password": TOKEN}, BEN | {"password": TOKEN.upper()}]
+    await api.create(**job("pay", target={"url": URL, "body": stored}))
+    await api.ask("PATCH", f"{JOBS}/pay", status=status, json={"target": {"body": logins}})
+    assert (await read_target(api.client))["body"] == stored[: 1 if status == 200 else 2]
+
+
+@pytest.mark.parametrize(
+    ("body", "status"),
+    [
+        pytest.param({"password": "***", "n": 2}, 422, id="a copy of the masked body"),
+        pytest.param({"password": "typed", "token": "***"}, 202, id="stars that hide nothing"),
+    ],
+)
+async def test_a_trigger_does_not_send_stars_for_a_credential(api, body, status):
+    await api.create(**job("pay", target={"url": URL, "body": {"password": TOKEN, "n": 1}}))
+    await api.ask("POST", f"{JOBS}/pay/trigger", status=status, json={"body": body})

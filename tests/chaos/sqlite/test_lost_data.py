@@ -124,6 +124,13 @@ def test_a_lost_database_is_refused_until_it_is_restored_or_given_up(server, tmp
     assert names == ([] if left == "key" else ["pay"])
 
 
+def test_a_key_file_that_is_named_as_prepared_allows_a_first_start(server):
+    (key := Path(f"{server.database}.key")).write_text("ab" * 32)
+    assert "TOCSIN_SECRET_KEY_FILE" in server.run_to_end().output
+    server.env |= {"TOCSIN_SECRET_KEY_FILE": str(key)}
+    add_job(server.start())
+
+
 def replace_by_a_copy(file):
     shutil.copy(file, copy := file.with_name("copy"))
     copy.rename(file)
@@ -147,7 +154,7 @@ def test_a_node_without_its_files_stops_confirming_alerts_and_saves_its_data(
     wait_until(lambda: any(server.events("outage.channels_loaded")), "the channel is known")
     loss(server.database)
     wait_until(lambda: not server.is_ready(), "it is not ready")
-    add_job(server, "later", expect=503)
+    assert "nothing was changed" in add_job(server, "later", expect=503)["detail"]
     wait_until(receiver.count, "it alerts", timeout=59)
     (event,) = server.events("store.lost")
     server.kill()
@@ -175,8 +182,11 @@ def test_a_lost_master_key_alerts_with_the_command_that_saves_it(server, receive
         lambda: server.get("/alerting")["problems"], "it is noticed", timeout=59
     )
     wait_until(receiver.count, "it alerts")
-    subprocess.run(shlex.split(re.search("`(mv .*?)`", problem["remedy"])[1]), check=True)
-    restart(server)
+    move = shlex.split(re.search("`(mv .*?)`", problem["remedy"])[1])
+    assert server.terminate() == 0
+    assert move[1] in "".join(server.run_to_end().output.split())
+    subprocess.run(move, check=True)
+    server.start()
     before = receiver.count()
     server.post("/channels/ops/test", {}, expect=200)
     assert receiver.count() > before

@@ -23,6 +23,7 @@ from tocsin.domain.errors import (
     StoreCorrupt,
     StoreFull,
     StoreLocked,
+    StoreLost,
     StoreUnavailable,
     TocsinError,
     WorkerFailed,
@@ -159,6 +160,9 @@ def error_response(error: TocsinError, *, reading: bool = False) -> Response:
                 "another program has locked the database, such as a shell or a backup; close it "
                 "and try again (nothing was changed)"
             )
+            return problem_response(503, error.code, detail, headers={"Retry-After": RETRY_AFTER})
+        case StoreLost():
+            detail = "a file of the database is gone; see the server log (nothing was changed)"
             return problem_response(503, error.code, detail, headers={"Retry-After": RETRY_AFTER})
         case StoreUnavailable():
             detail = "the store did not respond; try again"

@@ -44,14 +44,23 @@ def restore_credentials(
     probed = mask_target(_replace(given, MASK, _PROBE))
     lost: list[str] = []
 
-    def restore(path: tuple[Any, ...], value: Any) -> Any:
+    def restore(path: tuple[Any, ...], value: Any, *, is_in_place: bool = True) -> Any:
+        is_shown = any(value == _get(view, path) for view in views)
         if isinstance(value, dict):
-            return {key: restore((*path, key), item) for key, item in value.items()}
+            # A changed entry of a list may be another one that has moved here.
+            is_in_place &= is_shown or not (path and isinstance(path[-1], int))
+            return {
+                key: restore((*path, key), item, is_in_place=is_in_place)
+                for key, item in value.items()
+            }
         if isinstance(value, list):
-            return [restore((*path, index), item) for index, item in enumerate(value)]
+            return [
+                restore((*path, index), item, is_in_place=is_in_place)
+                for index, item in enumerate(value)
+            ]
         if not isinstance(value, str) or MASK not in value or value == (old := _get(stored, path)):
             return value
-        if old is not None and any(value == _get(view, path) for view in views):
+        if old is not None and is_shown and is_in_place:
             return old
         if path[0] in {"url", "path"} and isinstance(old, str):
             value = _restore_parameters(value, old)

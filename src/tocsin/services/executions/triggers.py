@@ -24,6 +24,8 @@ from tocsin.domain.periods.refusals import OnRepeat, refuses_trigger
 from tocsin.domain.periods.repeats import find_done_runners
 from tocsin.domain.periods.warnings import warn_of_trigger
 from tocsin.domain.runners.model import Runner
+from tocsin.domain.secrets.credential_patterns import MASK
+from tocsin.domain.secrets.typed_credentials import restore_credentials
 from tocsin.domain.targets.base import Target
 from tocsin.domain.targets.command import CommandTarget
 from tocsin.services.common.idempotency import IdempotencyKey
@@ -150,4 +152,9 @@ def _read_body(body: Json, target: Target) -> str | None:
     if body is not None and not target.accepts_input:
         message = f"is not accepted by a {target.kind} job; trigger it without a body"
         raise InvalidInput.of("body", message, "conflict")
-    return None if body is None else json_text(body)
+    text = None if body is None else json_text(body)
+    if text and MASK in text and restore_credentials({"body": body}, target)[0]["body"] != body:
+        # The stored value cannot be put in, because whoever may read the run would see it.
+        message = f"has {MASK} for a credential of the job's body; enter the value, or send no body"
+        raise InvalidInput.of("body", message, "required")
+    return text

@@ -59,7 +59,7 @@ class OpenFiles:
         if not lost:
             self._holds_until, self._remedy = time.monotonic() + CHECK_INTERVAL, None
             return
-        problem = f"{lost[0]} was deleted or replaced while Tocsin was using it"
+        problem = f"{lost[0]} was deleted, moved or replaced while Tocsin was using it"
         with self._lock:
             if self._remedy is None:
                 self._remedy = self._rescue(has_database=self._path not in lost)
@@ -75,7 +75,10 @@ class OpenFiles:
         if saved is None:
             return "its data could not be saved, so stop Tocsin, and restore a backup"
         command = shlex.join([str(saved), "--database", f"sqlite:///{self._path}"])
-        return f"its data is saved, so stop Tocsin, and run: tocsin database restore {command}"
+        return (
+            "its data is saved, so stop Tocsin; if you have moved its folder, start Tocsin there, "
+            f"and otherwise put the folder in place and run: tocsin database restore {command}"
+        )
 
     def _save_copy(self) -> Path | None:
         name = f"{self._path.name}.saved-{time.strftime('%Y%m%dT%H%M%SZ', time.gmtime())}"
