@@ -16,7 +16,9 @@ def run_once(server, target):
 
 def test_an_attempt_whose_values_add_up_to_too_much_fails_without_a_call(node, receiver):
     server, url = node().start(), receiver.url("/ok")
-    server.client.put("/api/v1/secrets/A", json={"value": "x" * 60_000}).raise_for_status()
+    server.client.put(
+        "/api/v1/secrets/A", json={"value": "x" * 60_000, "in_body": True}
+    ).raise_for_status()
     for target in (
         {"url": url, "body": ["{{ secret.A }}"] * 5},
         {"url": f"{url}?{'{{ param.a }}' * 100}"},

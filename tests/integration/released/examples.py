@@ -147,6 +147,7 @@ EXAMPLES = {
         }.items()
     },
     ("runner", "allow_schedules"): {"allow_schedules": True},
+    ("secret", "in_body"): {"in_body": True},
     ("secret", "source"): {"value": None, "source": "file:/run/secrets/token"},
     ("silence", "recurring.oncalendar"): {"recurring": CALENDAR, "duration": "1h"},
 }

@@ -76,7 +76,7 @@ def test_secrets_are_in_the_calls_and_in_no_output(
     node: NodeFactory, target: Listener, tmp_path: Path
 ) -> None:
     tocsin = node(env=ENV, options=("--log-file", str(tmp_path / "tocsin.log"))).start()
-    outputs = [cli(tocsin, "secrets", "set", "TOKEN", stdin=VALUE + "\n")]
+    outputs = [cli(tocsin, "secrets", "set", "TOKEN", "--in-body", stdin=VALUE + "\n")]
     outputs.append(cli(tocsin, "secrets", "set", "PASS", stdin=PASSWORD))
     echo = {
         "url": target.url("/echo?k={{ secret.TOKEN }}"),

@@ -24,7 +24,7 @@ async def blue(store, monkeypatch):
 
 async def rotate(api, name):
     api.clock.now += 1
-    body = {"value": f"value {api.clock.now}"}
+    body = {"value": f"value {api.clock.now}", "in_body": True}
     (await api.client.put(f"/api/v1/secrets/{name}", json=body)).raise_for_status()
 
 
