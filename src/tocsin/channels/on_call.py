@@ -66,6 +66,9 @@ class PagerChannel(ABC):
         if notice.notification_type is NotificationType.TEST:
             await self.trigger(first.key, notice)
             return None
+        if notice.combined and notice.notification_type is NotificationType.ACKNOWLEDGED:
+            await self.acknowledge(first.key, notice)
+            return None
         stored = _parse_alert_state(notice.reference)
         # Version 0.1 stored no reference and used the incident's id as the key.
         alert = stored or (replace(first, base_key=incident.id) if notice.notified else first)

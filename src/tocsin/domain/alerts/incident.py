@@ -153,6 +153,8 @@ class Subject:
     recovered_at: Millis | None = None
     set_aside: bool = False
     """Whether the alert ended by a pause, an edit or a deletion instead of a recovery."""
+    is_superseded: bool = False
+    """Whether it was set aside because it has another problem now."""
     marked_by: str | None = None
     """Who ended the alert by marking a period as done, although no run has succeeded."""
     joined: Position = FIRST_POSITION

@@ -74,7 +74,7 @@ def _update_from_alerts(
     active = [alert for alert in alerts if not alert.silenced]
     for alert in active:
         if alert.meets_rule:
-            state = raise_severity(state, alert.severity)
+            state = raise_severity(state, alert)
     if state.silenced and active and state.expires_at is not None:
         state = replace(state, expires_at=now + ONE_OFF_EXPIRY)
     return replace(

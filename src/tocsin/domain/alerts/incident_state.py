@@ -31,6 +31,8 @@ class IncidentState(Value, frozen=True, kw_only=True, omit_defaults=True):
     namespace: str
     number: int
     severity: Severity
+    only_warns: bool = False
+    """Whether it has had only warnings since it opened, whatever severity a rule gives them."""
     cause: str | None
     origins: tuple[str, ...] = ()
     """If the cause is a bare exit status, the hosts and lines that have failed with it."""

@@ -57,6 +57,11 @@ class AlertKind(Value, frozen=True, kw_only=True):
     leaves_health: bool = False
     """Whether lists show it as a warning beside the health, which it does not make down."""
 
+    @property
+    def is_warning(self) -> bool:
+        """Whether no work is lost yet, whatever severity a rule gives it."""
+        return self.severity is not Severity.CRITICAL
+
 
 ALERT_KINDS: Mapping[str, AlertKind] = {
     AlertType.FAILED: AlertKind(

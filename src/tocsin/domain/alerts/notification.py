@@ -87,7 +87,7 @@ class Notification:
     repeated: bool = False
     """Whether an earlier attempt may have delivered this notification."""
     worsened: bool = False
-    """Whether this reminder is sent because the severity rose."""
+    """Whether this reminder is sent because the severity rose, or a warning became a failure."""
     has_grown: bool = False
     """Whether a subject has joined or failed again since the channel's last alert."""
     only_lists: bool = False

@@ -39,7 +39,8 @@ def describe_subject(
         is_warning = (
             subject.trouble is AlertType.UNPROVEN or is_undone_work(subject) or host_stopped
         )
-        return ("this warning ended " if is_warning else "no longer expected since ", At(at))
+        end = "has another problem" if subject.is_superseded else "no longer expected"
+        return ("this warning ended " if is_warning else f"{end} since ", At(at))
     what = "resolved" if subject.kind is SubjectKind.COMPONENT else "recovered"
     if subject.marked_by:
         what = f"marked as done by {clean_name(subject.marked_by)},"

@@ -14,8 +14,8 @@ from tocsin.domain.alerts.notification import Notification, NotificationType, ma
 from tocsin.domain.alerts.outbox.combined_notification import sort_rarest_first, summarize_incidents
 from tocsin.domain.alerts.outbox.due_notifications import (
     adds_only_consequences,
-    has_severity_risen,
     has_unannounced_failure,
+    has_worsened,
 )
 from tocsin.domain.alerts.outbox.entry import MessagePriority, list_recovered, retry_delay
 from tocsin.domain.errors import StoreError
@@ -27,7 +27,7 @@ from tocsin.engine.notifier_port import NotificationError, Notifier, PartialDeli
 from tocsin.store.port import (
     OutboxStore,
 )
-from tocsin.store.port.alerts import MAX_LISTED_SUBJECTS, Delivery
+from tocsin.store.port.alerts import MAX_LISTED_SUBJECTS, Delivery, IncidentView
 from tocsin.store.port.maintenance import PendingWork
 from tocsin.store.port.outbox import Message, MessagePart, QueuedOutput, QueuedSummary
 
@@ -202,7 +202,7 @@ class Outbox:
         suffix = "" if quiet else f"-{receipt.notification_type}"
         return Notification(
             notification_type=receipt.notification_type,
-            incident=_incident_for_recipient(part),
+            incident=_incident_for_recipient(part.view, entry.channel),
             key=f"{state.id}.{entry.channel}.{receipt.sequence}{suffix}",
             at=self._clock.now(),
             url=page_url(self._public_url, state.namespace, f"/incidents/{state.number}"),
@@ -212,7 +212,7 @@ class Outbox:
             reference=entry.reference,
             repeated=entry.tries > 0,
             worsened=receipt.notification_type is NotificationType.REMINDER
-            and has_severity_risen(state, entry),
+            and has_worsened(state, entry),
             has_grown=has_unannounced_failure(state, entry),
             only_lists=adds_only_consequences(state, entry, part.view.subjects),
             recovered=list_recovered(entry, receipt, part.view.subjects),
@@ -222,17 +222,23 @@ class Outbox:
 
     def _build_combined(self, message: Message) -> Notification:
         now, parts = self._clock.now(), message.parts
-        incidents = sort_rarest_first([_incident_for_recipient(part) for part in parts])
+        views = message.acknowledged or [part.view for part in parts]
+        incidents = sort_rarest_first(
+            [_incident_for_recipient(view, message.channel) for view in views]
+        )
+        if parts:
+            notification_type = _COMBINED_TYPES[parts[0].entry.priority]
+        else:
+            notification_type = NotificationType.ACKNOWLEDGED if views else NotificationType.CHANGED
         # The idempotency key depends on the content. Otherwise a receiver would drop a retry as a
         # duplicate although it reports further incidents.
         content = sorted(
             (part.view.state.id, part.entry.sequence, part.receipt.revision) for part in parts
         )
         fingerprint = blake2b(repr(content).encode(), digest_size=8).hexdigest()
+        suffix = "acknowledged" if message.acknowledged else fingerprint
         return Notification(
-            notification_type=_COMBINED_TYPES[parts[0].entry.priority]
-            if parts
-            else NotificationType.CHANGED,
+            notification_type=notification_type,
             incident=summarize_incidents(
                 str(message.combined_id),
                 message.namespace,
@@ -240,14 +246,14 @@ class Outbox:
                 now,
                 listed=MAX_LISTED_SUBJECTS,
             ),
-            key=f"{message.combined_id}.{message.channel}.{fingerprint}",
+            key=f"{message.combined_id}.{message.channel}.{suffix}",
             at=now,
             url=page_url(self._public_url, message.namespace, "/incidents"),
             public_url=self._public_url,
             timezone=self._timezone,
             notified=not parts,
             combined=incidents,
-            ends_combined=not parts,
+            ends_combined=not views,
         )
 
     def _build_scheduled_message(self, namespace: str, queued: QueuedSummary) -> Notification:
@@ -274,8 +280,7 @@ class Outbox:
         )
 
 
-def _incident_for_recipient(part: MessagePart) -> Incident:
+def _incident_for_recipient(view: IncidentView, channel: str) -> Incident:
     """Build the incident to send, omitting the recipient from its list of unreachable channels."""
-    state = part.view.state
-    others = tuple(pair for pair in state.unreached if pair[0] != part.entry.channel)
-    return build_incident(replace(state, unreached=others), part.view.subjects)
+    others = tuple(pair for pair in view.state.unreached if pair[0] != channel)
+    return build_incident(replace(view.state, unreached=others), view.subjects)

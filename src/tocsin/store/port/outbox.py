@@ -48,15 +48,18 @@ class QueuedOutput:
 class Message:
     """An alert message that one node has claimed for sending.
 
-    It reports one incident, or several combined, or that all of a combined message have ended.
+    It reports one incident, or several combined, or that all incidents of a combined message have
+    ended or are acknowledged.
     """
 
     namespace: str
     channel: str
     lease: str
     parts: Sequence[MessagePart]
-    """Empty for the end of a combined message."""
+    """Empty for the end or the acknowledgement of a combined message."""
     combined_id: str | None
+    acknowledged: Sequence[IncidentView] = ()
+    """For the acknowledgement of a combined message, its open incidents."""
     summary: QueuedSummary | QueuedOutput | None = None
     """Set instead of ``parts`` for a report, a daily summary or the output of a run."""
 

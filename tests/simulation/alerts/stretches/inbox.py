@@ -11,14 +11,14 @@ class Inbox:
         self.alerts = [message for message in self.messages if message.kind == Kind.ALERT]
         """Alerts and recoveries, which alone count as naming a subject."""
 
-    def find_naming(self, stretch):
-        """Return the first message that names a stretch.
+    def find_naming(self, stretch, since=0):
+        """Return the first message that names a stretch, or its part ``since`` a time.
 
         A late recovery of the previous stretch does not name this one.
         """
         name = stretch.subject.name
         for message in self.alerts:
-            if name in message.down and message.at >= stretch.start - 1:
+            if name in message.down and message.at >= max(stretch.start, since) - 1:
                 return message
             if name in message.recovered and message.at >= stretch.end:
                 return message

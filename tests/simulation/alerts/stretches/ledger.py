@@ -3,7 +3,7 @@
 from dataclasses import dataclass, field
 from math import inf
 
-from tests.simulation.alerts.stretches.record import Result, Run, Subject, format_time
+from tests.simulation.alerts.stretches.record import HOST_WAIT, Result, Run, Subject, format_time
 from tests.support.stories.clock import MINUTE
 
 
@@ -53,8 +53,12 @@ class Ledger:
             if called < at + MINUTE or subject.kind == "monitor" or record.is_paused(name, at):
                 continue
             # By default, a child's run waits until the child's next scheduled time.
-            limit = at + subject.every if subject.parent else at
-            if subject.parent:
+            limit = (
+                at + subject.every
+                if subject.parent
+                else at + HOST_WAIT * (subject.kind == "script")
+            )
+            if subject.parent or subject.kind == "script":
                 unseen.append(Run(name=name, at=at, scheduled=at, result=Result.BLOCKED))
             if limit < min(called, record.find_next_pause(name, at), record.end):
                 unseen.append(Run(name=name, at=limit, scheduled=at, result=Result.MISSED))

@@ -11,13 +11,16 @@
 | dismissed-in-chance | The same, for a job that has a second chance |
 | dismissed-unannounced | The same, in an incident that had sent nothing at all |
 | healed-unpaged | A stretch that healed in a gap, and was named by email but not to the pager |
+| after-warning | A failure of a run that had been announced as too long |
 | after-silence | A subject that was still down when its silence ended |
 
-Three more are about other harm: ``no-page``, ``early-resolve`` and ``false-name``.
+Three more are about other harm: ``no-page``, ``early-resolve`` and ``false-name``. The
+module ``audience`` has the rest.
 """
 
 from collections import Counter
 
+from tests.simulation.alerts.stretches.audience import check_audience
 from tests.simulation.alerts.stretches.inbox import Inbox
 from tests.simulation.alerts.stretches.ledger import Ledger
 from tests.simulation.alerts.stretches.promise import Duty, Promise
@@ -41,6 +44,7 @@ class Oracle:
         for action in record.actions:
             if action.verb in DISMISSALS:
                 self._check_unannounced_incident(action)
+        self.findings += check_audience(record, self._ledger, self.checked)
 
     @property
     def violations(self):
@@ -72,7 +76,15 @@ class Oracle:
             self.checked[f"excused, {verdicts[0]}"] += 1
             return
         self.checked.update({duty.kind for duty in duties})
-        duty = min(duties, key=lambda duty: duty.deadline)
+        self._check_duty(stretch, min(duties, key=lambda duty: duty.deadline), naming, inbox)
+        # A message about its wait says nothing of a child's own failure.
+        failure = next((run for run in stretch.runs if run.result == Result.FAILED), None)
+        for duty in duties:
+            is_own = duty.kind == "child-fails" and duty.run is failure
+            if is_own and naming and naming.at < failure.at - 1:
+                self._check_duty(stretch, duty, inbox.find_naming(stretch, failure.at), inbox)
+
+    def _check_duty(self, stretch, duty, naming, inbox):
         if naming is None or naming.at > duty.deadline:
             heard = f"first at {format_time(naming.at)} ({naming.title})" if naming else "never"
             text = (
@@ -171,7 +183,8 @@ class Oracle:
         """A message calls a subject down only if it, or an ancestor, has had trouble."""
         for name in sorted(message.down):
             self.checked["false-name"] += 1
-            if not any(
+            subject = self._record.subjects[name]
+            if not (subject.takes and subject.first <= message.at) and not any(
                 run.result != Result.SUCCEEDED and run.at <= message.at
                 for suspect in (name, *self._record.list_ancestors(name))
                 for run in self._ledger.runs[suspect]

@@ -32,6 +32,11 @@ class People:
                 await self._post("retry", incident, {})
                 return
 
+    async def acknowledge(self, name):
+        for incident in await self._world.open_incidents():
+            if name in self._list_down(incident):
+                await self._post("acknowledge", incident, {})
+
     async def respond(self):
         rng, world = self._rng, self._world
         incidents = [found for found in await world.open_incidents() if self._list_down(found)]
@@ -67,7 +72,7 @@ class People:
         if subject.kind == "call" or world.record.is_paused(subject.name, world.time):
             return
         until = world.time + self._rng.choice([30, 60, 180]) * MINUTE
-        path = f"/{subject.kind}s/{subject.name}"
+        path = f"/{'job' if subject.host else 'monitor'}s/{subject.name}"
         pause = Action(at=world.time, verb="pause", name=subject.name, until=until)
         world.record.actions.append(pause)
         await world.api("POST", f"{path}/pause", {"times": "skipped"} if subject.host else {})

@@ -69,7 +69,9 @@ class Promise:
         if run.result == Result.LOST:
             return self._judge_loss(stretch, run)
         if stretch.subject.kind == "monitor":
-            return Duty(kind="monitor", run=run, due=self._find_detection(run))
+            due, is_slow = self._find_detection(run), bool(stretch.subject.takes)
+            kind = "after-warning" if is_slow else "monitor"
+            return Duty(kind=kind, run=run, due=due, is_urgent=is_slow)
         if run.result == Result.BLOCKED:
             return self._judge_wait(stretch, run)
         return self._judge_job(stretch, run)
@@ -103,6 +105,8 @@ class Promise:
         return Duty(kind="lost-run", run=run, due=due)
 
     def _judge_wait(self, stretch, run):
+        if stretch.subject.kind == "script":
+            return "waits for its host"
         due = self._find_end_of_cover(run) + UNCOVERED_AFTER
         if due == inf or self._ledger.find_end_of_wait(run) <= self._record.allow_for_jumps(due):
             return "covered by its parent"
@@ -122,7 +126,8 @@ class Promise:
         if any(found.scheduled >= run.scheduled for found in failures):
             return "a retry"
         if run.result == Result.MISSED:
-            duty = Duty(kind="child-misses" if subject.parent else "missed", run=run, due=run.at)
+            due = run.at + UNCOVERED_AFTER * (subject.kind == "script")
+            duty = Duty(kind="child-misses" if subject.parent else "missed", run=run, due=due)
         elif any(found.result == Result.BLOCKED for found in earlier):
             duty = Duty(kind="child-fails", run=run, due=run.at)
         else:

@@ -11,6 +11,9 @@ GRACE = 4 * MINUTE
 WAKE_UP = 35
 """How long a node needs after a jump of the clock until each of its loops has run."""
 PAGER = "pager"
+HOST = "db"
+HOST_WAIT = HOUR
+"""How long a script's run waits for its host."""
 
 
 class Kind(StrEnum):
@@ -32,10 +35,20 @@ class Result(StrEnum):
 
 
 @dataclass(frozen=True, kw_only=True)
+class Rule:
+    """What a team has set for its subjects, besides their channels."""
+
+    escalate_after: float | None = None
+    escalate_to: str | None = None
+    remind: float | None = None
+    severity: str | None = None
+
+
+@dataclass(frozen=True, kw_only=True)
 class Subject:
     name: str
     kind: str
-    """``job``, ``monitor``, or ``call`` for a one-off call."""
+    """``job``, ``monitor``, ``script`` for a runner's job, or ``call`` for a one-off call."""
     first: float
     every: float = inf
     host: str = ""
@@ -44,6 +57,9 @@ class Subject:
     parent: str | None = None
     channels: tuple[str, ...] = ("team",)
     """Its email channel, and perhaps the pager."""
+    rule: Rule = Rule()
+    takes: float = 0
+    """How long a monitor's run takes before it fails, which is far longer than it may."""
 
     @property
     def cron(self):

@@ -2,7 +2,7 @@
 
 from dataclasses import dataclass, replace
 
-from tests.simulation.alerts.stretches.record import PAGER, Result, Subject
+from tests.simulation.alerts.stretches.record import HOST, PAGER, Result, Rule, Subject
 from tests.support.stories.clock import DAY, HOUR, MINUTE
 
 QUARTER = 15 * MINUTE
@@ -32,10 +32,20 @@ class Scenario:
         self.faults = []
         self.repairs = []
         """When somebody mends and retries a subject, with its name."""
+        self.acknowledgements = []
+        """When somebody acknowledges a subject's incident, with its name."""
         self.responses = []
         """When somebody responds to an incident, besides those who do so by chance."""
         self.pager = (PAGER,) if rng.random() < 0.7 else ()
-        self._share_of_ops = rng.choice([0, 0, 0.3])
+        self._share_of_ops = rng.choice([0, 0.3, 0.5])
+        self.teams = {
+            "team": {"channels": ("team", *self.pager), "rule": self._pick_rule("team")},
+            "ops": {
+                "channels": ("ops", *rng.choice([(), self.pager])),
+                "rule": self._pick_rule("ops"),
+            },
+        }
+        self.host_outage = (0, 0)
 
         size = rng.randint(4, 8)
         stories = [self._add_frequent_chain, self._add_nightly_chain, self._add_night_shift]
@@ -55,6 +65,13 @@ class Scenario:
                     self._break(subject, self._pick_time(), runs=rng.choice([1, 1, 1, 2, 5]))
         if rng.random() < 0.4:
             self._add_calls()
+        if rng.random() < 0.4:
+            self._add_slow_monitor()
+        if rng.random() < 0.3:
+            self._add_scripts()
+
+    def is_host_down(self, at):
+        return self.host_outage[0] <= at < self.host_outage[1]
 
     def find_fault(self, subject, at):
         for fault in self.faults:
@@ -69,9 +86,19 @@ class Scenario:
     def _pick_time(self, before=DAY):
         return self._rng.randrange(HOUR + 3 * QUARTER, min(before, self.last_trouble), QUARTER)
 
+    def _pick_rule(self, team):
+        rng = self._rng
+        after = rng.choice([None, 30 * MINUTE, HOUR])
+        return Rule(
+            escalate_after=after,
+            escalate_to=after and f"{team}-lead",
+            remind=rng.choice([None, None, HOUR, 3 * HOUR]),
+            severity=rng.choice([None, None, "critical", "warning"]),
+        )
+
     def _add(self, role, kind="job", **fields):
         email = "ops" if self._rng.random() < self._share_of_ops else "team"
-        defaults = {"channels": (email, *self.pager), "host": self._rng.choice(HOSTS)}
+        defaults = self.teams[email] | {"host": self._rng.choice(HOSTS)}
         subject = Subject(name=f"{role}-{len(self.subjects) + 1}", kind=kind, **defaults | fields)
         self.subjects[subject.name] = subject
         return subject
@@ -116,6 +143,26 @@ class Scenario:
         result = self._rng.choice([Result.FAILED, Result.MISSED])
         self.faults.append(Fault(scope=monitor.name, start=HOUR, end=DAY, result=result))
 
+    def _add_slow_monitor(self):
+        """Add a nightly program that runs too long, and then fails."""
+        fields = self._nightly() | {"host": "", "takes": 40 * MINUTE}
+        monitor = self._add("payout", "monitor", **fields)
+        self.faults.append(Fault(scope=monitor.name, start=HOUR, end=DAY))
+        if self._rng.random() < 0.5:
+            self.acknowledgements.append((monitor.first + 22 * MINUTE, monitor.name))
+
+    def _add_scripts(self):
+        """Add nightly scripts on a host that goes down before them, and may return in time."""
+        rng = self._rng
+        first = self._nightly()["first"]
+        start = first - rng.choice([5, 20, 50]) * MINUTE
+        self.host_outage = start, first + rng.choice([20, 50, 200]) * MINUTE
+        for number in range(rng.randint(1, 3)):
+            at = first + number * QUARTER
+            script = self._add("script", "script", host=HOST, every=DAY, first=at)
+            if rng.random() < 0.5:
+                self.faults.append(Fault(scope=script.name, start=HOUR, end=DAY))
+
     def _add_frequent_chain(self):
         """Add a frequent parent that fails just when its nightly descendant needs it."""
         rng = self._rng
@@ -138,6 +185,8 @@ class Scenario:
                 self._break(parent, first, runs=1)
         if rng.random() < 0.8:
             self.repairs.append((parent.first + rng.choice([7, 22, 67]) * MINUTE, root.name))
+        if rng.random() < 0.5:
+            self.acknowledgements.append((root.first + 3 * MINUTE, root.name))
 
     def _add_night_shift(self):
         """Add nightly jobs that meet one outage in turn, so that the later ones join in a gap."""

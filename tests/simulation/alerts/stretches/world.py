@@ -8,9 +8,18 @@ from asyncio import sleep
 from functools import partial
 
 from tests.simulation.alerts.announcements.pager import add_pager
+from tests.simulation.alerts.stretches.host import Host
 from tests.simulation.alerts.stretches.messages import read_email, read_pager_event
 from tests.simulation.alerts.stretches.people import People
-from tests.simulation.alerts.stretches.record import GRACE, WAKE_UP, Record, Result, Run
+from tests.simulation.alerts.stretches.record import (
+    GRACE,
+    HOST,
+    HOST_WAIT,
+    WAKE_UP,
+    Record,
+    Result,
+    Run,
+)
 from tests.simulation.alerts.stretches.scenario import Scenario
 from tests.support.stories.clock import MINUTE, from_rfc3339, to_rfc3339
 from tests.support.stories.installation import Installation, simulate_with_email
@@ -22,6 +31,7 @@ class World(Installation):
         self.scenario = Scenario(random.Random(f"scenario {seed}"))
         self.record = Record(subjects=self.scenario.subjects, end=self.scenario.end)
         self._people = People(self, random.Random(f"people {seed}"))
+        self._host = Host(self)
         self._agenda = []
         self._order = itertools.count()
 
@@ -34,8 +44,18 @@ class World(Installation):
         for subject in self.record.subjects.values():
             for at in subject.list_times(self.record.end):
                 self.plan(at)
+                if subject.takes:
+                    self.plan(at + 12 * MINUTE)
+                    self.plan(at + subject.takes)
+                if subject.kind == "script":
+                    for delay in (6 * MINUTE, HOST_WAIT, HOST_WAIT + 6 * MINUTE):
+                        self.plan(at + delay)
+        for at in filter(None, self.scenario.host_outage):
+            self.plan(at)
         for at, name in self.scenario.repairs:
             self.plan(at, partial(self._people.repair, name))
+        for at, name in self.scenario.acknowledgements:
+            self.plan(at, partial(self._people.acknowledge, name))
         for at in self.scenario.responses:
             self.plan(at, self._people.respond)
         self.plan(self.record.end - MINUTE)
@@ -52,14 +72,24 @@ class World(Installation):
         if at - self.time > 3:
             self.record.jumps.append((self.time, at - 2))
         seen = len(self.record.runs)
-        await self.jump(at, stay=0)
+        if at - self.time > 3:
+            await self.deployment.skip(at - self.time - 2)
+            await self._host.check_in()
+        await self.until(at)
         for subject in self.record.subjects.values():
-            if subject.kind == "monitor" and at in subject.list_times(self.record.end):
-                await self._run_program(subject, at)
+            times = subject.list_times(self.record.end) if subject.kind == "monitor" else ()
+            if subject.takes and at in times and not self.record.is_paused(subject.name, at):
+                await self.report(subject.name, "started", run=str(at))
+            elif at - subject.takes in times:
+                await self._run_program(subject, at - subject.takes)
+        await self.until(at + 3)
+        await self._host.check_in()
         await self.until(at + WAKE_UP)
         for act in filter(None, acts):
             await act()
-            await sleep(MINUTE + WAKE_UP + 5)
+            await sleep(1)
+            await self._host.check_in()
+            await sleep(MINUTE + WAKE_UP + 4)
             self.plan(at + 7 * MINUTE)
         before = {run.name: run.result for run in self.record.runs[:seen]}
         if bad := [run.name for run in self.record.runs[seen:] if run.result != Result.SUCCEEDED]:
@@ -72,19 +102,23 @@ class World(Installation):
     async def _define(self):
         if self.scenario.pager:
             await add_pager(self)
-        routed = [name for name, found in self.record.subjects.items() if "ops" in found.channels]
-        if routed:
-            await self.add_inbox("ops")
-            rule = {"when": {"names": routed}, "channels": ["ops", *self.scenario.pager]}
-            await self.api("PUT", "/rules/ops", rule)
-        for subject in self.record.subjects.values():
+        for name in ("ops", "ops-lead", "team-lead"):
+            await self.add_inbox(name)
+        subjects = self.record.subjects.values()
+        for name, team in self.scenario.teams.items():
+            if routed := [found.name for found in subjects if name in found.channels]:
+                await self.api("PUT", f"/rules/{name}", _describe_rule(routed, **team))
+        if any(subject.kind == "script" for subject in subjects):
+            await self._host.add()
+        for subject in subjects:
             if subject.kind == "monitor":
-                await self.add_monitor(subject.name, subject.cron, grace=f"{GRACE}s")
+                limit = {"longest_run": "10m"} if subject.takes else {}
+                await self.add_monitor(subject.name, subject.cron, grace=f"{GRACE}s", **limit)
             else:
                 await self.api("PUT", f"/jobs/{subject.name}", _describe_job(subject))
 
     async def _run_program(self, monitor, at):
-        if self.record.is_paused(monitor.name, at):
+        if self.record.find_next_pause(monitor.name, at) <= at + monitor.takes:
             return
         fault = self.scenario.find_fault(monitor, at)
         result = fault.result if fault else Result.SUCCEEDED
@@ -109,12 +143,25 @@ class World(Installation):
         return fault.status if fault else 200, None
 
 
+def _describe_rule(names, channels, rule):
+    escalation = {"after": f"{rule.escalate_after}s", "channels": [rule.escalate_to]}
+    return {
+        "when": {"names": names},
+        "channels": channels,
+        "escalate": rule.escalate_after and escalation,
+        "remind": rule.remind and f"{rule.remind}s",
+        "severity": rule.severity,
+    }
+
+
 def _describe_job(job):
     body = {
         "schedule": {"at": to_rfc3339(job.first)} if job.kind == "call" else {"cron": job.cron},
         "target": {"url": f"https://{job.host}.example.com/{job.name}"},
         "retry": {"max_attempts": 1},
     }
+    if job.kind == "script":
+        body["target"] = {"command": "backup", "runner": [HOST]}
     if job.is_latest:
         body["track"] = "latest"
     if job.never_repeats:

@@ -21,7 +21,7 @@ from tocsin.domain.alerts.grouping.membership import (
     reopen_incident,
     repeat_problem,
 )
-from tocsin.domain.alerts.incident import Closing, Subject
+from tocsin.domain.alerts.incident import Closing, Subject, SubjectKind
 from tocsin.domain.alerts.incident_state import IncidentMembership, IncidentState
 from tocsin.domain.alerts.kinds import kind_of
 from tocsin.domain.alerts.policy.after_silence import extend_silence
@@ -127,6 +127,12 @@ class _IncidentGrouper:
         if current is not None and not is_net_cause(current.cause):
             entry = current, self._known.get_entry(info.id, current)
         waits_until = find_wait(signal, info, subject, rule, entry[1] if entry else None)
+        if entry is not None and self._has_new_problem(*entry, signal, subject):
+            self._supersede(signal)
+            current = entry = None
+            if kind_of(subject).is_failure:
+                # Its old alert may end now, so the new one does not wait for an incident's gaps.
+                waits_until = waits_until or signal.at
         alert = policy.evaluate(replace(subject, waits_until=waits_until), info.channels, self._now)
         alert = extend_silence(alert, info.monitor_spec, policy, entry, self._now)
         if info.one_off:
@@ -162,6 +168,23 @@ class _IncidentGrouper:
             elif state.open and not is_recovery:
                 self.result.reviews.add(state.id)
             self._known.save(state, subject, self._now)
+
+    def _has_new_problem(
+        self, state: IncidentState, stored: Subject, signal: Signal, subject: Subject
+    ) -> bool:
+        """Whether a subject must leave an incident that is about something else by now."""
+        if stored.only_waits_for_parent and subject.only_waits_for_parent:
+            # It follows a parent that has waited with it, and has then failed by itself.
+            parents = {key: self._known.find_open(key) for key in signal.blocked_by}
+            places = {own.id for own in parents.values() if own is not None}
+            has_left = any(self._known.is_member(key, state) for key in parents)
+            return has_left and bool(places) and state.id not in places
+        if not kind_of(subject).is_failure or kind_of(stored).is_failure:
+            return False
+        if stored.kind is SubjectKind.JOB and stored.causes:
+            return not subject.causes
+        # In an incident that only warns, the failure is news anyway.
+        return kind_of(stored).is_warning and not state.only_warns
 
     def _supersede(self, signal: Signal) -> None:
         """Take a subject out of its incident, because it gets another."""

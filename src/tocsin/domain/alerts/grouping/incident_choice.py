@@ -31,19 +31,16 @@ def choose_by_cause(
     - A job whose run waits joins its parent's incident, or that of other jobs that wait for the
       same parent.
     - A parent that goes down joins the incident of the jobs that already wait for it.
-    - A job that lacks its runner joins that runner's incident, if that has the same channels.
+    - A job that lacks its runner joins that runner's incident.
     """
-    channels = set(alert.channels)
     of_parents = [state for key in signal.blocked_by if (state := known.find_open(key))]
-    of_runners = filter(None, map(known.find_open, signal.offline_runners))
-    candidates = of_parents + [own for own in of_runners if channels == set(own.route or ())]
+    candidates = [*of_parents, *filter(None, map(known.find_open, signal.offline_runners))]
     for parent_id in (*signal.blocked_by, info.id):
         candidates += known.list_by_cause(info.namespace, upstream_key(parent_id))
     for state in candidates:
         # An acknowledged incident normally takes no new subjects. Whoever acknowledged a parent has
-        # also acknowledged the runs that wait for it, if these notify no further channel.
-        is_known = state in of_parents and channels.issubset(state.route or ())
-        offered = replace(state, acknowledged_at=None) if is_known else state
+        # also acknowledged the runs that wait for it.
+        offered = replace(state, acknowledged_at=None) if state in of_parents else state
         if state.subjects < MAX_SUBJECTS and can_join_incident(offered, alert):
             return state
     return None
@@ -86,34 +83,28 @@ def choose_by_outage(
 def _can_share(
     state: IncidentState, info: SubjectInfo, alert: Alert, now: Millis, *, is_relapse: bool = False
 ) -> bool:
-    """Whether an incident is about the same outage, with the alert's very channels and rule."""
+    """Whether an incident is about the same outage as an alert."""
     subject, kind = alert.subject, kind_of(alert.subject)
     if kind.joins_quietly and alert.severity is not state.severity:
         return False
     origins = info.origins(state.cause, subject)
     if is_bare_status(state.cause) and set(origins).isdisjoint(state.origins):
         return False
-    return (
-        (kind.joins_at_any_time or is_same_outage(state, subject, now, is_relapse=is_relapse))
-        and (state.expires_at is not None) is info.one_off
-        and set(alert.channels) == set(state.route or ())
-        and apply_rules(state, [alert.rule]) == state
+    return (state.expires_at is not None) is info.one_off and (
+        kind.joins_at_any_time or is_same_outage(state, subject, now, is_relapse=is_relapse)
     )
 
 
 def can_join_incident(state: IncidentState, alert: Alert) -> bool:
-    """Whether an alert can join an incident without losing a message, reminder or escalation."""
-    rule = alert.rule
-    escalation = state.escalate_after, state.escalate_to
+    """Whether nobody has acknowledged an incident, and it has an alert's very channels and rule."""
     return (
         state.open
         and is_net_cause(state.cause) is kind_of(alert.subject).is_net_warning
         and state.acknowledged_at is None
         and state.silenced is alert.silenced
         and state.muted is alert.muted
-        and rule.remind in {None, state.remind}
-        and (not rule.escalate_to or escalation == (rule.escalate_after, rule.escalate_to))
-        and (state.notify_recovery or not rule.recovered)
+        and set(alert.channels) == set(state.route or ())
+        and apply_rules(state, [alert.rule]) == state
     )
 
 

@@ -42,6 +42,7 @@ class KnownIncidents:
         history = [
             (subject.recovered_at or self._states[incident_id].updated_at, incident_id)
             for incident_id, subject in self._entries[info.id].items()
+            if not subject.set_aside
         ]
         if not history:
             return None

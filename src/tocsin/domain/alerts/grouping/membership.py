@@ -36,6 +36,7 @@ def open_incident(state: IncidentState, info: SubjectInfo, alert: Alert, now: Mi
     state = replace(
         apply_rules(state, [alert.rule]),
         severity=alert.severity,
+        only_warns=kind_of(alert.subject).is_warning,
         closed_at=None,
         closing=None,
         closed_note=None,
@@ -157,13 +158,19 @@ def leave_incident(
     set_aside = closing is not Closing.RECOVERED
     by, note = (None, None) if set_aside else (signal.marked_by, signal.note)
     subject = dataclasses.replace(
-        subject, recovered_at=min(signal.at, now), set_aside=set_aside, marked_by=by
+        subject,
+        recovered_at=min(signal.at, now),
+        set_aside=set_aside,
+        is_superseded=signal.dismissal is Closing.SUPERSEDED,
+        marked_by=by,
     )
     state = replace(state, down=state.down - 1, has_recovery=state.has_recovery or not set_aside)
     if set_aside and signal.kind is SubjectKind.COMPONENT:
         note = _add_note(state.closed_note, signal.note)
         state = replace(state, closed_note=note)
-    if state.down <= 0:
+    if state.down <= 0 and subject.is_superseded and state.has_recovery:
+        state = close_incident(state, Closing.RECOVERED, now)
+    elif state.down <= 0:
         state = close_incident(state, closing, now, by=by, note=note)
         state = replace(state, dismissal=signal.dismissal)
         if kind_of(subject).is_doubtful and state.severity is not Severity.CRITICAL:
@@ -183,12 +190,12 @@ def _begin_stretch(
 
 def _has_bad_run(subject: Subject) -> bool:
     """Whether work has failed or was missed, rather than being slow, in doubt, or waiting."""
-    return kind_of(subject).severity is Severity.CRITICAL and not subject.awaited_causes
+    return not (kind_of(subject).is_warning or subject.awaited_causes)
 
 
 def _merge_alert(state: IncidentState, alert: Alert) -> IncidentState:
     """Add the severity and the channels of an alert to an incident."""
-    state = raise_severity(state, alert.severity)
+    state = raise_severity(state, alert)
     if state.route is not None:
         state = replace(state, route=tuple(dict.fromkeys((*state.route, *alert.channels))))
     return state if alert.silenced else replace(state, silenced_until=None)

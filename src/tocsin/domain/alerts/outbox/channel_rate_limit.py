@@ -59,10 +59,12 @@ class ChannelState(Value, frozen=True, kw_only=True, omit_defaults=True):
     delivered_at: Millis = 0
     open_combined: tuple[str, ...] = msgspec.field(default=(), name="open_digests")
     """The ids of the combined messages for which a paging service may still have an open alert."""
+    acknowledged_combined: tuple[str, ...] = ()
+    """Those of them whose alert the channel knows to be acknowledged."""
     unconfirmed_combined: str | None = msgspec.field(default=None, name="unconfirmed_digest")
     """The id of a combined message whose delivery is unconfirmed. The next alerts reuse it."""
     combined_end_at: Millis = msgspec.field(default=0, name="digest_end_at")
-    """When to retry closing the alert that a combined message opened at a paging service."""
+    """When to retry closing or acknowledging the alert that a combined message has opened."""
 
     @property
     def worked_at(self) -> Millis:

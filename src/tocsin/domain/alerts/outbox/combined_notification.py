@@ -45,6 +45,9 @@ def summarize_incidents(
     marked = all(incident.closing is Closing.MARKED for incident in incidents)
     closing = Closing.BY_HAND if by_hand else Closing.MARKED if marked else Closing.RECOVERED
     severities = (incident.severity for incident in incidents)
+    times = [incident.acknowledged_at or 0 for incident in incidents]
+    people = sorted({incident.acknowledged_by or "" for incident in incidents})
+    is_acknowledged = is_open and all(times)
     return Incident(
         id=combined_id,
         namespace=namespace,
@@ -58,6 +61,8 @@ def summarize_incidents(
         updated_at=now,
         closed_at=None if is_open else now,
         closing=None if is_open else closing,
+        acknowledged_at=max(times) if is_acknowledged else None,
+        acknowledged_by=", ".join(people) if is_acknowledged else None,
         unreached=tuple(
             dict(pair for incident in incidents for pair in incident.unreached).items()
         ),

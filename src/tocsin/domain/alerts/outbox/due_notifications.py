@@ -123,11 +123,12 @@ def schedule_notification(
     return replace(entry, pending=notification_type, priority=priority)
 
 
-def has_severity_risen(state: IncidentState, entry: OutboxEntry) -> bool:
-    """Whether the incident's severity has risen since the channel was last notified."""
-    return (
-        entry.received is not None
-        and SEVERITY_RANK[state.severity] > SEVERITY_RANK[entry.received.severity]
+def has_worsened(state: IncidentState, entry: OutboxEntry) -> bool:
+    """Whether the severity has risen since the channel's last message, or a warning has failed."""
+    received = entry.received
+    return received is not None and (
+        SEVERITY_RANK[state.severity] > SEVERITY_RANK[received.severity]
+        or (received.only_warns and not state.only_warns)
     )
 
 
@@ -174,7 +175,9 @@ def _message_for_open_incident(
     if received is None or not received.open:
         return None
     candidates = []
-    if state.acknowledged_at not in {None, received.acknowledged_at}:
+    # People learn of it through the combined message, once all of that is acknowledged.
+    is_combined = is_person and entry.combined_id is not None and not entry.needs_resolve
+    if state.acknowledged_at not in {None, received.acknowledged_at} and not is_combined:
         candidates.append((NotificationType.ACKNOWLEDGED, now))
     if (time := find_growth_time(state, entry, policy, now)) is not None:
         candidates.append((NotificationType.GREW, time))
@@ -242,13 +245,14 @@ def _urgent_message(
             NotificationType.ESCALATED,
         ),
         (reported_closed, NotificationType.REOPENED),
-        (has_severity_risen(state, entry), NotificationType.REMINDER),
+        (has_worsened(state, entry), NotificationType.REMINDER),
         (
             received.acknowledged_at is not None and state.acknowledged_at is None,
             NotificationType.REOPENED,
         ),
         (retry not in {NotificationType.CHANGED, NotificationType.ACKNOWLEDGED}, retry),
-        (bool(unreached), NotificationType.GREW),
+        # Combined with others, that message would be a new alert, and ring a pager again.
+        (bool(unreached) and entry.channel not in policy.pagers, NotificationType.GREW),
         (state.reminded_at > received.reminded_at, NotificationType.REMINDER),
     )
     return next((notification_type for applies, notification_type in reasons if applies), None)
@@ -292,7 +296,7 @@ def _message_priority(
     if (
         notification_type is NotificationType.REMINDER
         and entry.received
-        and not has_severity_risen(state, entry)
+        and not has_worsened(state, entry)
     ):
         grew = state.has_grown(entry.received.joined)
         return MessagePriority.ALERT if grew else MessagePriority.REMINDER

@@ -41,6 +41,7 @@ class NotifiedState(Value, frozen=True, kw_only=True, omit_defaults=True):
     open: bool
     revision: int
     severity: Severity
+    only_warns: bool = False
     joined: Position
     """The message has named or counted each subject up to this position."""
     last_recovery: Millis | None = None
@@ -118,6 +119,7 @@ def build_notified_state(
         open=state.open,
         revision=state.revision,
         severity=state.severity,
+        only_warns=state.only_warns,
         joined=state.joined,
         last_recovery=state.last_recovery,
         acknowledged_at=state.acknowledged_at,

@@ -198,9 +198,12 @@ def save_incidents(
             row, previous = entry_row(entry, namespace), rows[state.id].get(entry.channel)
             if previous is None or previous.data != row["data"]:
                 entry_rows.append(row)
-            left_combined = previous is not None and previous.digest != entry.combined_id
-            if entry.pending or left_combined:
-                key, time = (namespace, entry.channel), now if left_combined else entry.due_at
+            changes_combined = previous is not None and (
+                previous.digest != entry.combined_id
+                or (previous.digest and before.acknowledged_at != after.acknowledged_at)
+            )
+            if entry.pending or changes_combined:
+                key, time = (namespace, entry.channel), now if changes_combined else entry.due_at
                 due[key] = min(time, due.get(key, time))
     upsert_rows(conn, incidents, incident_rows)
     upsert_rows(conn, notices, entry_rows)

@@ -71,6 +71,7 @@ from tocsin.store.sql.alerts.tables import (
     output_messages,
 )
 from tocsin.store.sql.common.base import StoreBase, engine_transaction, read_transaction
+from tocsin.store.sql.common.json_fields import json_has_field
 from tocsin.store.sql.common.transaction import Transaction
 from tocsin.store.sql.common.upsert import upsert_rows
 
@@ -98,6 +99,10 @@ _DUE = (
 _OLDEST = _DUE.order_by(notices.c.due_at, notices.c.incident_id).limit(1)
 _NEWEST = _DUE.order_by(notices.c.due_at.desc()).limit(MAX_INCIDENTS)
 _COMBINED_MEMBER = select(notices.c.digest).where(notices.c.digest == bindparam("of")).limit(1)
+_OPEN_MEMBERS = select(incidents.c.data).where(
+    notices.c.digest == bindparam("of"), incidents.c.id == notices.c.incident_id, text(OPEN)
+)
+_IS_ACKNOWLEDGED = json_has_field(incidents.c.data, "acknowledged_at")
 _POSTPONE = (
     update(notices)
     .where(notices.c.incident_id == bindparam("of"), notices.c.channel == bindparam("to"))
@@ -248,11 +253,14 @@ class _ChannelQueue:
             delete_channel_state(self._conn, self._namespace, self._name)
             return None
         ended = next(filter(self._combined_has_ended, self._state.open_combined), None)
+        acknowledged = None if ended else self._find_acknowledged_combined()
+        ended = ended or acknowledged
         batch = self._next_batch(combined_ended=ended is not None) if enabled else FOREVER
         if not isinstance(batch, MessageBatch):
             self._save_channel_state(batch)
             return None
         parts: Sequence[MessagePart] = ()
+        views: Sequence[IncidentView] = ()
         combined_id, summary = ended, None
         if batch.priority is MessagePriority.SUMMARY and self._summary is not None:
             combined_id, summary = None, self._summary
@@ -264,6 +272,9 @@ class _ChannelQueue:
             parts, combined_id = self._claim_entries(batch, lease, until)
             if not parts:
                 return None
+        elif acknowledged is not None:
+            states = query_incidents(self._conn, _OPEN_MEMBERS.params(of=acknowledged))
+            views = load_incident_views(self._conn, list(states))
         self._state = acquire_channel(self._state, batch, lease, now=self._now, until=until)
         self._save_channel_state(until)
         return Message(
@@ -272,11 +283,27 @@ class _ChannelQueue:
             lease=lease,
             parts=parts,
             combined_id=combined_id,
+            acknowledged=views,
             summary=summary,
         )
 
     def _combined_has_ended(self, combined_id: str) -> bool:
         return self._conn.scalar(_COMBINED_MEMBER, {"of": combined_id}) is None
+
+    def _find_acknowledged_combined(self) -> str | None:
+        """Return a combined message of which the channel does not know that all is acknowledged."""
+        if self._name in self._policy.programs:
+            return None
+        skipped = (*self._state.acknowledged_combined, self._state.unconfirmed_combined)
+        for combined_id in self._state.open_combined:
+            members = _OPEN_MEMBERS.params(of=combined_id).limit(1)
+            if (
+                combined_id not in skipped
+                and self._conn.scalar(members.where(~_IS_ACKNOWLEDGED)) is None
+                and self._conn.scalar(members) is not None
+            ):
+                return combined_id
+        return None
 
     def _next_batch(self, *, combined_ended: bool) -> MessageBatch | Millis | None:
         backlog = self._conn.execute(_BACKLOG, self._params).all()
@@ -359,7 +386,7 @@ def delete_channel_state(conn: Connection, namespace: str, name: str) -> None:
 
 
 def resend_open_incidents(tx: Transaction, namespace: str, name: str, now: Millis) -> None:
-    """Resend open incidents to a channel after an edit that may have changed its destination."""
+    """Resend unacknowledged incidents to a channel whose destination an edit may have changed."""
     conn = tx.conn
     channel = load_channels(conn, namespace).get(name)
     if channel is not None:
@@ -368,7 +395,8 @@ def resend_open_incidents(tx: Transaction, namespace: str, name: str, now: Milli
         channel = replace(channel, lease=None, blocked_until=blocked_until)
         save_channel(conn, namespace, name, channel, now)
     query = select(incidents.c.data).where(text(OPEN), incidents.c.namespace == namespace)
-    states = [state for state in query_incidents(conn, query) if name in state.channels]
+    found = query_incidents(conn, query.where(~_IS_ACKNOWLEDGED))
+    states = [state for state in found if name in state.channels]
     rows = lock_outbox_rows(conn, [state.id for state in states])
     updated: list[OutboxEntry] = []
     for state in states:
@@ -399,11 +427,15 @@ def _update_channel_after_attempt(
         return channel if message.parts else replace(channel, combined_end_at=retry_at)
     if message.combined_id == channel.unconfirmed_combined:
         channel = replace(channel, unconfirmed_combined=None)
+    if message.acknowledged:
+        known = (*channel.acknowledged_combined, str(message.combined_id))
+        return replace(channel, acknowledged_combined=known, combined_end_at=0)
     if not message.parts:
-        others = tuple(
-            open_id for open_id in channel.open_combined if open_id != message.combined_id
+        others = tuple(own for own in channel.open_combined if own != message.combined_id)
+        known = tuple(own for own in channel.acknowledged_combined if own in others)
+        return replace(
+            channel, open_combined=others, acknowledged_combined=known, combined_end_at=0
         )
-        return replace(channel, open_combined=others, combined_end_at=0)
     alert = message.parts[0].entry.priority is MessagePriority.ALERT
     return replace(channel, duration=delivery.duration) if alert else channel
 
