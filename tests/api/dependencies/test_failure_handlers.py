@@ -162,24 +162,123 @@ async def test_the_failed_run_says_why_its_handler_did_not_start(quick, request_
     assert words in handler["reason_text"]
 
 
+async def undone(lab):
+    items = (await lab.api.get("/api/v1/undone", job="cleanup"))["items"]
+    return [item["period"]["status"] for item in items]
+
+
+OWN = {"params": {"failed_run": {}}}
+NIGHTLY = {"schedule": {"cron": "0 3 * * *"}, "preset": "latest"}
+
+
 @pytest.mark.parametrize(
-    ("overlap", "states", "reason"),
+    ("handler", "states"),
     [
-        ("allow", ["claimed", "claimed"], None),
-        ("queue", ["pending", "claimed"], None),
-        ("skip", ["skipped", "claimed"], "overlap"),
+        pytest.param({"overlap": "allow"}, "claimed claimed claimed", id="all run at once"),
+        pytest.param({"overlap": "queue"}, "claimed pending pending", id="a queue keeps all"),
+        pytest.param({"overlap": "skip"}, "claimed pending skipped", id="one of the alike waits"),
+        pytest.param({"overlap": "replace"}, "claimed pending skipped", id="and replaces nothing"),
+        pytest.param({"overlap": "skip", **OWN}, "claimed pending pending", id="own work queues"),
+        pytest.param({"overlap": "replace", **OWN}, "claimed pending pending", id="also so"),
     ],
 )
-async def test_the_handlers_overlap_policy_applies(lab, overlap, states, reason):
-    a, b = await set_up(lab, {"overlap": overlap})
+async def test_no_overlap_policy_drops_a_handlers_work(lab, handler, states):
+    a, b = await set_up(lab, handler)
     await fail_once(lab, a)
     await lab.fire()
     await b.start()
-    second = await fail_once(lab, a)
+    for _ in range(2):
+        last = await fail_once(lab, a)
+        await runs(lab)
+        await lab.fire()
+    assert [run["state"] for run in (await runs(lab))[::-1]] == states.split()
+    reason = (await lab.get(last))["handler"]["reason"]
+    assert (reason, await undone(lab)) == ("overlap" if "skipped" in states else None, [])
+
+
+async def test_a_trigger_does_not_replace_a_handlers_run(lab):
+    a, b = await set_up(lab, {"overlap": "replace", "params": {"failed_run": {"default": "-"}}})
+    await fail_once(lab, a)
     await runs(lab)
-    await lab.fire()
-    assert [run["state"] for run in await runs(lab)] == states
-    assert (await lab.get(second))["handler"]["reason"] == reason
+    await lab.trigger("cleanup")
+    assert (await lab.get(await finish(lab, b, exit_code=0)))["handles"]
+
+
+@pytest.mark.parametrize(
+    "handler",
+    [
+        pytest.param(OWN, id="on demand"),
+        pytest.param(OWN | {"track": "latest"}, id="whatever it tracks"),
+        pytest.param({"params": {"failed_job": {}}}, id="although the next has its parameters"),
+        pytest.param({"params": {"mode": {"default": "all"}}} | NIGHTLY, id="a nightly clean-up"),
+    ],
+)
+async def test_a_failed_clean_up_stays_listed_until_it_is_repeated(quick, handler):
+    a, b = await set_up(quick, handler)
+    await fail_once(quick, a)
+    await runs(quick)
+    failed = await finish(quick, b)
+    await fail_once(quick, a)
+    await runs(quick)
+    await finish(quick, b, exit_code=0)
+    assert len(await undone(quick)) == 1
+    await quick.api.ask("POST", f"{EXECUTIONS}/{failed}/retry", status=202)
+    await finish(quick, b, exit_code=0)
+    assert await undone(quick) == []
+
+
+TELLS = {"params": {"failed_outcome": {}}}
+ONLY_FAILED = {"params": {"failed_outcome": {"default": "failed", "pattern": "failed"}}}
+KILLED, NEVER_TWICE = {"stopped": "timeout"}, {"delivery": "at_most_once"}
+
+
+@pytest.mark.parametrize(
+    ("job", "result", "handler", "outcome"),
+    [
+        pytest.param(NEVER_TWICE, {"exit_code": 1}, TELLS, "failed", id="a clear failure"),
+        pytest.param(NEVER_TWICE, KILLED, TELLS, "unknown", id="the handler can tell"),
+        pytest.param({}, KILLED, TELLS, "unknown", id="also for a job that may repeat"),
+        pytest.param({}, KILLED, {}, None, id="whose handler always starts"),
+        pytest.param(NEVER_TWICE, {"exit_code": 1}, {}, None, id="as after a clear failure"),
+        pytest.param(NEVER_TWICE, KILLED, {}, "held", id="it would cancel a paid order"),
+        pytest.param(NEVER_TWICE, KILLED, NIGHTLY, "held", id="an untracked one is listed too"),
+        pytest.param(NEVER_TWICE, KILLED, ONLY_FAILED, "held", id="its default would lie"),
+    ],
+)
+async def test_a_handler_starts_for_an_unknown_outcome_only_if_it_can_tell(
+    quick, job, result, handler, outcome
+):
+    a, b = await set_up(quick, handler, **job)
+    await quick.trigger()
+    await finish(quick, a, **result)
+    (run,) = await runs(quick)
+    if outcome != "held":
+        assert (run["state"], (run.get("params") or {}).get("failed_outcome")) == (
+            "pending",
+            outcome,
+        )
+        return
+    assert (run["reason"], await undone(quick)) == ("unknown_outcome", ["check"])
+    incidents = await quick.api.get("/api/v1/incidents")
+    assert f"`tocsin runs retry {run['id']}`" in str(incidents)
+    plan = await quick.api.client.post(f"{JOBS}/cleanup/repairs", json={})
+    assert plan.status_code != 404
+    await quick.fire()
+    assert await b.poll() == []
+    await quick.api.ask("POST", f"{EXECUTIONS}/{run['id']}/retry", status=202)
+    await finish(quick, b, exit_code=0)
+    assert await undone(quick) == []
+
+
+async def test_a_commands_error_ends_with_its_last_line(quick):
+    a, _ = await set_up(quick, {"params": {"failed_error": {}}})
+    await quick.trigger()
+    await quick.fire()
+    run = await a.start()
+    await a.output(run, 0, b"dumping\npg_dump: disk full, PGPASSWORD=hunter2\n\n")
+    await a.send(run, "result", exit_code=1)
+    error = "exit status 1 (expected 0): pg_dump: disk full, PGPASSWORD=***"
+    assert (await runs(quick))[0]["params"] == {"failed_error": error}
 
 
 @pytest.mark.parametrize(

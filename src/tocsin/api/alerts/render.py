@@ -20,12 +20,12 @@ from tocsin.domain.instant import FOREVER, Millis, format_instant, format_option
 from tocsin.domain.monitors.proof import find_offer
 from tocsin.domain.old_text import read_parents
 from tocsin.domain.secrets.credential_patterns import mask_credentials
+from tocsin.domain.targets.description import find_last_line
 from tocsin.domain.wording.alert_types import CLOSING_WORDS, NO_LONGER_CHECKED
 from tocsin.domain.wording.announcements import describe_alert
 from tocsin.domain.wording.phrases import phrase_json
 from tocsin.domain.wording.subjects import (
     describe_subject,
-    find_last_line,
     format_incident_title,
     get_subject_words,
 )
@@ -120,7 +120,7 @@ def _subject_json(
         "target": subject.target,
         "description": subject.description,
         "output": mask_credentials(subject.output) if with_output and subject.output else None,
-        "last_line": find_last_line(subject),
+        "last_line": find_last_line(subject.output if subject.from_worker else None, subject.error),
         "hint": subject.hint,
         "execution_id": subject.execution_id,
         "owner": subject.owner,

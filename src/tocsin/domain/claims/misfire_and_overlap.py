@@ -156,10 +156,11 @@ def queue_on_overlap(
 def is_replaceable(execution: Execution) -> bool:
     """Whether overlap ``replace`` cancels an unfinished execution.
 
-    Manual retries are kept, and so are runs that still wait for their parents. A backfill's run is
-    cancelled, because the backfill then runs that period again.
+    Manual retries are kept, and so are a failure handler's runs and those that still wait for their
+    parents. A backfill's run is cancelled, because the backfill then runs that period again.
     """
-    return not (execution.trigger is TriggerKind.RETRY or execution.awaits_parents)
+    is_handling = execution.context is not None and execution.context.handles is not None
+    return not (execution.trigger is TriggerKind.RETRY or execution.awaits_parents or is_handling)
 
 
 def is_droppable(execution: Execution) -> bool:

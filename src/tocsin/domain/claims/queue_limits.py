@@ -12,7 +12,7 @@ from tocsin.domain.claims.misfire_and_overlap import (
     max_queued_runs,
     queue_on_overlap,
 )
-from tocsin.domain.executions.model import Reason, State
+from tocsin.domain.executions.model import Execution, Reason, State
 from tocsin.domain.jobs.model import JobSpec, Overlap
 
 MAX_QUEUED_TRIGGERS = 10_000
@@ -37,6 +37,17 @@ def admit_trigger(spec: JobSpec, live: LiveCounts) -> OverlapDecision:
     return apply_overlap_policy(overlap, live, scheduled=False)
 
 
+def admit_handler_run(spec: JobSpec, run: Execution, live: LiveCounts) -> OverlapDecision:
+    """Decide whether the run that a failure has triggered starts or queues.
+
+    Runs without parameters are alike, so one that waits does the work of those that follow.
+    """
+    is_spare = not run.handles_own_failure and spec.applied_overlap is not Overlap.QUEUE
+    if is_spare and live.queued:
+        return OverlapDecision(state=State.SKIPPED, reason=Reason.OVERLAP)
+    return queue_unless_full(live)
+
+
 def admit_retry(spec: JobSpec, live: LiveCounts) -> OverlapDecision:
     """Decide whether a manual retry starts or queues. Only a stated policy allows few."""
     limit = MAX_QUEUED_TRIGGERS if spec.leaves_open("overlap") else max_queued_runs(spec)
@@ -44,8 +55,8 @@ def admit_retry(spec: JobSpec, live: LiveCounts) -> OverlapDecision:
     return queue_on_overlap(spec.execution_overlap, live, scheduled=scheduled, limit=limit)
 
 
-def admit_during_hold(live: LiveCounts) -> OverlapDecision:
-    """Queue a trigger behind those that only wait for the release of a restored database."""
+def queue_unless_full(live: LiveCounts) -> OverlapDecision:
+    """Start or queue a trigger that no policy may drop, as during the hold of a restore."""
     if live.queued >= MAX_QUEUED_TRIGGERS:
         return OverlapDecision(state=State.SKIPPED, reason=Reason.QUEUE_FULL)
     return apply_overlap_policy(Overlap.QUEUE, live, scheduled=False)

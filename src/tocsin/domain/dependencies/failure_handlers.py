@@ -1,11 +1,12 @@
 """Failure handlers: the job that ``on_failure`` names, and the run that a failure gives it.
 
-Each failed run triggers its job's handler once. That is an ordinary trigger, so the handler's own
-policies apply, and it changes nothing about the failed job. A handler's run, its retries and the
-runs that it starts trigger no handler, which rules out loops.
+Each failed run triggers its job's handler once, and that changes nothing about the failed job. With
+parameters, each such run is work of its own, which no overlap policy drops. A handler's run, its
+retries and the runs that it starts trigger no handler, which rules out loops.
 """
 
 from collections.abc import Mapping, Sequence
+from typing import NamedTuple
 
 from msgspec.structs import replace
 
@@ -15,6 +16,7 @@ from tocsin.domain.errors import Conflict
 from tocsin.domain.executions.model import Execution, Reason, State, TriggerKind, close_execution
 from tocsin.domain.executions.run_context import update_context
 from tocsin.domain.executions.triggered_runs import manual_execution
+from tocsin.domain.executions.unknown_outcomes import may_have_worked
 from tocsin.domain.instant import Millis, format_instant
 from tocsin.domain.jobs.model import DeliveryMode, Job, JobSpec, JobStatus
 from tocsin.domain.jobs.parameter_patterns import matches
@@ -27,13 +29,23 @@ from tocsin.domain.jobs.parameters import (
     with_defaults,
 )
 
-PARAMETERS = ("failed_job", "failed_run", "failed_fire_time", "failed_error")
+PARAMETERS = ("failed_job", "failed_run", "failed_fire_time", "failed_error", "failed_outcome")
 """What a handler gets about the failure, as far as it declares these parameters."""
 
 _ENDED = {JobStatus.CANCELLED: Reason.REQUESTED, JobStatus.RETIRED: Reason.RETIRED}
 
 
-def plan_handler_run(failed: Execution, handler: Job | None, now: Millis) -> Execution | Reason:
+class Failure(NamedTuple):
+    """A failed run, with what its handler must know."""
+
+    run: Execution
+    last_line: str | None
+    """The end of a command's output."""
+    needs_check: bool
+    """Whether a handler that cannot tell an unknown outcome from a failure must not start."""
+
+
+def plan_handler_run(failure: Failure, handler: Job | None, now: Millis) -> Execution | Reason:
     """Return a handler's run for a failure, or else the reason why it can have none.
 
     The run waits as if for parents, until a check under the job's lock has applied its overlap
@@ -43,23 +55,40 @@ def plan_handler_run(failed: Execution, handler: Job | None, now: Millis) -> Exe
         return Reason.DELETED
     if handler.status in _ENDED:
         return _ENDED[handler.status]
-    declared = handler.spec.params
-    if lacks_values(declared, params := _describe_failure(failed, declared)):
+    failed, declared = failure.run, handler.spec.params
+    if lacks_values(declared, params := _describe_failure(failure, declared)):
         return Reason.CHANGED
+    is_held = failure.needs_check and "failed_outcome" not in params
     params = with_defaults(declared, params)
     run = manual_execution(
         handler, TriggerKind.MANUAL, failed.id, now, None, params=params, is_plain=True
     )
     run = replace(run, context=update_context(run.context, handles=failed.id))
+    if run.context and run.context.extra and (params or is_held):
+        run = replace(run, context=update_context(run.context, extra=False))
+    if is_held:
+        return close_execution(run, State.SKIPPED, Reason.UNKNOWN_OUTCOME, now)
     if handler.is_paused:
         return close_execution(run, State.SKIPPED, Reason.PAUSED, now)
     return await_parents(run, now)
 
 
-def _describe_failure(failed: Execution, declared: Mapping[str, Parameter]) -> dict[str, str]:
+def has_doubtful_call(failed: Execution) -> bool:
+    """Whether a failed run may have done its work all the same."""
+    return any(map(may_have_worked, failed.attempts))
+
+
+def _describe_failure(failure: Failure, declared: Mapping[str, Parameter]) -> dict[str, str]:
     """Return the values that fit. One that a pattern refuses leaves the parameter its default."""
-    error = failed.attempts[-1].error if failed.attempts else None
-    texts = failed.job_name, failed.id, format_instant(failed.logical_time), error or "failed"
+    failed, end = failure.run, f": {failure.last_line}" if failure.last_line else ""
+    error = (failed.attempts[-1].error if failed.attempts else None) or "failed"
+    texts = (
+        failed.job_name,
+        failed.id,
+        format_instant(failed.logical_time),
+        error[: MAX_VALUE - len(end)] + end,
+        "unknown" if has_doubtful_call(failed) else "failed",
+    )
     values = {}
     for name, text in zip(PARAMETERS, texts, strict=True):
         value = " ".join(UNSAFE.sub(" ", text).split())[:MAX_VALUE]

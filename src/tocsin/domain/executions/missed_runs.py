@@ -47,6 +47,8 @@ def _is_user_decision(reason: Reason) -> bool:
             return True
         case Reason.NOT_NEEDED | Reason.RETIRED | Reason.SUPERSEDED | Reason.RESTORED:
             return True
+        case Reason.UNKNOWN_OUTCOME:
+            return True
         case Reason.EXPIRED | Reason.UPSTREAM:
             return False
         case Reason.MISFIRE | Reason.OVERLAP | Reason.QUEUE_FULL | Reason.REPLACED | Reason.LOST:

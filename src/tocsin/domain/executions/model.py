@@ -70,6 +70,8 @@ class Reason(StrEnum):
     """Another run, a later run's window or a mark has taken over its period."""
     RESTORED = "restored"
     """The database was restored from a backup, after which the work may have been done."""
+    UNKNOWN_OUTCOME = "unknown_outcome"
+    """A failure handler waits for a person, because the failed run may have done its work."""
 
 
 class ErrorKind(StrEnum):
@@ -272,6 +274,11 @@ class Execution(Value, frozen=True, kw_only=True, gc=False):
     def is_custom(self) -> bool:
         """Whether it has its own body or parameters, and so does not do the job's usual work."""
         return self.input is not None or (self.context is not None and self.context.partial)
+
+    @property
+    def handles_own_failure(self) -> bool:
+        """Whether it is a handler's run with parameters, whose work no other run does."""
+        return self.context is not None and bool(self.context.handles and self.context.params)
 
     @property
     def is_narrowed(self) -> bool:

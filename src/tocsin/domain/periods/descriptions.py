@@ -40,6 +40,7 @@ _WORDS: Mapping[str, str] = {
     Reason.NOT_NEEDED: "It was not needed, because the original ran.",
     Reason.SUPERSEDED: "Another run took its place, and did not finish.",
     Reason.RESTORED: "Tocsin was restored from a backup, and this may have been done after it.",
+    Reason.UNKNOWN_OUTCOME: "It was held back, because the failed run may have done its work.",
 }
 _DOUBTS: Mapping[DoubtKind, str] = {
     DoubtKind.CALL: "A call may have worked all the same.",

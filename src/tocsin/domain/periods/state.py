@@ -164,7 +164,7 @@ class Period(Value, frozen=True, kw_only=True):
             return status
         if self.is_in_doubt or self.was_dropped_by_outage or self.reason is Reason.CHANGED:
             return Status.CHECK
-        if self.owed_since is not None:
+        if self.owed_since is not None or self.reason is Reason.UNKNOWN_OUTCOME:
             return Status.CHECK
         is_made_up_for = self.reason in BY_OVERLAP and not self.is_lost_to_overlap
         return Status.SKIPPED if self.was_never_due or is_made_up_for else Status.NOT_DONE
@@ -178,7 +178,7 @@ class Period(Value, frozen=True, kw_only=True):
     def is_repaired_by_range(self) -> bool:
         """Whether a repair of a range of dates runs it. Others must be named one by one."""
         is_open = self.status is Status.NOT_DONE or self.state is PeriodState.DROPPED
-        return is_open and not self.may_be_done
+        return is_open and not (self.may_be_done or self.reason is Reason.UNKNOWN_OUTCOME)
 
     @property
     def is_marked(self) -> bool:

@@ -4,7 +4,7 @@ from collections.abc import Callable, Sequence
 from typing import NamedTuple
 
 from tocsin.domain.calls.placeholders import DATE_NAMES
-from tocsin.domain.executions.model import Reason, TriggerKind
+from tocsin.domain.executions.model import Execution, Reason, TriggerKind
 from tocsin.domain.executions.run_context import NO_CONTEXT
 from tocsin.domain.executions.since_windows import find_time_before, find_window
 from tocsin.domain.instant import DAY, HOUR, Millis
@@ -127,9 +127,16 @@ def tracks_custom_runs(reader: PeriodReader, job: Job) -> bool:
     return job.spec.schedule.is_on_demand and _tracks_own_runs(reader, job)
 
 
+def is_tracked_handling(run: Execution) -> bool:
+    """Whether a handler's run is tracked, whatever its job says."""
+    return run.handles_own_failure or run.reason is Reason.UNKNOWN_OUTCOME
+
+
 def is_tracked_run(reader: PeriodReader, job: Job, period: Period) -> bool:
-    """Whether a period is tracked because of its own parameters or body."""
-    return any(run.is_custom for run in period.runs) and tracks_custom_runs(reader, job)
+    """Whether a period is tracked because of its own parameters, body or failed run."""
+    return any(map(is_tracked_handling, period.runs)) or (
+        any(run.is_custom for run in period.runs) and tracks_custom_runs(reader, job)
+    )
 
 
 def may_have_entries(reader: PeriodReader, job: Job) -> bool:
@@ -145,7 +152,11 @@ def may_have_entries(reader: PeriodReader, job: Job) -> bool:
 
 def select_entries(reader: PeriodReader, job: Job, periods: Sequence[Period]) -> list[Period]:
     """Of a job's periods that have just changed, return those to put on the list of undone work."""
-    tracked = {period.key for period in _select_tracked(reader, job, periods)}
+    tracked = {period.key for period in _select_tracked(reader, job, periods)} | {
+        period.key
+        for period in periods
+        if period.is_undone and any(map(is_tracked_handling, period.runs))
+    }
     return [
         period
         for period in periods

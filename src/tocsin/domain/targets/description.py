@@ -63,6 +63,13 @@ class AttemptDescription(Value, frozen=True, kw_only=True):
         return text if text.strip() else None
 
 
+def find_last_line(output: str | None, error: str | None) -> str | None:
+    """Return the end of a command's output, which says more than the exit status in its error."""
+    lines = mask_credentials(output or "").strip().splitlines()
+    line = one_line_cause(lines[-1]) if lines else None
+    return None if line is None or line in (error or "") else line
+
+
 def cut_masked(text: str, length: int, *, end: bool) -> str:
     """Return the first or last characters of a text, with credentials masked."""
     if end:

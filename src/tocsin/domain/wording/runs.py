@@ -34,6 +34,7 @@ RUN_WORDS: Final[Mapping[str, RunWords]] = {
     Reason.RESTORED: RunWords(
         "lost in a restore", "Tocsin was restored from a backup, after which this may have run"
     ),
+    Reason.UNKNOWN_OUTCOME: RunWords("held back", "the failed run may have done its work"),
 }
 
 

@@ -5,8 +5,6 @@ from collections.abc import Callable, Sequence
 from tocsin.domain.alerts.incident import AlertType, Subject, SubjectKind
 from tocsin.domain.alerts.incident_title import MAX_NAMES, find_shared_host, split_waiting
 from tocsin.domain.components.problem import WORK_DROPPED, find_problem_kind, format_title
-from tocsin.domain.secrets.credential_patterns import mask_credentials
-from tocsin.domain.targets.description import one_line_cause
 from tocsin.domain.wording.alert_types import AlertWords, describe_problem, get_alert_words
 from tocsin.domain.wording.phrases import At, Elapsed, Phrase, join_names, list_names
 
@@ -71,10 +69,3 @@ def format_incident_title(subjects: Sequence[Subject], total: int) -> str:
 def add_host(title: str, host: str | None) -> str:
     """Add the host of a shared outage to its title."""
     return f"{title} on {host}" if host else title
-
-
-def find_last_line(subject: Subject) -> str | None:
-    """Return the end of a command's output, which says more than the exit status in its error."""
-    lines = mask_credentials(subject.output or "").strip().splitlines()
-    line = one_line_cause(lines[-1]) if lines and subject.from_worker else None
-    return None if line is None or line in (subject.error or "") else line

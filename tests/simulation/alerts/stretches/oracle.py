@@ -174,8 +174,10 @@ class Oracle:
             if record.find_next_pause(name, alert.at) <= resolve.at:
                 continue
             # A new alert can replace this one, and the next run may end it within the minute.
-            others = inbox.list_open(resolve.at + 0.001) + inbox.list_open(soon)
-            if not any(name in other.down for other in others):
+            times = resolve.at + 0.001, soon, record.allow_for_jumps(soon)
+            others = [alert for at in times for alert in inbox.list_open(at)]
+            chain = {name, *record.list_ancestors(name)}  # A parent's alert covers its child.
+            if not any(chain & other.down for other in others):
                 text = f"{stretch}: its alert was resolved at {format_time(resolve.at)}"
                 self.findings.append(("early-resolve", text))
 

@@ -33,6 +33,7 @@ _EXEMPT = frozenset(
         Reason.PURGED,
         Reason.SUPERSEDED,
         Reason.RESTORED,
+        Reason.UNKNOWN_OUTCOME,
         Reason.MISFIRE,
     }
 )

@@ -69,13 +69,22 @@ def describe_signal(
         output=described.excerpt(),
         from_worker=described.output_is_end,
         cause=described.grouping_key or signal.cause,
-        hint=_explain_unconfirmed_calls(run, signal.hint),
+        hint=_mention_held_handler(run, _explain_unconfirmed_calls(run, signal.hint)),
         may_have_worked=any(map(may_have_worked, run.attempts)),
         is_custom=run.is_custom,
         lacks_worker=signal.trouble is AlertType.STALE
         or described.waiting_for is not None
         or attempt.error_kind is ErrorKind.NOT_STARTED,
     )
+
+
+def _mention_held_handler(run: Execution, hint: str | None) -> str | None:
+    context = run.context
+    if context is None or context.handler_skipped != Reason.UNKNOWN_OUTCOME:
+        return hint
+    command = f"`tocsin runs retry {context.handler_run}`"
+    advice = f"The failure handler was held back. If the call did not work, run {command}."
+    return f"{hint} {advice}" if hint else advice
 
 
 def _explain_unconfirmed_calls(run: Execution, hint: str | None) -> str | None:

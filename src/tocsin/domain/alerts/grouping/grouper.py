@@ -177,7 +177,8 @@ class _IncidentGrouper:
             # It follows a parent that has waited with it, and has then failed by itself.
             parents = {key: self._known.find_open(key) for key in signal.blocked_by}
             places = {own.id for own in parents.values() if own is not None}
-            has_left = any(self._known.is_member(key, state) for key in parents)
+            members = (key for key in parents if self._known.is_member(key, state))
+            has_left = any(self._known.get_entry(key, state).is_superseded for key in members)
             return has_left and bool(places) and state.id not in places
         if not kind_of(subject).is_failure or kind_of(stored).is_failure:
             return False

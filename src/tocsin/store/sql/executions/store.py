@@ -13,7 +13,7 @@ from typing_extensions import override
 
 from tocsin.domain.access.audit import AuditEntry
 from tocsin.domain.claims.misfire_and_overlap import is_replaceable, skipped_execution
-from tocsin.domain.claims.queue_limits import admit_during_hold
+from tocsin.domain.claims.queue_limits import queue_unless_full
 from tocsin.domain.errors import Conflict, NotFound
 from tocsin.domain.executions.model import Execution, Reason, TriggerKind, close_execution
 from tocsin.domain.instant import MINUTE, Millis
@@ -191,7 +191,7 @@ class SqlExecutions(StoreBase, ExecutionStore):
         live = count_for_admission(conn, self._statements, job, execution, now)
         admission = admit(job, live)
         if (admission.replaces or admission.reason is Reason.OVERLAP) and is_held(conn):
-            admission = admit_during_hold(live)
+            admission = queue_unless_full(live)
         replaced: Sequence[Execution] = ()
         place, queued = None, admission.queued
         if admission.replaces:

@@ -4,7 +4,7 @@ from collections.abc import Sequence
 
 from sqlalchemy import Connection, bindparam, select, update
 
-from tocsin.domain.dependencies.failure_handlers import plan_handler_run
+from tocsin.domain.dependencies.failure_handlers import Failure, has_doubtful_call, plan_handler_run
 from tocsin.domain.dependencies.waits import is_handler_trigger
 from tocsin.domain.executions.model import Execution, Reason, State
 from tocsin.domain.executions.run_context import (
@@ -15,11 +15,18 @@ from tocsin.domain.executions.run_context import (
     update_context,
 )
 from tocsin.domain.instant import Millis
+from tocsin.domain.jobs.model import DeliveryMode, Job
+from tocsin.domain.targets.description import find_last_line
 from tocsin.store.sql.common.transaction import Transaction
 from tocsin.store.sql.dependencies.handler_links import find_handler_ids
 from tocsin.store.sql.dependencies.work import note_waiting_run
+from tocsin.store.sql.executions.descriptions import AttemptDescriber
 from tocsin.store.sql.executions.tables import executions
 from tocsin.store.sql.jobs.streaming import load_jobs
+from tocsin.store.sql.periods.reader import read_periods_in
+
+_HOLDS_FORMAT = 9
+"""Older nodes cannot read a run that was held back."""
 
 _CONTEXT = select(executions.c.context).where(executions.c.id == bindparam("run"))
 _SET_CONTEXT = (
@@ -39,13 +46,19 @@ def trigger_handlers(tx: Transaction, runs: Sequence[Execution], now: Millis) ->
         elif not run.live and run.reason and is_handler_trigger(run) and not run.attempts:
             _note(conn, (run.context or NO_CONTEXT).handles or "", handler_skipped=run.reason.value)
     handler_ids = find_handler_ids(conn, (run.job_id for run in failed))
-    handlers = load_jobs(conn, tx.cache, filter(None, handler_ids.values()))
+    failed = [run for run in failed if run.job_id in handler_ids and _needs_handler(conn, run)]
+    jobs = load_jobs(conn, tx.cache, filter(None, (*handler_ids, *handler_ids.values())))
+    describer = AttemptDescriber(conn, tx.cache, failed)
     started = []
     for run in failed:
-        if run.job_id not in handler_ids or not _needs_handler(conn, run):
-            continue
-        at = max(now, run.finished_at or 0)
-        planned = plan_handler_run(run, handlers.get(handler_ids[run.job_id] or ""), at)
+        at, handler = max(now, run.finished_at or 0), jobs.get(handler_ids[run.job_id] or "")
+        wants_error = handler is not None and "failed_error" in handler.spec.params
+        failure = Failure(
+            run,
+            last_line=_read_last_line(describer, run) if wants_error else None,
+            needs_check=_needs_check(tx, run, jobs.get(run.job_id), at),
+        )
+        planned = plan_handler_run(failure, handler, at)
         if isinstance(planned, Reason):
             _note(conn, run.id, handler_skipped=planned.value)
             continue
@@ -56,6 +69,22 @@ def trigger_handlers(tx: Transaction, runs: Sequence[Execution], now: Millis) ->
     if started:
         tx.statements.insert_executions(conn, started)
     return [run for run in started if not run.live]
+
+
+def _read_last_line(describer: AttemptDescriber, failed: Execution) -> str | None:
+    described = describer.describe_latest(failed, with_output=True)
+    if described is None or not described.output_is_end:
+        return None
+    return find_last_line(described.excerpt(), described.cause)
+
+
+def _needs_check(tx: Transaction, failed: Execution, job: Job | None, now: Millis) -> bool:
+    never_repeats = job is not None and job.spec.delivery is DeliveryMode.AT_MOST_ONCE
+    return (
+        never_repeats
+        and has_doubtful_call(failed)
+        and read_periods_in(tx, now).has_format(_HOLDS_FORMAT)
+    )
 
 
 def _needs_handler(conn: Connection, failed: Execution) -> bool:

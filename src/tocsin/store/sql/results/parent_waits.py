@@ -20,7 +20,7 @@ from tocsin.domain.claims.misfire_and_overlap import (
     max_queued_runs,
     queue_on_overlap,
 )
-from tocsin.domain.claims.queue_limits import admit_retry, admit_trigger
+from tocsin.domain.claims.queue_limits import admit_handler_run, admit_retry
 from tocsin.domain.dependencies.model import MAX_PARENTS, Need, ParentWait
 from tocsin.domain.dependencies.waits import (
     Decision,
@@ -48,7 +48,6 @@ from tocsin.store.sql.executions.tables import AWAITS_PARENTS, executions
 from tocsin.store.sql.executions.unfinished import (
     MAX_REPLACED,
     lock_unfinished_executions,
-    note_early_run,
     write_cancellations,
 )
 from tocsin.store.sql.jobs.tables import jobs
@@ -333,7 +332,7 @@ class WaitResolver:
         if run.trigger is TriggerKind.RETRY:
             admission = admit_retry(job.spec, counts)
         elif is_handler_trigger(run):
-            admission = admit_trigger(job.spec, note_early_run(self._conn, job, counts, now))
+            admission = admit_handler_run(job.spec, run, counts)
         else:
             is_fire = run.trigger is TriggerKind.SCHEDULE
             admit = apply_overlap_policy if is_fire else queue_on_overlap
@@ -346,7 +345,7 @@ class WaitResolver:
         queued = admission.queued
         if admission.replaces:
             queued = self._replace_runs(job.id)
-        if overlap is Overlap.REPLACE:
+        if overlap is Overlap.REPLACE and not is_handler_trigger(run):
             # The job's next released run must replace this one, and so has to find it in the
             # database. Without the job's counts, it waits for the next transaction.
             del live[job.id]
