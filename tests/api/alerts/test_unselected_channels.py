@@ -60,11 +60,6 @@ async def test_a_rule_for_everything_hides_the_defaults_and_later_rules(api: Api
     }
 
 
-async def test_a_monitor_does_not_prevent_the_deletion_of_its_channel(api: Api) -> None:
-    await put(api, *SELECTORS["monitor"])
-    await api.ask("DELETE", f"{API}/channels/real", status=204)
-
-
 async def test_a_plan_warns_of_the_state_after_it(api: Api) -> None:
     async def warnings(**monitor: object) -> list[str]:
         listed = (await api.get(f"{API}/channels"))["items"]

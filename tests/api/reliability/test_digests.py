@@ -132,7 +132,7 @@ async def test_a_digest_that_is_queued_while_the_last_is_being_sent_arrives_too(
 
 async def test_a_digest_waits_for_a_channel_that_was_deleted(site: Site) -> None:
     await site.put("digests/weekly", {"channel": "ops"})
-    await site.api.ask("DELETE", "/api/v1/channels/ops", status=204)
+    await site.api.ask("DELETE", "/api/v1/channels/ops?force=true", status=204)
     assert await site.go_to(MONDAY) == []
     assert "no longer exists" in (await site.api.get("/api/v1/digests/weekly"))["error"]
     await site.put("channels/ops", HOOK)

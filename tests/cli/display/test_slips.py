@@ -85,6 +85,18 @@ def test_deleting_a_channel_asks_at_a_terminal_and_warns_about_the_only_one(shel
     assert (status, "Delete ops?" in shown, "only channel" in shown) == (0, False, True), shown
 
 
+def test_deleting_a_named_channel_needs_a_question_that_lists_its_users_or_force(shell):
+    for name in ("ops", "spare"):
+        create_channel(shell, name)
+        shell.write(f"{{channels: [{name}], when: {{tags: [{name}]}}}}")
+        shell.run("rules", "set", f"to-{name}", str(shell.path))
+    assert "--force" in shell.run("channels", "delete", "ops", "--yes", status=1)
+    status, shown = run_at_terminal("channels", "delete", "ops", answer="y")
+    assert (status, "named by rule to-ops" in shown.partition("Delete ops?")[0]) == (0, True), shown
+    shell.run("channels", "delete", "spare", "--force")
+    assert "to-spare: the channel 'spare' no longer exists" in shell.run("rules", "list")
+
+
 def test_a_script_deletes_the_only_channel_without_a_word_more(shell):
     create_channel(shell, "ops")
     assert shell.run("channels", "delete", "ops") == "deleted ops\n"

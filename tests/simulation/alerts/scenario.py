@@ -269,7 +269,8 @@ class Scenario:
     async def _delete(self, namespace, collection, name=None):
         if documents := getattr(namespace, collection):
             name = name or self.pick(*documents)
-            await self.world.api(namespace, "DELETE", f"/api/v1/{collection}/{name}")
+            force = "?force=true" if collection == "channels" else ""
+            await self.world.api(namespace, "DELETE", f"/api/v1/{collection}/{name}{force}")
             del documents[name]
             namespace.edited_at[collection] = now()
 

@@ -15,6 +15,7 @@ from tocsin.store.sql.common.transaction import LOCK_ORDER
 
 EXCEPTIONS = {
     "require_current_calendars",  # An edit of a calendar does not wait for its future users.
+    "rename_in_selectors",  # An edit of a rule or silence waits for no job or monitor.
     "_purge_jobs",  # No other transaction uses a job that was deleted long ago.
     "delete_history",  # Likewise for expired rows.
     "restart_windows",  # The job had no windows, so no result advances them.

@@ -214,14 +214,18 @@ def test_the_first_acknowledgement_is_kept(state, first):
 
 
 @pytest.mark.parametrize(
-    ("severity", "expected"),
+    ("severity", "trouble", "is_kept"),
     [
-        ("info", {"severity": "warning", "acknowledged_at": NOW}),
-        ("warning", {"acknowledged_at": NOW}),
-        ("critical", {"severity": "critical", "acknowledged_at": None}),
+        pytest.param("info", "overrun", True, id="a lower severity"),
+        pytest.param("warning", "overrun", True, id="the same warning"),
+        pytest.param("critical", "overrun", False, id="a higher severity"),
+        pytest.param("warning", "failed", False, id="a failure with a fixed severity"),
     ],
 )
-def test_only_a_higher_severity_clears_an_acknowledgement(severity, expected):
-    assert_fields(
-        raise_severity(incident_state("warning", acknowledged_at=NOW), Severity(severity)), expected
+def test_only_something_worse_clears_an_acknowledgement(severity, trouble, is_kept):
+    state = incident_state("warning", acknowledged_at=NOW, only_warns=True)
+    after = raise_severity(
+        state, alert_about(subject=failing(trouble), severity=Severity(severity))
     )
+    assert (after.acknowledged_at == NOW) is is_kept
+    assert after.severity == ("critical" if severity == "critical" else "warning")

@@ -84,15 +84,15 @@ def alert(**changes):
 @pytest.mark.parametrize(
     ("parent", "child", "incidents"),
     [
-        ({"remind": HOUR}, {}, 1),
-        ({"remind": HOUR}, {"remind": HOUR}, 1),
-        ({"remind": DAY}, {"remind": HOUR}, 2),
-        ({}, {"recovered": False}, 1),
-        ({"recovered": False}, {}, 2),
-        ({"channels": ()}, {}, 2),
+        pytest.param({"remind": HOUR}, {"remind": HOUR}, 1, id="the same rule"),
+        pytest.param({"remind": HOUR}, {}, 2, id="only the parent reminds"),
+        pytest.param({"remind": DAY}, {"remind": HOUR}, 2, id="the child reminds sooner"),
+        pytest.param({}, {"recovered": False}, 2, id="the child wants no recovery"),
+        pytest.param({"recovered": False}, {}, 2, id="only the child wants one"),
+        pytest.param({"channels": ()}, {}, 2, id="the parent is muted"),
     ],
 )
-def test_a_child_joins_its_parents_incident_only_if_it_loses_no_message(parent, child, incidents):
+def test_a_child_joins_its_parents_incident_only_if_it_has_its_rule(parent, child, incidents):
     rules = Rule(scope=only("a"), **parent), Rule(**child)
     assert len(group(down("a"), down("b", blocked_by=("a",)), rules=rules).incidents) == incidents
 

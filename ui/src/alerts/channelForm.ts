@@ -1,3 +1,5 @@
+import { api, unwrap } from "../api/client";
+import { ApiError } from "../api/problem";
 import type { ChannelKindOut, ChannelOut, SettingOut } from "../api/schema";
 import type { Resource } from "../forms";
 import { capitalize } from "../lib/text";
@@ -163,5 +165,17 @@ export function channelResource(kind: ChannelKindOut): Resource<ChannelForm, Cha
     secrets: secrets.map((setting) => `settings.${setting.name}`),
     deletion:
       "Its history is deleted too. Alerts with no other channel will not be delivered. This cannot be undone.",
+    findUsers,
   };
+}
+
+async function findUsers(name: string): Promise<string | null> {
+  const params = { path: { name }, query: { dry_run: true } };
+  try {
+    await unwrap(api.DELETE("/api/v1/channels/{name}", { params }));
+    return null;
+  } catch (error) {
+    if (!(error instanceof ApiError && error.code === "channel_named")) throw error;
+    return `${capitalize(error.message.split(";")[0] ?? "")}.`;
+  }
 }

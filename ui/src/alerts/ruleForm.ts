@@ -198,3 +198,14 @@ export function positionsAfterMove(
     .map((rule, position) => ({ rule, position }))
     .filter(({ rule, position }) => rule.position !== position);
 }
+
+export function matchesEverything({ kinds, names, tags }: ScopeOut): boolean {
+  return !kinds.length && !tags.length && (!names.length || names.includes("*"));
+}
+
+/** Returns the rules that a new one must precede: the first for everything, and those after it. */
+export function rulesFromCatchAll(rules: readonly RuleOut[]): RuleOut[] {
+  const order = sortByPosition(rules);
+  const index = order.findIndex((rule) => rule.enabled && matchesEverything(rule.when));
+  return index < 0 ? [] : order.slice(index);
+}

@@ -130,20 +130,28 @@ function SubmitButton<F, Out extends Identified>({
 }
 
 export function DeleteButton<F, Out extends Identified>({ editor }: { editor: Editor<F, Out> }) {
+  const onError = (error: Error) =>
+    notifications.show({ color: "red", title: "Could not delete", message: messageOf(error) });
   const removal = useMutation({
     mutationFn: editor.remove,
     onSuccess: () => notifications.show({ message: `${editor.stored?.name} deleted` }),
-    onError: (error) =>
-      notifications.show({ color: "red", title: "Could not delete", message: messageOf(error) }),
+    onError,
   });
-  const confirm = () =>
+  const confirm = (users: string | null) =>
     modals.openConfirmModal({
       title: `Delete ${editor.stored?.name}?`,
-      children: <Text size="sm">{editor.resource.deletion}</Text>,
+      children: (
+        <Text size="sm">{[users, editor.resource.deletion].filter(Boolean).join(" ")}</Text>
+      ),
       labels: { confirm: "Delete", cancel: "Cancel" },
       confirmProps: { color: "red.8" },
-      onConfirm: () => removal.mutate(),
+      onConfirm: () => removal.mutate(users ? true : undefined),
     });
+  const check = useMutation({
+    mutationFn: async () => (await editor.resource.findUsers?.(editor.stored?.name ?? "")) ?? null,
+    onSuccess: confirm,
+    onError,
+  });
   return (
     <Guarded reason={editor.refusal}>
       {(disabled) => (
@@ -151,8 +159,8 @@ export function DeleteButton<F, Out extends Identified>({ editor }: { editor: Ed
           variant="default"
           c={disabled ? undefined : "var(--bad)"}
           disabled={disabled}
-          loading={removal.isPending}
-          onClick={confirm}
+          loading={removal.isPending || check.isPending}
+          onClick={() => check.mutate()}
         >
           Delete
         </Button>

@@ -62,6 +62,10 @@ export interface Resource<F, Out> {
   refusal?: (session: Session, form: F) => string | null;
   /** The text of the delete confirmation. Without it, the form has no Delete button. */
   deletion?: string;
+  /** Says what a deletion would break. If there is something, it is confirmed with `force`. */
+  findUsers?: (name: string) => Promise<string | null>;
+  /** Makes room for a new resource just before it is created. */
+  beforeCreate?: (form: F) => Promise<void>;
 }
 
 const READ_ONLY = ["id", "version", "created_at", "updated_at", "error"];
@@ -136,8 +140,11 @@ export async function update<F, Out extends Identified>(
   return parseResponse(resource, await unwrap(request));
 }
 
-export async function remove(resource: { path: string }, stored: Identified): Promise<void> {
-  await unwrap(
-    api.DELETE(itemRoute(resource), { ...RETRY_429, params: { path: { ref: refOf(stored) } } }),
-  );
+export async function remove(
+  resource: { path: string },
+  stored: Identified,
+  force?: true,
+): Promise<void> {
+  const params = { path: { ref: refOf(stored) }, ...(force && { query: { force } as never }) };
+  await unwrap(api.DELETE(itemRoute(resource), { ...RETRY_429, params }));
 }

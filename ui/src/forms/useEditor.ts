@@ -151,6 +151,7 @@ export function useEditor<F, Out extends Identified>(
     try {
       const review = stored ? await resource.review?.(stored, validated(), session) : undefined;
       if (review === null) return false;
+      if (!stored) await resource.beforeCreate?.(form);
       const { saved, merged } = await write(resolution);
       await review?.afterSave?.(saved);
       finish();
@@ -202,8 +203,8 @@ export function useEditor<F, Out extends Identified>(
       setState(initialState(options, latest.current));
       setProblem(null);
     },
-    async remove() {
-      if (stored) await remove(resource, stored);
+    async remove(force?: true) {
+      if (stored) await remove(resource, stored, force);
       allowLeaving();
       await navigate(resource.path);
       finish();

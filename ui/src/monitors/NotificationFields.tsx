@@ -36,7 +36,7 @@ export function NotificationFields({
       <Select
         style={{ gridColumn: "span 6" }}
         label="Depends on"
-        description="No alerts are sent while that monitor is down."
+        description="If both are down and alert the same channels, they share one incident."
         placeholder="None"
         searchable
         clearable

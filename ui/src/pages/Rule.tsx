@@ -2,20 +2,50 @@ import { useQuery } from "@tanstack/react-query";
 import { useParams } from "react-router";
 import { rulesQuery } from "../alerts/queries";
 import { RuleFields } from "../alerts/RuleFields";
-import { describeRule, NEW_RULE, RULE } from "../alerts/ruleForm";
+import {
+  describeRule,
+  matchesEverything,
+  NEW_RULE,
+  RULE,
+  type RuleForm,
+  rulesFromCatchAll,
+} from "../alerts/ruleForm";
 import { scopeTitle } from "../alerts/scope";
+import type { RuleOut } from "../api/schema";
 import { Loading } from "../components/Loading";
 import { Panel } from "../components/Panel";
 import { EditResource, FormPage } from "../forms";
+import { saveMerged } from "../forms/merge";
+import { load } from "../forms/resource";
+
+/** A new rule overrides no other, except one for everything, which would hide it. */
+function placeNewRule(rules: readonly RuleOut[]): typeof RULE {
+  const last = 1 + Math.max(-1, ...rules.map((rule) => rule.position));
+  const following = (form: RuleForm) =>
+    matchesEverything(form.when) ? [] : rulesFromCatchAll(rules);
+  return {
+    ...RULE,
+    toBody: (form, errors) =>
+      RULE.toBody({ ...form, position: following(form)[0]?.position ?? last }, errors),
+    async beforeCreate(form) {
+      for (const { name, position } of following(form).toReversed()) {
+        const stored = await load(RULE, name);
+        await saveMerged(RULE, stored, { ...stored.definition, position: position + 1 }, []);
+      }
+    },
+  };
+}
 
 export default function Rule() {
   const rules = useQuery(rulesQuery());
   const { ref } = useParams();
   if (!rules.data) return <Loading query={rules} />;
-  // A new rule comes last, so that it does not override the existing ones.
-  const position = 1 + Math.max(-1, ...rules.data.items.map((rule) => rule.position));
   return (
-    <EditResource resource={RULE} name={ref} blank={{ ...NEW_RULE, position }}>
+    <EditResource
+      resource={ref ? RULE : placeNewRule(rules.data.items)}
+      name={ref}
+      blank={NEW_RULE}
+    >
       {(editor) => (
         <FormPage
           editor={editor}

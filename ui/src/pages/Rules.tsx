@@ -23,6 +23,7 @@ import { SkeletonLines } from "../components/Panel";
 import { saveMerged } from "../forms/merge";
 import { load } from "../forms/resource";
 import { ALL_TAGS } from "../lib/permissions";
+import { capitalize } from "../lib/text";
 import { useTitle } from "../lib/useTitle";
 
 export default function Rules() {
@@ -122,6 +123,7 @@ function Row({
           {!rule.enabled && " · disabled"}
         </span>
         <div>{describeRule(ruleFormOf(rule)).join(" ")}</div>
+        {rule.error && <div className="tone-warn">{capitalize(rule.error)}.</div>}
       </div>
       <div className="entry-actions">
         <ActionIcon

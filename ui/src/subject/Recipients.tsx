@@ -38,6 +38,9 @@ export function Recipients({
         </span>
       )}
       {conditions && <span className="dim"> ({conditions})</span>}{" "}
+      {data.missing_channels.length > 0 && (
+        <span className="tone-warn">No such channel: {data.missing_channels.join(", ")} </span>
+      )}
       {data.channels.length === 0 && !data.muted && tags === null && (
         <Link className="link" to="/channels/new">
           Add a channel

@@ -1,9 +1,9 @@
 """Routes under ``/api/v1/channels`` that manage and test alert channels."""
 
 from collections.abc import Sequence
-from typing import Any
+from typing import Annotated, Any, TypeAlias
 
-from fastapi import FastAPI, Request, Response
+from fastapi import FastAPI, Query, Request, Response
 
 from tocsin.api.alerts.examples import CHANNEL
 from tocsin.api.alerts.render import channel_json, delivery_json
@@ -14,20 +14,29 @@ from tocsin.api.alerts.schemas import (
     DeliveryPage,
     TestOut,
 )
-from tocsin.api.auth.authenticator import scoped_to_caller
+from tocsin.api.auth.authenticator import get_caller_scope, scoped_to_caller
 from tocsin.api.auth.route_requirements import requires
 from tocsin.api.context import ApiContext
 from tocsin.api.http.openapi import response_docs
 from tocsin.api.http.paging import id_cursor, read_id_cursor
 from tocsin.api.http.parameters import PageParameters
 from tocsin.api.http.responses import items_json, json_response
+from tocsin.api.http.warnings import warn
 from tocsin.api.resources.documents import DocumentRef, add_document_routes
 from tocsin.domain.access.permissions import Action
+from tocsin.domain.errors import Conflict
 from tocsin.services.alerts.schemas import ChannelIn
+from tocsin.services.resources.broken_references import list_broken_users
+from tocsin.services.resources.handlers import make_handlers
 from tocsin.store.port.documents import Document, DocumentKind
 
 PREFIX = "/api/v1/channels"
 _ONE = f"{PREFIX}/{{name}}"
+
+_Force: TypeAlias = Annotated[
+    bool, Query(description="Delete it even if rules, monitors, digests or boards name it.")
+]
+_DryRun: TypeAlias = Annotated[bool, Query(description="Respond without deleting it.")]
 
 
 def add_routes(app: FastAPI, context: ApiContext) -> None:
@@ -50,6 +59,23 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
             channel_json(service.redacted(channel), states[channel.name]) for channel in channels
         ]
 
+    async def delete_channel(
+        name: DocumentRef, request: Request, *, force: _Force = False, dry_run: _DryRun = False
+    ) -> Response:
+        await scoped(request).require_no_senders(name)
+        handlers = make_handlers(context.services, get_caller_scope(request))
+        if users := await list_broken_users(handlers, DocumentKind.CHANNEL, name, deleted=True):
+            if not force:
+                raise Conflict(
+                    f"the channel {name} is named by {users}; change that first, or delete it "
+                    "with force=true",
+                    code="channel_named",
+                )
+            warn(request, f"this breaks {users}")  # Stored names are safe in a header.
+        if not dry_run:
+            await scoped(request).delete(name)
+        return Response(status_code=204)
+
     add_document_routes(
         app,
         context,
@@ -57,6 +83,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         schemas=(ChannelIn, ChannelOut, ChannelList),
         example=CHANNEL,
         render=render,
+        delete=delete_channel,
     )
 
     @app.post(

@@ -25,6 +25,9 @@ class RecipientsOut(TypedDict):
     """Who would be alerted if the job or monitor failed now."""
 
     channels: Annotated[list[str], Field(description="Empty if nobody would be.")]
+    missing_channels: Annotated[
+        list[str], Field(description="Those that it or its rule names, but that do not exist.")
+    ]
     muted: Annotated[bool, Field(description="Whether its rule or its own setting asks for none.")]
     silenced: Annotated[bool, Field(description="Whether a silence would hold the alert back.")]
     on: Annotated[list[AlertType], Field(description="Its rule's alert types; empty means all.")]
@@ -67,6 +70,7 @@ def _recipients_json(recipients: Recipients) -> RecipientsOut:
     delay = rule.escalate_after if recipients.escalate_to else None
     return {
         "channels": list(alert.channels),
+        "missing_channels": list(recipients.missing),
         "muted": alert.muted,
         "silenced": alert.silenced,
         "on": list(rule.alert_types),

@@ -26,8 +26,12 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     """Add the routes for rules, silences and boards."""
 
     async def render_rules(documents: Sequence[Document]) -> list[dict[str, Any]]:
+        errors = (
+            await context.services.rules.find_errors(documents[0].namespace) if documents else {}
+        )
         return [
             document_json(rule)
+            | {"error": errors.get(rule.name)}
             | {name: rule.data.get(name) for name in ("skipped_percent", "failed_percent")}
             for rule in documents
         ]

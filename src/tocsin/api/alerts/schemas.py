@@ -267,6 +267,9 @@ class RuleOut(DocumentOut):
     escalate: EscalationOut | None
     pause_after: int | None
     position: int
+    error: Annotated[
+        str | None, Field(description="Set if an earlier rule hides it, or its channel is gone.")
+    ]
 
 
 class SilenceOut(DocumentOut):

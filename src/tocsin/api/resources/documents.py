@@ -68,6 +68,14 @@ async def _render_fields(documents: Sequence[Document]) -> list[dict[str, Any]]:
     return [document_json(document) for document in documents]
 
 
+async def _send_warnings(
+    request: Request, service: DocumentService, before: Document | None, after: Document
+) -> None:
+    harms = await service.warn_of_effects(before, after)
+    for warning in (*service.find_warnings(before, after), *harms):
+        warn(request, warning)
+
+
 def add_document_routes(
     app: FastAPI,
     context: ApiContext,
@@ -79,12 +87,13 @@ def add_document_routes(
     redact: Callable[[dict[str, Any]], dict[str, Any]] | None = None,
     write_permission: RoutePermission = _EDITOR,
     divert: Divert | None = None,
+    delete: Callable[..., Awaitable[Response]] | None = None,
 ) -> None:
     """Add the routes that list, get, create, replace and delete one kind of named resource.
 
     ``schemas`` holds the schemas of the request body, of one resource and of the list. ``redact``
     hides a resource's sensitive fields from callers who may not edit it. ``divert`` may respond to
-    a request instead.
+    a request instead. ``delete`` is an endpoint that replaces the plain deletion.
     """
     # An owner lists thousands of names.
     is_owner = kind is DocumentKind.OWNER
@@ -99,10 +108,10 @@ def add_document_routes(
         service: DocumentService = getattr(services, plural(kind))
         return service.with_scope(scope)
 
-    async def warn_of_broken_users(request: Request, name: str, *, deleted: bool) -> None:
+    async def warn_of_broken_users(request: Request, name: str) -> None:
         # Not a refusal: clients change a resource first, and then those that use it.
         handlers = make_handlers(context.services, get_caller_scope(request))
-        if users := await list_broken_users(handlers, kind, name, deleted=deleted):
+        if users := await list_broken_users(handlers, kind, name, deleted=False):
             warn(request, f"this breaks {users}")  # Stored names are safe in a header.
 
     async def render_redacted(
@@ -159,28 +168,24 @@ def add_document_routes(
         before = await service.find(name)
         found, new = await service.put(name, data, match=parse_if_match(request))
         if not dry_run and before and before != found and service.may_break_users(before, found):
-            await warn_of_broken_users(request, name, deleted=False)
-        harms = await service.warn_of_users(before, found) if before else ()
-        for warning in (*service.find_warnings(before, found), *harms):
-            warn(request, warning)
+            await warn_of_broken_users(request, name)
+        await _send_warnings(request, service, before, found)
         (item,) = await render([found])
         return json_response(item, 201 if new else 200)
 
-    @app.delete(
+    async def delete_document(name: DocumentRef, request: Request) -> Response:
+        if divert and (response := await divert(request, name, False)):
+            return response
+        await scoped(request).delete(name)
+        return Response(status_code=204)
+
+    app.delete(
         f"{prefix}/{{name}}",
         status_code=204,
         summary=f"Delete a {kind}",
         operation_id=f"delete{title}",
         responses=response_docs(204, None, "Deleted", 404, 409),
-    )
-    @write_permission
-    async def delete_document(name: DocumentRef, request: Request) -> Response:
-        if divert and (response := await divert(request, name, False)):
-            return response
-        await scoped(request).delete(name)
-        if kind is DocumentKind.CHANNEL:  # Other kinds cannot be deleted while they are used.
-            await warn_of_broken_users(request, name, deleted=True)
-        return Response(status_code=204)
+    )(write_permission(delete or delete_document))
 
     if is_owner:  # Only `tocsin apply` writes it.
         return
@@ -195,6 +200,8 @@ def add_document_routes(
     )
     @write_permission
     async def create_document(request: Request, *, dry_run: DryRunQuery = False) -> Response:
-        document = await scoped(request, dry_run=dry_run).create(await read_json(request, limit))
+        service = scoped(request, dry_run=dry_run)
+        document = await service.create(await read_json(request, limit))
+        await _send_warnings(request, service, None, document)
         (item,) = await render([document])
         return json_response(item, 201, {"Location": f"{prefix}/{document.name}"})

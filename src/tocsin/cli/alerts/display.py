@@ -127,6 +127,8 @@ def print_resource_table(kind: str, items: Sequence[Item]) -> None:
     table.print(f"there are no {kind}s; see `tocsin {kind}s {command} --help`")
     for item in items:
         warn_if_unselected(item["name"], item)
+        if kind == "rule" and item.get("error"):
+            print_note(f"{item['name']}: {item['error']}")
 
 
 def warn_if_unselected(name: str, response: Item) -> None:

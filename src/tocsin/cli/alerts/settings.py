@@ -94,15 +94,39 @@ def _build_resource_commands(kind: str, description: str) -> typer.Typer:
     return app
 
 
-def delete_channel(name: ChannelName, yes: Yes = False, server: Server = DEFAULT_SERVER) -> None:
+def delete_channel(
+    name: ChannelName,
+    *,
+    force: Annotated[
+        bool, typer.Option("--force", help="Delete it even if rules or monitors name it.")
+    ] = False,
+    yes: Yes = False,
+    server: Server = DEFAULT_SERVER,
+) -> None:
     """Delete a channel. Asks for confirmation on a terminal."""
+    path, asks = resource_path("channels", name), is_interactive() and not yes
     if is_interactive():
         with suppress(ApiError):  # The deletion reports a key that is refused.
             channels = call_api(server, "GET", "/channels")["items"]
             if [channel["name"] for channel in channels] == [name]:
-                warning = f"Warning: {name} is the only channel. Without it, nobody gets alerts."
-                error_console().print(warning, markup=False, style="yellow")
-    delete_resources(server, "channels", [name], yes=yes)
+                _warn(f"{name} is the only channel. Without it, nobody gets alerts.")
+    try:
+        call_api(server, "DELETE", path, params={"dry_run": True})
+    except ApiError as error:
+        if error.problem.get("code") != "channel_named" or not (asks or force):
+            error.message = error.message.replace("force=true", "--force")
+            raise
+        if asks:
+            _warn(f"{error.message.partition(';')[0]}.")
+        force = True
+    if asks and not typer.confirm(f"Delete {name}?"):
+        raise CommandFailed("nothing was deleted")
+    call_api(server, "DELETE", path, params={"force": force or None})
+    print_line(f"deleted {name}")
+
+
+def _warn(text: str) -> None:
+    error_console().print(f"Warning: {text}", markup=False, style="yellow")
 
 
 GROUPS = {

@@ -165,11 +165,14 @@ class ChannelService(DocumentService[_Store]):
 
     @override
     async def delete(self, name: str) -> None:
-        """Delete a channel; raises ``Conflict`` while a job sends its output to it."""
+        await self.require_no_senders(name)
+        await super().delete(name)
+
+    async def require_no_senders(self, name: str) -> None:
+        """Raise ``NotFound``, or ``Conflict`` while a job sends its output to a channel."""
         await self.get(name)
         if users := await self._find_senders(name):
             raise Conflict(f"{users}; change their notify_output first", code="channel_in_use")
-        await super().delete(name)
 
     async def _find_senders(self, name: str) -> str | None:
         users = await self._store.find_users(self._scope.namespace, self.kind, name, limit=5)

@@ -17,6 +17,8 @@ class Recipients(NamedTuple):
 
     alert: Alert
     escalate_to: tuple[str, ...]
+    missing: tuple[str, ...]
+    """The channels that are named for it, but do not exist."""
 
 
 class RecipientService:
@@ -33,6 +35,7 @@ class RecipientService:
         overrides = owner.spec.channels if isinstance(owner, Monitor) else None
         alert = policy.evaluate(subject, overrides, now)
         escalates = alert.rule.escalate_after is not None
-        return Recipients(
-            alert, policy.resolve_channels(alert.rule.escalate_to) if escalates else ()
-        )
+        named = (alert.rule.channels or ()) if overrides is None else overrides
+        missing = {*named, *alert.rule.escalate_to} - {channel.name for channel in policy.channels}
+        escalate_to = policy.resolve_channels(alert.rule.escalate_to) if escalates else ()
+        return Recipients(alert, escalate_to, tuple(sorted(missing)))

@@ -1,6 +1,6 @@
 """Validation of alert rules and silences."""
 
-from collections.abc import Iterable
+from collections.abc import Collection, Iterable, Sequence
 from dataclasses import replace
 from typing import Any
 
@@ -14,6 +14,7 @@ from tocsin.domain.alerts.policy.codec import (
     silence_from_json,
     silence_to_json,
 )
+from tocsin.domain.alerts.policy.hidden_rules import find_hiding_rules
 from tocsin.domain.alerts.policy.rules import Rule
 from tocsin.domain.alerts.policy.selectors import SubjectSelector
 from tocsin.domain.alerts.policy.silences import Silence
@@ -21,6 +22,7 @@ from tocsin.domain.errors import FieldProblem, InvalidInput
 from tocsin.domain.instant import DAY, MINUTE, SECOND, Millis
 from tocsin.domain.resources.references import Reference, calendar_references
 from tocsin.domain.schedule import Schedule, parse_schedule, schedule_from_json
+from tocsin.pacing import cooperatively
 from tocsin.services.alerts.schemas import (
     RuleIn,
     ScopeIn,
@@ -34,6 +36,9 @@ from tocsin.services.common.validation import add_problem, validate_input
 from tocsin.store.port.documents import Document, DocumentKind
 
 WEEK: Millis = 7 * DAY
+
+MAX_WARNINGS = 5
+_NEVER_APPLIES = "never applies, because the earlier rule {} matches all that it selects"
 
 
 class RuleService(DocumentService):
@@ -70,8 +75,10 @@ class RuleService(DocumentService):
         )
         existing = await self._store.list_documents(self._scope.namespace, DocumentKind.CHANNEL)
         stored = [channel.name for channel in existing]
+        # A rule whose channel was deleted can still be moved or disabled.
+        known = {*stored, *(used.name for used in (self.references(before) if before else ()))}
         for field, names in (("channels", rule.channels), ("escalate.channels", rule.escalate_to)):
-            for unknown in (name for name in names or () if name not in stored):
+            for unknown in (name for name in names or () if name not in known):
                 message = (
                     f"there is no channel {unknown!r}; available: {', '.join(stored) or 'none yet'}"
                 )
@@ -85,6 +92,39 @@ class RuleService(DocumentService):
         rule = rule_from_json(document.name, document.data)
         for field, names in (("channels", rule.channels), ("escalate.channels", rule.escalate_to)):
             yield from (Reference(field, DocumentKind.CHANNEL, name) for name in names or ())
+
+    @override
+    async def warn_of_effects(self, before: Document | None, after: Document) -> Sequence[str]:
+        return await self.warn_of_hidden({after.name})
+
+    async def warn_of_hidden(self, saved: Collection[str]) -> list[str]:
+        """Name the rules that never apply, if they or those that hide them were just saved."""
+        hidden = await _find_hidden(await self.list())
+        return [
+            f"the rule {name} {_NEVER_APPLIES.format(earlier)}"
+            for name, earlier in hidden.items()
+            if name in saved or earlier in saved
+        ][:MAX_WARNINGS]
+
+    async def find_errors(self, namespace: str) -> dict[str, str]:
+        """Return, by name, why rules do not do what they say."""
+        rules = await self._store.list_documents(namespace, self.kind)
+        channels = await self._store.index_documents(namespace, DocumentKind.CHANNEL)
+        errors = {
+            rule.name: f"the channel {used.name!r} no longer exists"
+            for rule in rules
+            for used in self.references(rule)
+            if (namespace, used.name) not in channels
+        }
+        hidden = await _find_hidden(rules)
+        return errors | {name: f"it {_NEVER_APPLIES.format(hidden[name])}" for name in hidden}
+
+
+async def _find_hidden(documents: Sequence[Document]) -> dict[str, str]:
+    """Return the name of the rule that hides each hidden one."""
+    rules = [rule_from_json(found.name, found.data) for found in documents if found.enabled]
+    pairs = cooperatively(find_hiding_rules(rules))
+    return {rule.name: earlier.name async for rule, earlier in pairs if earlier}
 
 
 class SilenceService(DocumentService[StoreT_co]):

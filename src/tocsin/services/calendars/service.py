@@ -102,8 +102,8 @@ class CalendarService(DocumentService[_Store]):
         return find_new_warnings(old, calendar_from_json(after.data))
 
     @override
-    async def warn_of_users(self, before: Document, after: Document) -> Sequence[str]:
-        if before.data["open_days"] == after.data["open_days"]:
+    async def warn_of_effects(self, before: Document | None, after: Document) -> Sequence[str]:
+        if before is None or before.data["open_days"] == after.data["open_days"]:
             return ()
         users = await self._store.find_users(self._scope.namespace, self.kind, after.name)
         days = calendar_from_json(after.data).open_days

@@ -221,8 +221,8 @@ class DocumentService(AuditedService[StoreT_co], ABC):
         """Return what is probably a mistake in a valid change, in text that a header can hold."""
         return ()
 
-    async def warn_of_users(self, before: Document, after: Document) -> Sequence[str]:  # noqa: ARG002
-        """Return how a valid update harms the jobs that use a document."""
+    async def warn_of_effects(self, before: Document | None, after: Document) -> Sequence[str]:  # noqa: ARG002
+        """Return how a valid change harms other resources, such as the jobs that use a document."""
         return ()
 
     def may_break_users(self, before: Document, after: Document) -> bool:  # noqa: ARG002

@@ -234,7 +234,9 @@ class Planner:
         calendars = self._services.calendars.with_scope(self._scope)
         for step in steps:
             if step.kind == DocumentKind.CALENDAR and step.before and step.after:
-                warnings += await calendars.warn_of_users(step.before.stored, step.after.stored)
+                warnings += await calendars.warn_of_effects(step.before.stored, step.after.stored)
+        if saved := {step.name for step in steps if step.kind == DocumentKind.RULE}:
+            warnings += await draft.rules.with_scope(self._scope).warn_of_hidden(saved)
         # Only a change of kind or settings can repair a failing channel.
         repaired = {
             step.name

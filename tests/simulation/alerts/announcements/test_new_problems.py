@@ -78,6 +78,21 @@ def test_each_team_hears_only_of_its_own_job_in_a_chain():
     simulate_with_email(story)
 
 
+def test_another_teams_monitors_share_one_incident_while_their_parent_is_down():
+    async def story(site):
+        await site.add_inbox("shop")
+        await site.add_monitor("host", "0 9 * * *")
+        await site.report("host", "failed")
+        for name in ("cart", "mail"):
+            await site.add_monitor(name, "0 9 * * *", parent="host", channels=["shop"])
+            await site.report(name, "failed", error=name)
+            await site.jump(site.time + 20 * MINUTE)
+        assert [found["subject_count"] for found in await site.incidents()] == [2, 1]
+        assert site.subjects() == ["Failed: host"]
+
+    simulate_with_email(story)
+
+
 @pytest.mark.parametrize("severity", [None, "critical", "warning"])
 @pytest.mark.parametrize("is_acknowledged", [False, True])
 def test_the_first_failure_after_a_warning_is_news(severity, is_acknowledged):

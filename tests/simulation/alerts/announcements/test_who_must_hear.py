@@ -46,7 +46,8 @@ def test_a_child_that_fails_after_its_parents_repair_is_announced(store):
         site.receivers = {"load": refuse}
         await site.api("POST", "/incidents/1/retry", {})
         await sleep(2 * MINUTE)
-        assert site.subjects()[1:] == pager.pages[1:] == ["Failed: load"]
+        assert site.subjects()[1:2] == pager.pages[1:] == ["Failed: load"]
+        assert [title.partition(",")[0] for title in site.subjects()[2:]] == ["Recovered: extract"]
 
     simulate_with_email(story, store)
 

@@ -123,6 +123,7 @@ OTHER_REASONS = {
     Reason.MISFIRE: "needs an outage, or a slow receiver: components/test_dropped_runs.py",
     Reason.LOST: "needs a node that dies in each call: alerts/test_crash_loop.py",
     Reason.RESTORED: "needs a restore from a backup: restores/test_hold.py",
+    Reason.UNKNOWN_OUTCOME: "the failed job alerts: api/dependencies/test_failure_handlers.py",
     Reason.PAUSED: "no work is expected",
     Reason.DELETED: "no work is expected",
     Reason.RETIRED: "no work is expected; components/test_retired_jobs.py has its warning",

@@ -32,48 +32,61 @@ def known_with(state, *subjects):
 ESCALATES = {"escalate_after": HOUR, "escalate_to": ("pager",)}
 
 
+SILENCED, NO_RECOVERY = {"silenced_until": minute(9)}, {"notify_recovery": False}
+ESCALATING = {"rule": Rule(**ESCALATES)}
+
+
 @pytest.mark.parametrize(
     ("state", "alert", "expected"),
     [
-        ({}, {}, True),
-        (closed_as("recovered"), {}, False),
-        ({"cause": "failed_share"}, {}, False),
-        ({"cause": "failed_share"}, {"subject": failing("degraded")}, True),
-        ({"acknowledged_at": NOW}, {}, False),
-        ({"silenced_until": minute(9)}, {}, False),
-        ({"silenced_until": minute(9)}, {"silenced_until": minute(5)}, True),
-        ({"muted": True}, {}, False),
-        ({"remind": HOUR}, {}, True),
-        ({}, {"rule": Rule(remind=HOUR)}, False),
-        (ESCALATES, {}, True),
-        (ESCALATES, {"rule": Rule(**ESCALATES)}, True),
-        (ESCALATES | {"escalate_after": DAY}, {"rule": Rule(**ESCALATES)}, False),
-        (ESCALATES | {"escalate_after": MINUTE}, {"rule": Rule(**ESCALATES)}, False),
-        ({"notify_recovery": False}, {}, False),
-        ({"notify_recovery": False}, {"rule": Rule(recovered=False)}, True),
+        pytest.param({}, {}, True, id="the same audience"),
+        pytest.param(closed_as("recovered"), {}, False, id="it has closed"),
+        pytest.param({"cause": "failed_share"}, {}, False, id="a failure outranks the net"),
+        pytest.param(
+            {"cause": "failed_share"}, {"subject": failing("degraded")}, True, id="both warn"
+        ),
+        pytest.param({"acknowledged_at": NOW}, {}, False, id="it would count as acknowledged"),
+        pytest.param(SILENCED, {}, False, id="it would be silenced"),
+        pytest.param(SILENCED, {"silenced_until": minute(5)}, True, id="both are silenced"),
+        pytest.param({"muted": True}, {}, False, id="it would be muted"),
+        pytest.param({"route": ("chat",)}, {}, False, id="another team would hear of it"),
+        pytest.param({"remind": HOUR}, {}, False, id="it would gain reminders"),
+        pytest.param({}, {"rule": Rule(remind=HOUR)}, False, id="it would lose reminders"),
+        pytest.param(ESCALATES, {}, False, id="it would page somebody else"),
+        pytest.param(ESCALATES, ESCALATING, True, id="both escalate alike"),
+        pytest.param(ESCALATES | {"escalate_after": DAY}, ESCALATING, False, id="too late"),
+        pytest.param(ESCALATES | {"escalate_after": MINUTE}, ESCALATING, False, id="too early"),
+        pytest.param(NO_RECOVERY, {}, False, id="it would lose its recovery"),
+        pytest.param(NO_RECOVERY, {"rule": Rule(recovered=False)}, True, id="neither has one"),
     ],
 )
-def test_an_alert_joins_only_where_it_loses_no_message(state, alert, expected):
+def test_an_alert_joins_only_an_incident_with_its_own_audience(state, alert, expected):
     assert can_join_incident(incident_state(**state), alert_about(**alert)) is expected
+
+
+WAITS, LACKS_RUNNER = {"blocked_by": ("cause",)}, {"offline_runners": ("cause",)}
+ACKNOWLEDGED = {"acknowledged_at": NOW}
 
 
 @pytest.mark.parametrize(
     ("state", "signal", "joins"),
     [
-        ({}, {}, False),
-        ({}, {"blocked_by": ("cause",)}, True),
-        ({"route": ("chat",)}, {"blocked_by": ("cause",)}, True),
-        ({"acknowledged_at": NOW}, {"blocked_by": ("cause",)}, True),
-        ({"acknowledged_at": NOW, "route": ("chat",)}, {"blocked_by": ("cause",)}, False),
-        ({"subjects": 9_999}, {"blocked_by": ("cause",)}, True),
-        ({"subjects": 10_000}, {"blocked_by": ("cause",)}, False),
-        ({"subjects": 10_001}, {"blocked_by": ("cause",)}, False),
-        ({}, {"offline_runners": ("cause",)}, True),
-        ({"route": ("email", "chat")}, {"offline_runners": ("cause",)}, False),
-        ({"route": ()}, {"offline_runners": ("cause",)}, False),
-        ({"acknowledged_at": NOW}, {"offline_runners": ("cause",)}, False),
-        ({"cause": "upstream:sync"}, {}, True),
-        ({"cause": "upstream:other"}, {"blocked_by": ("other",)}, True),
+        pytest.param({}, {}, False, id="it fails by itself"),
+        pytest.param({}, WAITS, True, id="it waits for its parent"),
+        pytest.param({"route": ("chat",)}, WAITS, False, id="which is another team's"),
+        pytest.param(ACKNOWLEDGED, WAITS, True, id="an acknowledgement covers the wait"),
+        pytest.param(ACKNOWLEDGED | {"route": ("chat",)}, WAITS, False, id="only for that team"),
+        pytest.param({"subjects": 9_999}, WAITS, True, id="the last free place"),
+        pytest.param({"subjects": 10_000}, WAITS, False, id="the incident is full"),
+        pytest.param({"subjects": 10_001}, WAITS, False, id="or overfull"),
+        pytest.param({}, LACKS_RUNNER, True, id="it waits for its host"),
+        pytest.param({"route": ("email", "chat")}, LACKS_RUNNER, False, id="with more channels"),
+        pytest.param({"route": ()}, LACKS_RUNNER, False, id="with fewer channels"),
+        pytest.param(ACKNOWLEDGED, LACKS_RUNNER, False, id="a host's acknowledgement covers none"),
+        pytest.param({"cause": "upstream:sync"}, {}, True, id="its children wait already"),
+        pytest.param(
+            {"cause": "upstream:other"}, {"blocked_by": ("other",)}, True, id="so do its siblings"
+        ),
     ],
 )
 def test_a_job_joins_the_incident_of_its_parent_its_runner_or_its_children(state, signal, joins):

@@ -68,9 +68,10 @@ def choose_by_outage(
     if parent is not None and not (kind.is_net_warning or is_net_cause(parent.cause)):
         candidates.append(parent)
         # If the monitor cannot join its parent's incident, this key puts it into one incident with
-        # the parent's other monitors.
+        # the parent's other monitors, for as long as the parent is down.
         cause = info.parent_grouping_key
-    if cause is not None:
+        candidates += known.list_by_cause(info.namespace, str(cause))
+    elif cause is not None:
         same_cause = known.list_by_cause(info.namespace, cause)
         candidates += (state for state in same_cause if _can_share(state, info, alert, now))
     for state in candidates:

@@ -40,7 +40,7 @@ def rule_from_json(name: str, data: Mapping[str, Any]) -> Rule:
     channels, escalate, severity = data["channels"], data["escalate"], data["severity"]
     return Rule(
         name=name,
-        scope=_scope_from_json(data["when"]),
+        scope=scope_from_json(data["when"]),
         alert_types=tuple(map(AlertType, data["on"])),
         failures=data["failures"],
         late=_decode_duration(data["late"]),
@@ -85,7 +85,7 @@ def silence_from_json(name: str, data: Mapping[str, Any]) -> Silence:
     recurring, passes = data["recurring"], data["passes"]
     return Silence(
         name=name,
-        scope=_scope_from_json(data["when"]),
+        scope=scope_from_json(data["when"]),
         starts_at=None if data["starts_at"] is None else parse_instant(data["starts_at"]),
         ends_at=None if data["ends_at"] is None else parse_instant(data["ends_at"]),
         recurring=None if recurring is None else schedule_from_json(recurring),
@@ -105,7 +105,8 @@ def scope_to_json(scope: SubjectSelector) -> dict[str, Any]:
     }
 
 
-def _scope_from_json(data: Mapping[str, Any]) -> SubjectSelector:
+def scope_from_json(data: Mapping[str, Any]) -> SubjectSelector:
+    """Decode a filter from the output of ``scope_to_json``."""
     return SubjectSelector(
         kinds=tuple(map(SubjectKind, data["kinds"])),
         names=tuple(data["names"]),

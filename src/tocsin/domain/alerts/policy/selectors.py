@@ -1,8 +1,8 @@
 """The filter by which a rule or a silence selects jobs and monitors."""
 
 from collections import defaultdict
-from collections.abc import Iterable, Sequence
-from dataclasses import dataclass, field
+from collections.abc import Collection, Iterable, Sequence
+from dataclasses import dataclass, field, replace
 
 from tocsin.domain.alerts.incident import Subject, SubjectKind
 from tocsin.domain.alerts.policy.name_patterns import list_literals, matches_any, required_literal
@@ -50,6 +50,26 @@ class SubjectSelector:
             exact, component = set(self.names), SubjectKind.COMPONENT
             subjects = (item for item in subjects if item.name in exact or item.kind is component)
         return [subject for subject in subjects if self.matches(subject)]
+
+
+def follow_rename(
+    scope: SubjectSelector, kind: SubjectKind, former: str, name: str, namesakes: Collection[str]
+) -> SubjectSelector:
+    """Return a filter that selects a renamed job or monitor as before, and nothing else anew.
+
+    ``namesakes`` are those of its two names that a subject of the other kind has.
+    """
+    kinds = set(scope.kinds or SubjectKind)
+    others = namesakes if kinds - {kind, SubjectKind.COMPONENT} else ()
+    names = []
+    for own in scope.names:
+        if own == former and kind in kinds and (name not in others or name in scope.names):
+            names += [former, name] if former in others else [name]
+        elif owner_of_component(own) == (kind, former):
+            names.append(own.removesuffix(former) + name)
+        else:
+            names.append(own)
+    return replace(scope, names=tuple(dict.fromkeys(names)))
 
 
 class SelectorIndex:

@@ -23,6 +23,7 @@ from tocsin.domain.schedule.kinds import OnDemand
 from tocsin.store.port import StorageLimits
 from tocsin.store.port.jobs import Rebase, name_taken_problem
 from tocsin.store.sql.access.audit import write_audit
+from tocsin.store.sql.alerts.renames import rename_in_selectors
 from tocsin.store.sql.alerts.signals import (
     add_signals,
     find_alerting_subjects,
@@ -130,6 +131,8 @@ def change_job(
         raise InvalidInput([name_taken_problem(job, "name")])
     if over is not None:
         raise over
+    if job.name != old.name and job.status is not JobStatus.DELETED:
+        rename_in_selectors(tx, job, old.name, audit)
     pause = {name: getattr(job, name) for name in PAUSE_COLUMNS}
     if any(getattr(old, name) != value for name, value in pause.items()):
         conn.execute(_UPDATE_JOB, {"job_id": job.id, **pause})

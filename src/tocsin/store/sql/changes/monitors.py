@@ -17,6 +17,7 @@ from tocsin.store.port.monitors import (
     MonitorWithState,
 )
 from tocsin.store.sql.access.audit import write_audit
+from tocsin.store.sql.alerts.renames import rename_in_selectors
 from tocsin.store.sql.alerts.signals import (
     add_signals,
     find_alerting_subjects,
@@ -62,6 +63,7 @@ def edit_locked_monitor(tx: Transaction, row: Any, change: MonitorEditor) -> Mon
         return before
     if changed.monitor.name != before.monitor.name:
         require_no_unfinished_batch(tx, row.namespace)
+        rename_in_selectors(tx, changed.monitor, before.monitor.name, changed.audit)
     if changed.monitor != before.monitor:
         require_current_calendar(tx.conn, row.namespace, changed.monitor.spec.schedule, row.spec)
         write_monitor(tx.conn, changed.monitor, before=before.monitor)
