@@ -95,10 +95,17 @@ async def test_a_named_channel_is_deleted_only_by_force_and_its_users_show_that(
 async def test_a_rule_that_an_earlier_one_hides_says_so(api, first, second, is_hidden):
     await add_rule(api, "first", when=first)
     saved = await add_rule(api, "second", when=second, position=1)
-    error = "it never applies, because the earlier rule first matches all that it selects"
+    error = "it never applies, because the earlier rule 'first' matches all that it selects"
     listed = [rule["error"] for rule in (await api.get(f"{API}/rules"))["items"]]
     assert listed == [None, error if is_hidden else None]
     assert ("never applies" in saved.headers.get("tocsin-warning", "")) == is_hidden
+
+
+async def test_a_channel_that_only_a_hidden_rule_names_gives_that_reason(api):
+    await add_rule(api, "all", remind="1h")
+    await add_rule(api, "db", when={"tags": ["db"]}, channels=["db"], position=1)
+    reason = (await api.get(f"{API}/channels/db"))["unselected"]
+    assert reason == "the rule db names it, but the earlier rule all hides that one"
 
 
 async def test_every_way_to_save_a_rule_that_hides_another_warns(api):

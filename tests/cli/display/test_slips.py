@@ -90,7 +90,7 @@ def test_deleting_a_named_channel_needs_a_question_that_lists_its_users_or_force
         create_channel(shell, name)
         shell.write(f"{{channels: [{name}], when: {{tags: [{name}]}}}}")
         shell.run("rules", "set", f"to-{name}", str(shell.path))
-    assert "--force" in shell.run("channels", "delete", "ops", "--yes", status=1)
+    assert "--force" in shell.run("channels", "delete", "ops", "--yes", status=5)
     status, shown = run_at_terminal("channels", "delete", "ops", answer="y")
     assert (status, "named by rule to-ops" in shown.partition("Delete ops?")[0]) == (0, True), shown
     shell.run("channels", "delete", "spare", "--force")

@@ -38,4 +38,3 @@ def test_a_new_rule_precedes_one_for_everything_and_broken_rules_say_so(visit, s
     expect(rules.first).to_contain_text("The channel 'gone' no longer exists.")
     page.get_by_role("button", name="Move pay up").click()
     expect(rules).to_contain_text(["pay", "db", "all", "late"])
-    page.screenshot(path="/tmp/rules.png")

@@ -13,6 +13,7 @@ import { abbreviateList, describeScope, MATCH_ALL, scopeTitle } from "./scope";
 const rule = (name: string, overrides: Partial<RuleOut> = {}): RuleOut => ({
   name,
   enabled: true,
+  error: null,
   version: 1,
   created_at: "2026-12-24T00:00:00Z",
   updated_at: "2026-12-24T00:00:00Z",

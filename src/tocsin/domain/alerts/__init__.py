@@ -19,6 +19,8 @@ What must stay true:
   received. If events triggered messages, each overlooked event would be a lost alert.
 - Who must hear of a subject is derived too, by ``decide_announcement``. An incident only caches
   the result.
+- An incident has one audience: a subject joins only with its very channels and rule, and leaves
+  when it has a new problem. Otherwise it would inherit an acknowledgement or another team's pager.
 - Open incidents are reviewed hourly, and after a change of rules, silences or channels.
 - One function decides which of a job's runs are overdue, so opening and closing an incident cannot
   disagree. It derives deadlines from the executions, because storing them would cost a write per

@@ -38,7 +38,7 @@ from tocsin.store.port.documents import Document, DocumentKind
 WEEK: Millis = 7 * DAY
 
 MAX_WARNINGS = 5
-_NEVER_APPLIES = "never applies, because the earlier rule {} matches all that it selects"
+_NEVER_APPLIES = "never applies, because the earlier rule {!r} matches all that it selects"
 
 
 class RuleService(DocumentService):

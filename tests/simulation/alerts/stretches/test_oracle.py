@@ -13,6 +13,7 @@ from tests.simulation.alerts.stretches.record import (
     Message,
     Record,
     Result,
+    Rule,
     Run,
     Subject,
 )
@@ -128,3 +129,29 @@ def test_a_healthy_job_may_not_be_called_down():
 def test_an_email_names_its_subjects(title, text, down, recovered):
     message = read_email("team", 0, title, text)
     assert (message.down, message.recovered) == (down, recovered)
+
+
+ESCALATING = replace(JOB, rule=Rule(escalate_after=30 * MINUTE, escalate_to="team-lead"))
+REMINDING = replace(JOB, rule=Rule(remind=30 * MINUTE))
+ACKNOWLEDGED = Action(at=70 * MINUTE, verb="acknowledge", incident=1)
+
+
+@pytest.mark.parametrize(
+    ("subject", "later", "actions", "found"),
+    [
+        pytest.param(ESCALATING, {"minute": 90, "channel": "team-lead"}, [], [], id="in time"),
+        pytest.param(ESCALATING, None, [], ["no-escalation"], id="never"),
+        pytest.param(ESCALATING, None, [ACKNOWLEDGED], [], id="acknowledged"),
+        pytest.param(
+            ESCALATING, {"minute": 65, "channel": "team-lead"}, [], ["early-escalation"], id="early"
+        ),
+        pytest.param(REMINDING, None, [], ["no-reminder"], id="no reminder"),
+        pytest.param(JOB, {"minute": 65, "channel": "ops"}, [], ["wrong-audience"], id="others"),
+        pytest.param(JOB, {"minute": 65, "title": "Down again"}, [], ["false-again"], id="again"),
+    ],
+)
+def test_who_hears_and_when_again(subject, later, actions, found):
+    messages = [alert(60, "job-1")]
+    if later := dict(later or {}):
+        messages.append(alert(later.pop("minute"), "job-1", **later))
+    assert list_found({subject: "F"}, messages, actions) == found

@@ -1,12 +1,11 @@
 """Find the channels that would never be notified, even though a test message reaches them."""
 
 from collections.abc import Iterable
+from dataclasses import replace
 
+from tocsin.domain.alerts.policy.hidden_rules import find_hiding_rules
 from tocsin.domain.alerts.policy.routing import AlertPolicy
 from tocsin.domain.alerts.policy.rules import DEFAULT_RULE
-from tocsin.domain.alerts.policy.selectors import SubjectSelector
-
-_EVERYTHING = (SubjectSelector(), SubjectSelector(names=("*",)))
 
 
 def find_unselected_channels(policy: AlertPolicy, named: Iterable[str]) -> dict[str, str]:
@@ -16,22 +15,25 @@ def find_unselected_channels(policy: AlertPolicy, named: Iterable[str]) -> dict[
     jobs' ``notify_output`` name. Use as a fallback when another channel or the database fails does
     not count, because that may never happen.
     """
-    selected = set(named)
-    for rule in (*policy.rules, DEFAULT_RULE):
-        selected.update(policy.resolve_channels(rule.channels))
-        if rule.escalate_after is not None:
-            selected.update(policy.resolve_channels(rule.escalate_to))
-        if rule.scope in _EVERYTHING:
-            # The first matching rule applies, and this one matches everything, so later rules are
-            # never used.
-            break
-    reason = (
-        "it is not a default channel, and no rule or monitor names it"
-        if rule.channels is None
-        else f"the rule {rule.name} matches every alert and does not name it"
+    selected, reasons = set(named), {}
+    reason = "it is not a default channel, and no rule or monitor names it"
+    last = replace(
+        DEFAULT_RULE, position=1 + max((own.position for own in policy.rules), default=0)
     )
+    for rule, earlier in find_hiding_rules([*policy.rules, last]):
+        if earlier is None:
+            selected.update(policy.resolve_channels(rule.channels))
+            if rule.escalate_after is not None:
+                selected.update(policy.resolve_channels(rule.escalate_to))
+        elif rule is not last:
+            why = (
+                f"the rule {rule.name} names it, but the earlier rule {earlier.name} hides that one"
+            )
+            reasons |= dict.fromkeys((*(rule.channels or ()), *rule.escalate_to), why)
+        elif earlier.channels is not None:
+            reason = f"the rule {earlier.name} matches every alert and does not name it"
     return {
-        channel.name: reason
+        channel.name: reasons.get(channel.name, reason)
         for channel in policy.channels
         if channel.enabled and channel.name not in selected
     }
