@@ -29,7 +29,8 @@ async def test_a_renamed_subject_keeps_its_routing_and_its_silence(api, kind):
     await add(api, kind, "dump")
     await add_rule(api, "db", when={"names": ["dump"]}, channels=["db"])
     await api.ask("POST", f"{API}/{kind}s/dump/silence", status=201, json={"duration": "4h"})
-    await api.ask("PATCH", f"{API}/{kind}s/dump", json={"name": "backup"})
+    renamed = await api.ask("PATCH", f"{API}/{kind}s/dump", json={"name": "backup"})
+    assert "replaces the old one in rule db" in renamed.headers["tocsin-warning"]
     recipients = await api.get(f"{API}/{kind}s/backup/recipients")
     assert (recipients["channels"], recipients["silenced"]) == (["db"], True)
     (entry,) = (await api.get(f"{API}/audit", action="rule.update"))["items"]
@@ -59,6 +60,22 @@ async def test_a_rule_follows_only_the_renamed_job(api, when, monitor, names):
     assert (rule["when"]["names"], rule["version"]) == (names or when["names"], 2 if names else 1)
 
 
+async def test_a_draft_gets_the_rule_that_waits_for_its_new_name(api):
+    await add(api, "job", "draft")
+    await add_rule(api, "a-muted", when={"names": ["draft"]}, channels=[])
+    await add_rule(api, "db", when={"names": ["dump"]}, channels=["db"])
+    await api.ask("PATCH", f"{JOBS}/draft", json={"name": "dump"})
+    assert (await api.get(f"{JOBS}/dump/recipients"))["channels"] == ["db"]
+
+
+async def test_a_plan_names_the_rules_that_follow_its_renames(api):
+    await add(api, "monitor", "dump")
+    await add_rule(api, "db", when={"names": ["dump"]})
+    resources = {"monitors": [DAILY | {"name": "backup", "renamed_from": "dump"}]}
+    plan = await api.ask("POST", f"{API}/plan", json={"resources": resources})
+    assert "the rule db has a former name" in str(plan.json()["warnings"])
+
+
 async def test_a_named_channel_is_deleted_only_by_force_and_its_users_show_that(api):
     await add_rule(api, "db", channels=["db"])
     await api.ask("PUT", f"{API}/digests/week", status=201, json={"channel": "db"})
@@ -72,8 +89,9 @@ async def test_a_named_channel_is_deleted_only_by_force_and_its_users_show_that(
     for path in ("rules/db", "digests/week"):
         assert (await api.get(f"{API}/{path}"))["error"] == "the channel 'db' no longer exists"
     assert (await api.get(f"{API}/monitors/dump/recipients"))["missing_channels"] == ["db"]
-    # It can still be moved, but no rule can name the channel anew.
+    # It can still be moved, but a check of its unchanged file fails.
     await api.ask("PUT", f"{API}/rules/db", json={"channels": ["db"], "position": 1})
+    await api.ask("PUT", f"{API}/rules/db", status=422, json={"channels": ["db"], "position": 1})
     await api.ask("PUT", f"{API}/rules/new", status=422, json={"channels": ["db"]})
     await api.ask("DELETE", f"{API}/channels/ops", status=204)
 

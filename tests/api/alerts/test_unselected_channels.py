@@ -56,7 +56,7 @@ async def test_a_rule_for_everything_hides_the_defaults_and_later_rules(api: Api
     await put(api, "rules/all", {"channels": ["real"]})
     await put(api, "rules/db", {"when": {"tags": ["db"]}, "channels": ["demo"], "position": 1})
     assert await unselected(api) == {
-        "demo": "the rule all matches every alert and does not name it"
+        "demo": "the rule db names it, but the earlier rule all hides that one"
     }
 
 

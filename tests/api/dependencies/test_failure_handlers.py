@@ -160,6 +160,7 @@ async def test_the_failed_run_says_why_its_handler_did_not_start(quick, request_
     await quick.fire()
     assert (handler["reason"], await b.poll()) == (reason, [])
     assert words in handler["reason_text"]
+    assert words in str(await quick.api.get("/api/v1/incidents"))
 
 
 async def undone(lab):
@@ -180,6 +181,11 @@ NIGHTLY = {"schedule": {"cron": "0 3 * * *"}, "preset": "latest"}
         pytest.param({"overlap": "replace"}, "claimed pending skipped", id="and replaces nothing"),
         pytest.param({"overlap": "skip", **OWN}, "claimed pending pending", id="own work queues"),
         pytest.param({"overlap": "replace", **OWN}, "claimed pending pending", id="also so"),
+        pytest.param(
+            {"overlap": "skip", "params": {"failed_job": {}}},
+            "claimed pending skipped",
+            id="a failing poll queues one restart",
+        ),
     ],
 )
 async def test_no_overlap_policy_drops_a_handlers_work(lab, handler, states):
@@ -270,14 +276,21 @@ async def test_a_handler_starts_for_an_unknown_outcome_only_if_it_can_tell(
     assert await undone(quick) == []
 
 
-async def test_a_commands_error_ends_with_its_last_line(quick):
-    a, _ = await set_up(quick, {"params": {"failed_error": {}}})
+@pytest.mark.parametrize(
+    ("declared", "end"),
+    [
+        pytest.param({}, ": pg_dump: disk full, PGPASSWORD=***", id="masked"),
+        pytest.param({"pattern": "[a-z0-9 ()]+"}, "", id="unless a pattern refuses the output"),
+    ],
+)
+async def test_a_commands_error_ends_with_its_last_line(quick, declared, end):
+    a, _ = await set_up(quick, {"params": {"failed_error": declared}})
     await quick.trigger()
     await quick.fire()
     run = await a.start()
     await a.output(run, 0, b"dumping\npg_dump: disk full, PGPASSWORD=hunter2\n\n")
     await a.send(run, "result", exit_code=1)
-    error = "exit status 1 (expected 0): pg_dump: disk full, PGPASSWORD=***"
+    error = f"exit status 1 (expected 0){end}"
     assert (await runs(quick))[0]["params"] == {"failed_error": error}
 
 

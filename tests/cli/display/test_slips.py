@@ -93,7 +93,9 @@ def test_deleting_a_named_channel_needs_a_question_that_lists_its_users_or_force
     assert "--force" in shell.run("channels", "delete", "ops", "--yes", status=5)
     status, shown = run_at_terminal("channels", "delete", "ops", answer="y")
     assert (status, "named by rule to-ops" in shown.partition("Delete ops?")[0]) == (0, True), shown
+    shell.run("monitors", "create", "dump", "--every", "1d", "--channel", "spare")
     shell.run("channels", "delete", "spare", "--force")
+    assert "there is no channel 'spare'" in shell.run("monitors", "show", "dump")
     assert "to-spare: the channel 'spare' no longer exists" in shell.run("rules", "list")
 
 

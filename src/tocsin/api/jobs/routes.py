@@ -4,6 +4,7 @@ from typing import Any
 
 from fastapi import FastAPI, Request, Response
 
+from tocsin.api.alerts.renames import warning_of_rename
 from tocsin.api.auth.authenticator import get_caller_scope, scoped_to_caller
 from tocsin.api.auth.route_requirements import requires
 from tocsin.api.context import ApiContext
@@ -277,7 +278,8 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         match = parse_if_match(request)
         data = await read_json(request, limits.body)
         _warn_of_echoed_fields(request, [data])
-        view = await scoped(request).patch(ref, data, match=match, refuse_repeat=refuse_repeat)
+        async with warning_of_rename(context, request, data):
+            view = await scoped(request).patch(ref, data, match=match, refuse_repeat=refuse_repeat)
         warn_of_text(request, [data])
         return await edited_response(request, view)
 

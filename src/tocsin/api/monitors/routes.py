@@ -7,6 +7,7 @@ from fastapi import FastAPI, Path, Query, Request, Response
 from fastapi.responses import PlainTextResponse
 from pydantic import BaseModel, Field
 
+from tocsin.api.alerts.renames import warning_of_rename
 from tocsin.api.auth.authenticator import get_caller, get_caller_scope, scoped_to_caller
 from tocsin.api.auth.route_requirements import requires
 from tocsin.api.context import ApiContext
@@ -236,9 +237,9 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     @requires(Action.DEFINE)
     async def patch_monitor(ref: MonitorRef, request: Request) -> Response:
         data = await read_json(request, limits.body)
-        return await saved_response(
-            await scoped(request).patch(ref, data, match=parse_if_match(request)), request
-        )
+        async with warning_of_rename(context, request, data):
+            saved = await scoped(request).patch(ref, data, match=parse_if_match(request))
+        return await saved_response(saved, request)
 
     @app.delete(
         _ONE,

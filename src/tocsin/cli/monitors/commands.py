@@ -1,5 +1,6 @@
 """The ``tocsin monitors`` commands that list, show, pause, report to and delete monitors."""
 
+from collections.abc import Mapping
 from typing import Annotated, Any
 
 import typer
@@ -29,6 +30,7 @@ from tocsin.cli.display.output import (
     format_age,
     format_schedule,
     print_json,
+    print_note,
 )
 from tocsin.cli.jobs.definition import parse_pause_end
 from tocsin.cli.jobs.marks import mark_monitor
@@ -39,7 +41,7 @@ from tocsin.cli.monitors.healthchecks import import_healthchecks
 from tocsin.cli.monitors.ndjson_import import import_monitors
 from tocsin.cli.monitors.parameters import MonitorRef, MonitorRefs
 from tocsin.cli.monitors.reports import output, reports, transitions
-from tocsin.cli.remote.api import connect, resource_path
+from tocsin.cli.remote.api import call_api, connect, resource_path
 from tocsin.cli.remote.conditions import FIRST_NOTE, CellFormatter, list_by_health
 from tocsin.cli.remote.errors import errors_with_option_names
 from tocsin.cli.remote.operations import (
@@ -114,7 +116,15 @@ def list_monitors(
 @app.command(rich_help_panel=READ_PANEL)
 def show(monitor: MonitorRef, server: Server = DEFAULT_SERVER, as_json: AsJson = False) -> None:
     """Show a monitor's schedule, health and live runs."""
-    show_with_pause(server, resource_path("monitors", monitor), print_monitor, as_json=as_json)
+    path = resource_path("monitors", monitor)
+
+    def print_with_channels(found: Mapping[str, Any]) -> None:
+        print_monitor(found)
+        if found.get("channels"):
+            for name in call_api(server, "GET", f"{path}/recipients")["missing_channels"]:
+                print_note(f"there is no channel {name!r}; see `tocsin channels list`")
+
+    show_with_pause(server, path, print_with_channels, as_json=as_json)
 
 
 @app.command(rich_help_panel=READ_PANEL)

@@ -17,6 +17,7 @@ from tocsin.domain.schedule import Schedule
 from tocsin.domain.secrets.credential_patterns import mask_credentials
 from tocsin.domain.sources.names import source_of
 from tocsin.domain.targets.description import OUTPUT_CAUSE, STATUS_CAUSE
+from tocsin.domain.wording.phrases import format_namespace_option
 
 MAX_DETAIL = 500
 """How many characters of a description and of a job's target an incident keeps."""
@@ -161,7 +162,10 @@ class SubjectInfo:
         is_lost = has_ended and find_kind(self.kind, trouble).counts_runs
         if not (self.one_off and self.kind is SubjectKind.JOB and is_lost):
             return signal.hint
-        advice = f"To run this one-off job again: `tocsin runs retry {signal.execution_id}`"
+        command = (
+            f"tocsin runs retry {signal.execution_id}{format_namespace_option(self.namespace)}"
+        )
+        advice = f"To run this one-off job again: `{command}`"
         if signal.may_have_worked and (self.never_repeats or self.is_tracked):
             advice = "Check whether the work is done before you decide about it in `tocsin undone`."
         return f"{signal.hint} {advice}" if signal.hint else advice

@@ -12,7 +12,7 @@ from tocsin.domain.claims.misfire_and_overlap import (
     max_queued_runs,
     queue_on_overlap,
 )
-from tocsin.domain.executions.model import Execution, Reason, State
+from tocsin.domain.executions.model import Reason, State
 from tocsin.domain.jobs.model import JobSpec, Overlap
 
 MAX_QUEUED_TRIGGERS = 10_000
@@ -37,13 +37,13 @@ def admit_trigger(spec: JobSpec, live: LiveCounts) -> OverlapDecision:
     return apply_overlap_policy(overlap, live, scheduled=False)
 
 
-def admit_handler_run(spec: JobSpec, run: Execution, live: LiveCounts) -> OverlapDecision:
+def admit_handler_run(spec: JobSpec, live: LiveCounts, *, has_twin: bool) -> OverlapDecision:
     """Decide whether the run that a failure has triggered starts or queues.
 
-    Runs without parameters are alike, so one that waits does the work of those that follow.
+    A twin is a queued run of the handler with the same parameters, or without any too. It does the
+    same work, so that a failing poll does not queue a restart for each of its runs.
     """
-    is_spare = not run.handles_own_failure and spec.applied_overlap is not Overlap.QUEUE
-    if is_spare and live.queued:
+    if has_twin and spec.applied_overlap is not Overlap.QUEUE:
         return OverlapDecision(state=State.SKIPPED, reason=Reason.OVERLAP)
     return queue_unless_full(live)
 

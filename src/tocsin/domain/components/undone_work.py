@@ -4,7 +4,6 @@ from collections.abc import Sequence
 
 from msgspec.structs import replace
 
-from tocsin.domain.access.permissions import DEFAULT_NAMESPACE
 from tocsin.domain.alerts.subjects import own_timezone
 from tocsin.domain.components.problem import PARENT_INCOMPLETE, WORK_DROPPED, Problem
 from tocsin.domain.executions.model import Reason, TriggerKind
@@ -13,6 +12,7 @@ from tocsin.domain.jobs.model import Job
 from tocsin.domain.periods.descriptions import describe_period
 from tocsin.domain.periods.state import Period
 from tocsin.domain.schedule.zones import format_local_time
+from tocsin.domain.wording.phrases import format_namespace_option
 
 SAME_CAUSE_WITHIN: Millis = DAY
 """An entry continues those that were listed for the same reason within this time."""
@@ -23,9 +23,9 @@ def select_news(added: Sequence[Period], earlier: Sequence[Period]) -> list[Peri
 
     ``earlier`` has the entries that they may continue: those of ``SAME_CAUSE_WITHIN``, and the
     scheduled time before them. So a pause warns once, however many times it costs. A backfill has
-    an incident of its own for its runs.
+    an incident of its own for its runs, and the failed job's alert mentions a held handler.
     """
-    known = {period.reason for period in earlier}
+    known = {Reason.UNKNOWN_OUTCOME, *(period.reason for period in earlier)}
     return [
         period
         for period in added
@@ -64,8 +64,7 @@ def _format_repair(job: Job, periods: Sequence[Period]) -> str:
         )
     else:
         selection = f"--name {job.name} --repeat-uncertain"
-    namespace = "" if job.namespace == DEFAULT_NAMESPACE else f" --namespace {job.namespace}"
-    return f"tocsin jobs repair {selection}{namespace}"
+    return f"tocsin jobs repair {selection}{format_namespace_option(job.namespace)}"
 
 
 def _format_time(job: Job, time: Millis) -> str:

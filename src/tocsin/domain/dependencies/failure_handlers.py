@@ -1,8 +1,8 @@
 """Failure handlers: the job that ``on_failure`` names, and the run that a failure gives it.
 
 Each failed run triggers its job's handler once, and that changes nothing about the failed job. With
-parameters, each such run is work of its own, which no overlap policy drops. A handler's run, its
-retries and the runs that it starts trigger no handler, which rules out loops.
+parameters, each such run is work of its own, which only a waiting run with the same values can do.
+A handler's run, its retries and the runs that it starts trigger no handler, which rules out loops.
 """
 
 from collections.abc import Mapping, Sequence
@@ -82,20 +82,22 @@ def _describe_failure(failure: Failure, declared: Mapping[str, Parameter]) -> di
     """Return the values that fit. One that a pattern refuses leaves the parameter its default."""
     failed, end = failure.run, f": {failure.last_line}" if failure.last_line else ""
     error = (failed.attempts[-1].error if failed.attempts else None) or "failed"
-    texts = (
-        failed.job_name,
-        failed.id,
-        format_instant(failed.logical_time),
-        error[: MAX_VALUE - len(end)] + end,
-        "unknown" if has_doubtful_call(failed) else "failed",
+    candidates = (
+        [failed.job_name],
+        [failed.id],
+        [format_instant(failed.logical_time)],
+        [error[: MAX_VALUE - len(end)] + end, error],  # Output can be anything.
+        ["unknown" if has_doubtful_call(failed) else "failed"],
     )
-    values = {}
-    for name, text in zip(PARAMETERS, texts, strict=True):
-        value = " ".join(UNSAFE.sub(" ", text).split())[:MAX_VALUE]
-        if name in declared and value not in PATH_STEPS:
-            pattern = declared[name].pattern
-            if pattern is None or matches(pattern, value):
-                values[name] = value
+    values: dict[str, str] = {}
+    for name, texts in zip(PARAMETERS, candidates, strict=True):
+        for text in texts if name in declared else ():
+            value, pattern = (
+                " ".join(UNSAFE.sub(" ", text).split())[:MAX_VALUE],
+                declared[name].pattern,
+            )
+            if value not in PATH_STEPS and (pattern is None or matches(pattern, value)):
+                values.setdefault(name, value)
     return values
 
 

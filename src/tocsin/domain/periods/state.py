@@ -319,7 +319,9 @@ def _judge_drop(job: Job, period: Period, evidence: Evidence) -> Period:
     if period.key.is_regular and not schedule.is_on_demand:
         is_lost = not (is_frequent(schedule) or job.spec.target.uses_since)
     else:
-        is_lost = not (period.runs[-1].context or NO_CONTEXT).extra
+        # A handler's run is skipped only for a queued one that does the same work.
+        context = period.runs[-1].context or NO_CONTEXT
+        is_lost = not (context.extra or context.handles)
     return replace(period, is_lost_to_overlap=is_lost)
 
 

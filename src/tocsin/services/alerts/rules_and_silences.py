@@ -10,6 +10,7 @@ from tocsin.domain.alerts.incident import AlertType, Severity, SubjectKind
 from tocsin.domain.alerts.policy.codec import (
     rule_from_json,
     rule_to_json,
+    scope_from_json,
     silence_definition,
     silence_from_json,
     silence_to_json,
@@ -75,8 +76,10 @@ class RuleService(DocumentService):
         )
         existing = await self._store.list_documents(self._scope.namespace, DocumentKind.CHANNEL)
         stored = [channel.name for channel in existing]
-        # A rule whose channel was deleted can still be moved or disabled.
-        known = {*stored, *(used.name for used in (self.references(before) if before else ()))}
+        enabled, known = fields.get("enabled") is not False, set(stored)
+        if before and (before.data["position"], before.enabled) != (rule.position, enabled):
+            # A rule whose channel was deleted can still be moved or disabled.
+            known.update(used.name for used in self.references(before))
         for field, names in (("channels", rule.channels), ("escalate.channels", rule.escalate_to)):
             for unknown in (name for name in names or () if name not in known):
                 message = (
@@ -85,7 +88,7 @@ class RuleService(DocumentService):
                 add_problem(problems, field, message, "unknown_channel")
         if problems:
             raise InvalidInput(problems)
-        return DocumentContent(data=rule_to_json(rule), enabled=fields.get("enabled") is not False)
+        return DocumentContent(data=rule_to_json(rule), enabled=enabled)
 
     @override
     def references(self, document: Document) -> Iterable[Reference]:
@@ -105,6 +108,16 @@ class RuleService(DocumentService):
             for name, earlier in hidden.items()
             if name in saved or earlier in saved
         ][:MAX_WARNINGS]
+
+    async def list_naming(self, names: Collection[str]) -> list[str]:
+        """List the rules and silences that select by one of some names, as in ``rule db``."""
+        kinds = DocumentKind.RULE, DocumentKind.SILENCE
+        return [
+            f"{found.kind} {found.name}"
+            for found in await self._store.list_documents(self._scope.namespace, *kinds)
+            if isinstance(when := found.data.get("when"), dict)
+            and any(name in names for name in scope_from_json(when).names)
+        ]
 
     async def find_errors(self, namespace: str) -> dict[str, str]:
         """Return, by name, why rules do not do what they say."""

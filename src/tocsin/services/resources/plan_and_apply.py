@@ -16,6 +16,7 @@ from tocsin.services.resources.handlers import Handlers, make_handlers
 from tocsin.services.resources.import_sources import find_replacing_steps
 from tocsin.services.resources.ownership import Ownership
 from tocsin.services.resources.renames import (
+    MAX_WARNINGS,
     find_former_names,
     warn_of_twins,
     warn_of_unnamed_renames,
@@ -237,6 +238,13 @@ class Planner:
                 warnings += await calendars.warn_of_effects(step.before.stored, step.after.stored)
         if saved := {step.name for step in steps if step.kind == DocumentKind.RULE}:
             warnings += await draft.rules.with_scope(self._scope).warn_of_hidden(saved)
+        former = {step.renamed_from for step in steps if step.renamed_from}
+        naming = await draft.rules.with_scope(self._scope).list_naming(former) if former else ()
+        warnings += (
+            f"the {found} has a former name, and follows the rename; if a file defines it, change "
+            "the name there too"
+            for found in naming[:MAX_WARNINGS]
+        )
         # Only a change of kind or settings can repair a failing channel.
         repaired = {
             step.name

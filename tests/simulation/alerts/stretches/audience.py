@@ -11,6 +11,7 @@
 from math import inf
 
 from tests.simulation.alerts.stretches.inbox import Inbox
+from tests.simulation.alerts.stretches.promise import SECOND_CHANCE
 from tests.simulation.alerts.stretches.record import Kind, Result, format_time
 from tests.support.stories.clock import MINUTE
 
@@ -85,6 +86,8 @@ def _check_timers(record, stretch, checked):
             continue
         # An escalation restarts the clock of reminders, and is itself sent to the lead alone.
         due = first.at + delay + (rule.escalate_after or 0) * (kind == "no-reminder")
+        # During its second chance, an alert about another subject may only have listed it.
+        due += SECOND_CHANCE * (subject.is_latest and first.at < failure.at + SECOND_CHANCE)
         deadline = record.allow_for_jumps(due + 2 * MINUTE)
         if min(stretch.end, record.end) <= deadline or _is_handled(record, failure, deadline):
             continue

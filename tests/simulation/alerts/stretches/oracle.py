@@ -137,6 +137,12 @@ class Oracle:
         name = stretch.subject.name
         if stretch.end <= duty.deadline or duty.kind.startswith("dismissed"):
             return
+        if duty.kind == "child-waits" and any(
+            message.title.startswith("Acknowledged") and name in message.down
+            for message in self._record.messages
+            if stretch.start <= message.at <= duty.due
+        ):
+            return  # Whoever acknowledged the parent has acknowledged this wait.
         for alert in inbox.list_open(stretch.start):
             for other in alert.down:
                 trouble = self._ledger.find_stretch(other, stretch.start)

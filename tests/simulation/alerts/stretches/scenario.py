@@ -185,7 +185,7 @@ class Scenario:
                 self._break(parent, first, runs=1)
         if rng.random() < 0.8:
             self.repairs.append((parent.first + rng.choice([7, 22, 67]) * MINUTE, root.name))
-        if rng.random() < 0.5:
+        if rng.random() < 0.7:
             self.acknowledgements.append((root.first + 3 * MINUTE, root.name))
 
     def _add_night_shift(self):

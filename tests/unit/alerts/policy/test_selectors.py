@@ -41,14 +41,18 @@ def test_a_filter_selects_by_all_its_fields_and_includes_a_jobs_components(field
 @pytest.mark.parametrize(
     ("rules", "unselected"),
     [
-        ((), {"pager": "it is not a default channel", "webhook": "it is not a default channel"}),
-        (
+        pytest.param(
+            (), dict.fromkeys(("pager", "webhook"), "it is not a default channel"), id="no rules"
+        ),
+        pytest.param(
             (Rule(name="db", scope=SubjectSelector(names=("db-*",)), channels=("pager",)),),
             {"webhook": "it is not a default channel"},
+            id="a rule selects one",
         ),
-        (
-            (Rule(name="all", channels=("pager",)), Rule(channels=("webhook",))),
-            {"email": "the rule all matches", "webhook": "the rule all matches"},
+        pytest.param(
+            (Rule(name="all", channels=("pager",)), Rule(name="late", channels=("webhook",))),
+            {"email": "the rule all matches", "webhook": "the rule late names it, but"},
+            id="a rule for everything hides the rest",
         ),
     ],
 )

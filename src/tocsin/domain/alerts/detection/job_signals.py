@@ -20,6 +20,8 @@ from tocsin.domain.monitors.state import Run
 from tocsin.domain.periods.marks import Mark
 from tocsin.domain.stats.counters import lateness
 from tocsin.domain.targets.description import AttemptDescription, one_line_cause
+from tocsin.domain.wording.phrases import format_namespace_option
+from tocsin.domain.wording.runs import describe_handler_skip
 
 MAX_ERROR = 500
 
@@ -69,7 +71,7 @@ def describe_signal(
         output=described.excerpt(),
         from_worker=described.output_is_end,
         cause=described.grouping_key or signal.cause,
-        hint=_mention_held_handler(run, _explain_unconfirmed_calls(run, signal.hint)),
+        hint=_mention_handler(run, _explain_unconfirmed_calls(run, signal.hint)),
         may_have_worked=any(map(may_have_worked, run.attempts)),
         is_custom=run.is_custom,
         lacks_worker=signal.trouble is AlertType.STALE
@@ -78,12 +80,17 @@ def describe_signal(
     )
 
 
-def _mention_held_handler(run: Execution, hint: str | None) -> str | None:
-    context = run.context
-    if context is None or context.handler_skipped != Reason.UNKNOWN_OUTCOME:
+def _mention_handler(run: Execution, hint: str | None) -> str | None:
+    """Add to a ``hint`` that the run's failure handler has not started, if that is so."""
+    reason = run.context and run.context.handler_skipped
+    if run.context is None or not reason or reason == Reason.OVERLAP:
         return hint
-    command = f"`tocsin runs retry {context.handler_run}`"
-    advice = f"The failure handler was held back. If the call did not work, run {command}."
+    advice = f"The failure handler did not start: {describe_handler_skip(reason)}."
+    if reason == Reason.UNKNOWN_OUTCOME:
+        command = (
+            f"tocsin runs retry {run.context.handler_run}{format_namespace_option(run.namespace)}"
+        )
+        advice += f" If it has not, run `{command}`. `tocsin undone` lists each such run."
     return f"{hint} {advice}" if hint else advice
 
 

@@ -15,7 +15,7 @@ def find_unselected_channels(policy: AlertPolicy, named: Iterable[str]) -> dict[
     jobs' ``notify_output`` name. Use as a fallback when another channel or the database fails does
     not count, because that may never happen.
     """
-    selected, reasons = set(named), {}
+    selected, reasons = set(named), dict[str, str]()
     reason = "it is not a default channel, and no rule or monitor names it"
     last = replace(
         DEFAULT_RULE, position=1 + max((own.position for own in policy.rules), default=0)

@@ -12,12 +12,14 @@ from sqlalchemy import Connection, select, text
 from tocsin.domain.access.audit import AuditEntry, AuditSubject
 from tocsin.domain.alerts.incident import SubjectKind
 from tocsin.domain.alerts.policy.codec import scope_from_json, scope_to_json
+from tocsin.domain.alerts.policy.routing import AlertPolicy
 from tocsin.domain.alerts.policy.selectors import follow_rename
 from tocsin.domain.executions.model import execution_id
 from tocsin.domain.jobs.model import Job
 from tocsin.domain.monitors.model import Monitor
 from tocsin.store.port.documents import DocumentKind
 from tocsin.store.sql.access.audit import write_audit
+from tocsin.store.sql.alerts.policies import StoredPolicies
 from tocsin.store.sql.common.rows import dump_json
 from tocsin.store.sql.common.transaction import Transaction
 from tocsin.store.sql.jobs.tables import NOT_DELETED, jobs
@@ -26,18 +28,27 @@ from tocsin.store.sql.resources.lookup import load_documents
 from tocsin.store.sql.resources.rows import put_row
 from tocsin.store.sql.resources.tables import documents
 
-_KINDS = (DocumentKind.RULE, DocumentKind.SILENCE)
-
 
 def rename_in_selectors(
     tx: Transaction, renamed: Job | Monitor, former: str, audit: Sequence[AuditEntry]
 ) -> None:
-    """Put a new name into the rules and silences that have the ``former`` one."""
+    """Put a new name into the rules and silences that have the ``former`` one.
+
+    If another rule is waiting for the new name, no rule follows, because it might hide that one.
+    """
     conn, namespace = tx.conn, renamed.namespace
     kind = SubjectKind.JOB if isinstance(renamed, Job) else SubjectKind.MONITOR
+    rules = StoredPolicies(conn, tx.cache.policies).get(namespace, AlertPolicy()).rules
+    is_prepared = any(
+        renamed.name in scope.names
+        and former not in scope.names
+        and kind in (scope.kinds or [kind])
+        for scope in (rule.scope for rule in rules)
+    )
+    kinds = [DocumentKind.SILENCE] if is_prepared else [DocumentKind.RULE, DocumentKind.SILENCE]
     mentioning = select(documents.c.kind, documents.c.name).where(
         documents.c.namespace == namespace,
-        documents.c.kind.in_([own.value for own in _KINDS]),
+        documents.c.kind.in_([own.value for own in kinds]),
         documents.c.data.contains(f'{former}"', autoescape=True),
     )
     rows = conn.execute(mentioning.order_by(documents.c.kind, documents.c.name).with_for_update())

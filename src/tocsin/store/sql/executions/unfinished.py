@@ -25,7 +25,7 @@ from tocsin.domain.deferred import attempts as deferred
 from tocsin.domain.deferred.attempts import DeferredRun
 from tocsin.domain.executions.after_attempt import start_retry_early
 from tocsin.domain.executions.model import Execution, Reason, State, TriggerKind, close_execution
-from tocsin.domain.executions.run_context import context_to_text
+from tocsin.domain.executions.run_context import context_from_text, context_to_text
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.codec import attempts_to_json
 from tocsin.domain.jobs.model import Job, Overlap
@@ -70,6 +70,12 @@ _EARLY_RUN = select(executions.c.id).where(
     executions.c.trigger == TriggerKind.SCHEDULE.value,
     executions.c.due > bindparam("now"),
 )
+_NEWEST_QUEUED = (
+    select(executions.c.context)
+    .where(executions.c.job_id == bindparam("job_id"), text(QUEUED))
+    .order_by(executions.c.id.desc())
+    .limit(1_000)
+)
 _FIRST_QUEUED = (
     select(executions.c.id)
     .where(executions.c.job_id == bindparam("job_id"), text(QUEUED))
@@ -77,6 +83,14 @@ _FIRST_QUEUED = (
     .limit(bindparam("limit"))
     .with_for_update(skip_locked=True)
 )
+
+
+def load_queued_handler_params(conn: Connection, job_id: str) -> list[dict[str, str] | None]:
+    """Return the parameters of the newest queued runs that failures have given a job."""
+    contexts = map(
+        context_from_text, filter(None, conn.scalars(_NEWEST_QUEUED, {"job_id": job_id}))
+    )
+    return [context.params for context in contexts if context.handles]
 
 
 def existing_execution_ids(conn: Connection, ids: Sequence[str]) -> set[str]:

@@ -14,6 +14,7 @@ from sqlalchemy import Connection, bindparam, delete, func, select, text
 from tocsin.domain.alerts.detection.blocked_runs import blocked_signal
 from tocsin.domain.claims.misfire_and_overlap import (
     LiveCounts,
+    OverlapDecision,
     apply_overlap_policy,
     is_for_scheduled_time,
     is_replaceable,
@@ -30,7 +31,7 @@ from tocsin.domain.dependencies.waits import (
     list_likely_needs,
 )
 from tocsin.domain.executions.model import Execution, Reason, State, TriggerKind, close_execution
-from tocsin.domain.executions.run_context import context_to_text, update_context
+from tocsin.domain.executions.run_context import NO_CONTEXT, context_to_text, update_context
 from tocsin.domain.instant import SECOND, Millis
 from tocsin.domain.jobs.model import Job, Overlap
 from tocsin.store.port.dependencies import DependencyChanges
@@ -47,6 +48,7 @@ from tocsin.store.sql.dependencies.wakeups import make_due
 from tocsin.store.sql.executions.tables import AWAITS_PARENTS, executions
 from tocsin.store.sql.executions.unfinished import (
     MAX_REPLACED,
+    load_queued_handler_params,
     lock_unfinished_executions,
     write_cancellations,
 )
@@ -174,6 +176,8 @@ class WaitResolver:
         self._links = links
         self._changes = changes
         self._now = now
+        self._queued_params: dict[str, list[dict[str, str] | None]] = {}
+        """By the id of a failure handler, the parameters of its queued runs."""
 
     def conclude(self, ids: Collection[str]) -> None:
         """Release or end those executions whose wait is over.
@@ -332,7 +336,7 @@ class WaitResolver:
         if run.trigger is TriggerKind.RETRY:
             admission = admit_retry(job.spec, counts)
         elif is_handler_trigger(run):
-            admission = admit_handler_run(job.spec, run, counts)
+            admission = self._admit_handler_run(run, job, counts)
         else:
             is_fire = run.trigger is TriggerKind.SCHEDULE
             admit = apply_overlap_policy if is_fire else queue_on_overlap
@@ -354,6 +358,15 @@ class WaitResolver:
         else:
             live[job.id] = replace(counts, running=counts.running + 1)
         return [replace(run, queued=queued)]
+
+    def _admit_handler_run(self, run: Execution, job: Job, counts: LiveCounts) -> OverlapDecision:
+        if job.id not in self._queued_params:
+            self._queued_params[job.id] = load_queued_handler_params(self._conn, job.id)
+        queued, params = self._queued_params[job.id], (run.context or NO_CONTEXT).params
+        admission = admit_handler_run(job.spec, counts, has_twin=params in queued)
+        if admission.queued:
+            queued.append(params)
+        return admission
 
     def _replace_runs(self, job_id: str) -> bool:
         """Cancel a job's runs in favour of a newer one; return whether any has yet to end."""
