@@ -1,8 +1,9 @@
 # The image of Tocsin: docker build -t tocsin .
 # It needs BuildKit, which Docker has since version 23. docs/operations/deployment.md has the arguments.
-# All stages have one base: what builds stays behind, and the last holds Python, etcd, curl and /opt/tocsin.
+# What builds stays behind, and the last stage holds Python, etcd, curl and /opt/tocsin.
 
-ARG PYTHON_IMAGE=python:3.13-slim-bookworm
+ARG PYTHON_IMAGE=python:3.14-slim-bookworm
+ARG NODE_IMAGE=node:26-bookworm-slim
 ARG PACKAGE_INDEX=https://pypi.org/simple
 ARG NPM_REGISTRY=https://registry.npmjs.org
 ARG DEBIAN_MIRROR=http://deb.debian.org
@@ -10,23 +11,17 @@ ARG DEBIAN_MIRROR=http://deb.debian.org
 ARG CA_CERTIFICATE=""
 
 # The web UI has a stage of its own: a change of the Python code does not build it again. It is the
-# same for every processor, and so built on that of the machine. Node.js comes from PyPI.
-FROM --platform=${BUILDPLATFORM} ${PYTHON_IMAGE} AS pages
+# same for every processor, and so built on that of the machine.
+FROM --platform=${BUILDPLATFORM} ${NODE_IMAGE} AS pages
 ARG CA_CERTIFICATE
-RUN printf '%s\n' "${CA_CERTIFICATE}" >>/etc/ssl/certs/ca-certificates.crt
-ARG PACKAGE_INDEX
+RUN mkdir --parents /etc/ssl/certs && printf '%s\n' "${CA_CERTIFICATE}" >>/etc/ssl/certs/ca-certificates.crt
 ARG NPM_REGISTRY
 ENV NODE_EXTRA_CA_CERTS=/etc/ssl/certs/ca-certificates.crt \
-    PIP_CACHE_DIR=/var/cache/pip \
-    PIP_CERT=/etc/ssl/certs/ca-certificates.crt \
-    PIP_INDEX_URL=${PACKAGE_INDEX} \
     npm_config_registry=${NPM_REGISTRY}
-WORKDIR /src
-COPY tools/ui.py ./tools/
-COPY ui ./ui
-RUN --mount=type=cache,target=/var/cache/pip --mount=type=cache,target=/root/.npm \
-    --mount=type=secret,id=netrc,target=/root/.netrc --mount=type=secret,id=npmrc,target=/root/.npmrc \
-    python3 tools/ui.py build
+WORKDIR /src/ui
+COPY ui .
+RUN --mount=type=cache,target=/root/.npm --mount=type=secret,id=npmrc,target=/root/.npmrc \
+    npm ci --no-audit --no-fund && npm run build
 
 # etcd is for a replicated cluster. Unpacked, not installed: its user and its service are not wanted.
 # curl is for scripts. It is only downloaded here, so that the image names no mirror.
@@ -47,7 +42,7 @@ FROM ${PYTHON_IMAGE} AS build
 ARG CA_CERTIFICATE
 RUN printf '%s\n' "${CA_CERTIFICATE}" >>/etc/ssl/certs/ca-certificates.crt
 ARG PACKAGE_INDEX
-ARG UV_VERSION=0.13.8
+ARG UV_VERSION=0.14.1
 ENV PIP_CACHE_DIR=/var/cache/pip \
     PIP_CERT=/etc/ssl/certs/ca-certificates.crt \
     PIP_INDEX_URL=${PACKAGE_INDEX} \

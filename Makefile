@@ -1,4 +1,4 @@
-# Needs nothing but make and Python 3.11 or newer; everything else is fetched into .tools and .venv.
+# Needs make, Python 3.14 or newer and, for the web UI, Node.js 26; everything else is fetched into .tools and .venv.
 # `make` alone lists the targets.
 
 .DEFAULT_GOAL := help
@@ -11,10 +11,10 @@ export PATH := $(PATH):/usr/bin:/bin
 # Keep the shell's Python settings out of this project's environment.
 unexport VIRTUAL_ENV PYTHONHOME PYTHONPATH UV_PROJECT_ENVIRONMENT PYTHONDONTWRITEBYTECODE
 
-# $(call python,MODULE) is the first Python that is new enough and has that module. The system's comes first:
-# distributions optimise their builds, pyenv by default does not. `make PYTHON=/path/to/python3 …` names another.
-python = $(or $(PYTHON),$(shell for python in /usr/bin/python3 python3 python3.15 python3.14 python3.13 python3.12 python3.11 python; do \
-	"$$python" -c 'import sys, $(1); sys.exit(sys.version_info < (3, 11))' 2>/dev/null \
+# $(call python,MODULE) is the Python of .python-version, or else the first that is new enough, if it has that module.
+# `make PYTHON=/path/to/python3 …` names another.
+python = $(or $(PYTHON),$(shell for python in python$$(cat .python-version) python3 python3.15 python; do \
+	"$$python" -c 'import sys, $(1); sys.exit(sys.version_info < (3, 14))' 2>/dev/null \
 	&& echo "$$python" && break; done))
 
 # The uv of the machine, or one of our own.
@@ -167,7 +167,7 @@ $(SYNCED): pyproject.toml uv.lock | $(UV)
 
 .tools/bin/uv:
 	@$(or $(call python,ensurepip),false) -m venv .tools || { \
-		echo "Python 3.11 or newer is needed, with venv; on Debian and Ubuntu: apt install python3-venv" >&2; \
+		echo "Python 3.14 or newer is needed, with venv" >&2; \
 		echo "If it is not on the PATH: make PYTHON=/path/to/python3" >&2; \
 		rm -rf .tools; exit 1; }
 	.tools/bin/python -m pip install --quiet --disable-pip-version-check "uv>=0.9"

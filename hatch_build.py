@@ -61,13 +61,6 @@ class DescribeElsewhere(MetadataHookInterface):  # type: ignore[misc]  # hatchli
 class BuildUi(BuildHookInterface):  # type: ignore[type-arg,misc]  # hatchling is untyped here
     """Builds the pages first, unless an archive brings them along or it is an editable install."""
 
-    def dependencies(self) -> list[str]:
-        """Ask for Node.js where pages are to be built and the machine has none that works."""
-        tools = _tools()
-        if tools is None or tools.is_built() or tools.npm_of_machine() is not None:
-            return []
-        return [tools.WHEEL]
-
     def initialize(self, version: str, build_data: dict[str, Any]) -> None:
         """Run before the files are collected."""
         if self.target_name == "wheel" and version != "editable":

@@ -70,7 +70,7 @@ class Bench:
         return self.jobs or (2_000 if self.quick else 10_000)
 
     @cached_property
-    def of_baseline(self) -> "Bench":
+    def of_baseline(self) -> Bench:
         """The same run for the version to compare with, which writes its own history."""
         home = Path(tempfile.mkdtemp(dir=self.home))
         other = replace(self, home=home, program=self.baseline, built={})

@@ -114,7 +114,7 @@ def _one_run(bench: Bench, figures: Figures, node: Tocsin, receiver: Receiver) -
 
 
 def _send_phase(
-    bench: Bench, loud: "_Client", observer: "_Observer", requests: Sequence[Request]
+    bench: Bench, loud: _Client, observer: _Observer, requests: Sequence[Request]
 ) -> None:
     end, first = time.monotonic() + PHASE_SECONDS, True
     while first or time.monotonic() < end:

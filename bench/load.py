@@ -6,15 +6,13 @@ from collections import Counter
 from collections.abc import Awaitable, Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
 from functools import partial
-from typing import Any, TypeVar
+from typing import Any
 
 import httptools
 from tests.support.processes.process import KEY
 
-T = TypeVar("T")
 
-
-def run(main: Callable[[], Awaitable[T]]) -> T:
+def run[T](main: Callable[[], Awaitable[T]]) -> T:
     """Run a coroutine function on uvloop where there is one."""
 
     async def call() -> T:
@@ -63,7 +61,7 @@ class Load:
 class _Connection(asyncio.Protocol):
     """Sends one request after the other."""
 
-    def __init__(self, todo: Iterator[bytes], load: Load, ended: "asyncio.Future[None]") -> None:
+    def __init__(self, todo: Iterator[bytes], load: Load, ended: asyncio.Future[None]) -> None:
         self._todo = todo
         self._load = load
         self._ended = ended
@@ -141,7 +139,7 @@ async def send_apart(port: int, requests: Iterable[bytes], *, concurrency: int) 
 class _Caller(asyncio.Protocol):
     """A pooled connection for calls at given instants."""
 
-    def __init__(self, free: "list[_Caller]") -> None:
+    def __init__(self, free: list[_Caller]) -> None:
         self._free = free
         self.transport: Any = None
 

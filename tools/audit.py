@@ -17,7 +17,7 @@ import subprocess
 import sys
 import tempfile
 import time
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
@@ -60,7 +60,7 @@ def judge(output: str, errors: str) -> Verdict:
     """The verdict, by what pip-audit wrote as JSON, or else by the last line of its errors."""
     try:
         found: list[dict[str, Any]] = json.loads(output)["dependencies"]
-    except (ValueError, KeyError, TypeError):
+    except ValueError, KeyError, TypeError:
         lines = errors.strip().splitlines() or ["it wrote nothing"]
         return Verdict("unasked", f"weaknesses: NOT ASKED FOR, pip-audit: {lines[-1][:300]}")
     weak = [
@@ -119,9 +119,8 @@ def ask(uv: str) -> Verdict:
 def ask_npm() -> Verdict:
     """Ask the npm registry about each package that is built into the web UI."""
     try:
-        npm, environment = ui.find_npm()
         options = ("--json", "--package-lock-only", "--omit=dev", "--fetch-timeout=10000")
-        asked = _run(*npm, "audit", *options, "--fetch-retries=0", cwd=ui.UI, env=environment)
+        asked = _run(ui.find_npm(), "audit", *options, "--fetch-retries=0", cwd=ui.UI)
     except (OSError, subprocess.TimeoutExpired, ui.Unable) as error:
         return judge_npm("", str(error))
     return judge_npm(asked.stdout, asked.stderr)
@@ -153,7 +152,7 @@ def known(stamp: Path, lock: str, now: float) -> Verdict | None:
         kept = json.loads(stamp.read_text())
         verdict = Verdict(kept["state"], kept["text"])
         counts = kept["lock"] == lock and 0 <= now - kept["at"] < verdict.keeps
-    except (OSError, ValueError, KeyError, TypeError):
+    except OSError, ValueError, KeyError, TypeError:
         return None
     return verdict if counts else None
 
@@ -180,11 +179,9 @@ def main(arguments: Sequence[str]) -> int:
     return verdict.code(strict=given.strict)
 
 
-def _run(
-    *command: str, cwd: Path = ROOT, env: Mapping[str, str] | None = None
-) -> "subprocess.CompletedProcess[str]":
+def _run(*command: str, cwd: Path = ROOT) -> subprocess.CompletedProcess[str]:
     return subprocess.run(
-        command, capture_output=True, text=True, cwd=cwd, env=env, timeout=PATIENCE, check=False
+        command, capture_output=True, text=True, cwd=cwd, timeout=PATIENCE, check=False
     )
 
 

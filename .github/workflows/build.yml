@@ -22,8 +22,11 @@ jobs:
       - uses: actions/checkout@v5
       - uses: astral-sh/setup-uv@v7
         with:
-          python-version: "3.11"  # the oldest supported version
+          python-version: "3.14"  # the oldest supported version
           enable-cache: false
+      - uses: actions/setup-node@v6
+        with:
+          node-version: 26
       - uses: azure/setup-helm@v5
       - run: tools/ci/build_packages.sh
       - run: tools/ci/build_chart.sh
@@ -58,5 +61,8 @@ jobs:
       - uses: actions/checkout@v5
       - uses: actions/setup-python@v6
         with:
-          python-version: "3.13"
+          python-version: "3.14"
+      - uses: actions/setup-node@v6
+        with:
+          node-version: 26
       - run: tools/ci/first_job.sh

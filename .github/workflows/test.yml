@@ -26,7 +26,7 @@ jobs:
       fail-fast: false
       matrix:
         # The oldest and the newest supported version. For 3.15, orjson's wheels need Debian 13.
-        python: ["3.11-bookworm", "3.15-trixie"]
+        python: ["3.14-bookworm", "3.15-trixie"]
         target: ${{ fromJSON(inputs.targets || '["test", "test-slow"]') }}
     # As root on Debian, each target installs what it needs. The chaos tests create network
     # namespaces and mounts, which takes a privileged container.
@@ -38,6 +38,9 @@ jobs:
         with:
           fetch-depth: 0  # the upgrade tests run the code of the previous release
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      - uses: actions/setup-node@v6
+        with:
+          node-version: 26
       - uses: mamba-org/setup-micromamba@v3
         with:
           init-shell: none

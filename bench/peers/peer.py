@@ -183,7 +183,7 @@ class Peer(ABC):
     note: ClassVar[str] = ""
 
     @abstractmethod
-    def open(self, setup: Setup) -> "contextlib.AbstractContextManager[Running]":
+    def open(self, setup: Setup) -> contextlib.AbstractContextManager[Running]:
         """Start it with an empty store."""
 
     @abstractmethod

@@ -43,7 +43,7 @@ class PeerResult:
             return None
         return max(values) if name.endswith(COUNTED) else median(values)
 
-    def merge(self, other: "PeerResult") -> None:
+    def merge(self, other: PeerResult) -> None:
         """Add the runs of another session; both must be of the same versions."""
         if self.versions != other.versions:
             raise ValueError(

@@ -62,7 +62,7 @@ def _run() -> None:
         gc.freeze()  # or the interpreter collects all of it on its way out
 
 
-def _end(number: int, _: "FrameType | None") -> None:
+def _end(number: int, _: FrameType | None) -> None:
     os._exit(128 + number)
 
 

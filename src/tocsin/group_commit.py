@@ -3,10 +3,6 @@
 import asyncio
 from collections import deque
 from collections.abc import Awaitable, Callable, Sequence
-from typing import Generic, TypeVar
-
-T = TypeVar("T")
-R = TypeVar("R")
 
 LINGER = 0.001
 LINGER_AGAIN = 10
@@ -16,7 +12,7 @@ MIN_CALLERS_TO_LINGER = 8
 """Fewer callers are not worth waiting for."""
 
 
-class GroupCommit(Generic[T, R]):
+class GroupCommit[T, R]:
     """Batches concurrent writes; each caller waits for its commit.
 
     Writes that arrive during a transaction join the next, so a lone caller is not delayed. After a
@@ -40,9 +36,7 @@ class GroupCommit(Generic[T, R]):
 
     async def submit(self, new: T) -> R:
         """Write an item as part of the next batch; return its result or raise its error."""
-        # Before Python 3.12, to ask for the running loop is a system call.
-        loop = asyncio.get_running_loop() if self._writing is None else self._writing.get_loop()
-        stored: asyncio.Future[R] = loop.create_future()
+        stored: asyncio.Future[R] = asyncio.get_running_loop().create_future()
         self._waiting.append((new, stored))
         if self._writing is None:
             self._writing = asyncio.create_task(self._write_pending())
@@ -72,7 +66,7 @@ class GroupCommit(Generic[T, R]):
                 return
             seen = len(self._waiting)
 
-    async def _write_batch(self, callers: Sequence[tuple[T, "asyncio.Future[R]"]]) -> None:
+    async def _write_batch(self, callers: Sequence[tuple[T, asyncio.Future[R]]]) -> None:
         outcomes: Sequence[R | Exception]
         try:
             outcomes = await self._write_all([new for new, _ in callers])
@@ -90,7 +84,7 @@ class GroupCommit(Generic[T, R]):
             else:
                 stored.set_result(outcome)
 
-    def _next_batch(self) -> list[tuple[T, "asyncio.Future[R]"]]:
+    def _next_batch(self) -> list[tuple[T, asyncio.Future[R]]]:
         """Take the next batch of callers, in arrival order."""
         callers = [self._waiting.popleft()]
         size = self._size(callers[0][0])

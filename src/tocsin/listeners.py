@@ -1,12 +1,9 @@
 """Notifications from a part to other parts, which are built after it."""
 
 from collections.abc import Callable
-from typing import Generic, ParamSpec
-
-P = ParamSpec("P")
 
 
-class Listeners(Generic[P]):
+class Listeners[**P]:
     """The functions that want to hear of one kind of event.
 
     A part that needs the event gets its source in the constructor, and adds itself there. The

@@ -3,12 +3,8 @@
 import asyncio
 from collections.abc import AsyncIterator, Callable, Iterable
 from time import perf_counter
-from typing import TypeVar
+from typing import override
 from weakref import WeakValueDictionary
-
-from typing_extensions import override
-
-T = TypeVar("T")
 
 SLICE_SECONDS = 0.002
 """Loops yield by time, because their items differ a thousandfold in cost."""
@@ -16,7 +12,7 @@ SLICE_SECONDS = 0.002
 _locks: WeakValueDictionary[object, asyncio.Lock] = WeakValueDictionary()
 
 
-class cooperatively(AsyncIterator[T]):  # noqa: N801  # it is used like `enumerate`
+class cooperatively[T](AsyncIterator[T]):  # noqa: N801  # it is used like `enumerate`
     """Yields items, and lets other tasks run in between.
 
     It is no generator, because the JIT of Python 3.15.1 passed that one's items to the task.
@@ -36,7 +32,7 @@ class cooperatively(AsyncIterator[T]):  # noqa: N801  # it is used like `enumera
         raise StopAsyncIteration
 
 
-async def run_aside(namespace: str, work: Callable[[], T]) -> T:
+async def run_aside[T](namespace: str, work: Callable[[], T]) -> T:
     """Run a slow stage of a request in a thread. A namespace uses one thread at a time."""
     loop = asyncio.get_running_loop()
     async with _locks.setdefault((loop, namespace), asyncio.Lock()):

@@ -106,7 +106,7 @@ class _Ready:
 
     ready = True
 
-    def __init__(self, past: "Watching") -> None:
+    def __init__(self, past: Watching) -> None:
         self._past = past
 
     def now(self) -> Millis:

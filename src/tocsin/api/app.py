@@ -40,7 +40,7 @@ from tocsin.api.hooks import routes as hooks
 from tocsin.api.http import error_responses
 from tocsin.api.http.direct_routes import DirectRouteMiddleware, direct_routes
 from tocsin.api.http.openapi import openapi_document
-from tocsin.api.http.routing import LazyRoute
+from tocsin.api.http.routing import Route
 from tocsin.api.jobs import conversions, dependencies, previews, rehearsals, trial_calls, upserts
 from tocsin.api.jobs import routes as jobs
 from tocsin.api.monitors import healthchecks_api, recent_results, self_registration
@@ -196,7 +196,7 @@ def create_api(context: ApiContext) -> FastAPI:
             {"name": "system", "description": "Health, statistics, nodes and events."},
         ],
     )
-    app.router.route_class = LazyRoute
+    app.router.route_class = Route
     app.state.authenticator = context.authenticator
     app.state.workers = context.services.workers
     app.state.public_url = context.public_url

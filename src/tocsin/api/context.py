@@ -67,7 +67,7 @@ class ApiContext:
     """The dependencies of the API."""
 
     authenticator: Authenticator
-    sso: "SingleSignOn | None" = None
+    sso: SingleSignOn | None = None
     services: Services
     namespaces: Callable[[], Awaitable[Sequence[str]]]
     """Returns the names of all non-empty namespaces."""

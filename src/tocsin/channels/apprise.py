@@ -78,7 +78,7 @@ class Apprise(ChannelKind):
             found.append(FieldProblem(field=SETTING, message=message))
         return found
 
-    def make(self, settings: Mapping[str, Json], transport: Transport) -> "AppriseChannel":  # noqa: ARG002
+    def make(self, settings: Mapping[str, Json], transport: Transport) -> AppriseChannel:  # noqa: ARG002
         """Create the channel. ``transport`` is unused, as Apprise opens its own connections."""
         return AppriseChannel(
             SettingValues(self.settings, settings).text("url"), self.unavailable_reason

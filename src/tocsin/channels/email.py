@@ -132,7 +132,7 @@ class Email(ChannelKind):
         """Connect to the mail server and log in."""
         await self.make(settings, transport).log_in()
 
-    def make(self, settings: Mapping[str, Json], transport: Transport) -> "EmailChannel":
+    def make(self, settings: Mapping[str, Json], transport: Transport) -> EmailChannel:
         """Create a channel from validated settings."""
         return EmailChannel(SettingValues(self.settings, settings), transport, self._tls)
 

@@ -122,5 +122,5 @@ def _should_page_again(alert: _AlertState, notice: Notification) -> bool:
 def _parse_alert_state(reference: str | None) -> _AlertState | None:
     try:
         return _AlertState(**json.loads(reference or ""))
-    except (ValueError, TypeError):  # None yet, or written while the channel had another kind.
+    except ValueError, TypeError:  # None yet, or written while the channel had another kind.
         return None

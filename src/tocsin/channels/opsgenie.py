@@ -7,10 +7,8 @@ https://developer.atlassian.com/cloud/jira/service-desk-ops/rest/v2/api-group-in
 import re
 from collections.abc import Mapping
 from hashlib import blake2b
-from typing import Final
+from typing import Final, override
 from urllib.parse import quote
-
-from typing_extensions import override
 
 from tocsin.channels import alert_body, texts
 from tocsin.channels.json_client import JsonClient, ResponseError

@@ -4,9 +4,7 @@ https://developer.pagerduty.com/docs/events-api-v2-overview
 """
 
 from collections.abc import Mapping
-from typing import Final
-
-from typing_extensions import override
+from typing import Final, override
 
 from tocsin.channels import alert_body, texts
 from tocsin.channels.json_client import JsonClient

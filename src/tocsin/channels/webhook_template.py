@@ -142,7 +142,7 @@ def find_template_error(template: str, content_type: str) -> str | None:
     if escape is _escape_json:
         try:
             json.loads(sample)
-        except (ValueError, RecursionError):
+        except ValueError, RecursionError:
             return 'must be JSON, with quotes around placeholders: {"text": "{{ title }}"}'
     return None
 

@@ -20,7 +20,6 @@ from tocsin.cli.common.lazy_commands import LazyCommands
 from tocsin.cli.common.plain_values import skip_needless_conversions
 from tocsin.cli.common.repeats import add_repeat_warnings
 from tocsin.cli.common.running import run_command
-from tocsin.cli.host.lean_imports import block_httpx_command_line
 from tocsin.cli.registry import COMMANDS
 
 EPILOG = (
@@ -109,7 +108,6 @@ def show_help(
 
 def main() -> None:
     """Run the command given in ``sys.argv`` and exit with its exit code."""
-    block_httpx_command_line()
     sys.exit(run(sys.argv[1:]))
 
 

@@ -42,12 +42,12 @@ class Address:
         return f"[{self.host}]:{self.port}" if ":" in self.host else f"{self.host}:{self.port}"
 
     @property
-    def etcd_peer(self) -> "Address":
+    def etcd_peer(self) -> Address:
         """The etcd member's peer address."""
         return Address(self.host, self.port + 1)
 
     @property
-    def etcd_client(self) -> "Address":
+    def etcd_client(self) -> Address:
         """The etcd member's client address, on loopback."""
         return Address(self.host if self.is_loopback else "127.0.0.1", self.port + 2)
 
@@ -58,7 +58,7 @@ class Address:
         return ip is not None and ip.is_loopback
 
     @property
-    def bind_address(self) -> "Address":
+    def bind_address(self) -> Address:
         """The address to listen on: the host if it is an IP address, otherwise all interfaces."""
         if _parse_ip(self.host):
             return self

@@ -162,9 +162,10 @@ def decode_message(message: bytes, *, only_of: str | None = None) -> Message:
         sender, number = content["from"], content["n"]
         if not isinstance(sender, str) or not isinstance(number, int):
             raise TypeError("no sender or number")
+        news: list[Any] = [*content["news"], None]
         items = [
             item
-            for raw, following in pairwise([*content["news"], None])
+            for raw, following in pairwise(news)
             if (only_of is None or raw[0] != "run" or (raw[_OWNER] == only_of and not raw[1]))
             and (item := _decode_item(raw, following)) is not None
         ]

@@ -87,7 +87,7 @@ class PeerClient:
             kind = StoreFull if error.errno in {errno.ENOSPC, errno.EDQUOT} else StoreUnavailable
             raise kind(f"{into} cannot be written: {error.strerror}") from error
 
-    async def _stream_snapshot(self, address: str, name: str) -> AsyncGenerator[bytes, None]:
+    async def _stream_snapshot(self, address: str, name: str) -> AsyncGenerator[bytes]:
         checksum = hashlib.sha256()
         async with self._request(address, "snapshot") as exchange:
             async with asyncio.timeout(STALL_TIMEOUT):
@@ -114,6 +114,6 @@ async def _read_response(address: str, exchange: HttpExchange) -> Any:
         payload = json.loads(body)
         if exchange.status != 200:
             raise _decode_error(exchange.status, payload)
-    except (ValueError, KeyError, TypeError):
+    except ValueError, KeyError, TypeError:
         raise StoreUnavailable(f"{address} is not the cluster port of a Tocsin node") from None
     return payload

@@ -37,7 +37,7 @@ class _MaskedValues(dict[str, str]):
     def __missing__(self, name: str) -> str:
         try:
             return self._values[name]
-        except (KeyError, CannotRender):
+        except KeyError, CannotRender:
             return MASK
 
 

@@ -54,7 +54,7 @@ class Credentials:
         self.in_body = any(field.startswith(_BODY) for field, _ in uses)
 
     @classmethod
-    def from_target(cls, target: HttpTarget) -> "Credentials | None":
+    def from_target(cls, target: HttpTarget) -> Credentials | None:
         """Return a target's credentials, or ``None`` if it has none."""
         credentials = cls(target)
         return credentials if credentials.names or credentials._auth is not None else None
@@ -65,7 +65,7 @@ class Credentials:
             return []
         return [("Authorization", _render_authorization_header(self._auth, values))]
 
-    def mask(self, values: Mapping[str, str], headers: Iterable[tuple[str, str]]) -> "Mask":
+    def mask(self, values: Mapping[str, str], headers: Iterable[tuple[str, str]]) -> Mask:
         """Return a ``Mask`` that redacts a call's secret values and authorization tokens."""
         hidden = (
             *(value for name, value in values.items() if name.startswith(SECRET)),

@@ -48,7 +48,7 @@ class InvalidInput(TocsinError):
         super().__init__(message or "; ".join(f"{p.field}: {p.message}" for p in self.problems))
 
     @classmethod
-    def of(cls, field: str, message: str, code: str = "invalid") -> "InvalidInput":
+    def of(cls, field: str, message: str, code: str = "invalid") -> InvalidInput:
         """Build an error for one field."""
         return cls([FieldProblem(field=field, message=message, code=code)])
 
@@ -57,7 +57,7 @@ class InvalidInput(TocsinError):
         """Whether the only problem is a duplicate name."""
         return all(problem.code == "name_taken" for problem in self.problems)
 
-    def with_prefix(self, prefix: str) -> "InvalidInput":
+    def with_prefix(self, prefix: str) -> InvalidInput:
         """Return a copy with ``prefix`` added to each field path."""
         return InvalidInput(
             [replace(p, field=f"{prefix}.{p.field}" if p.field else prefix) for p in self.problems]

@@ -3,7 +3,7 @@
 import asyncio
 from collections.abc import Awaitable, Callable, Sequence
 from functools import partial
-from typing import TypeAlias, TypeVar
+from typing import TypeAlias
 
 import structlog
 from msgspec.structs import replace
@@ -30,7 +30,6 @@ from tocsin.store.port.deferred import HandOverResult
 
 log = structlog.stdlib.get_logger("tocsin")
 
-T = TypeVar("T")
 
 DeferAttempts: TypeAlias = Callable[
     [str, Sequence[tuple[DeferredAttempt, int]]], Awaitable[HandOverResult]
@@ -160,7 +159,7 @@ class DeferredAttemptStarter:
             )
             return CallResult(unsent, False)
 
-    async def _retry_store_request(self, request: Callable[[], Awaitable[T]]) -> T:
+    async def _retry_store_request[T](self, request: Callable[[], Awaitable[T]]) -> T:
         """Repeat a store request until it succeeds; losing the lease cancels the task."""
         backoff = LoopBackoff("hand_over", self._meter)
         while True:

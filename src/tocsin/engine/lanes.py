@@ -10,14 +10,11 @@ from collections import Counter, deque
 from collections.abc import Iterable, Iterator, Sequence
 from itertools import chain, islice
 from operator import attrgetter
-from typing import TypeVar
 
 from tocsin.domain.targets.base import LANES
 from tocsin.engine.buffer import EXACT, FAVOURED, FAVOURED_EXACT, PREFETCHED, BufferedClaim
 from tocsin.engine.lane_queue import FIRST, LONE, NEW, URGENT, LaneQueue
 from tocsin.engine.reserve import QUIET, RESERVE, SlotReserve
-
-Key = TypeVar("Key", int, str)
 
 BACKLOG = 2
 FAST_BACKLOG = 10
@@ -417,7 +414,7 @@ class LaneScheduler:
 _priority = attrgetter("priority")
 
 
-def _decrement_count(counts: dict[Key, int], key: Key) -> None:
+def _decrement_count[Key: (int, str)](counts: dict[Key, int], key: Key) -> None:
     left = counts[key] - 1
     if left:
         counts[key] = left

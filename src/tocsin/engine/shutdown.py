@@ -2,7 +2,7 @@
 
 import asyncio
 from collections.abc import Awaitable, Callable
-from typing import Protocol, TypeVar
+from typing import Protocol
 
 import structlog
 
@@ -16,7 +16,6 @@ from tocsin.store.port import ClaimStore, NodeStore
 
 log = structlog.stdlib.get_logger("tocsin.engine")
 
-T = TypeVar("T")
 
 STORE_TIMEOUT = 5.0
 """Seconds that shutdown allows for storing results, beyond the ``shutdown_grace`` for calls."""
@@ -75,7 +74,7 @@ class Shutdown:
         """Seconds until the shutdown deadline; at least 1."""
         return max(1.0, self._stop_by - self._clock.monotonic())
 
-    async def _with_timeout(self, request: Awaitable[T]) -> T:
+    async def _with_timeout[T](self, request: Awaitable[T]) -> T:
         """Await a store request; raise ``StoreUnavailable`` at the deadline."""
         try:
             return await asyncio.wait_for(request, self.time_left)

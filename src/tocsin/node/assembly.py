@@ -102,7 +102,7 @@ class NodeParts:
         *,
         cluster: str | None,
         embedding: Embedding | None = None,
-        participant: "ClusterParticipant | None" = None,
+        participant: ClusterParticipant | None = None,
     ) -> None:
         self._configured = settings
         self.settings = settings = fit_to_open_files(settings)

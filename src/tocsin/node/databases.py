@@ -81,7 +81,7 @@ def make_store(database: str, *, prepare: bool | None, lease_ttl: Millis) -> Sto
     return postgres.PostgresStore(database, prepare=prepare, stall=lease_ttl)
 
 
-def make_event_transport(database: str) -> "PostgresNotifications | None":
+def make_event_transport(database: str) -> PostgresNotifications | None:
     """Create the PostgreSQL event transport; ``None`` for SQLite."""
     if database_kind(database) != "postgresql":
         return None

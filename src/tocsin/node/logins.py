@@ -41,7 +41,7 @@ def read_replaced_keys() -> list[str]:
     """Return the keys that nodes have replaced, latest first; empty if the file is unreadable."""
     try:
         found = json.loads(_replaced_keys_file().read_text("utf-8"))
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return []
     return [key for key in found if isinstance(key, str)] if isinstance(found, list) else []
 

@@ -28,7 +28,7 @@ def raise_open_file_limit() -> int:
     if soft < target:
         try:
             resource.setrlimit(resource.RLIMIT_NOFILE, (target, hard))
-        except (OSError, ValueError):  # a container that forbids it
+        except OSError, ValueError:  # a container that forbids it
             return soft
         return target
     return soft

@@ -137,7 +137,7 @@ def build_compat_config(settings: Settings, sign_in: SignInService) -> CompatCon
 async def check_readiness(
     store_probe: StoreProbe,
     core: EngineCore,
-    participant: "ClusterParticipant | None",
+    participant: ClusterParticipant | None,
     stopping: asyncio.Event,
 ) -> Sequence[ReadinessCheck]:
     """Check whether this node is ready to serve requests, for the ``/readyz`` endpoint."""

@@ -48,7 +48,7 @@ def _find_open_issuer(rule: RoleRule, settings: Settings) -> SharedIssuer | None
     return None
 
 
-def make_sso(settings: Settings, sessions: SignInService, clock: Clock) -> "SingleSignOn | None":
+def make_sso(settings: Settings, sessions: SignInService, clock: Clock) -> SingleSignOn | None:
     """Build single sign-on. Its libraries are imported only if it is configured."""
     if not settings.oidc_issuer or settings.auth == "off":
         return None

@@ -95,7 +95,7 @@ class Telemetry:
             self._tracing.record_executions(event.executions)
 
 
-def _start_tracing(version: str, node: str) -> "Tracing | None":
+def _start_tracing(version: str, node: str) -> Tracing | None:
     try:
         config = read_config(os.environ)
         if config is None:

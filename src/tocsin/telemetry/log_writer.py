@@ -44,7 +44,7 @@ class StreamSink:
         self._broken = False
         try:
             self._fd: int | None = stream.fileno()
-        except (OSError, ValueError, AttributeError):
+        except OSError, ValueError, AttributeError:
             self._fd = None  # a stream in memory, as in tests
 
     def write(self, lines: Sequence[bytes]) -> None:
@@ -58,7 +58,7 @@ class StreamSink:
             else:
                 for chunk in _join_into_chunks(lines, ATOMIC):
                     _write_all(self._fd, chunk)
-        except (OSError, ValueError):
+        except OSError, ValueError:
             self._broken = True
 
     def close(self) -> None:

@@ -148,7 +148,7 @@ def _emit_event(
 def _is_terminal() -> bool:
     try:
         return sys.stderr.isatty()
-    except (ValueError, AttributeError):
+    except ValueError, AttributeError:
         return False
 
 
@@ -184,7 +184,7 @@ class _StdlibHandler(logging.Handler):
     def emit(self, record: logging.LogRecord) -> None:
         try:
             text = record.getMessage()
-        except (TypeError, ValueError, KeyError):
+        except TypeError, ValueError, KeyError:
             text = str(record.msg)
         fields: dict[str, Any] = {"logger": record.name}
         if record.exc_info:

@@ -27,7 +27,7 @@ class Caller:
     headers: Mapping[str, str] = field(default_factory=dict)
     reads: bool = True
     """Whether answers are taken; a connection whose buffers are full takes none."""
-    pieces: "asyncio.Queue[dict[str, Any]]" = field(default_factory=asyncio.Queue)
+    pieces: asyncio.Queue[dict[str, Any]] = field(default_factory=asyncio.Queue)
     head: dict[str, Any] = field(default_factory=dict)
     told: bytearray = field(default_factory=bytearray)
     ended: bool = False
@@ -35,9 +35,9 @@ class Caller:
     """Pieces that the application has asked for."""
     _heard: asyncio.Event = field(default_factory=asyncio.Event)
     _reading: asyncio.Event = field(default_factory=asyncio.Event)
-    _task: "asyncio.Task[None] | None" = None
+    _task: asyncio.Task[None] | None = None
 
-    def begin(self) -> "Caller":
+    def begin(self) -> Caller:
         """Send the head of the request."""
         if self.reads:
             self._reading.set()

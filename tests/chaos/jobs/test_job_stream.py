@@ -63,7 +63,7 @@ class Stream:
             try:
                 for one in response:
                     yield orjson.loads(one)
-            except (http.client.IncompleteRead, ConnectionError):
+            except http.client.IncompleteRead, ConnectionError:
                 return
 
     def __enter__(self) -> Self:

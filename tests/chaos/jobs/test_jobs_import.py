@@ -34,7 +34,7 @@ def environment(server: Tocsin) -> dict[str, str]:
     )
 
 
-def importing(server: Tocsin, *args: str) -> "subprocess.Popen[str]":
+def importing(server: Tocsin, *args: str) -> subprocess.Popen[str]:
     return subprocess.Popen(
         [*tocsin_command(), "jobs", "import", *args],
         stdin=subprocess.PIPE,

@@ -64,7 +64,7 @@ class Host:
         self.tocsin = tocsin
         self.seen: set[int] = set()
 
-    def start(self) -> "Host":
+    def start(self) -> Host:
         self.tocsin.env |= prelude(fork_children, len(NUMBERS))
         self.tocsin.start()
         wait_until(lambda: len(self.started()) == len(NUMBERS), "all processes have started")

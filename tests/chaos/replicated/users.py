@@ -70,7 +70,7 @@ class Users:
                 self.sent[node] += BATCH
                 try:
                     answer = client.post(url, json={"jobs": [job.definition() for job in jobs]})
-                except (httpx.NetworkError, httpx.RemoteProtocolError):
+                except httpx.NetworkError, httpx.RemoteProtocolError:
                     self.in_doubt.append(jobs)
                     continue
                 assert answer.status_code in {201, 503, 507}, answer.text

@@ -44,17 +44,17 @@ class Lab:
 
     def run(
         self, *command: str, options: tuple[str, ...] = (), **more: Any
-    ) -> "subprocess.CompletedProcess[bytes]":
+    ) -> subprocess.CompletedProcess[bytes]:
         """Run a command to its end."""
         more = {"capture_output": True, "env": self.environment, "timeout": WAIT_TIMEOUT} | more
         return subprocess.run(self.command(*command, options=options), check=False, **more)
 
-    def start(self, *command: str, **more: Any) -> "subprocess.Popen[bytes]":
+    def start(self, *command: str, **more: Any) -> subprocess.Popen[bytes]:
         """Start a command whose output can be read."""
         more = {"stdout": subprocess.PIPE, "env": self.environment} | more
         return subprocess.Popen(self.command(*command), **more)
 
-    def with_beats(self, *command: str, seconds: float) -> "subprocess.Popen[bytes]":
+    def with_beats(self, *command: str, seconds: float) -> subprocess.Popen[bytes]:
         """The same with a heartbeat every so many seconds."""
         program = (
             "import sys; from tocsin.standalone.exec import options, wrapper; "

@@ -98,7 +98,7 @@ def test_any_other_value_is_rejected_or_imported(kind: Format) -> None:
                 _, found = import_file(
                     text, kind, HERE, path="it", parse=partial(parse_documents, where="it")
                 )
-            except (CommandFailed, InvalidFile):
+            except CommandFailed, InvalidFile:
                 continue
             outputs.add(render_file(found, "it"))
     assert outputs
@@ -155,7 +155,7 @@ def test_mutated_text_is_imported_or_rejected_without_a_crash(kind):
             _, result = import_file(
                 text, kind, HERE, path="it", parse=partial(parse_documents, where="it")
             )
-        except (CommandFailed, InvalidFile):
+        except CommandFailed, InvalidFile:
             continue
         output = render_file(result, "it")
         assert not re.search("[\ufdd0-\ufdd3]", output), text

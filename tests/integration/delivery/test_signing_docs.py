@@ -13,7 +13,6 @@ from typing import Any
 import httpx
 import pytest
 from standardwebhooks import Webhook
-from tools import ui
 
 from tests.integration.nodes import ENV, cli, ended, job
 from tests.project.manual.pages import section
@@ -68,8 +67,7 @@ def running(command: list[str], **options: Any) -> Iterator[Receive]:
 @contextlib.contextmanager
 def in_typescript(secret: str, folder: Path) -> Iterator[Receive]:
     require("ui")
-    _, environment = ui.find_npm()
-    node = shutil.which("node", path=environment["PATH"])
+    node = shutil.which("node")
     modules = ROOT / "ui/node_modules"
     (folder / "package.json").write_text('{"type": "module"}')
     snippet = (ROOT / "docs/examples/receiver.ts").read_text()

@@ -52,7 +52,7 @@ class Door:
         async with real_timeout():
             try:
                 return (await reader.readuntil(b"ok")).startswith(b"HTTP/1.1 200 ")
-            except (asyncio.IncompleteReadError, ConnectionError):
+            except asyncio.IncompleteReadError, ConnectionError:
                 return False
 
     async def leave(self) -> None:

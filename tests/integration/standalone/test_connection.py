@@ -46,7 +46,7 @@ def relay(near, far):
         for source, target in (near, far), (far, near):
             try:
                 data = source.recv(65_536)
-            except (BlockingIOError, ssl.SSLWantReadError):
+            except BlockingIOError, ssl.SSLWantReadError:
                 continue
             if not data:
                 return

@@ -17,7 +17,7 @@ from tests.support.processes.process import WAIT_TIMEOUT, now_ms, wait_until
 
 NEEDS = (
     *("linux", "root", "git", "openssl"),
-    *("docker", "docker-buildx", "docker-compose2", "debian-tree"),
+    *("docker", "docker-buildx", "docker-compose2", "debian-tree", "python314", "node26"),
 )
 
 URL = "http://127.0.0.1:8080"

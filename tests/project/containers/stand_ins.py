@@ -1,6 +1,6 @@
 """Images from Debian's packages, under the names of those that would come from a registry.
 
-Python, PostgreSQL, Redis and HAProxy are real, in Debian's versions. Prometheus and Grafana only
+Python, Node.js, PostgreSQL, Redis and HAProxy are real. Prometheus and Grafana only
 respond to their health checks; `tests/project/deploy` checks their files.
 """
 
@@ -11,14 +11,21 @@ from tempfile import TemporaryDirectory
 
 from tests.project.deploy.deploy_files import DEPLOY, dockerfile, read
 from tests.project.manual.docker_engine import Engine
-from tests.support.suite.needs import DebianTree, ServicesTree
+from tests.support.suite.needs import TOOLS, DebianTree, ServicesTree
 
 # Like Python's image, it has `python` and `pip` in /usr/local/bin. It also trusts what the machine
 # trusts, so that a plain `docker compose up` can build behind a proxy.
 _PYTHON = """FROM debian-tree
 COPY ca-certificates.crt /etc/ssl/certs/
 ENV LANG=C.UTF-8
-RUN python3 -m venv /usr/local
+COPY --from=python-tree / /opt/python
+RUN /opt/python/bin/python3 -m venv /usr/local
+"""
+
+_NODE = """FROM debian-tree
+COPY ca-certificates.crt /etc/ssl/certs/
+COPY --from=node-tree / /opt/node
+ENV PATH=/opt/node/bin:$PATH
 """
 
 _START_POSTGRES = """set -e
@@ -53,11 +60,14 @@ _SERVICES = {
 
 
 def add_python(engine: Engine) -> None:
-    """Provide the base of the Dockerfile."""
-    [image] = re.findall(r"^ARG PYTHON_IMAGE=(.*)$", dockerfile(), re.MULTILINE)
+    """Provide the bases of the Dockerfile."""
+    images = dict(re.findall(r"^ARG (\w+)_IMAGE=(.*)$", dockerfile(), re.MULTILINE))
     _import_tree(engine, DebianTree.tree, "debian-tree")
+    _import_tree(engine, TOOLS / "python314", "python-tree")
+    _import_tree(engine, TOOLS / "node26", "node-tree")
     authorities = Path("/etc/ssl/certs/ca-certificates.crt").read_text()
-    _build(engine, image, {"Dockerfile": _PYTHON, "ca-certificates.crt": authorities})
+    for name, text in {"PYTHON": _PYTHON, "NODE": _NODE}.items():
+        _build(engine, images[name], {"Dockerfile": text, "ca-certificates.crt": authorities})
 
 
 def add_services(engine: Engine) -> None:

@@ -383,21 +383,20 @@ def stages() -> dict[str, str]:
 
 def test_a_change_of_the_python_code_does_not_rebuild_the_ui() -> None:
     stage = stages()["pages"]
-    assert "python3 tools/ui.py build" in stage
-    assert re.findall(r"^COPY (\S+)", stage, re.MULTILINE) == ["tools/ui.py", "ui"]
+    assert "npm run build" in stage
+    assert re.findall(r"^COPY (\S+)", stage, re.MULTILINE) == ["ui"]
 
 
 def test_downloads_use_the_given_index_and_certificate_authority() -> None:
     """And nothing of them, nor a password for them, is left in the image."""
     built = stages()
     assert list(built) == ["pages", "debs", "build", ""]
-    for name in ("pages", "build"):
-        assert {"CA_CERTIFICATE", "PACKAGE_INDEX"} <= set(
-            re.findall(r"^ARG (\w+)$", built[name], re.MULTILINE)
-        )
-        assert "PIP_INDEX_URL=${PACKAGE_INDEX}" in built[name]
-        for command in re.findall(r"^RUN (.*(?:install|ui\.py).*)$", built[name], re.MULTILINE):
-            assert "--mount=type=secret,id=netrc,target=/root/.netrc" in command
+    assert {"ARG CA_CERTIFICATE", "ARG PACKAGE_INDEX"} <= set(built["build"].splitlines())
+    assert "PIP_INDEX_URL=${PACKAGE_INDEX}" in built["build"]
+    for command in re.findall(r"^RUN (.*install.*)$", built["build"], re.MULTILINE):
+        assert "--mount=type=secret,id=netrc,target=/root/.netrc" in command
+    assert {"ARG CA_CERTIFICATE", "ARG NPM_REGISTRY"} <= set(built["pages"].splitlines())
+    assert "--mount=type=secret,id=npmrc,target=/root/.npmrc" in built["pages"]
     assert "npm_config_registry=${NPM_REGISTRY}" in built["pages"]
     assert "UV_DEFAULT_INDEX=${PACKAGE_INDEX}" in built["build"]
     assert {"ARG CA_CERTIFICATE", "ARG DEBIAN_MIRROR"} <= set(built["debs"].splitlines())

@@ -9,9 +9,10 @@ from pathlib import Path
 
 from tests.project.hosts.host import Host
 from tests.support.processes.process import INSTALLER_ENVIRONMENT
-from tests.support.suite.needs import ROOT
+from tests.support.suite.needs import ROOT, TOOLS
 
-_PYTHON = "--python-version=3.11.2"
+_PYTHON = "--python-version=3.14"
+_SYSTEM_PYTHON = "--python-version=3.11.2"
 _BUILT_UI = "src/tocsin/ui/static"
 
 
@@ -42,12 +43,14 @@ def download_wheels(target: Path) -> None:
 
 def install_ansible(target: Path) -> Path:
     """Install Ansible into a directory, for the host's ``PYTHONPATH``."""
-    command = ["uv", "pip", "install", "-q", _PYTHON, f"--target={target}", "ansible-core"]
+    command = ["uv", "pip", "install", "-q", _SYSTEM_PYTHON, f"--target={target}", "ansible-core"]
     subprocess.run(command, env=INSTALLER_ENVIRONMENT | {"PATH": os.environ["PATH"]}, check=True)
     return target
 
 
 def upload_downloads(host: Host, downloads: Path) -> None:
-    """Put the checkout in ``/root/checkout``, and point pip at the wheels."""
+    """Put the checkout in ``/root/checkout``, add Python 3.14, and point pip at the wheels."""
     host.upload(downloads, "/root")
+    host.upload(TOOLS / "python314", "/opt/python")
+    host.run("ln -s /opt/python/bin/python3.14 /usr/local/bin/")
     host.write("/etc/pip.conf", "[global]\nno-index = true\nfind-links = /root/wheels\n")

@@ -5,7 +5,7 @@ import yaml
 
 from tests.project.hosts.installation import upload_downloads
 
-pytestmark = pytest.mark.needs("git", "ui")
+pytestmark = pytest.mark.needs("git", "ui", "python314")
 
 TIMER = "[Timer]\nOnCalendar=02:00\n[Install]\nWantedBy=timers.target\n"
 SERVICE = "[Service]\nType=oneshot\nExecStart=/opt/backup.sh\n"
@@ -13,7 +13,9 @@ SERVICE = "[Service]\nType=oneshot\nExecStart=/opt/backup.sh\n"
 
 def test_discover_finds_timers_with_overrides_and_the_crontabs_a_user_may_read(downloads, host):
     upload_downloads(host, downloads)
-    host.run("python3 -m venv /opt/tocsin && /opt/tocsin/bin/pip install ./checkout", timeout=600)
+    host.run(
+        "python3.14 -m venv /opt/tocsin && /opt/tocsin/bin/pip install ./checkout", timeout=600
+    )
     host.write("/etc/systemd/system/backup.timer", TIMER)
     host.write("/etc/systemd/system/backup.service", SERVICE)
     override = "[Timer]\nOnCalendar=\nOnCalendar=Sun 04:00\n"

@@ -11,7 +11,7 @@ from tests.project.manual.pages import blocks, section, shell_commands
 from tests.support.channels.service import Answer, answering
 from tests.support.processes.process import wait_until
 
-pytestmark = pytest.mark.needs("git", "ui")
+pytestmark = pytest.mark.needs("git", "ui", "python314")
 
 GUIDE = "docs/guides/production.md"
 APP = "app.internal"

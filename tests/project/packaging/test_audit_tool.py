@@ -2,7 +2,7 @@
 
 import importlib.util
 import json
-import os
+import shlex
 import sys
 from pathlib import Path
 from types import ModuleType
@@ -42,8 +42,10 @@ def tool(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> ModuleType:
 
 
 def npm_says(tool: ModuleType, monkeypatch: pytest.MonkeyPatch, report: object) -> None:
-    command = ["sh", "-c", 'echo "$0"', json.dumps(report)]
-    monkeypatch.setattr(tool.ui, "find_npm", lambda: (command, os.environ))
+    npm = tool.STAMP.with_name("npm")
+    npm.write_text(f"#!/bin/sh\necho {shlex.quote(json.dumps(report))}\n")
+    npm.chmod(0o755)
+    monkeypatch.setattr(tool.ui, "find_npm", lambda: str(npm))
 
 
 def output(*packages: Any) -> str:

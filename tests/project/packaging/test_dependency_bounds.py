@@ -11,9 +11,9 @@ from tests.support.processes.installing import UV, run
 from tests.support.processes.process import INSTALLER_ENVIRONMENT, KEY, Tocsin
 from tests.support.suite.needs import ROOT, TOOLS
 
-pytestmark = [pytest.mark.exhaustive, pytest.mark.needs("ui", "python311", "python315")]
+pytestmark = [pytest.mark.exhaustive, pytest.mark.needs("ui", "python314")]
 
-PYTHONS = {"lowest-direct": "python311", "highest": "python315"}
+RESOLUTIONS = ("lowest-direct", "highest")
 
 LIBRARY_TESTS = {
     "aiormq": "integration/queues/test_definitions.py",
@@ -24,7 +24,6 @@ LIBRARY_TESTS = {
     "fastapi, starlette, typing-extensions": "api/http/test_openapi.py",
     "holidays, icalendar": "api/calendars/test_definitions_and_business_days.py",
     "hvac": "integration/secrets/test_vault_client.py",
-    "mako, pydantic, structlog": "chaos/node/test_idle_memory.py",
     "opentelemetry": "unit/telemetry/test_tracing_config.py",
     "psycopg": "store/postgres/test_arrays.py",
     "python-hcl2": "cli/importers/test_import_terraform.py",
@@ -55,7 +54,7 @@ def wheel(tmp_path_factory):
 def install(wheel, folder, resolution, extras=(), tools=()):
     """Install the wheel into a new environment, and return a node that runs from it."""
     python = ("--python", folder / "venv")
-    run(UV, "venv", "--python", TOOLS / PYTHONS[resolution], "venv", cwd=folder)
+    run(UV, "venv", "--python", TOOLS / "python314", "venv", cwd=folder)
     # Resolved from the project file: for the installer, a wheel's dependencies are not direct.
     options = [f"--resolution={resolution}", *(f"--extra={extra}" for extra in extras)]
     pins = run(UV, "pip", "compile", *python, *options, ROOT / "pyproject.toml", cwd=folder)
@@ -78,7 +77,7 @@ def check_a_job_fires(node):
     assert calls
 
 
-@pytest.mark.parametrize("resolution", PYTHONS)
+@pytest.mark.parametrize("resolution", RESOLUTIONS)
 def test_a_job_fires_without_extras_and_the_suggested_command_adds_one(wheel, resolution, tmp_path):
     with closing(install(wheel, tmp_path, resolution)) as node:
         # Once with uv on the node's PATH, and once without. The user's shell never has it.
@@ -93,7 +92,7 @@ def test_a_job_fires_without_extras_and_the_suggested_command_adds_one(wheel, re
 
 
 @pytest.mark.needs("postgres", "redis", "vault")
-@pytest.mark.parametrize("resolution", PYTHONS)
+@pytest.mark.parametrize("resolution", RESOLUTIONS)
 def test_a_job_fires_with_all_extras_and_the_library_tests_pass(wheel, resolution, tmp_path):
     extras = metadata("tocsin").get_all("Provides-Extra")
     with closing(install(wheel, tmp_path, resolution, extras, TEST_TOOLS)) as node:

@@ -1,4 +1,4 @@
-"""Installation from the archives and from the repository, without a suitable Node.js."""
+"""Installation from the archives and from the repository. Only the latter needs Node.js."""
 
 import json
 import os
@@ -12,7 +12,6 @@ from pathlib import Path
 from urllib.parse import urljoin
 
 import pytest
-from tools.ui import PINNED_NODE
 
 from tests.support.processes.installing import UV, run
 from tests.support.processes.process import INSTALLER_ENVIRONMENT, Tocsin
@@ -134,9 +133,7 @@ print(Client("tocsin.test", http=http).jobs.find("nightly"))
 
 
 @pytest.mark.needs("git")
-def test_the_repository_is_installed_with_the_node_js_that_it_asks_for(
-    tmp_path: Path, old_node: dict[str, str]
-) -> None:
+def test_an_installation_from_the_repository_builds_the_web_ui(tmp_path: Path) -> None:
     """Its real build, of a page that takes one small package and tells what made it."""
     repository = tmp_path / "repository"
     for name in (
@@ -176,8 +173,8 @@ def test_the_repository_is_installed_with_the_node_js_that_it_asks_for(
     shown = run_in_terminal(
         *(UV, "pip", "install", "--quiet", "--python", sys.executable, "--no-deps"),
         *("--target", str(installed), f"git+{repository.as_uri()}"),
-        env=old_node,
+        env=INSTALLER_ENVIRONMENT | {"PATH": os.environ["PATH"]},
     )
     assert "Building the web UI" in shown, "installers hide what a build prints"
     page = (installed / "tocsin/ui/static/index.html").read_text()
-    assert page == f"{PAGE}v{PINNED_NODE}"
+    assert page == PAGE + run("node", "--version", cwd=tmp_path).strip()

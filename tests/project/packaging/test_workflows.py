@@ -84,6 +84,7 @@ def test_the_fast_and_the_slow_tests_are_parallel_jobs():
 FIRST_ON_NODE_24 = {
     "actions/checkout": 5,
     "actions/download-artifact": 7,
+    "actions/setup-node": 5,
     "actions/setup-python": 6,
     "actions/upload-artifact": 6,
     "astral-sh/setup-uv": 7,

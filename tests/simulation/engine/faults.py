@@ -152,7 +152,7 @@ class Faults:
 class SimStore:
     """The port, for one process."""
 
-    def __init__(self, world: "World", process: Process) -> None:
+    def __init__(self, world: World, process: Process) -> None:
         self._world = world
         self._process = process
         clock = world.store_now if world.store_clock else None

@@ -44,7 +44,7 @@ Script = Callable[[Claim], Behaviour]
 class Call:
     """A call as the receiver saw it, or would have."""
 
-    process: "SimNode"
+    process: SimNode
     incarnation: str
     """Whose claim it is."""
     execution_id: str
@@ -101,7 +101,7 @@ class Receiver:
 class SimCaller:
     """Delivery, for one node."""
 
-    def __init__(self, world: "World", node: "SimNode") -> None:
+    def __init__(self, world: World, node: SimNode) -> None:
         self._world = world
         self._node = node
 

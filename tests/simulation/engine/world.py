@@ -7,7 +7,7 @@ import random
 from collections import Counter
 from collections.abc import Awaitable, Callable, Coroutine, Iterable, Mapping
 from dataclasses import dataclass
-from typing import Any, TypeVar
+from typing import Any
 
 import structlog
 
@@ -37,8 +37,6 @@ from tocsin.services.jobs.definitions import JobDefaults
 from tocsin.services.jobs.service import JobService
 from tocsin.store.port import Claim, StorageLimits
 
-T = TypeVar("T")
-
 EPOCH: Millis = 1_767_225_600_000 - 1_000_000
 """The true wall clock at virtual second 0; a loop starts at second 1,000, so at midnight of
 2026-01-01, UTC."""
@@ -52,7 +50,7 @@ class SimClock:
 
     ready = True
 
-    def __init__(self, world: "World", host: str) -> None:
+    def __init__(self, world: World, host: str) -> None:
         self._world = world
         self._host = host
 
@@ -68,7 +66,7 @@ class SimClock:
 class SimSharedClock(SharedClock):
     """The clock of one node that goes by the store's; the world knows how right it is."""
 
-    def __init__(self, world: "World", host: str) -> None:
+    def __init__(self, world: World, host: str) -> None:
         super().__init__(SimClock(world, host))
         self._world = world
         self.worst_lead = 0.0
@@ -109,7 +107,7 @@ class SimSharedClock(SharedClock):
 class Incarnation:
     """What the world knows of one lease."""
 
-    node: "SimNode"
+    node: SimNode
     proven_until: float = float("-inf")
     """Until when the node can prove its lease, by the answers that it was given."""
     ended_at: float | None = None
@@ -121,7 +119,7 @@ class Incarnation:
 class SimNode(Process):
     """One start of a node, until it stops or dies."""
 
-    def __init__(self, world: "World", name: str, options: Mapping[str, Any]) -> None:
+    def __init__(self, world: World, name: str, options: Mapping[str, Any]) -> None:
         super().__init__(world.loop, name)
         self.world = world
         self.options = EngineOptions(node_name=name, **options)
@@ -644,7 +642,7 @@ class World:
     def fingerprint(self) -> str:
         return self._digest.hexdigest()
 
-    def run(self, story: Callable[["World"], Coroutine[Any, Any, T]], *, settle: bool = True) -> T:
+    def run[T](self, story: Callable[[World], Coroutine[Any, Any, T]], *, settle: bool = True) -> T:
         """Run a story, let the world come to rest, and look whether every promise was kept.
 
         Raises ``AssertionError`` with all that was broken.
@@ -723,7 +721,7 @@ class World:
 
     # --- users
 
-    async def tell(self, work: Callable[[SimNode], Awaitable[T]], node: SimNode) -> T | None:
+    async def tell[T](self, work: Callable[[SimNode], Awaitable[T]], node: SimNode) -> T | None:
         """A user asks a node for something; ``None`` where there was no (good) answer."""
         try:
             return await node.ask(lambda: work(node))

@@ -10,7 +10,7 @@ from tests.support.store.copies import Rows
 from tocsin.store.sqlite.statements import raw_connection
 
 
-def write(node: Node, *statements: str) -> "asyncio.Task[list[Any]]":
+def write(node: Node, *statements: str) -> asyncio.Task[list[Any]]:
     """Begin a transaction on a node; it gives the rows of its last statement."""
 
     def work(conn: Connection) -> list[Any]:

@@ -147,7 +147,7 @@ class Cluster:
         if self._states.setdefault(position, rows) != rows:
             self.violations.append(f"{name} differs from another copy at position {position}")
 
-    def run(self, story: Callable[["Cluster"], Awaitable[None]]) -> None:
+    def run(self, story: Callable[[Cluster], Awaitable[None]]) -> None:
         """Raises ``AssertionError`` where a promise was broken."""
 
         async def main() -> None:

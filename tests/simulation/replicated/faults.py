@@ -5,7 +5,7 @@ import json
 from collections.abc import AsyncIterator, Awaitable, Callable, Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import TYPE_CHECKING, Any
 
 from tocsin.domain.errors import NotLeader, StoreFull, StoreUnavailable
 from tocsin.store.port.replication import ConsensusResponse, KeyValue
@@ -14,7 +14,6 @@ from tocsin.store.sqlite import InlineRunner
 if TYPE_CHECKING:
     from tests.simulation.replicated.cluster import Cluster
 
-T = TypeVar("T")
 
 HOP = 0.001
 
@@ -36,10 +35,10 @@ FAULTS = (
 
 @dataclass(frozen=True)
 class _Link:
-    cluster: "Cluster"
+    cluster: Cluster
     name: str
 
-    async def _send(self, what: str, work: Callable[[], Awaitable[T]], timeout: float) -> T:
+    async def _send[T](self, what: str, work: Callable[[], Awaitable[T]], timeout: float) -> T:
         """A request. Once it has left, it needs its sender no more."""
         cluster = self.cluster
         answer: asyncio.Future[T] = cluster.loop.create_future()
@@ -130,7 +129,7 @@ class ToPeers(_Link):
         await self._at(address, "snapshot", lambda: readers.snapshot(made), 2)
         made.rename(into)
 
-    async def _at(
+    async def _at[T](
         self, address: str, what: str, work: Callable[[], Awaitable[T]], timeout: float
     ) -> T:
         node = self.cluster.nodes[address]
@@ -146,13 +145,13 @@ class ToPeers(_Link):
 class SlowRunner(InlineRunner):
     """Lets other things happen before and after its work, as threads do."""
 
-    cluster: "Cluster"
+    cluster: Cluster
     name: str
 
-    async def write(self, work: Callable[[], T], *, first: bool = False) -> T:
+    async def write[T](self, work: Callable[[], T], *, first: bool = False) -> T:
         return await self.read(work)
 
-    async def read(self, work: Callable[[], T]) -> T:
+    async def read[T](self, work: Callable[[], T]) -> T:
         await self._dawdle()
         result = work()
         await self._dawdle()

@@ -36,7 +36,7 @@ class Node(Process):
 
     ready = True
 
-    def __init__(self, cluster: "Cluster", name: str, **options: Any) -> None:
+    def __init__(self, cluster: Cluster, name: str, **options: Any) -> None:
         super().__init__(cluster.loop, name)
         self.cluster = cluster
         self._rate = 1 + cluster.rng.uniform(-5e-5, 5e-5)

@@ -106,7 +106,7 @@ async def test_eight_nodes_claim_two_thousand_fires_once_each(
             claims.extend(found)
             idle = 0 if found else idle + 1
 
-    await asyncio.gather(*map(claim_on, stores, names))
+    await asyncio.gather(*map(claim_on, stores, names, strict=False))
     assert len(claims) == 2_000
     assert {one.execution.job_id for one in claims} == {one.id for one in due}
     owners = Counter(one.execution.owner for one in claims)
@@ -166,7 +166,7 @@ async def test_retries_are_claimed_once_each(stores: list[PostgresStore], sql: S
             idle = 0 if found.claims else idle + 1
             await asyncio.sleep(0)
 
-    await asyncio.gather(*map(claim_on, stores, names))
+    await asyncio.gather(*map(claim_on, stores, names, strict=False))
     assert sorted(claims) == sorted(one.id for one in wanted)
 
 
@@ -306,7 +306,7 @@ async def test_after_a_pause_nothing_of_the_job_is_claimed(
     pauses = {one.id: random.randrange(10, 25) for one in of}
     while rounds < 35:
         due = [one for one in of if pauses[one.id] == rounds]
-        await asyncio.gather(*map(work_on, stores, names), *map(pause_one, due))
+        await asyncio.gather(*map(work_on, stores, names, strict=False), *map(pause_one, due))
         rounds += 1
     # A result that was recorded just when its job was paused waits; the next claim ends that.
     left = await claim(stores[0], now() + MINUTE, incarnation=names[0])
@@ -421,7 +421,7 @@ async def test_changes_at_once_stay_within_the_limit(stores: list[PostgresStore]
             return False
         return True
 
-    grown = await asyncio.gather(*map(grow, stores, of))
+    grown = await asyncio.gather(*map(grow, stores, of, strict=False))
     assert sum(grown) == 2
     assert (await stores[0].storage_usage()).bytes <= limits.max_bytes
 
@@ -596,7 +596,9 @@ async def test_a_queue_is_worked_off_in_order_by_many_nodes(stores: list[Postgre
                 asked[which.id].append(added[0].id)
         asking -= 1
 
-    await asyncio.gather(*map(work_on, stores, names), *map(ask, stores[5:], of))
+    await asyncio.gather(
+        *map(work_on, stores, names, strict=False), *map(ask, stores[5:], of, strict=False)
+    )
     assert order == asked
     assert all(len(one) > 10 for one in asked.values())
 

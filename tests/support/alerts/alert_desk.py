@@ -104,7 +104,7 @@ class AlertDesk:
             timezone="UTC",
         )
 
-    async def open(self) -> "AlertDesk":
+    async def open(self) -> AlertDesk:
         """Add the channels."""
         for name in self._names:
             await self.channel(name)

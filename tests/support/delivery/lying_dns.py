@@ -55,7 +55,7 @@ class LyingServer:
         records = data[len(query) :]
         return [socket.inet_ntoa(records[16 * n + 12 : 16 * n + 16]) for n in range(count)]
 
-    def __enter__(self) -> "LyingServer":
+    def __enter__(self) -> LyingServer:
         threading.Thread(target=self._server.serve_forever, args=(0.01,), daemon=True).start()
         return self
 
@@ -65,7 +65,7 @@ class LyingServer:
 
 
 @contextmanager
-def victim(address: str = "127.0.0.1") -> Iterator[tuple[int, "list[str]"]]:
+def victim(address: str = "127.0.0.1") -> Iterator[tuple[int, list[str]]]:
     """A port that must not be reached: whoever connects is in the list."""
     reached: list[str] = []
     listener = socket.create_server((address, 0))

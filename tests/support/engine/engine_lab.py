@@ -4,7 +4,7 @@ import asyncio
 from collections.abc import Callable, Coroutine, Iterable, Sequence
 from dataclasses import replace
 from functools import cached_property
-from typing import Any, TypeVar
+from typing import Any
 
 from tests.support.build import NOW, attempt, execution, job, spec
 from tests.support.engine.no_metrics import NoMetrics
@@ -33,12 +33,10 @@ from tocsin.engine.result_queue import ResultQueue
 from tocsin.engine.work_gate import WorkGate
 from tocsin.store.port import Claim, Store
 
-T = TypeVar("T")
-
 INCARNATION = "inc-a"
 
 
-def play(story: Callable[[], Coroutine[Any, Any, T]]) -> T:
+def play[T](story: Callable[[], Coroutine[Any, Any, T]]) -> T:
     """Run a coroutine in virtual time; what goes wrong in a callback fails the test."""
     loop = VirtualLoop()
     result = loop.run(story(), list)

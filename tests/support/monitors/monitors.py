@@ -64,45 +64,45 @@ class Watching:
 
     # --- what happens to it
 
-    def hear(self, said: ReportStatus, at: Millis, **fields: Any) -> "Watching":
+    def hear(self, said: ReportStatus, at: Millis, **fields: Any) -> Watching:
         """A report comes."""
         return self.take(apply_report(self.monitor, self.state, report(said, at, **fields)))
 
-    def start(self, at: Millis, run: str = "", **fields: Any) -> "Watching":
+    def start(self, at: Millis, run: str = "", **fields: Any) -> Watching:
         return self.hear(ReportStatus.STARTED, at, run=run, **fields)
 
-    def beat(self, at: Millis, run: str = "", **fields: Any) -> "Watching":
+    def beat(self, at: Millis, run: str = "", **fields: Any) -> Watching:
         return self.hear(ReportStatus.HEARTBEAT, at, run=run, **fields)
 
-    def succeed(self, at: Millis, run: str = "", **fields: Any) -> "Watching":
+    def succeed(self, at: Millis, run: str = "", **fields: Any) -> Watching:
         return self.hear(ReportStatus.SUCCEEDED, at, run=run, **fields)
 
-    def fail(self, at: Millis, run: str = "", **fields: Any) -> "Watching":
+    def fail(self, at: Millis, run: str = "", **fields: Any) -> Watching:
         return self.hear(ReportStatus.FAILED, at, run=run, **fields)
 
-    def look(self, now: Millis, *outages: Outage) -> "Watching":
+    def look(self, now: Millis, *outages: Outage) -> Watching:
         """Time passes, without a report."""
         self.take(check_deadlines(self.monitor, self.state, now, outages))
         assert self.state.check_at is None or self.state.check_at > now
         return self
 
-    def pause(self, now: Millis, until: Millis | None = None) -> "Watching":
+    def pause(self, now: Millis, until: Millis | None = None) -> Watching:
         return self.take(pause(self.monitor, self.state, now, until=until))
 
-    def resume(self, now: Millis) -> "Watching":
+    def resume(self, now: Millis) -> Watching:
         return self.take(resume(self.monitor, self.state, now))
 
-    def cancel(self, now: Millis, run: str | None = None) -> "Watching":
+    def cancel(self, now: Millis, run: str | None = None) -> Watching:
         step = cancel_runs(self.monitor, self.state, now, run)
         return self if step is None else self.take(step)
 
-    def revise(self, now: Millis, **fields: Any) -> "Watching":
+    def revise(self, now: Millis, **fields: Any) -> Watching:
         """Its definition is changed."""
         before = self.monitor.spec
         self.monitor = replace(self.monitor, spec=replace(before, **fields))
         return self.take(apply_edit(self.monitor, before, self.state, now))
 
-    def set_back(self, now: Millis) -> "Watching":
+    def set_back(self, now: Millis) -> Watching:
         """The clock was ahead, and is right again: the history begins anew."""
         step = apply_clock_reset(self.monitor, self.state, now)
         if step is None:
@@ -130,7 +130,7 @@ class Watching:
         """The healths that it went through."""
         return [change.health for change in self.transitions]
 
-    def take(self, step: MonitorUpdate) -> "Watching":
+    def take(self, step: MonitorUpdate) -> Watching:
         """Go on with what follows, which must obey the laws."""
         was = self.transitions[-1] if self.transitions else None
         for change in step.transitions:

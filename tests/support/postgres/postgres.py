@@ -91,7 +91,7 @@ class PostgresServer:
         """Where a database of this server is, perhaps through a proxy on another port."""
         return f"postgresql://postgres@127.0.0.1:{port or self.port}/{database}"
 
-    def start(self) -> "PostgresServer":
+    def start(self) -> PostgresServer:
         """Start and wait until it answers."""
         options = [f"-c{name}={value}" for name, value in self._settings.items()]
         (self._data / "postmaster.pid").unlink(missing_ok=True)
@@ -260,7 +260,7 @@ def _binaries(version: int) -> Path:
             capture_output=True,
             **_as_nobody(),  # type: ignore[call-overload]
         )
-    except (OSError, subprocess.CalledProcessError):
+    except OSError, subprocess.CalledProcessError:
         # It lies where only root may look.
         copy = Path(tempfile.mkdtemp(prefix="tocsin-pg-bin-"))
         copy.chmod(0o755)

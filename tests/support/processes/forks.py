@@ -38,7 +38,7 @@ COLD_WORKERS = {"FORK_HAS_COLD_WORKERS": "1"}
 
 _forkable_paths: set[str] = set()
 _launched: list[subprocess.Popen] = []
-_prototypes: dict[str | None, "ForkServer"] = {}
+_prototypes: dict[str | None, ForkServer] = {}
 
 
 def forkable_path(python_path: str) -> dict[str, str]:
@@ -58,7 +58,7 @@ def allows_fork(env: Mapping[str, str]) -> bool:
     return not read_at_exec
 
 
-def fork_server(env: Mapping[str, str] | None = None) -> "ForkServer":
+def fork_server(env: Mapping[str, str] | None = None) -> ForkServer:
     """Return the server for processes with these variables, and launch it if necessary."""
     path = (env or {}).get("PYTHONPATH")
     return _own_server(path if path in _forkable_paths else None)
@@ -70,12 +70,12 @@ def launch_prototype() -> None:
 
 
 @cache
-def _own_server(python_path: str | None) -> "ForkServer":
+def _own_server(python_path: str | None) -> ForkServer:
     prototype = _prototypes.get(python_path)
     return prototype.copy() if prototype else _launch(python_path)
 
 
-def _launch(python_path: str | None) -> "ForkServer":
+def _launch(python_path: str | None) -> ForkServer:
     env = {k: v for k, v in os.environ.items() if not k.startswith(("TOCSIN_", "OTEL_"))}
     ours, theirs = Pipe()
     with theirs:
@@ -101,7 +101,7 @@ class ForkServer:
         self._lock = lock or threading.Lock()
         self._pipe = pipe
 
-    def copy(self) -> "ForkServer":
+    def copy(self) -> ForkServer:
         """Fork the server. The copy has this process's priority, and counts for its CPU time."""
         ours, theirs = Pipe()
         pid = self._hand_over(theirs, "copy")
@@ -119,7 +119,7 @@ class ForkServer:
         network: Path | None = None,
         stdin: Path = Path(os.devnull),
         errors: Path | None = None,
-    ) -> "Fork":
+    ) -> Fork:
         """Run a command line of ``tocsin`` or of a script, and append its output to ``log``.
 
         ``network`` is the file of a network namespace to enter. ``errors`` takes standard error
@@ -128,7 +128,7 @@ class ForkServer:
         streams = (stdin, log, errors or log)
         return Fork(self, self.ask("start", list(argv), dict(env), cwd, network, streams))
 
-    def start_worker(self, end: socket.socket) -> "Fork":
+    def start_worker(self, end: socket.socket) -> Fork:
         """Start a worker for the node at the other end of a socket."""
         return Fork(self, self._hand_over(end, "worker", dict(os.environ)))
 
@@ -208,7 +208,7 @@ def _serve(owner: Connection) -> Callable[[], None]:
                 try:
                     if program := respond(pipe):
                         return program
-                except (EOFError, ConnectionError):
+                except EOFError, ConnectionError:
                     pipes.remove(pipe)
     for pid, code in codes.items():
         if code is None:

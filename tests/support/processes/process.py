@@ -22,7 +22,7 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import UTC, datetime
 from pathlib import Path
-from typing import Any, TypeVar
+from typing import Any
 
 import httpx
 
@@ -30,8 +30,6 @@ from tests.support.processes import preludes
 from tests.support.processes import receiver as receiver_program
 from tests.support.processes.forks import PLAIN_OUTPUT, Fork, allows_fork, fork_server
 from tests.support.processes.receiver import Arrival, read_log
-
-T = TypeVar("T")
 
 WAIT_TIMEOUT = 90.0
 """Seconds that a condition may take on a machine that is busy with other things."""
@@ -55,7 +53,7 @@ class WaitTimeout(AssertionError):
     """What was waited for did not happen."""
 
 
-def wait_until(
+def wait_until[T](
     condition: Callable[[], T],
     what: str,
     *,
@@ -209,7 +207,7 @@ class Tocsin:
 
     # --- life and death
 
-    def start(self, *, ready: bool = True, timeout: float = WAIT_TIMEOUT) -> "Tocsin":
+    def start(self, *, ready: bool = True, timeout: float = WAIT_TIMEOUT) -> Tocsin:
         """Start the process; returns when it fires (``ready``) or at least has begun."""
         assert self.process is None or self.process.poll() is not None, "it runs already"
         self._forget_client()
@@ -420,7 +418,7 @@ class Tocsin:
 
     # --- its database
 
-    def rows(self) -> "Rows":
+    def rows(self) -> Rows:
         """Its database, to be read."""
         return Rows(self.database)
 

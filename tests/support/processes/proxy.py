@@ -12,9 +12,7 @@ import socket
 import struct
 import threading
 from collections.abc import Coroutine
-from typing import Any, TypeVar
-
-T = TypeVar("T")
+from typing import Any
 
 CHUNK = 65_536
 RETRANSMIT = 0.2
@@ -88,7 +86,7 @@ class Proxy:
 
     # --- forwarding
 
-    def _run(self, work: Coroutine[Any, Any, T]) -> T:
+    def _run[T](self, work: Coroutine[Any, Any, T]) -> T:
         return asyncio.run_coroutine_threadsafe(work, self._loop).result(30)
 
     async def _listen(self) -> int:
@@ -100,7 +98,7 @@ class Proxy:
         try:
             await self._open.wait()
             far_reader, far_writer = await asyncio.open_connection(self._host, self.target)
-        except (OSError, asyncio.CancelledError):
+        except OSError, asyncio.CancelledError:
             writer.close()
             return
         link = _Link(writer, far_writer)

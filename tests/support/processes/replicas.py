@@ -85,7 +85,7 @@ class Replicas:
         node.env.setdefault("TOCSIN_CLUSTER", listed)
         return node
 
-    def start(self, nodes: Sequence[Member] | None = None) -> "Replicas":
+    def start(self, nodes: Sequence[Member] | None = None) -> Replicas:
         """Start those that do not run, and wait until they are ready."""
         starting = [one for one in nodes or self.nodes if not one.alive]
         for node in starting:
@@ -127,7 +127,7 @@ class Replicas:
 
         wait_until(lambda: all(map(is_healthy, self.living)), "the cluster is healthy", poll=0.2)
 
-    def __enter__(self) -> "Replicas":
+    def __enter__(self) -> Replicas:
         return self
 
     def __exit__(self, *_: object) -> None:
@@ -139,7 +139,7 @@ STEADY = {"TOCSIN_LEADER_TIMEOUT": "5s", "TOCSIN_LEASE_TTL": "15s"}
 """For tests that want no election because the machine is busy."""
 
 
-def command(node: Tocsin, *words: str) -> "subprocess.CompletedProcess[str]":
+def command(node: Tocsin, *words: str) -> subprocess.CompletedProcess[str]:
     """Run the command line against a node; ``stdout`` has both streams."""
     env = {"TOCSIN_SERVER": f"http://127.0.0.1:{node.port}", "TOCSIN_KEY": KEY}
     return run_tocsin(*words, env=clean_environment(env))

@@ -39,7 +39,6 @@ def warm_up_fully() -> None:
     """Also prepare the other commands, and fill the caches of statements, routes and validators."""
     warm_up_for_nodes()
     cli = import_module("tocsin.cli.main")
-    cli.block_httpx_command_line()
     for name in PRELOADED:
         import_module(name)
     for command in cli._build_root_command().commands.values():

@@ -49,7 +49,7 @@ class RedisServer:
         trust = f"?ssl_ca_certs={self._authority}" if self._authority else ""
         return f"{scheme}://{before}127.0.0.1:{self.port}/0{trust}"
 
-    def start(self) -> "RedisServer":
+    def start(self) -> RedisServer:
         """Start and wait until it answers."""
         with (self._home / "log").open("ab") as log:
             self._process = subprocess.Popen(self._command, stdout=log, stderr=log)

@@ -28,7 +28,7 @@ class MemoryConsensus:
         """All changes of some keys from a revision on."""
         return [one for some in self.history[start:] for one in some if one.key.startswith(prefix)]
 
-    def snapshot(self) -> "MemoryConsensus":
+    def snapshot(self) -> MemoryConsensus:
         """Return an independent copy."""
         copy = MemoryConsensus()
         copy.history, copy._keys = list(self.history), dict(self._keys)

@@ -3,7 +3,7 @@
 from collections.abc import Callable, Coroutine, Iterator
 from contextlib import contextmanager
 from functools import wraps
-from typing import Any, TypeVar
+from typing import Any
 
 from sqlalchemy import Connection
 
@@ -16,8 +16,6 @@ from tocsin.store.sql.operations.tables import unfinished_operations
 from tocsin.store.sql.pools.tables import pool_entries
 from tocsin.store.sql.store import SqlStore
 
-T = TypeVar("T")
-
 
 class _Begun:
     """``Database`` where the transaction is begun already, and ended by somebody else."""
@@ -25,10 +23,10 @@ class _Begun:
     def __init__(self, conn: Connection) -> None:
         self._conn = conn
 
-    async def read(self, work: Callable[[Connection], T]) -> T:
+    async def read[T](self, work: Callable[[Connection], T]) -> T:
         return work(self._conn)
 
-    async def write(self, work: Callable[[Connection], T], kind: str = "user") -> T:
+    async def write[T](self, work: Callable[[Connection], T], kind: str = "user") -> T:
         return work(self._conn)
 
 
@@ -50,7 +48,7 @@ class Within:
         return done
 
 
-def at_once(asked: Coroutine[Any, Any, T]) -> T:
+def at_once[T](asked: Coroutine[Any, Any, T]) -> T:
     """What a coroutine returns that waits for nothing."""
     try:
         asked.send(None)

@@ -16,13 +16,11 @@ from dataclasses import dataclass, field
 from functools import partial
 from itertools import count
 from types import ModuleType
-from typing import Any, TypeVar
+from typing import Any
 
 import pytest
 
 from tests.support.processes.process import WAIT_TIMEOUT
-
-T = TypeVar("T")
 
 
 @dataclass(order=True, unsafe_hash=True)
@@ -79,7 +77,7 @@ class ManualClock:
             await self._run_next_timer()
         self._now = end
 
-    async def run(self, work: Awaitable[T]) -> T:
+    async def run[T](self, work: Awaitable[T]) -> T:
         """Advance from timer to timer until ``work`` is done; for work that waits only for time."""
         task = asyncio.ensure_future(work)
         async with real_timeout():
@@ -136,7 +134,7 @@ async def real_timeout() -> AsyncIterator[None]:
             timer.cancel()
 
 
-async def until(condition: Callable[[], T]) -> T:
+async def until[T](condition: Callable[[], T]) -> T:
     """Wait in real time until a condition is truthy, and return its value."""
     async with real_timeout():
         while not (value := condition()):

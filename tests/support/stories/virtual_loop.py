@@ -15,12 +15,10 @@ import gc
 import heapq
 import random
 from collections.abc import Awaitable, Callable, Coroutine
-from typing import Any, TypeVar
+from typing import Any
 from unittest.mock import patch
 
-T = TypeVar("T")
-
-PROCESS: contextvars.ContextVar["Process | None"] = contextvars.ContextVar("process", default=None)
+PROCESS: contextvars.ContextVar[Process | None] = contextvars.ContextVar("process", default=None)
 """The simulated process that the running callback belongs to; ``None`` is the world outside."""
 
 SPIN = 200_000
@@ -38,7 +36,7 @@ class Spinning(RuntimeError):
 class Process:
     """Callbacks that live, pause and die together."""
 
-    def __init__(self, loop: "VirtualLoop", name: str) -> None:
+    def __init__(self, loop: VirtualLoop, name: str) -> None:
         self.loop = loop
         self.name = name
         self.alive = True
@@ -54,11 +52,11 @@ class Process:
         self._tasks: list[asyncio.Task[Any]] = []
         self._outside: list[asyncio.Future[Any]] = []
 
-    def spawn(self, coroutine: Coroutine[Any, Any, T]) -> asyncio.Task[T]:
+    def spawn[T](self, coroutine: Coroutine[Any, Any, T]) -> asyncio.Task[T]:
         """Start a task that belongs to the process."""
         return self.loop.create_task(coroutine, context=self.context)
 
-    async def ask(self, work: Callable[[], Awaitable[T]]) -> T:
+    async def ask[T](self, work: Callable[[], Awaitable[T]]) -> T:
         """From outside: have the process do something, and wait for the answer.
 
         Raises ``ConnectionResetError`` where the process dies before it answers.
@@ -162,7 +160,7 @@ class VirtualLoop(asyncio.BaseEventLoop):
     def _write_to_self(self) -> None:
         """There are no threads."""
 
-    def run_in_executor(self, executor: object, func: Callable[..., T], *args: Any) -> Any:
+    def run_in_executor[T](self, executor: object, func: Callable[..., T], *args: Any) -> Any:
         """Run it at once: virtual time would race ahead of a real thread."""
         future: asyncio.Future[T] = self.create_future()
         try:
@@ -239,7 +237,7 @@ class VirtualLoop(asyncio.BaseEventLoop):
         """Run these callbacks as soon as the others that are ready."""
         self._ready.extend(handles)  # type: ignore[attr-defined]
 
-    def run(self, main: Coroutine[Any, Any, T], processes: Callable[[], list[Process]]) -> T:
+    def run[T](self, main: Coroutine[Any, Any, T], processes: Callable[[], list[Process]]) -> T:
         """Run ``main`` to its end, then end whatever is left, and close.
 
         The garbage collector rests meanwhile: it would close forgotten coroutines, and so run

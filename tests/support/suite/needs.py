@@ -14,7 +14,6 @@ from collections.abc import Collection, Iterable
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 from functools import cache
-from importlib.util import find_spec
 from pathlib import Path
 
 from tools import ui
@@ -31,7 +30,7 @@ _conda_lock = threading.Lock()
 
 def extend_path() -> None:
     """Put what is installed in ``.tools`` on the ``PATH``, behind the system's programs."""
-    added = ["/usr/sbin", "/sbin", TOOLS / "bin", ui.NODE / "bin"]
+    added = ["/usr/sbin", "/sbin", TOOLS / "bin"]
     added += [TOOLS / name / "bin" for name, one in NEEDS.items() if isinstance(one, Program)]
     folders = [*os.get_exec_path(), *(str(one) for one in added if Path(one).is_dir())]
     os.environ["PATH"] = os.pathsep.join(dict.fromkeys(folders))
@@ -220,24 +219,21 @@ class Promtool(Program):
 
 
 class Rotel(Program):
-    """The OTLP collector. It is a development package, but links to Python's shared library."""
+    """The OTLP collector. It links to Python's shared library, and has no build after 3.13."""
 
     def is_present(self) -> bool:
-        probe = [self.path(), "--help"]
-        return subprocess.run(probe, capture_output=True, check=False).returncode == 0
+        return self.path().exists()
+
+    def install(self) -> None:
+        super().install()
+        python = TOOLS / self.name / "bin/python"
+        _succeeds("uv", "pip", "install", "--python", python, "rotel>=0.0.1a15")
 
     def path(self) -> Path:
-        return Path(find_spec("rotel").origin).with_name("rotel-agent")
+        return self.libraries() / "python3.13/site-packages/rotel/rotel-agent"
 
-
-class RotelWheel(Feature):
-    """A Python version for which the collector is published."""
-
-    def is_present(self) -> bool:
-        return sys.version_info < (3, 14)
-
-    def remedy(self) -> str:
-        return "make clean test-slow PYTHON=python3.13"
+    def libraries(self) -> Path:
+        return TOOLS / self.name / "lib"
 
 
 class Cron(Program):
@@ -371,7 +367,7 @@ class DebianTree(SystemdHost):
     """The files of a Debian 12 with no more than the base of the container image has."""
 
     tree = TOOLS / "debian-tree/bookworm"
-    packages = "ca-certificates,netbase,tzdata,python3,python3-venv"
+    packages = "ca-certificates,netbase,tzdata"
 
 
 class DockerTree(SystemdHost):
@@ -391,8 +387,7 @@ class ServicesTree(SystemdHost):
 POSTGRES = Postgres("postgres", apt="postgresql", conda="postgresql=18", brew="postgresql@18")
 CHROMIUM = Chromium("chromium", apt="chromium", brew="--cask google-chrome")
 GO_CRON = GoCron("go-cron", "go", apt="golang-go golang-github-robfig-cron-dev")
-ROTEL_WHEEL = RotelWheel("rotel")
-ROTEL = Rotel("rotel", apt=f"libpython3.{sys.version_info.minor}")
+ROTEL = Rotel("rotel", conda="python=3.13")
 
 NEEDS: dict[str, Need] = {
     one.name: one
@@ -407,14 +402,15 @@ NEEDS: dict[str, Need] = {
         POSTGRES,
         CHROMIUM,
         GO_CRON,
-        ROTEL if ROTEL_WHEEL.is_present() else ROTEL_WHEEL,
+        ROTEL,
         History("git", apt="git", brew="git"),
         Promtool("promtool", apt="prometheus", conda="prometheus", brew="prometheus"),
         Pinned("kubectl", "kubectl", conda="kubernetes-client=1.34"),
         Pinned("kubernetes", "kube-apiserver", conda="kubernetes-server=1.34"),
         Pinned("python39", "python3.9", conda="python=3.9"),
         Pinned("python310", "python3.10", conda="python=3.10"),
-        Pinned("python311", "python3.11", conda="python=3.11"),
+        Pinned("python314", "python3.14", conda="python=3.14"),
+        Pinned("node26", "node", conda="nodejs=26"),
         Pinned("python315", "python3.15", conda="python=3.15"),
         Pinned("rabbitmq", "rabbitmq-server", conda="rabbitmq-server=4"),
         Cron("cron", apt="cron libfaketime"),

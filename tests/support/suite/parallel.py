@@ -86,7 +86,7 @@ class ParallelRun:
         worker, config = self._workers[pipe], self._session.config
         try:
             data = pipe.recv()
-        except (EOFError, ConnectionError):
+        except EOFError, ConnectionError:
             self._finish(pipe)
             return
         if data is None:

@@ -81,7 +81,7 @@ def collecting():
             "--otlp-exporter-protocol=http",
             "--otlp-exporter-compression=gzip",
         ]
-        environment = {"PATH": os.environ["PATH"]}
+        environment = {"PATH": os.environ["PATH"], "LD_LIBRARY_PATH": str(ROTEL.libraries())}
         with subprocess.Popen(command, env=environment, stdout=subprocess.DEVNULL) as process:
             try:
                 wait_until(lambda: all(map(_accepts, collector.ports.values())), "rotel listens")

@@ -47,7 +47,7 @@ class Night:
             for _ in range(2)
         ]
 
-    async def begin(self) -> "Night":
+    async def begin(self) -> Night:
         settings = {"token": TOKEN, "channel": "#ops", "api_url": self.slack.url}
         channel = Document(
             kind=DocumentKind.CHANNEL,

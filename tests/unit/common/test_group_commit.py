@@ -39,11 +39,11 @@ def one(name: str) -> JobBatch:
     return JobBatch(jobs=[new_job(job(name, id=job().id))])
 
 
-async def settled(*tasks: "asyncio.Task[object]") -> list[object]:
+async def settled(*tasks: asyncio.Task[object]) -> list[object]:
     return await asyncio.gather(*tasks, return_exceptions=True)
 
 
-async def begun(commit: GroupCommit, *sets: JobBatch) -> list["asyncio.Task[object]"]:
+async def begun(commit: GroupCommit, *sets: JobBatch) -> list[asyncio.Task[object]]:
     """Callers that have come as far as they can."""
     tasks: list[asyncio.Task[object]] = [asyncio.create_task(commit.submit(new)) for new in sets]
     for _ in range(5):

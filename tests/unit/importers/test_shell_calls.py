@@ -219,7 +219,7 @@ def test_random_words_expand_as_in_a_real_shell(tmp_path):
                 for one in WordExpander(variables).expand_and_split(word)
             ]
             require_resolved("".join(words), "it")
-        except (Untranslatable, ValueError):
+        except Untranslatable, ValueError:
             continue
         real = subprocess.run(
             ["/bin/sh", "-c", script], env=variables, cwd=tmp_path, capture_output=True, check=True

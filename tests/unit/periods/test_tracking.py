@@ -252,6 +252,6 @@ def test_the_undone_periods_of_a_range_are_its_entries_and_failures(schedule, fi
 )
 def test_an_entry_is_unattended_unless_it_is_done_or_a_repair_will_run_it(repair, count):
     times = [T + hour * HOUR for hour in range(4)]
-    runs = map(ran, ["failed", "failed", "failed", "succeeded"], times)
+    runs = map(ran, ["failed", "failed", "failed", "succeeded"], times, strict=False)
     facts = Facts(job(HOURLY, *runs, entries=keys(*times), repair=repair))
     assert count_unattended_entries(facts, facts.job) == count

@@ -45,7 +45,7 @@ async def ready(store: SqliteStore, count: int = 1) -> None:
     await store.register(node())
 
 
-async def claiming_at_a_gate(store: SqliteStore) -> tuple["asyncio.Task[ClaimResult]", Gate]:
+async def claiming_at_a_gate(store: SqliteStore) -> tuple[asyncio.Task[ClaimResult], Gate]:
     """A claim that holds the store's writer until its gate is opened."""
     await ready(store)
     gate = Gate()

@@ -61,7 +61,7 @@ it("round-trips a rule", () => {
     pause_after: 5,
     position: 7,
   });
-  const { version: _v, created_at: _c, updated_at: _u, ...definition } = full;
+  const { version: _v, created_at: _c, updated_at: _u, error: _e, ...definition } = full;
   expect(ruleFrom(ruleFormOf(full))).toEqual(definition);
   // An empty list notifies nobody, while null selects the default channels.
   expect(ruleFrom(ruleFormOf(rule("a", { channels: [] }))).channels).toEqual([]);

@@ -16,7 +16,7 @@ export function markMatches(spans: readonly Span[], query: string) {
   const pieces: Piece[] = [];
   let [position, match] = [0, 0];
   for (const { text, style } of spans) {
-    for (let rest = text; rest; ) {
+    for (let rest = text; rest;) {
       const start = starts[match] ?? Number.POSITIVE_INFINITY;
       const inside = position >= start;
       const part = rest.slice(0, (inside ? start + query.length : start) - position);

@@ -18,13 +18,7 @@ import { LOCAL_ZONE } from "./time";
 export { errorsAt, type FieldError } from "./fields";
 
 export type ScheduleKind =
-  | "simple"
-  | "cron"
-  | "oncalendar"
-  | "every"
-  | "at"
-  | "after"
-  | "on_demand";
+  "simple" | "cron" | "oncalendar" | "every" | "at" | "after" | "on_demand";
 
 /** The job editor's state. Values stay raw text, so that incomplete input is not lost. */
 export interface JobForm extends ContactForm {

@@ -2,8 +2,7 @@ import { api, RETRY_429, unwrap } from "../api/client";
 import type { BulkMarkIn, BulkRepairIn, WorkBatchOut } from "../api/schema";
 
 export type BulkRequest =
-  | { action: "mark"; body: BulkMarkIn }
-  | { action: "repair"; body: BulkRepairIn };
+  { action: "mark"; body: BulkMarkIn } | { action: "repair"; body: BulkRepairIn };
 
 /** The sum of the batches of one action. */
 export type BulkResult = Pick<WorkBatchOut, "items" | "left_out" | "starts" | "as_of">;

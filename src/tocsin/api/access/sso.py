@@ -49,7 +49,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     """Add the routes that begin and complete a sign-in."""
     app.state.browser_sso = context.sso is not None and bool(context.sso.provider.client_id)
 
-    def require_sso(request: Request) -> "SingleSignOn":
+    def require_sso(request: Request) -> SingleSignOn:
         check_same_origin(request)
         if context.sso is None or not app.state.browser_sso:
             raise Conflict("single sign-on needs TOCSIN_OIDC_ISSUER and TOCSIN_OIDC_CLIENT_ID")

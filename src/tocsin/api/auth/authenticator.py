@@ -3,7 +3,7 @@
 import asyncio
 import hmac
 from collections.abc import Callable
-from typing import TYPE_CHECKING, NamedTuple, Protocol, TypeVar
+from typing import TYPE_CHECKING, NamedTuple, Protocol
 from urllib.parse import parse_qsl, urlsplit
 
 import structlog
@@ -36,7 +36,6 @@ if TYPE_CHECKING:
 
 log = structlog.stdlib.get_logger("tocsin.api")
 
-S = TypeVar("S", bound=ScopedService)
 
 CSRF_HEADER = "tocsin-csrf"
 
@@ -139,7 +138,7 @@ def get_caller_scope(request: Request) -> CallerScope:
     return get_caller(request).scope
 
 
-def scoped_to_caller(service: S) -> Callable[[Request], S]:
+def scoped_to_caller[S: ScopedService](service: S) -> Callable[[Request], S]:
     """Return a function that limits a service to the namespace and permissions of a request."""
     return lambda request: service.with_scope(get_caller_scope(request))
 
@@ -179,7 +178,7 @@ class KeyAuthenticator:
         self,
         sign_in: SignInService,
         failures: AuthFailureLimiter | None = None,
-        sso: "SingleSignOn | None" = None,
+        sso: SingleSignOn | None = None,
     ) -> None:
         self._sso = sso
         self._sign_in = sign_in
@@ -218,7 +217,7 @@ class KeyAuthenticator:
                 owner, session, csrf = await self._authenticate(request, headers)
         except RequestRejected:
             return None
-        except (StoreError, TimeoutError):
+        except StoreError, TimeoutError:
             key = self._sign_in.find_recent_key(_api_key_from(headers) or "")
             return None if key is None else _build_caller(request, headers, key)
         if isinstance(owner, User) and owner.must_enrol:

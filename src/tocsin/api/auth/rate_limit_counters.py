@@ -5,7 +5,7 @@ import math
 import time
 from collections.abc import Awaitable, Callable
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, TypeVar
+from typing import TYPE_CHECKING
 
 import structlog
 from limits import RateLimitItem, RateLimitItemPerMinute, parse
@@ -20,7 +20,6 @@ if TYPE_CHECKING:
 
 log = structlog.stdlib.get_logger("tocsin.api")
 
-T = TypeVar("T")
 
 OFF = "off"
 
@@ -132,7 +131,7 @@ class RateCounters:
 
         return await self._query_redis(seconds_to_wait) or 0
 
-    async def _query_redis(
+    async def _query_redis[T](
         self, operation: Callable[[SlidingWindowCounterRateLimiter], Awaitable[T]]
     ) -> T | None:
         """Run a Redis operation; return ``None`` if Redis is unavailable."""

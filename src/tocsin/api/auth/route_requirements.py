@@ -2,13 +2,11 @@
 
 from collections.abc import Callable
 from dataclasses import dataclass
-from typing import Any, TypeVar
+from typing import Any
 
 from tocsin.domain.access.permissions import Action
 
 _PERMISSION_ATTRIBUTE = "tocsin_need"
-
-F = TypeVar("F", bound=Callable[..., Any])
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -30,7 +28,7 @@ class RoutePermission:
     before_enrolment: bool = False
     """Whether an account that still lacks a required second factor may call the route."""
 
-    def __call__(self, endpoint: F) -> F:
+    def __call__[F: Callable[..., Any]](self, endpoint: F) -> F:
         """Declare that an endpoint requires this permission."""
         setattr(endpoint, _PERMISSION_ATTRIBUTE, self)
         return endpoint

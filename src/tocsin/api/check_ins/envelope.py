@@ -42,7 +42,7 @@ def decompress(body: bytes, encoding: bytes) -> bytes:
             unpacked = brotli.Decompressor().process(body, output_buffer_limit=MAX_UNPACKED + 1)
         else:
             raise InvalidInput.of("Content-Encoding", "must be gzip, deflate or br")
-    except (zlib.error, brotli.error):
+    except zlib.error, brotli.error:
         raise InvalidInput.of("body", "is not compressed as Content-Encoding says") from None
     if len(unpacked) > MAX_UNPACKED:
         raise too_large(f"{MAX_UNPACKED:,} bytes when it is decompressed")

@@ -4,7 +4,7 @@ import json
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
 from enum import Enum, auto
-from typing import Annotated, Any, TypeAlias, TypeVar
+from typing import Annotated, Any, TypeAlias
 
 from fastapi import Query
 from starlette.requests import Request
@@ -22,8 +22,6 @@ from tocsin.domain.targets.http import HttpTarget
 from tocsin.services.common.if_match import VersionCondition
 from tocsin.services.monitors.names import derive_name
 from tocsin.store.port import ExecutionQuery, JobQuery, JobSort, JobView
-
-T = TypeVar("T")
 
 MAX_JOBS = 10_000
 """Maximum jobs in a list; the emulated APIs have no pagination."""
@@ -81,7 +79,7 @@ class DialectJobs:
     def _has_dialect_tag(self, job: Job) -> bool:
         return self._dialect in job.spec.tags
 
-    async def render_all(self, render: Callable[[JobView], T]) -> list[T]:
+    async def render_all[T](self, render: Callable[[JobView], T]) -> list[T]:
         """Return up to ``MAX_JOBS`` jobs, oldest first, each rendered by the function ``render``.
 
         Jobs are processed a page at a time, so that the event loop is not blocked for long.

@@ -31,7 +31,7 @@ class RequestFields:
         self._unread: set[str] = set()
 
     @classmethod
-    async def from_request(cls, request: Request, limit: int) -> "RequestFields":
+    async def from_request(cls, request: Request, limit: int) -> RequestFields:
         """Parse the body as JSON regardless of content type; an empty body is ``{}``.
 
         The response warns of the fields that the route does not read.

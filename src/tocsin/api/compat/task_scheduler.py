@@ -158,7 +158,7 @@ def read_time(text: str, zone: str, *, after: Millis) -> Millis | None:
         # The local date may differ from that in UTC.
         candidates = (_to_epoch_millis(today + timedelta(days), zone) for days in range(-1, 3))
         return next(at for at in candidates if at > after)
-    except (ValueError, OverflowError):
+    except ValueError, OverflowError:
         return None
 
 

@@ -276,7 +276,7 @@ class EventLog:
 
     async def read(
         self, last_event_id: str | None, subscription: EventSubscription
-    ) -> AsyncGenerator[bytes, None]:
+    ) -> AsyncGenerator[bytes]:
         """Yield the server-sent events that follow ``last_event_id``, or only new ones without it.
 
         A ``reset`` event tells the client that it missed events: the id is unknown, events from

@@ -49,7 +49,7 @@ class BodyReceiver:
                 return await self._read(chunks, reader, scope)
             async for _ in chunks:  # A sender may not read a response that comes before the end.
                 pass
-        except (TimeoutError, ClientDisconnect):
+        except TimeoutError, ClientDisconnect:
             detail, close = "the body did not arrive in time", {"Connection": "close"}
             raise RequestRejected(408, "too_slow", detail, headers=close) from None
         return await self._parse(bytearray(), reader, scope)

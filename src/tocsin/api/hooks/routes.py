@@ -17,7 +17,7 @@ from tocsin.api.http.error_responses import RequestRejected
 from tocsin.api.http.openapi import response_docs
 from tocsin.api.http.parameters import JobRef
 from tocsin.api.http.responses import json_response
-from tocsin.api.http.routing import LazyRoute
+from tocsin.api.http.routing import Route
 from tocsin.api.http.schemas import Instant
 from tocsin.domain.access.permissions import Action
 from tocsin.domain.errors import InvalidInput, QueueFull, RateLimitExceeded, StoreUnavailable
@@ -64,7 +64,7 @@ class HookCallOut(TypedDict):
 _IGNORED: HookCallOut = {"result": "ignored", "execution_id": None, "reason": None}
 
 
-class _HookRoute(LazyRoute):
+class _HookRoute(Route):
     """Accepts any query parameter, since the job declares which of them count."""
 
     lenient = True

@@ -8,7 +8,7 @@ import asyncio
 import re
 from collections.abc import Collection, Mapping
 from contextlib import suppress
-from typing import Any, TypeVar
+from typing import Any
 
 from starlette.requests import ClientDisconnect, Request
 
@@ -59,15 +59,13 @@ _PARAMETERS = "tocsin.query_parameters"
 _LOOSE_FIELD = re.compile(r"""(?:^|[{,&])\s*+["']?([\w-]++)["']?\s*+[:=]\s*+["']?([\w-]*)""")
 """A name and the beginning of its value in a form, or in JSON that a shell or a typo has broken."""
 
-T = TypeVar("T")
-
 
 def declare_query_parameters(request: Request, names: Collection[str]) -> None:
     """Record the query parameters of the request's route, which its body must not contain."""
     request.scope[_PARAMETERS] = names
 
 
-async def read_lenient(request: Request, schema: type[T]) -> T:
+async def read_lenient[T](request: Request, schema: type[T]) -> T:
     """Return the fields of the body that are valid in ``schema``, and refuse or warn of the others.
 
     The schema must have only optional fields. The content type is not checked.
@@ -148,7 +146,7 @@ async def warn_of_unread_body(request: Request) -> None:
     try:
         async with asyncio.timeout(UNREAD_BODY_TIMEOUT):
             fields, _ = await _read_object(request)
-    except (TimeoutError, ClientDisconnect):
+    except TimeoutError, ClientDisconnect:
         warn(request, "the body was ignored")
     else:
         ignore_fields(request, fields)

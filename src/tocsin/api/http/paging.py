@@ -105,7 +105,7 @@ def decode_cursor(text: str | None, order: str) -> Cursor | None:
         if base64.urlsafe_b64encode(raw).decode().rstrip("=") != text:
             raise _bad_cursor_error()
         value = orjson.loads(raw)
-    except (binascii.Error, ValueError):
+    except binascii.Error, ValueError:
         raise _bad_cursor_error() from None
     if not isinstance(value, list) or not value or value[0] != order:
         raise _bad_cursor_error()

@@ -3,17 +3,14 @@
 import inspect
 from collections.abc import Callable, Coroutine
 from difflib import get_close_matches
-from functools import cache, partial
 from types import CodeType
-from typing import Any, TypeVar
+from typing import Any
 from urllib.parse import parse_qsl
 
 from fastapi import Response
 from fastapi.routing import APIRoute
 from pydantic import BaseModel
 from starlette.requests import Request
-from starlette.routing import Match, compile_path
-from starlette.types import Scope
 
 from tocsin.api.auth.authenticator import Authenticator, set_caller
 from tocsin.api.auth.route_requirements import RoutePermission, get_route_permission
@@ -28,9 +25,7 @@ from tocsin.domain.access.permissions import Action
 from tocsin.domain.errors import FieldProblem, InvalidInput, StoreError, TocsinError
 
 _WARNING_ATTRIBUTE = "tocsin_undeclared_parameters"
-_compile_path = cache(compile_path)
 
-F = TypeVar("F", bound=Callable[..., Any])
 Handler = Callable[[Request], Coroutine[Any, Any, Response]]
 
 
@@ -90,39 +85,13 @@ class Route(APIRoute):
         return authorize_and_handle
 
 
-class LazyRoute(Route):
-    """A route that FastAPI analyzes at its first use, since most nodes serve few of the routes.
-
-    Until then it has only the attributes that it takes to find a route.
-    """
-
-    def __init__(self, path: str, endpoint: Callable[..., Any], **options: Any) -> None:
-        get_route_permission(endpoint)  # A route without one must stop the start.
-        self.path, self.endpoint = path, endpoint
-        self.path_regex, self.path_format, _ = _compile_path(path)
-        self.methods = {method.upper() for method in options["methods"] or ["GET"]}
-        self.plain = _takes_only_request(endpoint)
-        self._build = partial(super().__init__, path, endpoint, **options)
-
-    def __getattr__(self, name: str) -> Any:
-        if build := self.__dict__.pop("_build", None):
-            build()
-        return object.__getattribute__(self, name)
-
-    def matches(self, scope: Scope) -> tuple[Match, Scope]:
-        """Match a request, without building the route if the path differs."""
-        if scope.get("root_path") or self.path_regex.match(scope["path"]):
-            return super().matches(scope)
-        return Match.NONE, {}
-
-
 class LenientRoute(Route):
     """A route that accepts unknown query parameters, as the emulated schedulers do."""
 
     lenient = True
 
 
-def warn_of_unknown_parameters(*undeclared: str) -> Callable[[F], F]:
+def warn_of_unknown_parameters[F: Callable[..., Any]](*undeclared: str) -> Callable[[F], F]:
     """Mark a route as accepting unknown query parameters, with a ``Tocsin-Warning`` header.
 
     ``undeclared`` names the parameters that the endpoint reads from the request itself.

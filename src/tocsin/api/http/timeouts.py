@@ -48,7 +48,7 @@ class SharedTimeout:
         self._loop = self._timer = None
 
 
-def _require_current_task(loop: asyncio.AbstractEventLoop | None) -> "asyncio.Task[Any]":
+def _require_current_task(loop: asyncio.AbstractEventLoop | None) -> asyncio.Task[Any]:
     task = asyncio.current_task(loop)
     if task is None:
         raise RuntimeError("a deadline needs a task")

@@ -130,7 +130,7 @@ class JobStreamResponse(Response):
             if self._fatal_error is None:
                 await reading
             await self._send_summary(send)
-        except (_ClientDisconnected, TimeoutError):
+        except _ClientDisconnected, TimeoutError:
             return
         finally:
             reading.cancel()

@@ -108,7 +108,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         """Return the fields sent to a route that takes none, and accepts any body."""
         try:
             data = await read_body(request)
-        except (InvalidInput, RequestRejected, CapacityExceeded, WorkerFailed):
+        except InvalidInput, RequestRejected, CapacityExceeded, WorkerFailed:
             return {}
         return data if isinstance(data, dict) else {}
 

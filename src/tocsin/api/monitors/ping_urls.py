@@ -8,7 +8,7 @@ import re
 from collections.abc import Awaitable, Callable
 from contextlib import suppress
 from functools import partial
-from typing import TypeAlias, TypeVar
+from typing import TypeAlias
 
 import structlog
 from msgspec.structs import replace
@@ -59,7 +59,6 @@ _MAX_SCAN_BYTES = 1_000_000_000
 _TAIL_BYTES = 20_000
 """Bytes kept from the end of a long body, where a program reports its error or result."""
 
-_T = TypeVar("_T")
 
 PingHandler: TypeAlias = Callable[[Ping], Awaitable[PingResult]]
 SpecLookup: TypeAlias = Callable[[Ping], Awaitable[MonitorSpec | None]]
@@ -203,7 +202,7 @@ class PingMiddleware:
         find = self._find_spec
         return KeywordScanner(None if find is None else await self._call_with_retry(find, ping))
 
-    async def _call_with_retry(self, call: Callable[[Ping], Awaitable[_T]], ping: Ping) -> _T:
+    async def _call_with_retry[T](self, call: Callable[[Ping], Awaitable[T]], ping: Ping) -> T:
         """Retry while the store is unavailable; raises ``TimeoutError`` after ``STORE_TIMEOUT``."""
         with self._timeouts:
             return await retry_while_unavailable(partial(call, ping))

@@ -98,7 +98,7 @@ def redacted_monitor_json(record: MonitorWithState, now: Millis) -> dict[str, An
 
     It keeps the failure and success keywords, for which ``tocsin exec`` searches long output.
     """
-    blank = {
+    blank: dict[str, Any] = {
         **monitor_spec_to_json(MonitorSpec()),
         "slug": "",
         "entry": None,

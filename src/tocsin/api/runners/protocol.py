@@ -6,7 +6,7 @@ They ignore unknown fields, so that runners and nodes can be upgraded in any ord
 import asyncio
 from collections.abc import Coroutine
 from functools import partial
-from typing import Annotated, Any, Literal, Required, TypeVar
+from typing import Annotated, Any, Literal, Required
 
 import structlog
 from fastapi import FastAPI, Request, Response
@@ -41,7 +41,6 @@ MAX_POLL_BODY = 1_048_576
 HEARTBEAT_INTERVAL = 2 * SECOND
 """How often a runner sends a heartbeat, which is also the longest delay of a cancellation."""
 
-T = TypeVar("T")
 
 _Line = Annotated[str, Field(max_length=255, pattern=r"^[^\x00-\x1f\x7f]*$")]
 _Milliseconds = Annotated[float, Field(ge=0, le=100_000 * DAY)]
@@ -231,12 +230,14 @@ def _errors_json(report: ScheduleReport) -> list[dict[str, str]]:
     ]
 
 
-async def _read_body(request: Request, runner: Runner, schema: type[T], limit: int = MAX_BODY) -> T:
+async def _read_body[T](
+    request: Request, runner: Runner, schema: type[T], limit: int = MAX_BODY
+) -> T:
     data = await read_json(request, limit, urgent_for=runner_scope(runner, None))
     return validate_input(schema, data)
 
 
-async def _cancel_on_disconnect(request: Request, work: Coroutine[Any, Any, T]) -> T:
+async def _cancel_on_disconnect[T](request: Request, work: Coroutine[Any, Any, T]) -> T:
     """Await ``work``, cancelling it if the runner disconnects, so that no run is assigned to it."""
     task = asyncio.create_task(work)
     disconnected = asyncio.ensure_future(request.receive())  # No other message follows the body.

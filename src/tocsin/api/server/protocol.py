@@ -74,7 +74,7 @@ class BoundedHttpProtocol(HttpToolsProtocol):
         server_state: ServerState,
         app_state: dict[str, Any],
         *,
-        on_lost: "Callable[[BoundedHttpProtocol], None]",
+        on_lost: Callable[[BoundedHttpProtocol], None],
         fast_path: FastPath | None,
     ) -> None:
         super().__init__(config, server_state, app_state, asyncio.get_running_loop())
@@ -145,14 +145,14 @@ class BoundedHttpProtocol(HttpToolsProtocol):
         self._body = None
         HttpToolsProtocol.on_message_complete(self)
 
-    def data_received(self, data: bytes) -> None:
+    def data_received(self, data: bytes | memoryview) -> None:
         """Parse or buffer incoming bytes."""
         if self._discards_input:
             return
         if self._unparsed:
             self._unparsed += data
         else:
-            self._parse_input(data)
+            self._parse_input(bytes(data))
 
     def _parse_input(self, data: bytes) -> None:
         """Parse incoming bytes, but buffer the rest once a pipelined request is queued."""

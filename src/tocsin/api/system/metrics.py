@@ -37,7 +37,7 @@ def metrics_endpoint(context: ApiContext) -> Handler:
                 nodes = await context.services.cluster.count_live_nodes()
                 alerts = await context.services.alert_stats.count_for_metrics()
                 undone = await context.services.periods.count_for_metrics()
-        except (StoreError, TimeoutError):
+        except StoreError, TimeoutError:
             metrics.set_store_down()
         else:
             metrics.set_store_gauges(present, usage, stats.limits, nodes=nodes)

@@ -61,7 +61,7 @@ class ThreadState(msgspec.Struct, frozen=True, kw_only=True):
     """Whether a reply was broadcast to the channel since the incident opened."""
 
     @classmethod
-    def from_json(cls, reference: str | None) -> "ThreadState | None":
+    def from_json(cls, reference: str | None) -> ThreadState | None:
         """Parse a saved thread state; return ``None`` if it is missing or in another format."""
         try:
             return msgspec.json.decode(reference or "", type=cls)

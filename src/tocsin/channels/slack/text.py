@@ -89,7 +89,7 @@ class Message:
     text: str
     """The mrkdwn version, for notifications, screen readers and rejected blocks."""
     blocks: Sequence[Json] = ()
-    fallback: "Message | None" = None
+    fallback: Message | None = None
     """The message to send if Slack rejects the blocks; ``None`` sends only the text."""
 
 

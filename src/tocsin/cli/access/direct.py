@@ -1,7 +1,7 @@
 """Commands that write directly to the server's database, and need no key."""
 
 from collections.abc import Callable, Coroutine
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import TYPE_CHECKING, Any
 
 from tocsin.cli.common.failure import CommandFailed, ExitCode, validation_error
 from tocsin.domain.errors import InvalidInput, NotFound, TocsinError
@@ -9,11 +9,9 @@ from tocsin.domain.errors import InvalidInput, NotFound, TocsinError
 if TYPE_CHECKING:
     from tocsin.node.settings import Settings
 
-T = TypeVar("T")
 
-
-def write_directly(
-    database: str | None, what: str, write: Callable[["Settings"], Coroutine[Any, Any, T]]
+def write_directly[T](
+    database: str | None, what: str, write: Callable[[Settings], Coroutine[Any, Any, T]]
 ) -> T:
     """Run ``write`` with the server's settings; ``what`` names its subject in errors."""
     import asyncio

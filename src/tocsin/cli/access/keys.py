@@ -195,7 +195,7 @@ def _create_key_offline(database: str | None, fields: Any, *, name: str = "") ->
     )
 
 
-def _find_key_path(client: "Client", ref: str) -> str:
+def _find_key_path(client: Client, ref: str) -> str:
     """Return the API path of the key with this id, prefix or name, preferring active keys."""
     keys = list(client.pages("/keys", limit=None))
     prefix = ref.split("_")[1] if ref.startswith("tcs_") else ref

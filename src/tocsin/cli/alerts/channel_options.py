@@ -98,5 +98,5 @@ def _parse_settings(pairs: Sequence[str], forms: Mapping[str, str]) -> dict[str,
 def _parse_json(text: str) -> Any:
     try:
         return json.loads(text)
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         return text

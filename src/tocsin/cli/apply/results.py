@@ -33,7 +33,7 @@ class ApplyResult:
     failure: CommandFailed | None = None
 
     @classmethod
-    def rejected(cls, name: str, kind: str, failure: CommandFailed) -> "ApplyResult":
+    def rejected(cls, name: str, kind: str, failure: CommandFailed) -> ApplyResult:
         """Create the result for a resource that could not be applied."""
         return cls(name=name, kind=kind, outcome=ApplyOutcome.FAILED, failure=failure)
 

@@ -59,7 +59,7 @@ def status(server: Server = DEFAULT_SERVER, as_json: AsJson = False) -> None:
         raise typer.Exit(int(ExitCode.FAILED))
 
 
-def _fetch_report(client: "Client", *, as_json: bool) -> Item:
+def _fetch_report(client: Client, *, as_json: bool) -> Item:
     # An old server has no summary.
     summary = client.get_optional("/attention:summary", limit=LISTED_ITEMS) or {}
     report: dict[str, Any] = {"summary": summary}
@@ -74,7 +74,7 @@ def _fetch_report(client: "Client", *, as_json: bool) -> Item:
     return report
 
 
-def _get_if_allowed(client: "Client", path: str, **params: str | int) -> Item:
+def _get_if_allowed(client: Client, path: str, **params: str | int) -> Item:
     """Return nothing if the server is too old for a route, or the key is limited to tags."""
     try:
         return client.get_optional(path, **params) or {}
@@ -84,14 +84,14 @@ def _get_if_allowed(client: "Client", path: str, **params: str | int) -> Item:
         return {}
 
 
-def _list_retries(client: "Client") -> list[Item]:
+def _list_retries(client: Client) -> list[Item]:
     """Return the newest runs that wait for a retry, which are in no incident yet."""
     with suppress(ApiError):  # An older server refuses the filter.
         return list(client.get("/executions", retrying="true", limit=_COUNTED_RETRIES)["items"])
     return []
 
 
-def _fetch_plain_list(client: "Client") -> Item:
+def _fetch_plain_list(client: Client) -> Item:
     """Fetch the fields that scripts read, and that an older server has instead of a summary."""
     return {
         "undone": (client.get_optional("/undone", limit=1) or {}).get("total"),

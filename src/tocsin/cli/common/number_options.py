@@ -23,7 +23,7 @@ def parse_bounds(values: Sequence[str]) -> list[str]:
     return [value for value in values if value]
 
 
-def add_number_rows(table: "DetailView", item: Mapping[str, Any]) -> None:
+def add_number_rows(table: DetailView, item: Mapping[str, Any]) -> None:
     """Add the bounds and usual numbers of a job or monitor, and their last values."""
     for label, field in (("Expect", "expect"), ("Usual", "usual")):
         if entries := item.get(field):

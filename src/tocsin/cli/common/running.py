@@ -38,7 +38,7 @@ def _run(command: Any, args: Sequence[str], name: str) -> int:
         return int(failure.exit_code)
     except typer.TyperException as error:
         return _print_usage_error(error, args)
-    except (typer.Abort, KeyboardInterrupt):
+    except typer.Abort, KeyboardInterrupt:
         print(file=sys.stderr)
         return int(ExitCode.INTERRUPTED)
     return result if isinstance(result, int) else int(ExitCode.OK)

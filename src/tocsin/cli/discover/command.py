@@ -105,7 +105,7 @@ def discover(
         print_note(f"Each user needs a key; run 'tocsin login' as {', '.join(users)}")
 
 
-def _detect_machine(host: str | None, timezone: str | None, server: str) -> "Machine":
+def _detect_machine(host: str | None, timezone: str | None, server: str) -> Machine:
     from tocsin.importers.discovery.results import Machine
     from tocsin.standalone.timezone import system_timezone
 
@@ -120,8 +120,8 @@ def _detect_machine(host: str | None, timezone: str | None, server: str) -> "Mac
 
 
 def _scan_crontabs_and_timers(
-    files: list[str] | None, machine: "Machine", *, everything: bool, user_column: bool | None
-) -> "list[ScanResult]":
+    files: list[str] | None, machine: Machine, *, everything: bool, user_column: bool | None
+) -> list[ScanResult]:
     from tocsin.cli.discover.sources import load_crontab, load_timer, local_crontabs, local_timers
     from tocsin.importers.discovery.crontab import scan_crontab
     from tocsin.importers.discovery.timers import scan_timer

@@ -80,7 +80,7 @@ def command_output(*command: str) -> str:
         done = subprocess.run(  # noqa: S603  # the commands are ours
             command, env=environment, capture_output=True, check=False, timeout=30
         )
-    except (OSError, subprocess.TimeoutExpired):
+    except OSError, subprocess.TimeoutExpired:
         return ""
     return done.stdout.decode(errors="replace") if done.returncode == 0 else ""
 

@@ -70,7 +70,7 @@ def logs(
         raise typer.Exit(int(ExitCode.FAILED))
 
 
-def _read_first_page(client: "Client", ref: str) -> tuple[str, dict[str, Any]]:
+def _read_first_page(client: Client, ref: str) -> tuple[str, dict[str, Any]]:
     """Return the path and first page of the output of a run, or of a job's newest one."""
     path = resource_path("executions", ref, "output")
     try:
@@ -91,7 +91,7 @@ def _read_first_page(client: "Client", ref: str) -> tuple[str, dict[str, Any]]:
     return path, client.get(path)
 
 
-def _print_response(client: "Client", output_path: str) -> bool:
+def _print_response(client: Client, output_path: str) -> bool:
     """Print the last response of a call, which has no other output. Return whether there is one."""
     attempts = client.get(output_path.removesuffix("/output")).get("attempts") or []
     responses = [attempt["response"] for attempt in attempts if attempt.get("response")]
@@ -104,7 +104,7 @@ def _print_response(client: "Client", output_path: str) -> bool:
 
 
 def _read_output_pages(
-    client: "Client", path: str, page: dict[str, Any], *, follow: bool
+    client: Client, path: str, page: dict[str, Any], *, follow: bool
 ) -> Iterator[dict[str, Any]]:
     """Yield pages of a run's output, beginning with ``page``.
 

@@ -88,7 +88,7 @@ class ExecutionTail:
     """Prints the results of runs without duplicates."""
 
     def __init__(
-        self, client: "Client", *, job: str | None, states: tuple[str, ...], as_json: bool
+        self, client: Client, *, job: str | None, states: tuple[str, ...], as_json: bool
     ) -> None:
         self._client = client
         self._job = job

@@ -93,7 +93,7 @@ def _find_account(file: Path, user: str | None) -> tuple[str | None, str, int]:
     return Path(found[1]).name, re.sub(r"^.*(?=/home/[^/]+$|/root$)", "", found[1]), -1
 
 
-def _find_search_path(file: Path, home: str, uid: int) -> "_SearchPath | None":
+def _find_search_path(file: Path, home: str, uid: int) -> _SearchPath | None:
     """Return the directories of the system or user manager that loads a file."""
     folder = str(
         file.parent.parent if file.parent.suffix in {".wants", ".requires"} else file.parent

@@ -73,7 +73,7 @@ def copy(
     print_line("Start no node on the source again: both would run the jobs.")
 
 
-def _parse_endpoint(url: str, argument: str) -> "TransferEndpoint":
+def _parse_endpoint(url: str, argument: str) -> TransferEndpoint:
     from tocsin.node import databases
     from tocsin.store.transfer.endpoints import PostgresEndpoint, SqliteEndpoint
 

@@ -69,7 +69,7 @@ def _choose_kind(*, drill: bool, keep_format: bool) -> RestoreKind | None:
     return None if keep_format else RestoreKind.DRILL if drill else RestoreKind.COMMAND
 
 
-def _print_next_steps(settings: "Settings", restored: "Restored") -> None:
+def _print_next_steps(settings: Settings, restored: Restored) -> None:
     from tocsin.node.recovery import find_link_base
 
     def say(text: str) -> None:

@@ -11,7 +11,6 @@ from tocsin.cli.common.help_text import add_help
 from tocsin.cli.common.repeats import add_repeat_warnings
 from tocsin.cli.common.running import run_command
 from tocsin.cli.common.signatures import keyword_parameter, with_parameters
-from tocsin.cli.host.lean_imports import import_lean_libraries
 from tocsin.domain.errors import InvalidInput
 
 if TYPE_CHECKING:
@@ -28,7 +27,6 @@ _DETAILS = (
 
 def main() -> None:
     """Run ``tocsin serve`` and exit, without loading the other commands."""
-    import_lean_libraries()
     sys.exit(run_command(build_serve_command(), sys.argv[2:], name="tocsin serve"))
 
 
@@ -84,7 +82,7 @@ def _serve(context: typer.Context, **_: Any) -> None:
     raise typer.Exit(exit_code)
 
 
-def _setting_parameter(setting: "Setting") -> inspect.Parameter:
+def _setting_parameter(setting: Setting) -> inspect.Parameter:
     is_switch = setting.kind == "switch"
     option = typer.Option(
         f"{setting.option}/--no-{setting.option[2:]}" if is_switch else setting.option,
@@ -98,7 +96,7 @@ def _setting_parameter(setting: "Setting") -> inspect.Parameter:
     return keyword_parameter(setting.name, Annotated[kind | None, option])
 
 
-def _format_option_help(setting: "Setting") -> str:
+def _format_option_help(setting: Setting) -> str:
     """Return a setting's help text with its default, range and variable."""
     parts = [f"default {setting.formatted_default}"] if setting.default else []
     if setting.accepted_values:

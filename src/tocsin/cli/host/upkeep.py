@@ -66,7 +66,7 @@ def compact(database: ServerDatabase = None) -> None:
     print_line(f"compacted {path} from {upkeep.format_mib(before)} to {upkeep.format_mib(after)}")
 
 
-def sqlite_database(database: str | None, advice: str) -> tuple["Settings", str]:
+def sqlite_database(database: str | None, advice: str) -> tuple[Settings, str]:
     """Return the settings and the file's path; fail with ``advice`` on PostgreSQL."""
     from tocsin.cli.host.settings import effective_settings, invalid_settings_error
     from tocsin.node.databases import sqlite_path

@@ -133,7 +133,7 @@ def backfill(
 
 
 def wait_for_backfill(
-    client: "Client", job: str, backfill_id: str, name: str, *, with_children: bool = False
+    client: Client, job: str, backfill_id: str, name: str, *, with_children: bool = False
 ) -> Item:
     """Poll a job's backfill until it ends, and return it. The progress line shows ``name``."""
     path, pause_s = resource_path("jobs", job, "backfills"), 0.05
@@ -151,7 +151,7 @@ def wait_for_backfill(
             pause_s = min(pause_s * 1.5, 1.0)
 
 
-def _list_children(client: "Client", found: Item) -> list[Item]:
+def _list_children(client: Client, found: Item) -> list[Item]:
     """Return the progress of the backfills that follow one. Older servers only name their jobs."""
     if "children" in found:
         return list(found["children"])
@@ -161,7 +161,7 @@ def _list_children(client: "Client", found: Item) -> list[Item]:
     ]
 
 
-def _list_periods(client: "Client", found: Item) -> Item:
+def _list_periods(client: Client, found: Item) -> Item:
     """Return the newest page of the periods in a backfill's range."""
     query = {"from": found["first"], "to": found["last"], "limit": MAX_PERIODS_SHOWN}
     with suppress(ApiError):  # Older servers lack the route.

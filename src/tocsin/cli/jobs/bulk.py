@@ -97,7 +97,7 @@ def settle_many(
         try:
             body = {**body, "as_of": preview["as_of"]}
             result = _send_batches(client, action.path, body, lambda n: f"{n:,} of {total:,}")
-        except (KeyboardInterrupt, CommandFailed):
+        except KeyboardInterrupt, CommandFailed:
             print_note("stopped before the end; the same command continues with the rest")
             raise
     is_short = _count(result["left_out"]) > _count(preview["left_out"])
@@ -111,7 +111,7 @@ def settle_many(
         raise typer.Exit(int(ExitCode.FAILED))
 
 
-def _send_batches(client: "Client", path: str, body: Item, describe: Callable[[int], str]) -> Item:
+def _send_batches(client: Client, path: str, body: Item, describe: Callable[[int], str]) -> Item:
     """Return the sum of all batches of a request, and show the progress on standard error."""
     result: Item = {"items": [], "left_out": [], "starts": []}
     cursor, count, is_terminal = None, 0, error_console().is_terminal

@@ -321,7 +321,7 @@ app.command("trigger-url", rich_help_panel=CONTROL_PANEL)(trigger_url)
 
 
 def print_new_execution(
-    client: "Client", execution: dict[str, Any], *, wait: bool, as_json: bool
+    client: Client, execution: dict[str, Any], *, wait: bool, as_json: bool
 ) -> None:
     """Print the id of a newly triggered execution.
 
@@ -350,7 +350,7 @@ def print_new_execution(
         raise typer.Exit(int(ExitCode.FAILED))
 
 
-def wait_for_execution(client: "Client", execution: dict[str, Any]) -> dict[str, Any]:
+def wait_for_execution(client: Client, execution: dict[str, Any]) -> dict[str, Any]:
     """Poll an execution until it ends, and return it. Failed attempts go to standard error."""
     pause_s, printed = 0.05, 0
     while execution.get("finished_at") is None:

@@ -133,7 +133,7 @@ class ScheduleOptions:
     jitter: str | None = None
 
     @classmethod
-    def from_options(cls, options: Mapping[str, Any]) -> "ScheduleOptions":
+    def from_options(cls, options: Mapping[str, Any]) -> ScheduleOptions:
         """Create the schedule options from all of a command's option values."""
         return cls(**{field.name: options[field.name] for field in fields(cls)})
 

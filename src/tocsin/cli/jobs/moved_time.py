@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 _NOTE = "A change of the schedule would have repeated this work"
 
 
-def offer_to_skip_repeats(client: "Client", names: Iterable[str]) -> None:
+def offer_to_skip_repeats(client: Client, names: Iterable[str]) -> None:
     """At a terminal, ask whether to skip each run that the new schedules of some jobs repeat."""
     for name in names if is_interactive() else ():
         try:
@@ -27,7 +27,7 @@ def offer_to_skip_repeats(client: "Client", names: Iterable[str]) -> None:
             print_note(f"warning: the next run of {name} was left as it is: {error}")
 
 
-def _offer_to_skip(client: "Client", name: str) -> None:
+def _offer_to_skip(client: Client, name: str) -> None:
     path = resource_path("jobs", name)
     summary = client.get(f"{path}/periods:summary")
     if not (time := summary.get("repeated_time")):

@@ -100,7 +100,7 @@ class JobImport:
 
     def __init__(
         self,
-        client: "Client",
+        client: Client,
         key: str,
         resume_command: str,
         *,

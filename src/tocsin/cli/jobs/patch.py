@@ -12,7 +12,7 @@ if TYPE_CHECKING:
     from tocsin.cli.remote.client import Client
 
 
-def patch_job(client: "Client", path: str, change: dict[str, Any], *, asks: bool) -> dict[str, Any]:
+def patch_job(client: Client, path: str, change: dict[str, Any], *, asks: bool) -> dict[str, Any]:
     """Patch a job and return the result. With ``asks``, ask before it repeats a one-off call."""
     headers = {}
     target = change.get("target", {})

@@ -79,7 +79,7 @@ def pause(
         run_for_each_resource(jobs, pause_job)
 
 
-def _would_owe(client: "Client", ref: str, end: str | None) -> bool:
+def _would_owe(client: Client, ref: str, end: str | None) -> bool:
     """Whether a new pause of a job can include a scheduled time that matters."""
     path = resource_path("jobs", ref)
     with suppress(ApiError):  # The pause itself reports a job that does not exist.
@@ -129,7 +129,7 @@ def resume(jobs: JobRefs, server: Server = DEFAULT_SERVER, as_json: AsJson = Fal
             _offer_owed(client, resumed)
 
 
-def _offer_owed(client: "Client", jobs: Sequence[Item]) -> None:
+def _offer_owed(client: Client, jobs: Sequence[Item]) -> None:
     """Ask once what to do with the times that some jobs owe."""
     by_job = {job["id"]: owed for job in jobs if (owed := _list_owed(client, job["id"]))}
     if not by_job:
@@ -152,14 +152,14 @@ def _offer_owed(client: "Client", jobs: Sequence[Item]) -> None:
                 print_line(f"this also skips their runs of {', '.join(names)}")
 
 
-def _list_owed(client: "Client", job_id: str, *, ranges: bool | None = None) -> list[Item]:
+def _list_owed(client: Client, job_id: str, *, ranges: bool | None = None) -> list[Item]:
     with suppress(ApiError):  # An older server has no such list, or the key may not read it.
         listed = client.pages("/undone", limit=None, job=job_id, ranges=ranges)
         return [entry for entry in listed if entry["period"].get("owed")]
     return []
 
 
-def _run_owed(client: "Client", by_job: dict[str, list[Item]]) -> None:
+def _run_owed(client: Client, by_job: dict[str, list[Item]]) -> None:
     """Repair owed periods, and those of the jobs after them that have given up waiting.
 
     It is one request, because a job and its child cannot be in two repairs at once.

@@ -154,7 +154,7 @@ def repair(
         raise typer.Exit(int(ExitCode.FAILED))
 
 
-def _select(client: "Client", path: str, texts: list[str], *, undone: bool) -> list[Item]:
+def _select(client: Client, path: str, texts: list[str], *, undone: bool) -> list[Item]:
     with requiring_version(client.server, MARKS_VERSION, "selections of periods"):
         client.get("/undone", limit=1)
     parts = (text.rpartition("=") for text in texts)
@@ -169,7 +169,7 @@ def _select(client: "Client", path: str, texts: list[str], *, undone: bool) -> l
     ]
 
 
-def _wait_for_step(client: "Client", step: Item) -> Item:
+def _wait_for_step(client: Client, step: Item) -> Item:
     ended = wait_for_backfill(client, step["job_id"], step["backfill_id"], step["job_name"])
     return {**step, "backfill": ended}
 

@@ -67,7 +67,7 @@ def confirm_end_of_schedules(server: str, refs: Sequence[str]) -> None:
         raise CommandFailed("nothing was cancelled")
 
 
-def _could_run_again(client: "Client", ref: str) -> bool:
+def _could_run_again(client: Client, ref: str) -> bool:
     try:
         job = client.get(resource_path("jobs", ref))
     except ApiError as error:

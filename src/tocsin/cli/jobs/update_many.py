@@ -23,7 +23,7 @@ MAX_NAMED = 10
 
 
 def update_tagged_jobs(
-    client: "Client",
+    client: Client,
     tags: Sequence[str],
     change: dict[str, Any],
     *,
@@ -61,7 +61,7 @@ def update_tagged_jobs(
     report_results(results, dry_run=False, as_json=as_json)
 
 
-def _update_job(client: "Client", job: dict[str, Any], change: dict[str, Any]) -> ApplyResult:
+def _update_job(client: Client, job: dict[str, Any], change: dict[str, Any]) -> ApplyResult:
     try:
         after = patch_job(client, resource_path("jobs", job["id"]), change, asks=False)
     except CommandFailed as failure:

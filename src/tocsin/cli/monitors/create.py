@@ -301,7 +301,7 @@ def _update(*, monitor: str, server: str, as_json: bool, **options: Any) -> None
         )
 
 
-def _warn_unknown_channels(client: "Client", definition: Mapping[str, Any]) -> None:
+def _warn_unknown_channels(client: Client, definition: Mapping[str, Any]) -> None:
     """Warn if a monitor definition names a channel that does not exist."""
     for name in definition.get("channels", ()):
         try:

@@ -77,7 +77,7 @@ def import_healthchecks(
 
 
 def _import_checks(
-    client: "Client", checks: Sequence["ImportedCheck"], *, paused: bool, dry_run: bool
+    client: Client, checks: Sequence[ImportedCheck], *, paused: bool, dry_run: bool
 ) -> list[ApplyResult]:
     from tocsin.services.monitors.names import candidate_names, derive_name
 
@@ -117,14 +117,14 @@ def _import_checks(
     return done
 
 
-def _create_monitor(client: "Client", name: str, check: "ImportedCheck", *, paused: bool) -> None:
+def _create_monitor(client: Client, name: str, check: ImportedCheck, *, paused: bool) -> None:
     body = {**check.definition, "name": name, "ping_id": check.ping_id}
     client.call("POST", "/monitors", body=body)
     if check.paused or (paused and _reason_not_to_pause(check) is None):
         client.call("POST", resource_path("monitors", name, "pause"))
 
 
-def _reason_not_to_pause(check: "ImportedCheck") -> str | None:
+def _reason_not_to_pause(check: ImportedCheck) -> str | None:
     """Return the reason why ``--paused`` must not pause an imported check, or ``None``."""
     if check.down:
         return "it is down, and a pause would hide that"
@@ -133,7 +133,7 @@ def _reason_not_to_pause(check: "ImportedCheck") -> str | None:
     return None
 
 
-def _convert_checks(listed: Sequence[Mapping[str, Any]]) -> list["ImportedCheck"]:
+def _convert_checks(listed: Sequence[Mapping[str, Any]]) -> list[ImportedCheck]:
     from tocsin.importers.formats.healthchecks_checks import convert_check
 
     checks = []

@@ -91,7 +91,7 @@ def _parse_line(line: str) -> Any:
         raise usage_error(f"it cannot be read: {error}") from None
 
 
-def _create_monitor(client: "Client", item: Any, *, keep_address: bool) -> ApplyResult:
+def _create_monitor(client: Client, item: Any, *, keep_address: bool) -> ApplyResult:
     from tocsin.cli.files.definitions import MONITORS, clean_definition
 
     definition = clean_definition(item, MONITORS, "it")

@@ -24,7 +24,7 @@ Calendars: TypeAlias = Mapping[str, OpenDays]
 
 
 def fetch_calendars(
-    client: "Client", desired: DesiredState, jobs: Iterable[Mapping[str, Any]]
+    client: Client, desired: DesiredState, jobs: Iterable[Mapping[str, Any]]
 ) -> tuple[Calendars, Calendars]:
     """Return the server's calendars before and after the files are applied, if jobs use any."""
     if not any((job.get("schedule") or {}).get("calendar") for job in jobs):

@@ -7,7 +7,7 @@ if TYPE_CHECKING:
     from tocsin.cli.remote.client import Client
 
 
-def connect(server: str, **options: Any) -> "Client":
+def connect(server: str, **options: Any) -> Client:
     """Create a client for a server, to use in a ``with`` block."""
     from tocsin.cli.remote.client import Client
 

@@ -47,7 +47,7 @@ class Client(Transport):
     ) -> None:
         try:
             httpx.URL(server := find_server(server or " "))  # Empty does not mean the default.
-        except (ValueError, httpx.InvalidURL):
+        except ValueError, httpx.InvalidURL:
             message = f"{server!r} is not the URL of a server, such as http://127.0.0.1:8080"
             raise usage_error(message) from None
         self.keys = find_key_candidates(server) if key is None else [key]

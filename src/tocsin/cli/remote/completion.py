@@ -16,7 +16,7 @@ if TYPE_CHECKING:
 Completer: TypeAlias = Callable[[typer.Context, str], list[str]]
 
 
-def _completer(fetch: Callable[["Client", str], Iterable[str]]) -> Completer:
+def _completer(fetch: Callable[[Client, str], Iterable[str]]) -> Completer:
     """Build a completer that uses the server, key and namespace typed so far."""
 
     def complete(context: typer.Context, incomplete: str) -> list[str]:

@@ -66,7 +66,7 @@ def list_by_health(
 
 
 def _fetch(
-    client: "Client", collection: str, params: Mapping[str, Any], limit: int | None
+    client: Client, collection: str, params: Mapping[str, Any], limit: int | None
 ) -> Iterator[Item]:
     def pages(**changes: Any) -> Iterator[Item]:
         query = {**params, "include": _INCLUDE[collection], **changes}
@@ -78,7 +78,7 @@ def _fetch(
     return chain(first.values(), (item for item in pages() if item["id"] not in first))
 
 
-def get_with_condition(client: "Client", path: str) -> dict[str, Any]:
+def get_with_condition(client: Client, path: str) -> dict[str, Any]:
     """Fetch a job or monitor; at a terminal also its condition, and its incidents' messages."""
     if sys.stdout.isatty():
         with suppress(ApiError):  # Older servers refuse `include`.

@@ -8,15 +8,12 @@ import ssl
 from collections.abc import AsyncGenerator, AsyncIterator, Callable, Mapping
 from contextlib import suppress
 from threading import Thread
-from typing import TypeVar
 
 import h11
 import httpx
 
 from tocsin.cli.common.failure import CommandFailed, ExitCode
 from tocsin.cli.remote.client import CONNECT_TIMEOUT, Client
-
-T = TypeVar("T")
 
 CHUNK_SIZE = 64 * 1024
 """The number of bytes read at a time, from both the input file and the server."""
@@ -34,7 +31,7 @@ class StreamInterrupted(Exception):
 
 async def stream_response_lines(
     client: Client, path: str, body: AsyncIterator[bytes], headers: Mapping[str, str]
-) -> AsyncGenerator[bytes, None]:
+) -> AsyncGenerator[bytes]:
     """POST a body below ``/api/v1`` and yield response lines, ignoring proxies.
 
     Raises ``CommandFailed`` if unreachable, ``ApiError`` for an error response,
@@ -61,7 +58,7 @@ async def stream_response_lines(
         writer.transport.abort()
 
 
-async def run_in_daemon_thread(work: Callable[[], T]) -> T:
+async def run_in_daemon_thread[T](work: Callable[[], T]) -> T:
     """Run a blocking function in a daemon thread, which is abandoned on cancellation.
 
     Python waits for thread pool workers at exit, so one blocked on terminal input would hang it.
@@ -126,7 +123,7 @@ async def _send_request(
             await writer.drain()
         writer.write(state.send(h11.EndOfMessage()) or b"")
         await writer.drain()
-    except (ConnectionError, ssl.SSLError):
+    except ConnectionError, ssl.SSLError:
         pass  # The reading side reports the connection error.
     except BaseException:
         writer.transport.abort()

@@ -22,7 +22,7 @@ _MEANINGS = {
 """What a failed check means, and its remedy. Each makes the checks after it fail too."""
 
 
-def read_readiness(response: "httpx.Response") -> dict[str, Any]:
+def read_readiness(response: httpx.Response) -> dict[str, Any]:
     """Return the body of ``/readyz``; empty if a proxy or another program has responded."""
     try:
         body = response.json()

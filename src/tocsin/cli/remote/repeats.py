@@ -15,7 +15,7 @@ if TYPE_CHECKING:
 
 
 def send_after_asking(
-    client: "Client", path: str, *, method: str = "POST", repeat: bool = False, **options: Any
+    client: Client, path: str, *, method: str = "POST", repeat: bool = False, **options: Any
 ) -> Any:
     """Send a request that starts runs. At a terminal, ask first if it may repeat work.
 

@@ -175,7 +175,7 @@ class EtcdClient:
                 yield [self._decode_key_value(event.kv) for event in response.events]
         except grpc.aio.AioRpcError as error:
             raise self._handle_error(at, error) from None
-        except (asyncio.CancelledError, asyncio.InvalidStateError):
+        except asyncio.CancelledError, asyncio.InvalidStateError:
             # gRPC also raises these when the call has ended by itself.
             task = asyncio.current_task()
             if task is None or task.cancelling():

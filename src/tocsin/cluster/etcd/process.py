@@ -157,7 +157,7 @@ class EtcdProcess:
                     record = json.loads(text)
                     text = ": ".join(str(record[key]) for key in ("msg", "error") if key in record)
                     ends = record["level"] in {"fatal", "panic"}
-                except (ValueError, KeyError, TypeError):
+                except ValueError, KeyError, TypeError:
                     ends = text.startswith(("panic", "flag provided"))
                 log.debug("etcd.said", text=text)
                 if not is_final:  # A stack trace follows.

@@ -38,7 +38,7 @@ _NO_MASK = Mask(())
 @dataclass(slots=True)
 class _CachedSession:
     lock: asyncio.Lock
-    session: "CredentialSession | None" = None
+    session: CredentialSession | None = None
     definition: Credential | None = None
     """The stored credential that the session was made from."""
     resolved: Credential | None = None
@@ -142,7 +142,7 @@ class AuthenticatedClient:
         finally:
             del self._prefetches[namespace, use]
 
-    async def _get_session(self, namespace: str, use: CredentialUse) -> "CredentialSession":
+    async def _get_session(self, namespace: str, use: CredentialUse) -> CredentialSession:
         """Return a credential's cached tokens and TLS context, reloading them if it has changed.
 
         Raises ``InvalidInput`` if the credential does not fit the call, and ``CallFailed`` if it
@@ -182,8 +182,8 @@ class AuthenticatedClient:
         namespace: str,
         name: str,
         credential: Credential,
-        previous: "CredentialSession | None",
-    ) -> "CredentialSession":
+        previous: CredentialSession | None,
+    ) -> CredentialSession:
         """Load a credential. If only its secrets changed, ``previous`` serves until they work."""
         try:
             session = await asyncio.to_thread(self._create_session, namespace, name, credential)
@@ -203,7 +203,7 @@ class AuthenticatedClient:
 
     def _create_session(
         self, namespace: str, name: str, credential: Credential
-    ) -> "CredentialSession":
+    ) -> CredentialSession:
         from tocsin.delivery.auth.session import CredentialSession
 
         try:

@@ -48,7 +48,7 @@ def _jwt_bearer_grant(credential: Credential, claims: dict[str, str]) -> tuple[s
 def _parse_id_token(value: object) -> Token:
     try:
         return bearer_token(value, jwt.decode(value, verify=False)["exp"] - time.time())
-    except (ValueError, KeyError, TypeError):
+    except ValueError, KeyError, TypeError:
         raise CallFailed("protocol", "the token endpoint's response contains no ID token") from None
 
 

@@ -88,7 +88,7 @@ class CredentialSession:
             self._tokens[audience] = TokenCache(fetch, self._clock.monotonic)
         return self._tokens[audience]
 
-    def inherit_tokens(self, previous: "CredentialSession") -> None:
+    def inherit_tokens(self, previous: CredentialSession) -> None:
         """Keep the tokens that were issued for the previous secrets, until they are replaced."""
         for audience, old in previous._tokens.items():
             if not old.expired and (tokens := self.token_cache(audience)):

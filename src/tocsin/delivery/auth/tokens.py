@@ -7,7 +7,7 @@ from contextlib import suppress
 from dataclasses import dataclass
 from functools import cache
 from math import inf
-from typing import ClassVar, TypeAlias, TypeVar
+from typing import ClassVar, TypeAlias
 
 from tocsin.delivery.http import CallFailed, HttpOutcome, HttpRequest
 from tocsin.domain.secrets.value_masking import Mask
@@ -35,7 +35,6 @@ One job that lacks a permission would otherwise request a token for each of its 
 
 Send: TypeAlias = Callable[[HttpRequest], Awaitable[HttpOutcome]]
 Headers: TypeAlias = Sequence[tuple[str, str]]
-T = TypeVar("T")
 
 
 @dataclass(frozen=True, kw_only=True, slots=True, repr=False)
@@ -124,7 +123,7 @@ class TokenCache:
             self._outdated |= status == 401
             self.refresh_if_due()
 
-    def inherit(self, other: "TokenCache") -> None:
+    def inherit(self, other: TokenCache) -> None:
         """Use the token of a credential's previous secrets, for as long as no new one arrives."""
         self._token, self._expires_at, self._outdated = other._token, other._expires_at, True
 
@@ -178,7 +177,7 @@ def _thread_pool(cloud: str) -> ThreadPoolExecutor:
     return ThreadPoolExecutor(4, thread_name_prefix=f"tocsin-{cloud}")
 
 
-async def load_node_identity(cloud: str, load: Callable[[], T]) -> T:
+async def load_node_identity[T](cloud: str, load: Callable[[], T]) -> T:
     """Run a cloud SDK's blocking lookup of the node's credentials in a dedicated thread pool."""
     try:
         async with asyncio.timeout(FETCH_TIMEOUT):

@@ -3,9 +3,7 @@
 import asyncio
 import logging
 from collections.abc import Callable, Mapping
-from typing import TYPE_CHECKING
-
-from typing_extensions import override
+from typing import TYPE_CHECKING, override
 
 from tocsin.delivery.executors.base import Executor, Outcome
 from tocsin.delivery.http import Guard, Resolver
@@ -41,7 +39,7 @@ class AmqpExecutor(Executor):
                 self._publisher = await asyncio.to_thread(self._create_publisher)
         return await self._publisher.publish(target, Message(target, claim, secrets))
 
-    def _create_publisher(self) -> "Publisher":
+    def _create_publisher(self) -> Publisher:
         from tocsin.delivery.queues.amqp_pool import ConnectionPool
         from tocsin.delivery.queues.amqp_publisher import Publisher
 

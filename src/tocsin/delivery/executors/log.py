@@ -1,9 +1,9 @@
 """The executor of ``log`` targets."""
 
 from collections.abc import Mapping
+from typing import override
 
 import structlog
-from typing_extensions import override
 
 from tocsin.delivery.executors.base import Executor, Outcome
 from tocsin.domain.calls.placeholder_values import placeholder_values

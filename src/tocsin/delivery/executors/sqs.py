@@ -1,10 +1,9 @@
 """The executor of ``sqs`` targets."""
 
 from collections.abc import Callable, Mapping
-from typing import Any
+from typing import Any, override
 
 from msgspec.structs import replace
-from typing_extensions import override
 
 from tocsin.delivery.auth.client import AuthenticatedClient
 from tocsin.delivery.executors.base import Executor, Outcome

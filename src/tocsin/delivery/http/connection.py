@@ -22,10 +22,10 @@ _JOIN_UP_TO = 65_536  # above this a second write is cheaper than copying the bo
 class ConnectionOwner(Protocol):
     """Callbacks for a connection's lifecycle."""
 
-    def opened(self, connection: "Connection") -> None:
+    def opened(self, connection: Connection) -> None:
         """Handle a new connection, before any TLS."""
 
-    def lost(self, connection: "Connection") -> None:
+    def lost(self, connection: Connection) -> None:
         """Handle a closed connection."""
 
 

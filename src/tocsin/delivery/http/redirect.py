@@ -63,7 +63,7 @@ def build_redirect_request(step: RequestHop, status: int, location: str | None) 
     try:
         text = urljoin(step.text, location)
         url = parse_url(text)
-    except (CallFailed, ValueError):
+    except CallFailed, ValueError:
         raise CallFailed(
             "redirect",
             f"{step.url.label} redirects ({status}) to an invalid URL",

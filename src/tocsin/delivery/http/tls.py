@@ -40,7 +40,7 @@ class ResumingContext(ssl.SSLContext):
     _unread: dict[str, ssl.SSLObject]
     """Connections whose session has not been read yet, by host."""
 
-    def __new__(cls, protocol: int) -> "ResumingContext":
+    def __new__(cls, protocol: int) -> ResumingContext:
         """Create a context without sessions; only ``create_context`` calls this."""
         context = super().__new__(cls, protocol)
         context._sessions = OrderedDict()

@@ -5,14 +5,13 @@ import ssl
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager, suppress
 from itertools import count
-from typing import Any
+from typing import Any, override
 
 import aio_pika
 import aiormq
 from aio_pika.abc import AbstractChannel
 from aio_pika.exceptions import ChannelClosed, DeliveryError
 from aiormq.connection import TransportFactory
-from typing_extensions import override
 from yarl import URL
 
 from tocsin.client.tls import create_context
@@ -158,7 +157,7 @@ class ConnectionPool:
             async with connection.channel() as channel:
                 yield channel
             responded = True
-        except (DeliveryError, ChannelClosed):
+        except DeliveryError, ChannelClosed:
             responded = True
             raise
         finally:

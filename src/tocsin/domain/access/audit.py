@@ -70,7 +70,7 @@ class AuditEntry(Value, frozen=True, kw_only=True):
         note = self.after.get("note") if isinstance(self.after, dict) else None
         return note if isinstance(note, str) else None
 
-    def with_count(self, count: int) -> "AuditEntry":
+    def with_count(self, count: int) -> AuditEntry:
         """Return a copy with the number of affected items added to the ``before`` data."""
         before = self.before if isinstance(self.before, dict) else {}
         return replace(self, before={**before, "count": count})

@@ -30,7 +30,7 @@ class FailureLimit:
     forgiven: int
 
     @classmethod
-    def per_window(cls, allowed: int, window: Millis) -> "FailureLimit":
+    def per_window(cls, allowed: int, window: Millis) -> FailureLimit:
         """Return the limit that forgives all failures at once, ``window`` after the first."""
         return cls(allowed=allowed, interval=window, forgiven=allowed)
 

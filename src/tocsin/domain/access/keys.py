@@ -21,14 +21,14 @@ class Rate:
     seconds: int
 
     @classmethod
-    def parse(cls, text: str) -> "Rate | None":
+    def parse(cls, text: str) -> Rate | None:
         """Parse a rate limit such as ``100/minute``; return ``None`` for ``off``."""
         if text == "off":
             return None
         amount, _, window = text.partition("/")
         return cls(amount=int(amount), seconds={"second": 1, "minute": 60, "hour": 3_600}[window])
 
-    def covers(self, other: "Rate") -> bool:
+    def covers(self, other: Rate) -> bool:
         """Whether this limit allows at least as much as another, over any period."""
         return (
             other.amount <= self.amount
@@ -87,7 +87,7 @@ class ApiKey:
         """The identity under which the audit log records this key's actions."""
         return Actor(type="key", id=self.id, name=self.name)
 
-    def outlives(self, other: "ApiKey") -> bool:
+    def outlives(self, other: ApiKey) -> bool:
         """Whether this key expires later than another."""
         if other.expires_at is None:
             return False

@@ -103,7 +103,7 @@ class Grant:
         """Whether the grant gives access to a job or monitor with these tags."""
         return self.tags is None or not self.tags.isdisjoint(tags)
 
-    def covers(self, other: "Grant") -> bool:
+    def covers(self, other: Grant) -> bool:
         """Whether this grant includes all permissions of another."""
         return (
             other.allowed_actions <= self.allowed_actions

@@ -135,7 +135,7 @@ class Notification:
         is_update = self.notified and self.notification_type is NotificationType.CHANGED
         return dismissed or self.superseded or (is_update and not self.is_recovery)
 
-    def as_card(self, notification_type: NotificationType) -> "Notification":
+    def as_card(self, notification_type: NotificationType) -> Notification:
         """Return the notification for the incident's first message, which shows all of it."""
         return replace(self, notification_type=notification_type, recovered=None)
 

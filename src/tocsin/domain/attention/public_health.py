@@ -22,7 +22,7 @@ class PublicHealth(NamedTuple):
     """Whether it is paused, and its last result is a failure."""
 
     @classmethod
-    def of(cls, health: Health) -> "PublicHealth":
+    def of(cls, health: Health) -> PublicHealth:
         """Return the public health of a monitor about which there is no more to say."""
         return cls(health, _NARROWED.get(health, Health.UP))
 

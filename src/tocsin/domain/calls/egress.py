@@ -159,7 +159,7 @@ class EgressRules:
         ports: str = "",
         own: str = "",
         lacks_scripts: bool = False,
-    ) -> "EgressRules":
+    ) -> EgressRules:
         """Parse the egress settings; raises ``ValueError`` for an invalid entry.
 
         ``own`` is the node's own address, to be added to the allow list.

@@ -2,8 +2,7 @@
 
 from datetime import timedelta
 from functools import lru_cache
-
-from typing_extensions import override
+from typing import override
 
 from tocsin.domain.calls.placeholders import DATE_NAMES, PARAM, SINCE_NAMES
 from tocsin.domain.executions.model import Execution

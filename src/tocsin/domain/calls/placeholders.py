@@ -68,14 +68,14 @@ class Template:
         self._encode = encode
 
     @classmethod
-    def parse(cls, text: str) -> "Template":
+    def parse(cls, text: str) -> Template:
         """Parse a template; raises ``ValueError`` for an unknown or unclosed placeholder."""
         if _OPEN not in text:
             return cls((text,), ())
         return _parsed(text) if len(text) <= _MAX_CACHED else cls._parse(text)
 
     @classmethod
-    def _parse(cls, text: str) -> "Template":
+    def _parse(cls, text: str) -> Template:
         texts: list[str] = []
         names: list[str] = []
         literal, end = "", 0
@@ -98,7 +98,7 @@ class Template:
         return cls(tuple(texts), tuple(names))
 
     @classmethod
-    def parse_url(cls, text: str) -> "Template":
+    def parse_url(cls, text: str) -> Template:
         """Parse a URL template whose placeholder values will be percent-encoded.
 
         Raises ``ValueError`` for an invalid placeholder, or for a placeholder in the scheme, host
@@ -185,7 +185,7 @@ class JsonTemplate:
         self._texts.append(text[copied:])
 
     @classmethod
-    def parse(cls, value: object) -> "JsonTemplate":
+    def parse(cls, value: object) -> JsonTemplate:
         """Parse a JSON value; raises ``ValueError`` for an unknown or unclosed placeholder."""
         return cls(json_text(value))
 

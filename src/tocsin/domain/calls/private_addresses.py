@@ -106,7 +106,7 @@ def literal_address(host: str) -> Address | None:
         pass
     try:
         return IPv4Address(socket.inet_aton(host)) if host and not host.isspace() else None
-    except (OSError, UnicodeError, AddressValueError):
+    except OSError, UnicodeError, AddressValueError:
         return None
 
 

@@ -67,7 +67,7 @@ class ProxyRules:
     direct: tuple[_NoProxyRule, ...] = ()
 
     @classmethod
-    def parse(cls, proxy: str | None, no_proxy: str) -> "ProxyRules":
+    def parse(cls, proxy: str | None, no_proxy: str) -> ProxyRules:
         """Parse the proxy settings; if invalid, raise a ``ValueError`` that omits credentials."""
         words = [word.strip() for word in no_proxy.split(",")]
         return cls(

@@ -42,7 +42,7 @@ class TimerReplanner:
             if data == active_rules().read_tzif(timezone):
                 return None
             return ZoneOffsets(self._before.load_zone(timezone))
-        except (KeyError, ValueError):
+        except KeyError, ValueError:
             return None
 
     def replan_timer(self, job: Job, fire_at: Millis, *, now: Millis, late: bool) -> Timer | None:

@@ -46,7 +46,7 @@ class OpenProblem(Value, frozen=True, kw_only=True, omit_defaults=True):
         """The component's host, or else the nodes that have the problem."""
         return self.problem.host or ", ".join(self.nodes) or None
 
-    def for_its_namespace(self) -> "OpenProblem":
+    def for_its_namespace(self) -> OpenProblem:
         """Return what the incident says. Only ``default`` gets the installation's details."""
         problem = self.problem
         if problem.namespace is not None or self.namespace == DEFAULT_NAMESPACE:

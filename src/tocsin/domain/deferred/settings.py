@@ -20,7 +20,7 @@ class OnSilence(StrEnum):
     """The attempt keeps running and opens an incident. An unknown outcome is never retried."""
 
     @classmethod
-    def _missing_(cls, value: object) -> "OnSilence | None":
+    def _missing_(cls, value: object) -> OnSilence | None:
         return cls.FAIL if value == "retry" else None  # The spelling of command targets.
 
 

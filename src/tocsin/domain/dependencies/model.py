@@ -59,7 +59,7 @@ class Need(Value, frozen=True, kw_only=True, omit_defaults=True):
     blocked: bool = False
     """Whether the parent's period is neither done nor in progress."""
 
-    def same_period(self, other: "Need") -> bool:
+    def same_period(self, other: Need) -> bool:
         """Whether two needs of one parent ask for the same result."""
         return (self.period, self.since) == (other.period, other.since)
 

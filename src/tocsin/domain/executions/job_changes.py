@@ -58,7 +58,7 @@ class Revision(Value, frozen=True, kw_only=True):
         """Whether any execution can be affected."""
         return self.edited or self.new_pool or self.cancel is not None
 
-    def combine(self, earlier: "Revision") -> "Revision":
+    def combine(self, earlier: Revision) -> Revision:
         """Add the effects of an earlier change that has not reached every execution yet."""
         cancelling = earlier if self.cancel is None else self
         return replace(

@@ -97,7 +97,7 @@ class ErrorKind(StrEnum):
     LOST = "lost"
 
     @classmethod
-    def decode(cls, value: str) -> "ErrorKind":
+    def decode(cls, value: str) -> ErrorKind:
         """Decode a stored error kind, preserving unknown values written by a newer version."""
         try:
             return cls(value)

@@ -35,7 +35,7 @@ class Retention:
     successes: Millis | None = None
     """A shorter retention for successes, except retries and backfills, which may fix a failure."""
 
-    def for_job(self, executions: Millis | None, successes: Millis | None) -> "Retention":
+    def for_job(self, executions: Millis | None, successes: Millis | None) -> Retention:
         """Apply a job's own settings. Its ``retention`` replaces both of the server's."""
         if executions is not None:
             return Retention(executions=executions, successes=successes)

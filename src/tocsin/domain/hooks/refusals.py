@@ -43,7 +43,7 @@ class FailureCount(Value, frozen=True, kw_only=True):
     first_at: Millis
     last_at: Millis
 
-    def plus(self, other: "FailureCount | None") -> "FailureCount":
+    def plus(self, other: FailureCount | None) -> FailureCount:
         """Return the sum, over the time range of both."""
         if other is None:
             return self
@@ -53,7 +53,7 @@ class FailureCount(Value, frozen=True, kw_only=True):
             last_at=max(self.last_at, other.last_at),
         )
 
-    def minus(self, part: "FailureCount") -> "FailureCount | None":
+    def minus(self, part: FailureCount) -> FailureCount | None:
         """Return what remains without a part, if anything, over the same time range."""
         return replace(self, count=self.count - part.count) if self.count > part.count else None
 

@@ -4,7 +4,7 @@ from collections.abc import Callable, Mapping, Sequence
 from enum import Enum
 from functools import lru_cache
 from operator import attrgetter, methodcaller
-from typing import Any, Generic, NamedTuple, TypeVar, get_args, get_origin
+from typing import Any, NamedTuple, get_args, get_origin
 
 import orjson
 from msgspec.structs import asdict, fields
@@ -30,16 +30,13 @@ from tocsin.domain.targets.base import Target
 from tocsin.domain.targets.registry import target_class
 from tocsin.domain.value import Value
 
-T = TypeVar("T")
-S = TypeVar("S", bound=Value)
 
-
-class _Codec(NamedTuple, Generic[T]):
+class _Codec[T](NamedTuple):
     encode: Callable[[T], Any]
     decode: Callable[[Any], T]
 
 
-def _with_decode_cache(codec: _Codec[T]) -> _Codec[T]:
+def _with_decode_cache[T](codec: _Codec[T]) -> _Codec[T]:
     """Cache a codec's decoded values, so that jobs with equal policies share one object."""
     decode = lru_cache(maxsize=1_024)(lambda text: codec.decode(orjson.loads(text)))
     return _Codec(codec.encode, lambda data: decode(orjson.dumps(data)))
@@ -81,7 +78,7 @@ def _field_codec(hint: Any) -> _Codec[Any] | None:
     return _with_decode_cache(_Codec(*struct_codec(hint)))
 
 
-def struct_codec(
+def struct_codec[S: Value](
     cls: type[S], *, optional: Sequence[str] = ()
 ) -> tuple[Callable[[S], dict[str, Any]], Callable[[Mapping[str, Any]], S]]:
     """Derive a JSON encoder and decoder from a struct's fields.

@@ -53,7 +53,7 @@ class NewJob(Value, frozen=True, kw_only=True):
         return self.written or spec_text(self.job.spec)
 
     @property
-    def view(self) -> "JobView":
+    def view(self) -> JobView:
         """The ``JobView`` of the newly created job."""
         fire_at = None if self.timer is None else self.timer.fire_at
         return JobView(job=self.job, next_fire_at=fire_at, last_execution=None)

@@ -167,7 +167,7 @@ class MonitorSpec(Value, frozen=True, kw_only=True):
         """The values of the ``WAIVERS``, by field name."""
         return {name: getattr(self, name) for name in WAIVERS}
 
-    def with_limits_of(self, other: "MonitorSpec") -> "MonitorSpec":
+    def with_limits_of(self, other: MonitorSpec) -> MonitorSpec:
         """Return this definition with the ``max_wait`` and ``max_duration`` of ``other``."""
         return replace(self, **other.scheduler_limits)
 

@@ -1,12 +1,9 @@
 """The order in which several monitors are saved, so that each finds its parent."""
 
 from collections.abc import Mapping
-from typing import TypeVar
-
-K = TypeVar("K")
 
 
-def order_by_parent(parents: Mapping[K, K | None]) -> list[K]:
+def order_by_parent[K](parents: Mapping[K, K | None]) -> list[K]:
     """Order the keys so that each follows its parent. Otherwise they keep their order.
 
     A parent that is not a key is ignored. The members of a cycle come in any order.

@@ -393,7 +393,7 @@ class MonitorUpdate(Value, frozen=True, kw_only=True):
     measurement: Measurement | None = None
     """The numbers of the report's run, if the monitor checks any."""
 
-    def followed_by(self, following: "MonitorUpdate") -> "MonitorUpdate":
+    def followed_by(self, following: MonitorUpdate) -> MonitorUpdate:
         """Combine this update with the update that follows it."""
         return MonitorUpdate(
             state=following.state,

@@ -96,7 +96,7 @@ class Baseline(Value, frozen=True, kw_only=True, omit_defaults=True):
         # A single day may have had the weekly full backup, or only the busy hours.
         return _merge(*known) if len(known) > 1 else None
 
-    def start_anew(self, value: float) -> "Baseline":
+    def start_anew(self, value: float) -> Baseline:
         """Return the baseline with which learning begins after a person has accepted a value."""
         return Baseline(accepted=min([value, *(own.low for own in self.days.values())]))
 
@@ -114,7 +114,7 @@ class Baseline(Value, frozen=True, kw_only=True, omit_defaults=True):
             is_new |= sum(own.low <= max(0, value) * _FACTOR for own in self.days.values()) <= 1
         return Verdict.UNUSUAL if is_new or self.last is not Verdict.NORMAL else Verdict.DOUBTFUL
 
-    def learn(self, value: float, day: int, verdict: Verdict) -> "Baseline":
+    def learn(self, value: float, day: int, verdict: Verdict) -> Baseline:
         """Add a value. The normal range stands still for as long as a warning lasts."""
         last = self.last if verdict is Verdict.UNKNOWN else verdict
         days, months, normal = self.days, self.months, self.find_range(day)

@@ -55,7 +55,7 @@ class Pool:
     expire_after: Millis | None = None
 
     @classmethod
-    def from_json(cls, data: Mapping[str, Any]) -> "Pool":
+    def from_json(cls, data: Mapping[str, Any]) -> Pool:
         """Decode a stored pool definition."""
         rate = Rate.parse(data["rate"]) if data["rate"] else None
         # A tenth of a second's worth, because a node cannot claim every millisecond.
@@ -92,7 +92,7 @@ class PoolLoad:
         bucket = self._refilled_bucket()
         return limit if bucket is None else min(limit, bucket.level // TOKEN)
 
-    def with_started_attempts(self, count: int) -> "PoolLoad":
+    def with_started_attempts(self, count: int) -> PoolLoad:
         """Return the pool's usage after ``count`` more attempts have started."""
         bucket = self._refilled_bucket()
         if bucket is not None:

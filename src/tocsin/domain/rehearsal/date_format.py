@@ -36,7 +36,7 @@ class LocalDays:
 
     @staticmethod
     @lru_cache(maxsize=1_024)
-    def covering(since: Millis, until: Millis, timezone: str) -> "LocalDays":
+    def covering(since: Millis, until: Millis, timezone: str) -> LocalDays:
         """Return the local days that a time range touches in a time zone."""
         first, last = (local_day(instant, timezone) for instant in (since, until - 1))
         start, end = _start_of_day(first, timezone), _start_of_day(last + 1, timezone)

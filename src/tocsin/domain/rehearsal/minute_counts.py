@@ -81,7 +81,7 @@ def _fully_active_days(schedule: Schedule, since: Millis, days: int) -> range:
 
 
 def _add_repeating_schedules(
-    found: "_MinuteCounts", schedules: Mapping[Schedule, int], minutes: int
+    found: _MinuteCounts, schedules: Mapping[Schedule, int], minutes: int
 ) -> None:
     """Add the per-minute calls of schedules that are active throughout the counted days."""
     crons: dict[tuple[str, DayRule], dict[Schedule, int]] = defaultdict(dict)
@@ -220,11 +220,11 @@ def _repeat_period_minutes(interval: Millis) -> int:
     return interval // gcd(interval, MINUTE)
 
 
-def _empty_day() -> "array[int]":
+def _empty_day() -> array[int]:
     return array("Q", bytes(_DAY_BITS // 8))
 
 
-def _pack_minutes(minutes: "array[int]") -> int:
+def _pack_minutes(minutes: array[int]) -> int:
     return int.from_bytes(minutes.tobytes(), "little")
 
 

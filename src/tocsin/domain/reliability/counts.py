@@ -30,7 +30,7 @@ class Counts(Struct, gc=False):
     up: Millis = 0
     down: Millis = 0
 
-    def add(self, other: "Counts") -> None:
+    def add(self, other: Counts) -> None:
         """Add other counts to these."""
         self.succeeded += other.succeeded
         self.on_time += other.on_time

@@ -27,13 +27,13 @@ class Period:
     end: Day
 
     @classmethod
-    def month_of(cls, day: Day) -> "Period":
+    def month_of(cls, day: Day) -> Period:
         """Return the calendar month that contains a day."""
         start = day - day_to_date(day).day + 1
         return cls(start, start + 32 - day_to_date(start + 31).day)
 
     @classmethod
-    def week_of(cls, day: Day) -> "Period":
+    def week_of(cls, day: Day) -> Period:
         """Return the week, Monday to Sunday, that contains a day."""
         start = day - day_to_date(day).weekday()
         return cls(start, start + 7)
@@ -49,7 +49,7 @@ class Period:
         return self == Period.month_of(self.start)
 
     @property
-    def previous(self) -> "Period":
+    def previous(self) -> Period:
         """The previous month if this is a month; otherwise the preceding period of equal length."""
         if self.is_month:
             return Period.month_of(self.start - 1)

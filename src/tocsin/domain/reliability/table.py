@@ -5,7 +5,6 @@ from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 from itertools import count, repeat, zip_longest
 from operator import itemgetter
-from typing import TypeVar
 
 from msgspec import Struct, field
 from msgspec.structs import astuple
@@ -13,8 +12,6 @@ from msgspec.structs import astuple
 from tocsin.domain.reliability.counts import Counts, CountsBySubject
 from tocsin.domain.reliability.period import Day
 from tocsin.domain.reliability.subjects import MAX_GROUPS, group_key, group_label
-
-_T = TypeVar("_T")
 
 _MAX_INSERTED = 200
 """The most zeros that ``select`` inserts into a column; for more, it rebuilds the column."""
@@ -29,7 +26,7 @@ class CountTable(Struct, array_like=True):
     """One column per field of ``Counts``, with a value per key; empty if all values are zero."""
 
     @classmethod
-    def from_counts(cls, counts: CountsBySubject) -> "CountTable":
+    def from_counts(cls, counts: CountsBySubject) -> CountTable:
         """Convert counts by key to a table."""
         keys = sorted(counts)
         columns = zip(*map(astuple, map(counts.__getitem__, keys)), strict=True)
@@ -38,13 +35,13 @@ class CountTable(Struct, array_like=True):
     def rows(self) -> Iterator[tuple[str, Counts]]:
         """Yield each key with its counts."""
         columns = [column or repeat(0) for column in self.columns] or [repeat(0)]
-        return zip(self.keys, map(Counts, *columns), strict=False)
+        return zip(self.keys, map(Counts, *columns, strict=False), strict=False)
 
     def total(self) -> Counts:
         """Sum the counts of all keys."""
         return Counts(*map(sum, self.columns))
 
-    def add(self, other: "CountTable") -> None:
+    def add(self, other: CountTable) -> None:
         """Add another table's counts, without examining the rows that it lacks."""
         places = [bisect_left(self.keys, key) for key in other.keys]
         new = [
@@ -64,7 +61,7 @@ class CountTable(Struct, array_like=True):
             for place, value in zip(places, values, strict=False):
                 column[place] += value
 
-    def select(self, keys: list[str]) -> "CountTable":
+    def select(self, keys: list[str]) -> CountTable:
         """Return a table with one row for each of the sorted ``keys``; missing rows are zero."""
         if keys == self.keys:
             return self
@@ -85,9 +82,9 @@ class CountTable(Struct, array_like=True):
         )
 
 
-def _with_inserted(values: list[_T], new: Iterable[tuple[int, _T]]) -> list[_T]:
+def _with_inserted[T](values: list[T], new: Iterable[tuple[int, T]]) -> list[T]:
     """Return a copy with each new value before its position; the positions are sorted."""
-    result: list[_T] = []
+    result: list[T] = []
     start = 0
     for place, value in new:
         result += values[start:place]

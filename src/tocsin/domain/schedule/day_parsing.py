@@ -4,7 +4,7 @@ import re
 from collections.abc import Callable, Mapping
 from contextlib import suppress
 from datetime import date
-from typing import Any, Protocol, TypeVar
+from typing import Any, Protocol
 
 from tocsin.domain.schedule.cron_field import quote_for_error
 from tocsin.domain.schedule.kinds import ZONED_KIND_NAMES, ScheduleKind
@@ -16,7 +16,6 @@ MAX_REPEAT = {"days": 366, "weeks": 52}
 YEARS = range(1970, 2200)
 """The years of the dates that users can give."""
 
-_T = TypeVar("_T")
 _NAME = re.compile(r"[a-z0-9][a-z0-9._-]{0,99}")
 _REPEAT_EXAMPLE = '{"weeks": 2, "from": "2027-01-01"}'
 
@@ -26,7 +25,7 @@ class _Reader(Protocol):
 
     def reject(self, field: str, message: str, code: str = "invalid") -> None: ...
 
-    def read(self, field: str, convert: Callable[[object], _T]) -> _T | None: ...
+    def read[T](self, field: str, convert: Callable[[object], T]) -> T | None: ...
 
 
 def read_day_filter(reader: _Reader, kind: ScheduleKind | None) -> DayFilter | None:

@@ -193,7 +193,7 @@ class Schedule(Value, frozen=True, kw_only=True, cache_hash=True, gc=False):
             return self.kind.shortest_gap()
         return shortest_filtered_gap(self.kind, self.days)
 
-    def has_times_of(self, other: "Schedule") -> bool:
+    def has_times_of(self, other: Schedule) -> bool:
         """Whether two definitions are the same, apart from ``when_closed: skip`` being stated.
 
         The stored copies of a calendar's days may differ.

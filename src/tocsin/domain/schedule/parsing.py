@@ -4,7 +4,7 @@ from collections.abc import Callable, Mapping
 from dataclasses import replace
 from difflib import get_close_matches
 from functools import lru_cache, partial
-from typing import Any, TypeVar
+from typing import Any
 
 from tocsin.domain.duration import format_duration, parse_duration
 from tocsin.domain.errors import FieldProblem, InvalidInput
@@ -42,7 +42,6 @@ _KNOWN = frozenset({*_FIELDS, "description"})
 _CRON_FIELDS = frozenset({"cron", "timezone", "starts_at", "ends_at", "jitter"})
 _ANY_TIME: Millis = 1_767_225_600_000  # 2026-01-01T00:00:00Z
 _MAX_UNKNOWN = 20
-_T = TypeVar("_T")
 
 
 def parse_schedule(
@@ -202,9 +201,9 @@ class _FieldReader:
     def reject(self, field: str, message: str, code: str = "invalid") -> None:
         self.problems.append(FieldProblem(field=field, message=message, code=code))
 
-    def read(
-        self, field: str, convert: Callable[[object], _T], default: _T | None = None
-    ) -> _T | None:
+    def read[T](
+        self, field: str, convert: Callable[[object], T], default: T | None = None
+    ) -> T | None:
         if field not in self.data:
             return default
         try:

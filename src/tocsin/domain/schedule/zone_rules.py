@@ -74,7 +74,7 @@ class ZoneRules:
         yield "}"
 
     @classmethod
-    def unpack(cls, version: str, packed: str) -> "ZoneRules":
+    def unpack(cls, version: str, packed: str) -> ZoneRules:
         """Load rules from ``packed`` text."""
         files = json.loads(zlib.decompress(b85decode(packed)))
         return cls(version, files={name: bytes.fromhex(data) for name, data in files.items()})

@@ -114,7 +114,7 @@ def zone_offsets(name: str) -> ZoneOffsets:
     """
     try:
         return ZoneOffsets(active_rules().load_zone(name))
-    except (KeyError, OSError, ValueError):
+    except KeyError, OSError, ValueError:
         raise ValueError(
             f"the time zone {name!r} is unknown on this node; update the tzdata package"
         ) from None

@@ -19,7 +19,7 @@ class SecretSource:
     field: str = ""
 
     @classmethod
-    def parse(cls, text: str) -> "SecretSource":
+    def parse(cls, text: str) -> SecretSource:
         """Parse a secret's location. The ``ValueError`` omits the text, which may be a secret."""
         match, kind = _SOURCE.fullmatch(text), text.partition(":")[0]
         if not (match and text.isprintable() and _is_valid_secret_path(f"{kind}:{match[kind]}")):

@@ -33,7 +33,7 @@ def mask_target(target: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def restore_credentials(
-    given: Mapping[str, Any], previous: "Target | None"
+    given: Mapping[str, Any], previous: Target | None
 ) -> tuple[dict[str, Any], list[str]]:
     """Replace each ``***`` that stands for a credential by the value in the ``previous`` target.
 
@@ -93,7 +93,7 @@ def _get(value: Any, path: tuple[Any, ...]) -> Any:
     try:
         for part in path:
             value = value[part] if isinstance(value, dict | list) else None
-    except (LookupError, TypeError):
+    except LookupError, TypeError:
         return None
     return value
 

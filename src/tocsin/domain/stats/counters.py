@@ -60,7 +60,7 @@ class ExecutionCounters:
         if late is not None:
             self.lateness[bisect_left(BOUNDS_MS, late)] += 1
 
-    def merge(self, other: "ExecutionCounters") -> None:
+    def merge(self, other: ExecutionCounters) -> None:
         """Add another set of counters to this one."""
         self.succeeded += other.succeeded
         self.failed += other.failed
@@ -94,7 +94,7 @@ class ExecutionCounters:
         }
 
     @classmethod
-    def from_json(cls, data: Mapping[str, int | list[int]]) -> "ExecutionCounters":
+    def from_json(cls, data: Mapping[str, int | list[int]]) -> ExecutionCounters:
         """Decode counters from the output of ``to_json``."""
         return cls(**data)  # type: ignore[arg-type]  # the store returns what to_json wrote
 

@@ -1,10 +1,8 @@
 """The ``amqp`` target: a message published to RabbitMQ."""
 
 from collections.abc import Mapping
-from typing import Any, ClassVar, Self
+from typing import Any, ClassVar, Self, override
 from urllib.parse import urlsplit
-
-from typing_extensions import override
 
 from tocsin.domain.executions.model import Attempt, ErrorKind
 from tocsin.domain.executions.retry_policy import RetryPolicy

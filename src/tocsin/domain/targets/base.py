@@ -35,10 +35,10 @@ _last_costly: tuple[object, bool] = None, False
 """The last costly target and its ``uses_since``, which a claim reads for each of a job's runs."""
 
 
-def _pack(target: "Target") -> bytes | None:
+def _pack(target: Target) -> bytes | None:
     try:
         return msgspec.msgpack.encode(target)
-    except (TypeError, ValueError, OverflowError):
+    except TypeError, ValueError, OverflowError:
         return None
 
 
@@ -108,7 +108,7 @@ class Target(Value, frozen=True, gc=False):
         """The program and arguments that it runs on a host, if any. They may hold credentials."""
         return None
 
-    def describe(self, attempt: "Attempt", output: str = "") -> AttemptDescription:
+    def describe(self, attempt: Attempt, output: str = "") -> AttemptDescription:
         """Describe an attempt; ``output`` is the end of what its worker wrote, if it has one.
 
         The job may have had another kind of target when the attempt was made.

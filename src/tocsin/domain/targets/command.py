@@ -1,11 +1,10 @@
 """The ``command`` target: a program that a runner executes on its host."""
 
 from collections.abc import Iterator, Mapping, Sequence
-from typing import Any, ClassVar, Self
+from typing import Any, ClassVar, Self, override
 
 from msgspec import field
 from msgspec.structs import replace
-from typing_extensions import override
 
 from tocsin.domain.access.permissions import Action
 from tocsin.domain.deferred.settings import Deferral, OnSilence

@@ -1,10 +1,9 @@
 """The ``function`` target: a Python function or web route in an application that embeds Tocsin."""
 
 from collections.abc import Iterator, Mapping
-from typing import Any, ClassVar, Self
+from typing import Any, ClassVar, Self, override
 
 from msgspec.structs import replace
-from typing_extensions import override
 
 from tocsin.domain.executions.model import Attempt, ErrorKind
 from tocsin.domain.executions.retry_policy import RetryPolicy

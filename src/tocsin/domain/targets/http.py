@@ -3,12 +3,11 @@
 from collections.abc import Iterator, Mapping
 from enum import StrEnum
 from functools import lru_cache
-from typing import Any, ClassVar, Self, TypeAlias
+from typing import Any, ClassVar, Self, TypeAlias, override
 from urllib.parse import urlsplit
 
 from msgspec import convert, json, to_builtins
 from msgspec.structs import asdict, replace
-from typing_extensions import override
 
 from tocsin.domain.calls.aws import equivalent_status
 from tocsin.domain.calls.aws_operations import STILL_RUNNING, Operation, find_operation

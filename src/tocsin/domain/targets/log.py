@@ -1,9 +1,7 @@
 """The ``log`` target."""
 
 from collections.abc import Mapping
-from typing import Any, ClassVar, Self
-
-from typing_extensions import override
+from typing import Any, ClassVar, Self, override
 
 from tocsin.domain.targets.base import Target
 

@@ -1,10 +1,9 @@
 """The base of the targets that send a message to a queue."""
 
 from collections.abc import Iterator, Mapping
-from typing import Any, ClassVar
+from typing import Any, ClassVar, override
 
 from msgspec.structs import replace
-from typing_extensions import override
 
 from tocsin.domain.executions.model import Attempt
 from tocsin.domain.secrets.redaction import url_for_display

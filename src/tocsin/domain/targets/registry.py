@@ -1,9 +1,7 @@
 """The target kinds that this version can decode."""
 
 from collections.abc import Mapping
-from typing import Any, ClassVar, Self
-
-from typing_extensions import override
+from typing import Any, ClassVar, Self, override
 
 from tocsin.domain.secrets.redaction import MASK
 from tocsin.domain.targets.amqp import AmqpTarget

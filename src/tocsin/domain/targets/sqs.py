@@ -2,9 +2,7 @@
 
 import re
 from collections.abc import Mapping
-from typing import Any, ClassVar, Self
-
-from typing_extensions import override
+from typing import Any, ClassVar, Self, override
 
 from tocsin.domain.credentials.model import CredentialUse
 from tocsin.domain.targets.http import HttpTarget

@@ -202,7 +202,7 @@ def _parse_entry(
     )
 
 
-def _match_entry(line: str) -> "re.Match[str] | None":
+def _match_entry(line: str) -> re.Match[str] | None:
     if line.lstrip().startswith("#") or read_setting(line):
         return None
     return JOB_LINE.fullmatch(line)

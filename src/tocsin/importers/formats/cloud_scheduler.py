@@ -168,7 +168,7 @@ def _decode_body(encoded: str, headers: Mapping[str, str]) -> dict[str, Any]:
         text = b64decode(encoded, validate=True).decode()
     except UnicodeDecodeError:
         return {"body_base64": encoded}
-    except (Base64Error, ValueError):
+    except Base64Error, ValueError:
         raise Untranslatable("httpTarget.body is not base64") from None
     kind = next((value for name, value in headers.items() if name.lower() == "content-type"), "")
     if "json" in kind:

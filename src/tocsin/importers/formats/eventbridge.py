@@ -189,7 +189,7 @@ def _import_rule(
                     if schedule.keys() & {"every", "anchor"} == {"every"}
                     else {}
                 )
-                fields = common | job | {"schedule": schedule | anchor}
+                fields: dict[str, Any] = common | job | {"schedule": schedule | anchor}
                 collector.add_job(name, name, comment, retry_comment, **fields, retry=retry)
         except Untranslatable as error:
             collector.add_monitor(
@@ -285,6 +285,6 @@ def _parse_timestamp(value: object, name: str) -> str:
         if isinstance(value, int | float):
             return datetime.fromtimestamp(int(value), UTC).isoformat()
         found = datetime.fromisoformat(str(value))
-    except (ValueError, OverflowError, OSError):
+    except ValueError, OverflowError, OSError:
         raise Untranslatable(f"{name} must be a timestamp, not {str(value)[:200]}") from None
     return found.replace(microsecond=0, tzinfo=found.tzinfo or UTC).isoformat()

@@ -61,7 +61,7 @@ def convert_groc_schedule(text: str) -> tuple[list[dict[str, str]], str]:
     return [{"cron": f"{int(minute)} {int(hour)} {cron}"}], ""
 
 
-def _convert_interval(found: "re.Match[str]") -> tuple[list[dict[str, str]], str]:
+def _convert_interval(found: re.Match[str]) -> tuple[list[dict[str, str]], str]:
     count, unit, synchronized, *times = found.groups()
     every = int(count) * (60 if unit.startswith("h") else 1)
     if not every:

@@ -134,6 +134,7 @@ def _import_cron_job(
             if job.get("podFailurePolicy"):
                 call = call.with_comments("podFailurePolicy is not imported; check `retry`")
             comments, fields = call.to_job(schedule)
+            fields["overlap"] = overlap or call.overlap
             misfire, misfire_comment = _convert_starting_deadline(
                 schedule, starting_deadline, collector.options.now
             )
@@ -149,7 +150,7 @@ def _import_cron_job(
                     call.env_files,
                 ),
                 status=status,
-                **(fields | {"overlap": overlap or call.overlap}),
+                **fields,
                 misfire=misfire,
                 tags=tags,
             )

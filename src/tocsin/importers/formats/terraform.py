@@ -139,7 +139,7 @@ def read_terraform_json(documents: list[Any], collector: ImportCollector) -> Non
     for document in documents:
         try:
             resources = list(_iter_json_resources(document, collector))
-        except (AttributeError, KeyError, TypeError):
+        except AttributeError, KeyError, TypeError:
             raise InvalidFile("it is not the output of 'terraform show -json'") from None
         _import_resources(resources, collector)
 

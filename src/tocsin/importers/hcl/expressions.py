@@ -108,7 +108,9 @@ class Evaluator:
                 for key, item_type in types.items()
             }
         if kind == "tuple":
-            return list(map(self.convert_to_type, value, children(children(inner)[0])))
+            return list(
+                map(self.convert_to_type, value, children(children(inner)[0]), strict=False)
+            )
         elements = functions.unify_element_types(
             {key: self.convert_to_type(item, inner) for key, item in get_collection_items(value)}
         )

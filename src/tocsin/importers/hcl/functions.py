@@ -39,7 +39,7 @@ def call_function(name: str, arguments: list[Any], budget: EvaluationBudget) -> 
         budget.spend_for_size(arguments)
     try:
         result = _FUNCTIONS[name](*arguments)
-    except (TypeError, ValueError, LookupError, AttributeError, ArithmeticError):
+    except TypeError, ValueError, LookupError, AttributeError, ArithmeticError:
         raise Unresolved(f"this use of {name}()") from None
     if name not in _CONSTANT_TIME:
         budget.spend_for_size(result)

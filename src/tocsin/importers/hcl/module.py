@@ -133,7 +133,7 @@ class Module:
             return (
                 value if constraint is None else self._evaluator.convert_to_type(value, constraint)
             )
-        except (EvaluationError, TypeError, ValueError, AttributeError, IndexError):
+        except EvaluationError, TypeError, ValueError, AttributeError, IndexError:
             return Unknown(f"{address}, whose value cannot be converted to its type")
 
     def _evaluate_resource(self, block: Block) -> Any:

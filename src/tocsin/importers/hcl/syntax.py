@@ -35,7 +35,7 @@ class Block:
     type: str = ""
     labels: tuple[str, ...] = ()
     attributes: dict[str, Node] = field(default_factory=dict)
-    blocks: list["Block"] = field(default_factory=list)
+    blocks: list[Block] = field(default_factory=list)
     conflicts: set[str] = field(default_factory=set)
     """Attributes with several different values, as in the ``.tfvars`` of two environments."""
     unreadable: set[str] = field(default_factory=set)

@@ -25,7 +25,7 @@ class Unknown:
     """Whether the value is the base64 encoding of ``text``."""
 
     @classmethod
-    def for_reference(cls, address: str) -> "Unknown":
+    def for_reference(cls, address: str) -> Unknown:
         """Create the unknown value for an unresolved reference such as ``var.token``."""
         return cls(address, make_placeholder(address))
 

@@ -41,11 +41,11 @@ class HttpCall:
     delay: str = ""
     """The argument of a ``sleep`` before the request."""
 
-    def with_comments(self, *comments: str) -> "HttpCall":
+    def with_comments(self, *comments: str) -> HttpCall:
         """Return a copy with additional notes for the user, to print in the generated file."""
         return replace(self, comments=(*self.comments, *comments))
 
-    def with_time_limit(self, limit: str) -> "HttpCall":
+    def with_time_limit(self, limit: str) -> HttpCall:
         """Return a copy whose timeout is the shorter of the request's own and ``limit``.
 
         Raises ``Untranslatable`` if ``limit`` is not a duration.
@@ -61,7 +61,7 @@ class HttpCall:
             ) from None
         return replace(self, target={**self.target, "timeout": limit})
 
-    def with_scheduler_retries(self, count: int, **backoff: str) -> "HttpCall":
+    def with_scheduler_retries(self, count: int, **backoff: str) -> HttpCall:
         """Return a copy with ``count`` retries, for a scheduler that restarts failed commands."""
         if not count or not self.fails_on:
             return self

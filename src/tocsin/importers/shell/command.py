@@ -6,9 +6,7 @@ import re
 from collections import ChainMap
 from collections.abc import Mapping, MutableMapping, Sequence
 from dataclasses import replace
-from typing import cast
-
-from typing_extensions import override
+from typing import cast, override
 
 from tocsin.importers.errors import Untranslatable
 from tocsin.importers.references import COMPUTED, PLACEHOLDER, naming_all_missing, require_resolved

@@ -18,9 +18,9 @@ class Statement:
     negated: bool = False
     pipeline: list[Command] = field(default_factory=list)
     """For an ``if`` or a group: the redirections and filters of its output."""
-    condition: Sequence["Statement"] = ()
-    body: Sequence["Statement"] = ()
-    otherwise: Sequence["Statement"] = ()
+    condition: Sequence[Statement] = ()
+    body: Sequence[Statement] = ()
+    otherwise: Sequence[Statement] = ()
 
 
 class ScriptExit(Exception):

@@ -5,8 +5,7 @@ from collections import ChainMap
 from collections.abc import Iterable, Sequence
 from dataclasses import replace
 from itertools import groupby
-
-from typing_extensions import override
+from typing import override
 
 from tocsin.importers.errors import Untranslatable
 from tocsin.importers.references import COMPUTED, format_placeholders

@@ -70,5 +70,5 @@ def _find_own_address(settings: Settings) -> Address | None:
         return Address.parse(
             settings.cluster_address or NodeDirectory(settings.database).metadata["cluster_address"]
         )
-    except (KeyError, OSError, ValueError):
+    except KeyError, OSError, ValueError:
         return None

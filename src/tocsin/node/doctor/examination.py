@@ -79,7 +79,7 @@ class Examination:
     settings: Settings
     now: Callable[[], Millis]
     external: ExternalSecrets
-    sso: "SingleSignOn | None"
+    sso: SingleSignOn | None
     own_problems: Callable[[], Iterable[Problem]]
     """The problems in this process's memory, including those that have only just begun."""
     engine_problems: Callable[[], list[str]] = list

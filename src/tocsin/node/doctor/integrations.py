@@ -188,7 +188,7 @@ async def check_credentials(
     return findings
 
 
-async def check_sso(sso: "SingleSignOn | None") -> list[Finding]:
+async def check_sso(sso: SingleSignOn | None) -> list[Finding]:
     """Fetch the metadata and keys of each OpenID provider."""
     if sso is None:
         return []

@@ -8,7 +8,7 @@ from collections.abc import Callable, Iterator
 from contextlib import suppress
 from dataclasses import dataclass
 from hashlib import sha256
-from typing import Any, TypeVar, Unpack, cast
+from typing import Any, Unpack, cast
 
 from fastapi import Request, params, routing
 from pydantic.fields import FieldInfo
@@ -22,8 +22,6 @@ from tocsin.services.common.ids import is_name
 from tocsin.services.jobs.targets.function import ROUTE_FIELDS
 
 log = logging.getLogger("tocsin.functions")
-
-F = TypeVar("F", bound=Callable[..., Any])
 
 
 @dataclass(kw_only=True, slots=True)
@@ -41,7 +39,9 @@ class JobDeclaration:
 declared: dict[str, JobDeclaration] = {}
 
 
-def scheduled(name: str | None = None, **job: Unpack[JobFields]) -> Callable[[F], F]:
+def scheduled[F: Callable[..., Any]](
+    name: str | None = None, **job: Unpack[JobFields]
+) -> Callable[[F], F]:
     """Declare a job that runs a function or a route, by default under the function's name.
 
     ::

@@ -9,13 +9,12 @@ from collections.abc import Awaitable, Callable, Mapping
 from copy import deepcopy
 from datetime import UTC, datetime
 from functools import partial
-from typing import Any
+from typing import Any, override
 
 import httpx
 import structlog
 from msgspec.structs import replace
 from starlette.types import ASGIApp
-from typing_extensions import override
 
 from tocsin.client import Received
 from tocsin.delivery.compose import RequestComposer, signed_headers
@@ -163,7 +162,7 @@ def _encode_return_value(value: object) -> bytes:
         text = (
             value if isinstance(value, str) else json.dumps(value, ensure_ascii=False, default=str)
         )
-    except (TypeError, ValueError):  # A key that JSON does not allow, or a cycle.
+    except TypeError, ValueError:  # A key that JSON does not allow, or a cycle.
         text = repr(value)
     return text.encode(errors="replace")
 

@@ -12,7 +12,7 @@ from collections.abc import Mapping
 from concurrent.futures import Future, InvalidStateError
 from contextlib import AbstractAsyncContextManager, AsyncExitStack, suppress
 from datetime import timedelta
-from typing import Any, Generic, Self, TypeVar
+from typing import Any, Self
 
 import httpx
 from pydantic import ValidationError
@@ -37,8 +37,6 @@ from tocsin.node.embedded.runtime import running_node
 from tocsin.node.settings import Settings
 
 log = logging.getLogger("tocsin.functions")
-
-T = TypeVar("T")
 
 
 class Node:
@@ -194,7 +192,7 @@ class Node:
         self.stop()
 
 
-class _LoopThread(Generic[T]):
+class _LoopThread[T]:
     """Keeps an async context manager entered on a new event loop in a new thread."""
 
     def __init__(self, name: str, context: AbstractAsyncContextManager[T]) -> None:

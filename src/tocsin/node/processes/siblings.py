@@ -55,7 +55,7 @@ class SiblingTransport:
             for _ in range(RECEIVE_BATCH):
                 try:
                     message = self._events.recv(MAX_DATAGRAM)
-                except (BlockingIOError, InterruptedError):
+                except BlockingIOError, InterruptedError:
                     return
                 receive(message)
 
@@ -123,6 +123,6 @@ class SiblingTransport:
                         parts.append(part)
                 finally:
                     writer.close()
-        except (OSError, TimeoutError):
+        except OSError, TimeoutError:
             return b""
         return b"".join(parts)

@@ -5,10 +5,10 @@ import hashlib
 import uuid
 from collections.abc import Callable
 from pathlib import Path
+from typing import override
 
 from starlette.background import BackgroundTask
 from starlette.responses import FileResponse, Response
-from typing_extensions import override
 
 from tocsin.cluster.peers import CHECKSUM, STALL_TIMEOUT, PeerClient
 from tocsin.cluster.wire import PeerConnections
@@ -45,7 +45,7 @@ class SnapshotServer:
         afterwards = BackgroundTask(self._delete_snapshot, name)
         return FileResponse(self._folder / name, headers=headers, background=afterwards)
 
-    def _creation_task(self, name: str) -> "asyncio.Task[str]":
+    def _creation_task(self, name: str) -> asyncio.Task[str]:
         if name not in self._made:
             raise StoreUnavailable("the snapshot is gone")
         return self._made[name]

@@ -77,7 +77,7 @@ async def join_cluster(
                 start = _Startup(settings, home, seeds, address, stack)
                 await start.join()
             yield start.participant
-        except (InvalidInput, SchemaMismatch):
+        except InvalidInput, SchemaMismatch:
             if start is not None:
                 await start.leave_after_failed_start()
             raise

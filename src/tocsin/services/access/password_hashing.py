@@ -5,15 +5,12 @@ import os
 import unicodedata
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
-from typing import TypeVar
 
 from cryptography.exceptions import InvalidKey
 from cryptography.hazmat.primitives.kdf.argon2 import Argon2id
 
 from tocsin.domain.errors import RateLimitExceeded
 from tocsin.services.access.password_strength import is_guessable
-
-T = TypeVar("T")
 
 MEMORY_KIB = 19_456
 ITERATIONS = 2
@@ -49,7 +46,7 @@ class PasswordHasher:
         """Whether a new password is too easy to guess. It waits in the same queue as hashes."""
         return await self._run(lambda: is_guessable(password, email))
 
-    async def _run(self, work: Callable[[], T]) -> T:
+    async def _run[T](self, work: Callable[[], T]) -> T:
         if self._pending >= MAX_PENDING:
             raise RateLimitExceeded("too many people are signing in; try again in 2 s", wait=2)
         self._pending += 1

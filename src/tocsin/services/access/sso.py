@@ -166,7 +166,7 @@ class SingleSignOn:
             required.validate(claims)
             try:
                 jwt.decode(token, await provider.keys(), registry=_REGISTRY)
-            except (InvalidKeyIdError, BadSignatureError):  # The keys may have been rotated.
+            except InvalidKeyIdError, BadSignatureError:  # The keys may have been rotated.
                 jwt.decode(token, await provider.keys(reload=True), registry=_REGISTRY)
         except JoseError as error:
             reason = (error.description or error.error).encode(errors="replace").decode()
@@ -176,7 +176,7 @@ class SingleSignOn:
                 received=f"{received!r:.500}",
                 now=self.now() // 1_000,
             ) from None
-        except (ValueError, TypeError, RecursionError, msgspec.DecodeError):
+        except ValueError, TypeError, RecursionError, msgspec.DecodeError:
             raise InvalidToken("the token is not a signed JWT") from None
         if not _is_printable_name(claims["sub"]):
             raise InvalidToken(f"the token's 'sub' is not up to {MAX_NAME} printable characters")

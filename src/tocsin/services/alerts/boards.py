@@ -1,9 +1,7 @@
 """Boards: tables of monitors that are kept up to date in a Slack channel."""
 
 from collections.abc import Iterable, Mapping
-from typing import Protocol
-
-from typing_extensions import override
+from typing import Protocol, override
 
 from tocsin.domain.alerts.summaries.board import Board
 from tocsin.domain.alerts.summaries.daily_window import DAYS, DailyWindow

@@ -2,10 +2,9 @@
 
 from collections.abc import Awaitable, Callable, Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
-from typing import Any, Protocol, TypeAlias
+from typing import Any, Protocol, TypeAlias, override
 
 import orjson
-from typing_extensions import override
 
 from tocsin.domain.access.permissions import Action, namespace_suffix
 from tocsin.domain.alerts.notification import Notification, NotificationType, make_test_notification

@@ -3,10 +3,9 @@
 from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import replace
-from typing import Annotated, Protocol, Required
+from typing import Annotated, Protocol, Required, override
 
 from pydantic import Field, with_config
-from typing_extensions import override
 
 from tocsin.domain.alerts.incident import Subject, SubjectKind
 from tocsin.domain.alerts.policy.codec import silence_definition, silence_from_json

@@ -2,9 +2,7 @@
 
 from collections.abc import Collection, Iterable, Sequence
 from dataclasses import replace
-from typing import Any
-
-from typing_extensions import override
+from typing import Any, override
 
 from tocsin.domain.alerts.incident import AlertType, Severity, SubjectKind
 from tocsin.domain.alerts.policy.codec import (
@@ -30,7 +28,12 @@ from tocsin.services.alerts.schemas import (
     SilenceIn,
 )
 from tocsin.services.calendars.lookup import with_calendar
-from tocsin.services.common.documents import READ_ONLY, DocumentContent, DocumentService, StoreT_co
+from tocsin.services.common.documents import (
+    READ_ONLY,
+    ConfigurationStore,
+    DocumentContent,
+    DocumentService,
+)
 from tocsin.services.common.durations import read_duration, read_optional_duration
 from tocsin.services.common.instants import read_instant
 from tocsin.services.common.validation import add_problem, validate_input
@@ -140,7 +143,7 @@ async def _find_hidden(documents: Sequence[Document]) -> dict[str, str]:
     return {rule.name: earlier.name async for rule, earlier in pairs if earlier}
 
 
-class SilenceService(DocumentService[StoreT_co]):
+class SilenceService[StoreT: ConfigurationStore = ConfigurationStore](DocumentService[StoreT]):
     """Validates and stores silences."""
 
     kind = DocumentKind.SILENCE

@@ -1,8 +1,7 @@
 """Reading a namespace's calendars for the schedules that name them."""
 
 from collections.abc import Iterator, Mapping
-
-from typing_extensions import override
+from typing import override
 
 from tocsin.domain.calendars.binding import bind_calendar
 from tocsin.domain.instant import Millis

@@ -4,9 +4,7 @@ from collections.abc import Callable, Sequence
 from copy import copy
 from dataclasses import dataclass
 from functools import partial
-from typing import Any, Protocol, Self
-
-from typing_extensions import override
+from typing import Any, Protocol, Self, override
 
 from tocsin.domain.access.audit import AuditEntry
 from tocsin.domain.calendars.binding import outlasts_dates

@@ -6,7 +6,7 @@ from dataclasses import dataclass, replace
 from typing import Annotated, Any, Final, Protocol
 
 from pydantic import Field
-from typing_extensions import TypedDict, TypeVar
+from typing_extensions import TypedDict
 
 from tocsin.domain.access.audit import AuditEntry, AuditSubject
 from tocsin.domain.errors import CapacityExceeded, Conflict, InvalidInput, NotFound
@@ -58,12 +58,7 @@ class ConfigurationStore(AuditStore, DocumentStore, NodeReader, Protocol):
     """What every ``DocumentService`` needs from the store."""
 
 
-StoreT_co = TypeVar(
-    "StoreT_co", bound=ConfigurationStore, default=ConfigurationStore, covariant=True
-)
-
-
-class DocumentService(AuditedService[StoreT_co], ABC):
+class DocumentService[StoreT: ConfigurationStore = ConfigurationStore](AuditedService[StoreT], ABC):
     """Base service that lists, saves and deletes one kind of configuration, such as rules."""
 
     kind: DocumentKind

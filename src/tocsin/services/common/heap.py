@@ -8,7 +8,7 @@ def _load_malloc_trim() -> Callable[[int], int] | None:
     """Return glibc's ``malloc_trim``, if available."""
     try:
         return ctypes.CDLL(None).malloc_trim
-    except (AttributeError, OSError, TypeError):
+    except AttributeError, OSError, TypeError:
         return None
 
 

@@ -28,7 +28,7 @@ class IdempotencyKey:
     @classmethod
     def for_request(
         cls, namespace: str, operation: str, key: str | None, data: object
-    ) -> "IdempotencyKey | None":
+    ) -> IdempotencyKey | None:
         """Combine an idempotency key with a hash of the request body; ``None`` if there is no key.
 
         Raises ``InvalidInput`` if the key is not 1 to 255 visible ASCII characters, or if the body
@@ -43,7 +43,7 @@ class IdempotencyKey:
     @classmethod
     async def for_batch(
         cls, namespace: str, operation: str, key: str | None, jobs: Sequence[object]
-    ) -> "IdempotencyKey | None":
+    ) -> IdempotencyKey | None:
         """Like ``for_request`` with ``{"jobs": jobs}``, and let other tasks run meanwhile."""
         if key is None:
             return None

@@ -2,15 +2,12 @@
 
 from collections.abc import Awaitable, Callable, Collection, Mapping
 from dataclasses import dataclass
-from typing import Generic, TypeVar
 
 from tocsin.store.port import Cursor, Page
 
-T = TypeVar("T")
-
 
 @dataclass(frozen=True, kw_only=True, slots=True)
-class Comparison(Generic[T]):
+class Comparison[T]:
     """The stored resources that concern an inventory."""
 
     listed: Mapping[str, T]
@@ -19,7 +16,7 @@ class Comparison(Generic[T]):
     """Those that its sender maintains, and that it does not name."""
 
 
-async def compare_inventory(
+async def compare_inventory[T](
     names: Collection[str],
     load_page: Callable[[Cursor], Awaitable[Page[T]]],
     start: Cursor,

@@ -33,7 +33,7 @@ def read_local_time(text: str, field: str, timezone: str) -> LocalTime:
             return LocalTime(_to_instant(local), end - 1, is_day=True)
         instants = [_to_instant(local.replace(fold=fold)) for fold in (0, 1)]
         return LocalTime(min(instants), max(instants))
-    except (ValueError, OverflowError):
+    except ValueError, OverflowError:
         raise InvalidInput.of(field, f"{text!r} is invalid: expected {FORMS}") from None
 
 

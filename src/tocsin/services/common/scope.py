@@ -1,7 +1,7 @@
 """The caller's scope in a service: namespace, visible jobs, and the actor for the audit log."""
 
 from collections.abc import Callable, Iterable
-from typing import Generic, Self, TypeVar
+from typing import Self
 
 from msgspec.structs import replace
 
@@ -89,7 +89,7 @@ class CallerScope(Value, frozen=True, kw_only=True):
                 f"{action}; use an admin, or an editor key whose actions include {action}"
             )
 
-    def for_draft(self) -> "CallerScope":
+    def for_draft(self) -> CallerScope:
         """Return the scope that writes a draft: for a caller who may not define, an admin's."""
         if self.grant.allows(Action.DEFINE):
             return self
@@ -155,14 +155,11 @@ class ScopedService:
         return self.with_scope(replace(self._scope, note=(note or "").strip() or None))
 
 
-_StoreT_co = TypeVar("_StoreT_co", bound=AuditStore, covariant=True)
-
-
-class AuditedService(ScopedService, Generic[_StoreT_co]):
+class AuditedService[StoreT: AuditStore](ScopedService):
     """Base class for services that record their changes in the audit log."""
 
     def __init__(
-        self, *, store: _StoreT_co, now: Callable[[], Millis], new_id: Callable[[], str]
+        self, *, store: StoreT, now: Callable[[], Millis], new_id: Callable[[], str]
     ) -> None:
         self._store = store
         self._now = now

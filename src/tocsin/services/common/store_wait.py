@@ -4,18 +4,15 @@ import asyncio
 from collections.abc import AsyncIterator, Awaitable, Callable
 from contextlib import asynccontextmanager, suppress
 from dataclasses import dataclass, field
-from typing import TypeVar
 from weakref import WeakValueDictionary
 
 from tocsin.domain.errors import NotLeader, StoreUnavailable
-
-T = TypeVar("T")
 
 STORE_TIMEOUT = 10.0
 """Seconds that a ping or a delivery waits for an unavailable store."""
 
 
-async def retry_while_unavailable(call: Callable[[], Awaitable[T]]) -> T:
+async def retry_while_unavailable[T](call: Callable[[], Awaitable[T]]) -> T:
     """Repeat a call until the store responds. The caller limits the time."""
     pause = 0.1
     while True:
@@ -66,7 +63,7 @@ class OrderedRetries:
         self._queues: WeakValueDictionary[str, _Queue] = WeakValueDictionary()
         self._ordered_until = float("-inf")
 
-    async def run(self, key: str, call: Callable[[], Awaitable[T]]) -> T:
+    async def run[T](self, key: str, call: Callable[[], Awaitable[T]]) -> T:
         """Run an idempotent call, with retries.
 
         Raises ``StoreUnavailable`` once no call with its key has succeeded for ``STORE_TIMEOUT``,

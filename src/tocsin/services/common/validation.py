@@ -6,10 +6,10 @@ from difflib import get_close_matches
 from functools import cache
 from itertools import islice
 from json import JSONDecoder
-from typing import Any, Final, TypeVar, get_args
+from typing import Any, Final, get_args, get_type_hints
 
 from pydantic import ConfigDict, TypeAdapter, ValidationError
-from typing_extensions import get_type_hints, is_typeddict
+from typing_extensions import is_typeddict
 
 from tocsin.domain.errors import FieldProblem, InvalidInput
 from tocsin.services.common.ids import is_name
@@ -19,8 +19,6 @@ STRICT: Final = ConfigDict(extra="forbid", strict=True)
 
 MAX_PROBLEMS = 100
 """Maximum problems per response."""
-
-T = TypeVar("T")
 
 
 _TYPES = {
@@ -66,7 +64,7 @@ def require_name(text: str, field: str) -> None:
         raise InvalidInput.of(field, _PATTERNS["name"], "pattern")
 
 
-def validate_input(schema: type[T], data: object, read_only: frozenset[str] = frozenset()) -> T:
+def validate_input[T](schema: type[T], data: object, read_only: frozenset[str] = frozenset()) -> T:
     """Validate data against a ``TypedDict``; raises ``InvalidInput`` with all problems."""
     try:
         return _adapter(schema).validator.validate_python(_trim_unknown(schema, data))  # type: ignore[no-any-return]
@@ -107,7 +105,7 @@ def _first_errors(error: ValidationError, count: int) -> Sequence[Mapping[str, A
     return found
 
 
-def validate_partial(
+def validate_partial[T](
     schema: type[T],
     data: object,
     read_only: frozenset[str] = frozenset(),

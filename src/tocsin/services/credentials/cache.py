@@ -34,7 +34,7 @@ class CredentialCatalog:
         self._polled: int | None = None
         self._refreshed: int | None = None
 
-    def factory(self) -> Callable[[DocumentStore], "CredentialCatalog"]:
+    def factory(self) -> Callable[[DocumentStore], CredentialCatalog]:
         """Return a picklable function that makes empty catalogs with the same settings."""
         return partial(CredentialCatalog, grants=self._grants, inputs=self.inputs)
 

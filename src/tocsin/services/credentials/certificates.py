@@ -36,7 +36,7 @@ def parse_certificates(field: str, pem: str) -> list[x509.Certificate]:
     """Parse one or more certificates."""
     try:
         return x509.load_pem_x509_certificates(pem.encode())
-    except (ValueError, x509.InvalidVersion):
+    except ValueError, x509.InvalidVersion:
         raise InvalidInput.of(field, "must be a certificate in PEM format", "invalid") from None
 
 
@@ -44,7 +44,7 @@ def parse_private_key(field: str, pem: str) -> PrivateKeyTypes:
     """Parse a private key."""
     try:
         return load_pem_private_key(pem.encode(), None)
-    except (ValueError, TypeError, UnsupportedAlgorithm):
+    except ValueError, TypeError, UnsupportedAlgorithm:
         message = "must be an unencrypted private key in PEM format"
         raise InvalidInput.of(field, message, "invalid") from None
 
@@ -56,7 +56,7 @@ def parse_service_account(credential: Credential) -> dict[str, Any]:
     """
     try:
         info = json.loads(credential.service_account_key.removeprefix("\ufeff"))
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         info = None
     match info:
         case {"client_email": str(), "private_key": str(key), "token_uri": str()}:

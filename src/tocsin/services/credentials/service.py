@@ -2,9 +2,7 @@
 
 import asyncio
 from collections.abc import Callable, Iterable, Mapping
-from typing import Any
-
-from typing_extensions import override
+from typing import Any, override
 
 from tocsin.domain.access.permissions import Action
 from tocsin.domain.calls.placeholders import SECRET

@@ -239,7 +239,7 @@ class RetryScheduler(ScopedService):
                     keyed=keyed,
                     slot=slot,
                 )
-            except (NotFound, Conflict, Forbidden):
+            except NotFound, Conflict, Forbidden:
                 continue  # Its job was deleted or cancelled meanwhile, or starts a hidden one.
             keyed = None
             added.append(requested)

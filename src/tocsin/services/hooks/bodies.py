@@ -26,7 +26,7 @@ _ABSENT = msgspec.Raw()
 @dataclass(frozen=True, slots=True)
 class _LargeJson:
     text: msgspec.Raw
-    large_members: "dict[str, _LargeJson]"
+    large_members: dict[str, _LargeJson]
     """Each search reads all of the text, and the paths of parameters often begin alike."""
 
     def member(self, step: str) -> object:

@@ -64,7 +64,7 @@ class DeliveryReader:
             content = parse_body(bytes(body), self._content_type)
             found = {name: find_value(content, path) for name, path in self._paths.items()}
             event = find_value(content, "id") if self.has_id_in_body else None
-        except (ValueError, RecursionError, msgspec.DecodeError):
+        except ValueError, RecursionError, msgspec.DecodeError:
             raise InvalidInput.of("", "the body must be JSON or a URL-encoded form") from None
         values = {name: value for name, value in found.items() if value is not MISSING}
         return Delivery(

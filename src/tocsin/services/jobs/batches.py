@@ -10,7 +10,7 @@ import re
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 from functools import lru_cache
-from typing import Any, AnyStr, Final, TypeAlias, TypeVar
+from typing import Any, AnyStr, Final, TypeAlias
 
 import orjson
 from msgspec.structs import replace
@@ -41,8 +41,6 @@ from tocsin.services.jobs.targets.http import check_json_body, url_problems
 from tocsin.services.jobs.targets.http_schema import MAX_BODY, MAX_URL
 from tocsin.services.jobs.targets.registry import MAX_PLACEHOLDERS, read_target
 from tocsin.store.port import NewJob
-
-T = TypeVar("T")
 
 CACHE_SIZE: Final = 2_000
 MAX_CACHE_KEY: Final = 4_096
@@ -96,7 +94,7 @@ class BulkJobParser:
         try:
             if type(data) is dict and (new := self._job_from_template(data.copy(), as_before)):
                 return new
-        except (LookupError, TypeError, ValueError, RecursionError, InvalidInput):
+        except LookupError, TypeError, ValueError, RecursionError, InvalidInput:
             pass  # The full validation reports it.
         definition = read_definition(
             data, defaults=self._defaults, now=self._now, as_before=as_before
@@ -237,7 +235,7 @@ def _parse_one_off(text: str) -> _Scheduled:
     return schedule, schedule.to_json(), instant, b"once"
 
 
-def _store_in_cache(cache: dict[AnyStr, T], key: AnyStr, value: T) -> T:
+def _store_in_cache[AnyStr: (bytes, str), T](cache: dict[AnyStr, T], key: AnyStr, value: T) -> T:
     if len(cache) >= CACHE_SIZE:
         cache.clear()
     if len(key) <= MAX_CACHE_KEY:

@@ -1,7 +1,6 @@
 """Reading the jobs that a change reaches, a few at a time, however many and large they are."""
 
 from collections.abc import AsyncIterator, Sequence
-from typing import Generic, TypeVar
 
 from tocsin.domain.dependencies.graph import Follower
 from tocsin.domain.jobs.model import Job
@@ -11,10 +10,8 @@ from tocsin.store.port import ChildReader, JobStore
 from tocsin.store.port.dependencies import FollowerCursor
 from tocsin.store.port.write_cost import JOBS_PER_READ
 
-T = TypeVar("T")
 
-
-class FollowerWalk(Generic[T]):
+class FollowerWalk[T]:
     """Yields a parent's children, and the followers of those that the caller descends into.
 
     Each comes with what its parent passes on. The walk is depth first, so little is pending.

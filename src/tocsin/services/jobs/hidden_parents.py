@@ -6,7 +6,7 @@ whose texts name parents lists those in ``awaited``.
 
 import re
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
-from typing import Any, Protocol, TypeVar, cast
+from typing import Any, Protocol, cast
 
 from tocsin.domain.alerts.incident import Awaited
 from tocsin.domain.jobs.codec import INHERITED_SCHEDULE
@@ -16,8 +16,6 @@ from tocsin.domain.old_text import read_parents, replace_in_lists
 from tocsin.domain.resources.kinds import JOB, MONITOR
 from tocsin.services.common.scope import ScopedService
 from tocsin.store.port import JobStore, MonitorDefinitionStore
-
-T = TypeVar("T")
 
 HIDDEN = "a hidden parent"
 
@@ -72,7 +70,7 @@ class HiddenParents(ScopedService):
     def __init__(self, store: _Store) -> None:
         self._store = store
 
-    async def conceal(self, document: T, *, is_planned: bool = False) -> T:
+    async def conceal[T](self, document: T, *, is_planned: bool = False) -> T:
         """Return JSON data without the names of hidden parents; ``document`` is not changed.
 
         If it ``is_planned``, it may name parents that do not exist yet.
@@ -85,7 +83,7 @@ class HiddenParents(ScopedService):
         """Like ``conceal``, for monitors. Their texts are a program's own, and name no parent."""
         return await self._apply(_conceal_monitors, monitors, is_planned=is_planned)
 
-    async def _apply(
+    async def _apply[T](
         self, conceal: Callable[[Any, _Parents], Any], document: T, *, is_planned: bool
     ) -> T:
         if self._scope.sees_all_jobs:

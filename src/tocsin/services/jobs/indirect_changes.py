@@ -81,7 +81,7 @@ class IndirectChanges(AuditedService[IndirectChangeStore]):
     """
 
     @classmethod
-    def of(cls, service: AuditedService[IndirectChangeStore]) -> "IndirectChanges":
+    def of(cls, service: AuditedService[IndirectChangeStore]) -> IndirectChanges:
         """Return the reviewer for the store and caller of a service."""
         return cls(store=service._store, now=service._now, new_id=service._new_id).with_scope(
             service._scope

@@ -2,7 +2,7 @@
 
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
-from typing import Protocol, TypeVar
+from typing import Protocol
 
 from tocsin.domain.access.audit import AuditEntry
 from tocsin.domain.access.permissions import DEFAULT_NAMESPACE, Action
@@ -40,10 +40,7 @@ class LookupStore(
     """What reading jobs needs from the store."""
 
 
-_StoreT_co = TypeVar("_StoreT_co", bound=LookupStore, covariant=True)
-
-
-class JobLookup(AuditedService[_StoreT_co]):
+class JobLookup[StoreT: LookupStore](AuditedService[StoreT]):
     """The part of ``JobService`` that changes nothing."""
 
     _script_advice = ""

@@ -2,11 +2,11 @@
 
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
-from typing import Annotated, Protocol, Self
+from typing import Annotated, Protocol, Self, override
 
 from msgspec.structs import replace
 from pydantic import Field, with_config
-from typing_extensions import TypedDict, override
+from typing_extensions import TypedDict
 
 from tocsin.domain.access.permissions import ALL_NAMESPACES, is_namespace
 from tocsin.domain.duration import format_duration, parse_duration

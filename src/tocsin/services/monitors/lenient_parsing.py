@@ -45,7 +45,7 @@ def read_number(value: object) -> float | None:
         return None
     try:
         number = float(value)
-    except (ValueError, OverflowError):
+    except ValueError, OverflowError:
         return None
     return number if isfinite(number) and number >= 0 else None
 

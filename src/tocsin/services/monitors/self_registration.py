@@ -92,7 +92,7 @@ class RegistrationService(ScopedService):
         self._now = now
         self._new_id = new_id
 
-    def with_scope(self, scope: CallerScope) -> "RegistrationService":
+    def with_scope(self, scope: CallerScope) -> RegistrationService:
         """Return a copy of the service that uses a caller's namespace and permissions."""
         bound = super().with_scope(scope)
         bound._monitors = self._monitors.with_scope(scope)

@@ -4,9 +4,7 @@ import re
 from collections import Counter
 from collections.abc import Callable, Collection, Mapping, Sequence
 from difflib import get_close_matches
-from typing import Any, Protocol
-
-from typing_extensions import override
+from typing import Any, Protocol, override
 
 from tocsin.cluster.bus import Bus, ExecutionsChanged, WorkDue
 from tocsin.domain.access.audit import AuditEntry, AuditSubject

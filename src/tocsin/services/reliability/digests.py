@@ -1,10 +1,9 @@
 """Reliability digests: a weekly or monthly report, sent to a channel."""
 
 from collections.abc import Iterable
-from typing import Annotated, Final, Literal, Protocol, Required
+from typing import Annotated, Final, Literal, Protocol, Required, override
 
 from pydantic import Field, with_config
-from typing_extensions import override
 
 from tocsin.domain.jobs.model import Json
 from tocsin.domain.resources.references import Reference

@@ -2,9 +2,7 @@
 
 from collections.abc import AsyncIterator, Collection, Iterable, Sequence
 from functools import cached_property
-from typing import Any
-
-from typing_extensions import override
+from typing import Any, override
 
 from tocsin.domain.errors import InvalidInput
 from tocsin.domain.instant import format_instant

@@ -8,7 +8,6 @@ from collections import defaultdict
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
 from functools import partial
-from typing import TypeVar
 
 from msgspec import structs
 
@@ -42,8 +41,6 @@ from tocsin.store.port.monitors import (
     require_monitor_capacity,
 )
 from tocsin.store.port.write_cost import JOBS_PER_READ
-
-T = TypeVar("T")
 
 
 class DraftStore(StoreProxy):
@@ -82,11 +79,11 @@ class DraftStore(StoreProxy):
         """The id of the monitor that now holds a ping id which the draft assigned or released."""
         self._monitor_count: int | None = None
 
-    async def read(self, call: StoreCall[T]) -> T:
+    async def read[T](self, call: StoreCall[T]) -> T:
         """Return the stored state, without the draft's writes."""
         return await call(self._store)
 
-    async def write(self, call: StoreCall[T]) -> T:
+    async def write[T](self, call: StoreCall[T]) -> T:
         """Reject a write that no plan makes."""
         raise NotImplementedError("a draft does not imitate this write; add it to DraftStore")
 

@@ -1,8 +1,7 @@
 """The secrets that a draft sees."""
 
 from collections.abc import Callable, Iterable
-
-from typing_extensions import override
+from typing import override
 
 from tocsin.domain.instant import Millis
 from tocsin.domain.secrets.external_sources import SecretSource

@@ -4,10 +4,8 @@ from collections.abc import AsyncIterator, Collection, Iterable, Iterator, Mappi
 from contextlib import suppress
 from dataclasses import replace
 from functools import cached_property
-from typing import Any
+from typing import Any, override
 from uuid import UUID, uuid4
-
-from typing_extensions import override
 
 from tocsin.domain.calendars.lost_work import lacks_when_closed
 from tocsin.domain.dependencies.graph import parent_job_names

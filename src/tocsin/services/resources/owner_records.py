@@ -1,10 +1,10 @@
 """Ownership records, which let ``apply --prune`` delete resources removed from a file."""
 
-from typing import TYPE_CHECKING, Annotated, Any, Literal
+from typing import TYPE_CHECKING, Annotated, Any, Literal, override
 
 import orjson
 from pydantic import Field, with_config
-from typing_extensions import TypedDict, override
+from typing_extensions import TypedDict
 
 from tocsin.domain.jobs.model import Job
 from tocsin.domain.resources.kinds import SECTIONS

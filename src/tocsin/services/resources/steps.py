@@ -5,7 +5,7 @@ from collections.abc import AsyncIterator, Collection, Iterable, Iterator, Mappi
 from contextlib import contextmanager
 from dataclasses import dataclass
 from enum import StrEnum
-from typing import Any, ClassVar, Generic, TypeVar
+from typing import Any, ClassVar
 
 from tocsin.domain.errors import (
     CapacityExceeded,
@@ -22,11 +22,9 @@ from tocsin.services.common.if_match import VersionCondition
 from tocsin.services.common.scope import CallerScope
 from tocsin.services.resource_services import ResourceServices
 
-T = TypeVar("T")
-
 
 @dataclass(frozen=True, kw_only=True, slots=True)
-class Resource(Generic[T]):
+class Resource[T]:
     """A stored resource of any kind."""
 
     name: str
@@ -56,7 +54,7 @@ class Difference:
 
 
 @dataclass(kw_only=True, slots=True, eq=False)
-class Step(Generic[T]):
+class Step[T]:
     """One resource in a plan. The planner and the resource's handler fill it in."""
 
     kind: str
@@ -117,7 +115,7 @@ class Step(Generic[T]):
             self.fail(error)
 
 
-class Handler(ABC, Generic[T]):
+class Handler[T](ABC):
     """Reads and writes one kind of resource through its service, for one caller."""
 
     refers_to: ClassVar[Collection[str]] = KINDS
@@ -208,11 +206,11 @@ class Handler(ABC, Generic[T]):
         """Return why an updated resource no longer suits a reference to it."""
         return None
 
-    async def check_references(self, stored: T) -> None:
+    async def check_references(self, stored: T) -> None:  # noqa: B027
         """Raise ``InvalidInput`` if a resource cannot use what it refers to."""
 
 
-def to_save(steps: Iterable[Step[T]]) -> list[tuple[Step[T], dict[str, Any]]]:
+def to_save[T](steps: Iterable[Step[T]]) -> list[tuple[Step[T], dict[str, Any]]]:
     """Return the steps that have a definition and no error, each with its definition."""
     return [
         (step, step.definition) for step in steps if step.definition is not None and not step.error

@@ -3,7 +3,7 @@
 from abc import ABC, abstractmethod
 from collections.abc import Awaitable, Callable, Coroutine
 from operator import methodcaller
-from typing import Any, Concatenate, ParamSpec, Protocol, TypeAlias, TypeVar
+from typing import Any, Concatenate, Protocol
 
 from tocsin.domain.instant import Millis
 from tocsin.domain.periods.reader import PeriodReader
@@ -25,10 +25,7 @@ from tocsin.store.port import (
 )
 from tocsin.store.port.periods import PeriodReaderStore
 
-P = ParamSpec("P")
-T = TypeVar("T")
-
-_Method: TypeAlias = Callable[Concatenate[Any, P], Coroutine[Any, Any, T]]
+type _Method[**P, T] = Callable[Concatenate[Any, P], Coroutine[Any, Any, T]]
 
 
 class ResourceStore(
@@ -52,20 +49,22 @@ class ResourceStore(
     """What the services that save and delete resources need, from the store or from a draft."""
 
 
-StoreCall: TypeAlias = Callable[[ResourceStore], Awaitable[T]]
+type StoreCall[T] = Callable[[ResourceStore], Awaitable[T]]
 """A method with its arguments. It can be pickled."""
 
 
-def _read(method: _Method[P, T]) -> _Method[P, T]:
-    async def call(proxy: "StoreProxy", /, *arguments: P.args, **options: P.kwargs) -> T:
-        return await proxy.read(methodcaller(method.__name__, *arguments, **options))
+def _read[**P, T](method: _Method[P, T]) -> _Method[P, T]:
+    async def call(proxy: StoreProxy, /, *arguments: P.args, **options: P.kwargs) -> T:
+        bound: StoreCall[T] = methodcaller(method.__name__, *arguments, **options)
+        return await proxy.read(bound)
 
     return call
 
 
-def _write(method: _Method[P, T]) -> _Method[P, T]:
-    async def call(proxy: "StoreProxy", /, *arguments: P.args, **options: P.kwargs) -> T:
-        return await proxy.write(methodcaller(method.__name__, *arguments, **options))
+def _write[**P, T](method: _Method[P, T]) -> _Method[P, T]:
+    async def call(proxy: StoreProxy, /, *arguments: P.args, **options: P.kwargs) -> T:
+        bound: StoreCall[T] = methodcaller(method.__name__, *arguments, **options)
+        return await proxy.write(bound)
 
     return call
 
@@ -74,16 +73,17 @@ class StoreProxy(ABC):
     """A ``ResourceStore`` that passes each call to ``read`` or ``write``."""
 
     @abstractmethod
-    async def read(self, call: StoreCall[T]) -> T:
+    async def read[T](self, call: StoreCall[T]) -> T:
         """Make a call that changes no definition."""
 
     @abstractmethod
-    async def write(self, call: StoreCall[T]) -> T:
+    async def write[T](self, call: StoreCall[T]) -> T:
         """Make any other call."""
 
-    async def read_periods(self, read: Callable[[PeriodReader], T], *, now: Millis) -> T:
+    async def read_periods[T](self, read: Callable[[PeriodReader], T], *, now: Millis) -> T:
         """Pass on a function that can be pickled."""
-        return await self.read(methodcaller("read_periods", read, now=now))
+        bound: StoreCall[T] = methodcaller("read_periods", read, now=now)
+        return await self.read(bound)
 
     count_generations_below = _read(ResourceStore.count_generations_below)
     count_monitors = _read(ResourceStore.count_monitors)

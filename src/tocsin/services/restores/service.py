@@ -2,7 +2,7 @@
 
 from collections.abc import Awaitable, Callable, Sequence
 from functools import partial
-from typing import Protocol, TypeVar
+from typing import Protocol
 
 from tocsin.domain.access.audit import AuditEntry, AuditSubject
 from tocsin.domain.access.permissions import ALL_NAMESPACES
@@ -11,8 +11,6 @@ from tocsin.domain.restores.model import ReleasePreview, Restore, RestoreKind
 from tocsin.services.common.scope import AuditedService
 from tocsin.store.port import AuditStore, RestoreStore
 from tocsin.store.port.operations import OperationKind, OperationStore
-
-T = TypeVar("T")
 
 _CHANGE_RUNS = {OperationKind.JOB_BATCH, OperationKind.JOB_CHANGE, OperationKind.FOLLOWER_START}
 """The operations that create or end runs, which a review must see."""
@@ -73,7 +71,7 @@ class RestoreService(AuditedService[_Store]):
         return self._new_audit_entry(action, subject, None, {"how": how}, namespace=ALL_NAMESPACES)
 
 
-async def _read_all(
+async def _read_all[T](
     read_page: Callable[..., Awaitable[tuple[Sequence[T], str | None]]],
 ) -> list[T]:
     found: list[T] = []

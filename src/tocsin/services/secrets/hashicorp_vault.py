@@ -218,7 +218,7 @@ class VaultReader(SecretReader):
             reason, one_path = f"Vault is unavailable: {_error_reason(error)}", False
         except VaultError as error:
             reason = f"Vault returned an error: {_error_reason(error)}"
-        except (AttributeError, KeyError, TypeError, ValueError):
+        except AttributeError, KeyError, TypeError, ValueError:
             reason = "the response from TOCSIN_VAULT_URL is not from Vault's API"
         else:
             return

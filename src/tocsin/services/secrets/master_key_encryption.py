@@ -57,7 +57,7 @@ class Cipher:
             data = base64.b64decode(text, validate=True)
             decrypted = cipher.decrypt(data[:_NONCE_BYTES], data[_NONCE_BYTES:], name.encode())
             return decrypted.decode()
-        except (InvalidTag, ValueError, binascii.Error):
+        except InvalidTag, ValueError, binascii.Error:
             raise DecryptionError("it was changed, or belongs to another name") from None
 
     def can_decrypt(self, encrypted: str, name: str) -> bool:
@@ -80,7 +80,7 @@ def parse_master_key(text: str) -> bytes:
         if len(word) == 2 * KEY_BYTES:
             return bytes.fromhex(word)
         key = base64.b64decode(word.replace("-", "+").replace("_", "/"), validate=True)
-    except (ValueError, binascii.Error):
+    except ValueError, binascii.Error:
         key = b""
     if len(key) != KEY_BYTES:
         raise ValueError(

@@ -421,7 +421,7 @@ def decode_signing_key(value: str) -> bytes:
         if not value.startswith(SIGNING_PREFIX):
             raise ValueError
         key = base64.b64decode(value.removeprefix(SIGNING_PREFIX), validate=True)
-    except (ValueError, binascii.Error):
+    except ValueError, binascii.Error:
         key = b""
     if not 16 <= len(key) <= 256:
         raise ValueError("must be a signing key: whsec_ and 16 to 256 bytes in base64")

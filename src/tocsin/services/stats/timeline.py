@@ -232,7 +232,7 @@ async def _count_fires(
         counter.add(job.spec.schedule)
     totals = [0] * len(starts)
     async for counts in cooperatively(counter.counts()):
-        totals = list(map(add, totals, counts))
+        totals = list(map(add, totals, counts, strict=True))
     return {start: total for start, total in zip(starts, totals, strict=True) if total}
 
 

@@ -4,7 +4,6 @@ from collections import Counter
 from collections.abc import Awaitable, Callable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from itertools import groupby
-from typing import TypeVar
 
 from tocsin.domain.executions.model import State
 from tocsin.domain.instant import Millis
@@ -26,7 +25,6 @@ MAX_REPORTS = 1_000
 UNKNOWN = State.CANCELLED
 """The state under which a span counts the runs that ended without a result."""
 
-_Entry = TypeVar("_Entry")
 
 _FIRST_LIMIT = 8
 _STATES = {
@@ -99,9 +97,9 @@ async def _read_row(
     )
 
 
-async def _read_back(
-    read_newest: Callable[[int], Awaitable[Sequence[_Entry]]], is_too_old: Callable[[_Entry], bool]
-) -> Sequence[_Entry]:
+async def _read_back[Entry](
+    read_newest: Callable[[int], Awaitable[Sequence[Entry]]], is_too_old: Callable[[Entry], bool]
+) -> Sequence[Entry]:
     """Read a history back to the axis's start, at a cost that older entries do not raise."""
     limit = _FIRST_LIMIT
     while True:

@@ -6,7 +6,7 @@ import pickle
 from collections.abc import AsyncIterator, Awaitable, Callable
 from contextlib import AsyncExitStack, asynccontextmanager, suppress
 from dataclasses import dataclass
-from typing import Protocol, TypeVar
+from typing import Protocol
 from weakref import WeakValueDictionary
 
 import structlog
@@ -22,7 +22,6 @@ from tocsin.services.workers.process import WorkerProcess, WorkerThread, used_me
 
 log = structlog.stdlib.get_logger("tocsin.workers")
 
-T = TypeVar("T")
 
 MIB = 1_048_576
 
@@ -70,7 +69,7 @@ class WorkerLimits:
 class Offload(Protocol):
     """Runs a pure function where it cannot hold up the node."""
 
-    async def __call__(self, scope: CallerScope, function: Callable[[], T], /) -> T:
+    async def __call__[T](self, scope: CallerScope, function: Callable[[], T], /) -> T:
         """Return the function's result. Both must be picklable."""
 
 
@@ -90,7 +89,9 @@ class Turn:
         self.failure: TocsinError | None = None
         self._limits = limits
 
-    async def call(self, function: Callable[..., T], *arguments: object, host: object = None) -> T:
+    async def call[T](
+        self, function: Callable[..., T], *arguments: object, host: object = None
+    ) -> T:
         """Run a function in the worker. What it passes to ``call_node`` receives ``host``."""
         rules = (
             None if self.is_small or self.process.zone_rules is active_rules() else active_rules()
@@ -108,7 +109,7 @@ class Turn:
         value: T = message.value
         return value
 
-    async def offload(self, _scope: CallerScope, function: Callable[[], T], /) -> T:
+    async def offload[T](self, _scope: CallerScope, function: Callable[[], T], /) -> T:
         """An ``Offload`` for code that runs during this turn, and so cannot wait for another."""
         return await self.call(function)
 
@@ -196,7 +197,9 @@ class WorkerPool:
         self._thread_slots = asyncio.Semaphore(MAX_WORKERS)
         self._idle_timer: asyncio.TimerHandle | None = None
 
-    async def run(self, scope: CallerScope, work: Callable[[Turn], Awaitable[T]], size: int) -> T:
+    async def run[T](
+        self, scope: CallerScope, work: Callable[[Turn], Awaitable[T]], size: int
+    ) -> T:
         """Do the work for an input of ``size`` bytes, without a second interpreter if possible."""
         if size <= SMALL_INPUT:
             with suppress(NeedsProcess):
@@ -260,12 +263,12 @@ class WorkerPool:
                 self._turns.remove(turn)
                 self._keep_process(turn.process)
 
-    async def offload(self, scope: CallerScope, function: Callable[[], T], /) -> T:
+    async def offload[T](self, scope: CallerScope, function: Callable[[], T], /) -> T:
         """An ``Offload`` that takes a turn."""
         async with self.turn(scope) as turn:
             return await turn.call(function)
 
-    async def offload_urgent(self, scope: CallerScope, function: Callable[[], T], /) -> T:
+    async def offload_urgent[T](self, scope: CallerScope, function: Callable[[], T], /) -> T:
         """An ``Offload`` for short work that must not be lost, and so passes other requests.
 
         If no worker is free soon, or it fails, a thread does the work and may delay the node.

@@ -9,8 +9,7 @@ import threading
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
 from pathlib import Path
-
-from typing_extensions import override
+from typing import override
 
 from tocsin.domain.schedule.zone_rules import ZoneRules
 from tocsin.services.workers.main import serve
@@ -124,7 +123,7 @@ def used_memory(pid: int) -> int:
     """Return a process's resident bytes that no file backs; 0 if the system has no ``/proc``."""
     try:
         _, resident, shared, *_ = map(int, Path(f"/proc/{pid}/statm").read_bytes().split())
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return 0
     return (resident - shared) * os.sysconf("SC_PAGE_SIZE")
 

@@ -10,9 +10,7 @@ from collections import Counter
 from collections.abc import Awaitable, Callable, Coroutine, Mapping, Sequence
 from dataclasses import dataclass, fields
 from functools import partial
-from typing import Any, Concatenate, ParamSpec, TypeVar, TypeVarTuple
-
-from typing_extensions import override
+from typing import Any, Concatenate, override
 
 from tocsin.cluster.bus import Bus
 from tocsin.domain.instant import Millis
@@ -32,18 +30,14 @@ from tocsin.services.workers.pool import Turn
 from tocsin.store.port.documents import Document
 from tocsin.store.port.write_cost import BYTES_PER_READ, JOBS_PER_READ, divide_by_cost
 
-P = ParamSpec("P")
-T = TypeVar("T")
-Ts = TypeVarTuple("Ts")
-
 DOCUMENT_COPIES = 3
 """The least memory that stored documents take, in the node and a worker, for each byte."""
 
 
-async def run_in_worker(
+async def run_in_worker[T](
     services: Services,
     scope: CallerScope,
-    work: Callable[["Workspace"], Coroutine[Any, Any, T]],
+    work: Callable[[Workspace], Coroutine[Any, Any, T]],
     body: list[bytes],
 ) -> T:
     """Wait for the caller's turn, and return the result of ``work``; see ``WorkerPool.run``."""
@@ -52,11 +46,11 @@ async def run_in_worker(
     )
 
 
-async def run_in_turn(
+async def run_in_turn[T](
     turn: Turn,
     services: Services,
     scope: CallerScope,
-    work: Callable[["Workspace"], Coroutine[Any, Any, T]],
+    work: Callable[[Workspace], Coroutine[Any, Any, T]],
     body: list[bytes],
 ) -> T:
     """Like ``run_in_worker``, for a caller who has the turn."""
@@ -69,8 +63,8 @@ async def run_in_turn(
     return await turn.call(_run, work, scope, factory.options, secrets, factory.now(), host=host)
 
 
-def _run(
-    work: Callable[["Workspace"], Coroutine[Any, Any, T]],
+def _run[T](
+    work: Callable[[Workspace], Coroutine[Any, Any, T]],
     scope: CallerScope,
     options: ResourceOptions,
     secrets: VaultContent,
@@ -125,11 +119,11 @@ class Workspace:
         """Leave a thread, before work whose cost does not follow from the size of its input."""
         self.ask(_require_process)
 
-    async def _offload(self, _scope: CallerScope, function: Callable[[], T], /) -> T:
+    async def _offload[T](self, _scope: CallerScope, function: Callable[[], T], /) -> T:
         self.require_process()
         return function()
 
-    async def save(
+    async def save[**P, T](
         self,
         function: Callable[Concatenate[ResourceServices, P], Awaitable[T]],
         *arguments: P.args,
@@ -138,7 +132,7 @@ class Workspace:
         """Make a change on the node, with its services. The change must be small."""
         return self.ask(_save, function, arguments, options)
 
-    def ask(self, function: Callable[["_Host", *Ts], Awaitable[T]], *arguments: *Ts) -> T:
+    def ask[*Ts, T](self, function: Callable[[_Host, *Ts], Awaitable[T]], *arguments: *Ts) -> T:
         """Return the result of one of this module's functions that run on the node."""
         value: T
         value, self._now = call_node(_with_time, function, arguments)
@@ -152,10 +146,10 @@ class _NodeStore(StoreProxy):
         self._ask = workspace.ask
         self._namespace = workspace.scope.namespace
 
-    async def read(self, call: StoreCall[T]) -> T:
+    async def read[T](self, call: StoreCall[T]) -> T:
         return self._ask(_read_store, call)
 
-    async def write(self, call: StoreCall[T]) -> T:
+    async def write[T](self, call: StoreCall[T]) -> T:
         return self._ask(_write_store, call)
 
     async def list_documents(
@@ -232,7 +226,7 @@ class _Host:
     body: list[bytes]
 
 
-async def _with_time(
+async def _with_time[T](
     host: _Host, function: Callable[..., Awaitable[T]], arguments: Sequence[object]
 ) -> tuple[T, Millis]:
     return await function(host, *arguments), host.services.factory.now()
@@ -246,7 +240,7 @@ async def _require_memory(host: _Host, size: int) -> None:
     host.services.workers.require_memory(host.turn, size)
 
 
-async def _save(
+async def _save[T](
     host: _Host,
     function: Callable[..., Awaitable[T]],
     arguments: Sequence[object],
@@ -262,11 +256,11 @@ async def _require_process(host: _Host) -> None:
     host.turn.require_process()
 
 
-async def _read_store(host: _Host, call: StoreCall[T]) -> T:
+async def _read_store[T](host: _Host, call: StoreCall[T]) -> T:
     return await call(host.services.factory.store)
 
 
-async def _write_store(host: _Host, call: StoreCall[T]) -> T:
+async def _write_store[T](host: _Host, call: StoreCall[T]) -> T:
     host.turn.note_saving()
     return await call(host.services.factory.store)
 

@@ -47,7 +47,7 @@ class ExecutionQuery:
     """Examine a bounded number of rows. A page may then be short or empty, and have a cursor."""
 
     @classmethod
-    def last_success(cls, namespace: str, job_id: str, before: Millis) -> "ExecutionQuery":
+    def last_success(cls, namespace: str, job_id: str, before: Millis) -> ExecutionQuery:
         """Select a job's newest successful run that was scheduled before an instant."""
         return cls(
             namespace=namespace, job_id=job_id, states=(State.SUCCEEDED,), until=before, limit=1

@@ -2,17 +2,14 @@
 
 from collections.abc import Sequence
 from dataclasses import dataclass
-from typing import Generic, TypeAlias, TypeVar
-
-T_co = TypeVar("T_co", covariant=True)
-
+from typing import TypeAlias
 
 Cursor: TypeAlias = tuple[str | int | None, ...]
 """The sort key and id of a page's last item; a bad cursor raises ``InvalidInput``."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
-class Page(Generic[T_co]):
+class Page[T_co]:
     """One page of results; ``next`` is ``None`` on the last page."""
 
     items: Sequence[T_co]

@@ -2,7 +2,7 @@
 
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
-from typing import NamedTuple, Protocol, TypeAlias, TypeVar
+from typing import NamedTuple, Protocol, TypeAlias
 
 from tocsin.domain.access.audit import AuditEntry
 from tocsin.domain.components.problem import Problem
@@ -14,8 +14,6 @@ from tocsin.domain.periods.identity import PeriodKey
 from tocsin.domain.periods.marks import Mark
 from tocsin.domain.periods.reader import PeriodReader
 from tocsin.domain.periods.tracking import Entry, OwedRange
-
-T = TypeVar("T")
 
 EntryPosition: TypeAlias = tuple[Millis, str, str, str]
 """An entry's time, job id, trigger id and variant."""
@@ -68,7 +66,7 @@ class MarkResult(NamedTuple):
 class PeriodReaderStore(Protocol):
     """Reading periods."""
 
-    async def read_periods(self, read: Callable[[PeriodReader], T], *, now: Millis) -> T:
+    async def read_periods[T](self, read: Callable[[PeriodReader], T], *, now: Millis) -> T:
         """Call a function with a reader of one snapshot, which it must not keep."""
 
 

@@ -1,11 +1,8 @@
 """How much is written or read at once. Pings and results wait for the database's writer."""
 
 from collections.abc import Callable, Iterator, Sequence
-from typing import TypeVar
 
 from tocsin.domain.jobs.lifecycle import NewJob
-
-T = TypeVar("T")
 
 MAX_WRITE_COST = 2_000
 """The ``write_cost`` of one transaction: about 50 ms."""
@@ -25,7 +22,7 @@ def write_cost(new: NewJob) -> int:
     return cost + 8 + 6 * len(spec.after) if spec.after else cost
 
 
-def divide_by_cost(
+def divide_by_cost[T](
     items: Sequence[T], cost: Callable[[T], int], limit: int
 ) -> Iterator[Sequence[T]]:
     """Cut items into parts that cost at most ``limit``, or have a single item."""

@@ -33,6 +33,6 @@ def suspend_autovacuum(conn: Connection, tables: Iterable[str]) -> None:
         lock = f"LOCK TABLE ONLY {table} IN SHARE UPDATE EXCLUSIVE MODE"
         try:
             driver.execute(f"SAVEPOINT attempt; {lock}; RELEASE attempt", prepare=False)
-        except (LockNotAvailable, UndefinedTable):  # A node may have dropped a partition.
+        except LockNotAvailable, UndefinedTable:  # A node may have dropped a partition.
             driver.execute("ROLLBACK TO attempt; RELEASE attempt")
     driver.execute("SELECT set_config('lock_timeout', %s, true)", (lock_timeout,))

@@ -11,7 +11,7 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager, suppress
 from functools import partial
 from threading import Lock, Timer
-from typing import Any, TypeVar
+from typing import Any
 
 import psycopg
 import structlog
@@ -33,7 +33,6 @@ from tocsin.store.sql.common.base import WriteKind
 
 log = structlog.stdlib.get_logger("tocsin.store")
 
-T = TypeVar("T")
 
 THREADS = {"user": 2, "engine": 2, "urgent": 1, "lease": 1, "read": 3}
 """Thread counts for each ``WriteKind``, and for reads."""
@@ -176,7 +175,7 @@ class PostgresDatabase:
         """Raise ``SchemaMismatch`` unless the database has the current schema."""
         migrations.require_current_schema(conn, self.name)
 
-    async def write(self, work: Callable[[Connection], T], kind: WriteKind = "user") -> T:
+    async def write[T](self, work: Callable[[Connection], T], kind: WriteKind = "user") -> T:
         """Run a write transaction on one of the ``THREADS`` for its ``kind``."""
         if kind == "lease":
             return await self._watchdog.watch(self._write_lease(work))
@@ -186,7 +185,7 @@ class PostgresDatabase:
         async with self._bulk_turn:  # A ping then waits for the locks of at most one.
             return await self._run("user", run)
 
-    async def read(self, work: Callable[[Connection], T]) -> T:
+    async def read[T](self, work: Callable[[Connection], T]) -> T:
         """Run a read-only transaction on a consistent snapshot."""
         return await self._run("read", lambda: self._run_transaction(BEGIN_READ, work))
 
@@ -195,7 +194,7 @@ class PostgresDatabase:
         read_time = partial(self._run_on_connection, database_time)
         return await self._watchdog.watch(self._run("lease", read_time))
 
-    async def _write_lease(self, work: Callable[[Connection], T]) -> T:
+    async def _write_lease[T](self, work: Callable[[Connection], T]) -> T:
         def work_and_identify(conn: Connection) -> tuple[T, object]:
             # Behind a pooler, the address does not tell the servers apart.
             started = raw_connection(conn).execute("SELECT pg_postmaster_start_time()::text")
@@ -210,7 +209,7 @@ class PostgresDatabase:
         self._server = server
         return result
 
-    async def _run(self, name: str, work: Callable[[], T]) -> T:
+    async def _run[T](self, name: str, work: Callable[[], T]) -> T:
         return await asyncio.get_running_loop().run_in_executor(self._pool(name), work)
 
     def _pool(self, name: str) -> ThreadPoolExecutor:
@@ -218,7 +217,7 @@ class PostgresDatabase:
             raise StoreUnavailable(f"the database {self.name} is not open")
         return self._threads[name]
 
-    def _write_with_retries(self, work: Callable[[Connection], T], urgent: bool) -> T:
+    def _write_with_retries[T](self, work: Callable[[Connection], T], urgent: bool) -> T:
         was_read_only = False
         for _ in range(MAX_TRANSACTION_ATTEMPTS - 1):
             try:
@@ -233,7 +232,7 @@ class PostgresDatabase:
                 was_read_only = is_read_only(cause)
         return self._run_transaction(self._begin_write, work, urgent)
 
-    def _run_transaction(
+    def _run_transaction[T](
         self, begin: str, work: Callable[[Connection], T], urgent: bool = False
     ) -> T:
         def in_transaction(conn: Connection) -> T:
@@ -242,7 +241,7 @@ class PostgresDatabase:
 
         return self._run_on_connection(in_transaction, urgent)
 
-    def _run_on_connection(self, work: Callable[[Connection], T], urgent: bool = False) -> T:
+    def _run_on_connection[T](self, work: Callable[[Connection], T], urgent: bool = False) -> T:
         conn: Connection | None = None
         try:
             conn = self._acquire_connection(urgent)

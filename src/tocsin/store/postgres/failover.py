@@ -9,12 +9,10 @@ import os
 import socket
 from collections.abc import Awaitable, Callable
 from contextlib import suppress
-from typing import Any, TypeVar
+from typing import Any
 
 import psycopg
 from psycopg.conninfo import conninfo_to_dict, make_conninfo
-
-T = TypeVar("T")
 
 RESPONSE_TIMEOUT = 10.0
 """Seconds until a silent server counts as lost. A healthy one reports a lock timeout earlier."""
@@ -28,7 +26,7 @@ class Watchdog:
         self._on_lost = on_lost
         self._timer: asyncio.TimerHandle | None = None
 
-    async def watch(self, request: Awaitable[T]) -> T:
+    async def watch[T](self, request: Awaitable[T]) -> T:
         """Await a request. If it fails, the time keeps running."""
         if self._timer is None:
             self._timer = asyncio.get_running_loop().call_later(self.timeout, self._expire)

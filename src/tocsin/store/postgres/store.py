@@ -1,6 +1,6 @@
 """The PostgreSQL implementation of ``Store``."""
 
-from typing_extensions import override
+from typing import override
 
 from tocsin.domain.instant import Millis
 from tocsin.store.port import NewJob

@@ -31,7 +31,7 @@ class BackgroundHasher:
         if self._task is not None and not self._task.done():
             return
 
-        def done(task: "asyncio.Task[str]") -> None:
+        def done(task: asyncio.Task[str]) -> None:
             if task.cancelled() or task.exception() or status.unusable:
                 return
             # Use the shorter of two durations, or one stall could suspend hashing for days.

@@ -83,7 +83,7 @@ class FollowerLoop:
             reading.cancel()
             await asyncio.gather(reading, return_exceptions=True)
 
-    async def _wait_for_batch(self, queue: "asyncio.Queue[LogRecord]") -> None:
+    async def _wait_for_batch(self, queue: asyncio.Queue[LogRecord]) -> None:
         status = self.status
         if (left := self._applied_at + COMMIT_INTERVAL - self.monotonic()) > 0:
             await status.wait_until(
@@ -95,7 +95,7 @@ class FollowerLoop:
         try:
             while await self.runner.write(partial(self.copy.apply, records)):
                 await self.hashes.start(self.copy.position)
-        except (ReplicaUnusable, StoreFull, StoreUnavailable):
+        except ReplicaUnusable, StoreFull, StoreUnavailable:
             raise
         except StoreError as error:
             # The leader applied the same entry, so a retry cannot help.

@@ -6,7 +6,6 @@ import threading
 from collections.abc import Callable, Iterator
 from contextlib import closing, contextmanager
 from pathlib import Path
-from typing import TypeVar
 
 from sqlalchemy import Connection
 
@@ -16,8 +15,6 @@ from tocsin.store.replicated.replica_file import open_reader, translate_replica_
 from tocsin.store.replicated.session import ReplicaUnusable
 from tocsin.store.sqlite.engine import ConnectionPool
 from tocsin.store.sqlite.threads import BlockingRunner
-
-T = TypeVar("T")
 
 
 class ReplicaReaders:
@@ -54,7 +51,7 @@ class ReplicaReaders:
                 self._long.pop().close()
         self._connections.close()
 
-    async def read(self, work: Callable[[Connection], T]) -> T:
+    async def read[T](self, work: Callable[[Connection], T]) -> T:
         """Run a read-only transaction on a consistent snapshot."""
         return await self._run(lambda: self._connections.read(work))
 
@@ -67,7 +64,7 @@ class ReplicaReaders:
 
         await self._run(write)
 
-    async def start_checksum(self) -> "asyncio.Task[str]":
+    async def start_checksum(self) -> asyncio.Task[str]:
         """Start a task that hashes a snapshot of the replica while writes continue."""
 
         def open_snapshot() -> sqlite3.Connection:
@@ -99,7 +96,7 @@ class ReplicaReaders:
                 with self._changed:
                     self._long.discard(driver)
 
-    async def _run(self, work: Callable[[], T]) -> T:
+    async def _run[T](self, work: Callable[[], T]) -> T:
         # Counted in the thread: a caller that is cancelled leaves its work running.
         def counted() -> T:
             with self._changed:

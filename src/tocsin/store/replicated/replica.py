@@ -8,7 +8,6 @@ from collections.abc import Callable
 from contextlib import suppress
 from functools import partial
 from pathlib import Path
-from typing import TypeVar
 
 import structlog
 from sqlalchemy import Connection
@@ -39,7 +38,6 @@ from tocsin.store.sqlite.threads import BlockingRunner
 
 log = structlog.stdlib.get_logger("tocsin.cluster")
 
-T = TypeVar("T")
 
 FAILURE_DELAY = 0.5
 """Seconds until the next try after a failure."""
@@ -158,7 +156,7 @@ class Replica:
     def ensure_schema(self, conn: Connection) -> None:
         """Do nothing: ``open`` has already waited for the current schema."""
 
-    async def write(self, work: Callable[[Connection], T], kind: WriteKind = "user") -> T:
+    async def write[T](self, work: Callable[[Connection], T], kind: WriteKind = "user") -> T:
         """Run a write transaction; raises ``NotLeader`` if this node is not the leader."""
         if not self.status.is_leader:
             raise NotLeader("this node does not lead")
@@ -166,7 +164,7 @@ class Replica:
         self.status.notify_waiters()
         return await done
 
-    async def read(self, work: Callable[[Connection], T]) -> T:
+    async def read[T](self, work: Callable[[Connection], T]) -> T:
         """Run a read transaction on the local replica, which may lag."""
         return await self.readers.read(work)
 

@@ -8,7 +8,6 @@ import json
 from collections.abc import Callable, Iterable
 from contextlib import suppress
 from dataclasses import asdict, dataclass, fields, replace
-from typing import TypeVar
 
 from tocsin.domain.errors import StoreError
 from tocsin.store.port.replication import Consensus, KeyValue, ReplicaInfo
@@ -49,15 +48,12 @@ class Leader:
     """The last position of the log at the time of the election."""
 
 
-R = TypeVar("R", ClusterIdentity, Leader, ReplicaInfo)
-
-
-def encode_record(record: R) -> bytes:
+def encode_record[R: (ClusterIdentity, Leader, ReplicaInfo)](record: R) -> bytes:
     """Serialize a record for etcd."""
     return json.dumps(asdict(record)).encode()
 
 
-def _decode_record(kind: type[R], data: bytes) -> R:
+def _decode_record[R: (ClusterIdentity, Leader, ReplicaInfo)](kind: type[R], data: bytes) -> R:
     decoded = json.loads(data or b"{}")
     # Ignore fields added by newer versions.
     return kind(

@@ -51,7 +51,7 @@ def load_library() -> ctypes.CDLL:
     """Load the SQLite library; raises ``StoreError`` if this Python cannot use its sessions."""
     if sys.implementation.name != "cpython" or sys.version_info[:2] > NEWEST_PYTHON:
         raise StoreError(
-            f"replication needs CPython 3.11 to 3.{NEWEST_PYTHON[1]}, and {sys.executable} is "
+            f"replication needs CPython 3.14 to 3.{NEWEST_PYTHON[1]}, and {sys.executable} is "
             f"{sys.implementation.name} 3.{sys.version_info[1]}; use one of them or Tocsin's image"
         )
     try:

@@ -5,7 +5,6 @@ from collections import deque
 from collections.abc import Awaitable, Callable
 from contextlib import suppress
 from dataclasses import dataclass
-from typing import TypeVar
 
 import structlog
 
@@ -21,7 +20,6 @@ from tocsin.store.replicated.session import ReplicaUnusable
 
 log = structlog.stdlib.get_logger("tocsin.cluster")
 
-T = TypeVar("T")
 
 RESPONSE_GRACE = 0.5
 """Seconds to wait for a leader's responses after its term ends."""
@@ -124,7 +122,7 @@ class ReplicaStatus:
         finally:
             self.awaited -= 1
 
-    async def await_leader_response(self, leader: str, response: Awaitable[T]) -> T:
+    async def await_leader_response[T](self, leader: str, response: Awaitable[T]) -> T:
         """Wait for the leader's response; give up shortly after that node stops being leader."""
 
         async def give_up() -> None:

@@ -9,10 +9,9 @@ from collections.abc import Awaitable, Callable, Collection, Mapping, Sequence
 from contextlib import suppress
 from functools import partial
 from operator import itemgetter
-from typing import Any, TypeVar
+from typing import Any, override
 
 from sqlalchemy import Connection
-from typing_extensions import override
 
 from tocsin.domain.claims.misfire_and_overlap import Timer
 from tocsin.domain.deferred.attempts import DeferredAttempt
@@ -39,9 +38,6 @@ from tocsin.store.sql.common.rows import (
 from tocsin.store.sql.deferred.rows import decode_attempt, encode_attempt
 from tocsin.store.sql.store import SqlStore
 from tocsin.store.sqlite.statements import SqliteStatements
-
-T = TypeVar("T")
-
 
 _FORWARDED = {
     "renew": "renew",
@@ -110,9 +106,10 @@ class ReplicatedStore(SqlStore):
 
     @override
     async def time(self) -> Millis | None:
-        return await self._run_on_leader(
+        time: Millis | None = await self._run_on_leader(
             partial(self.handle_rpc, "time", None), "time", lambda: None
         )
+        return time
 
     @override
     async def ping(self) -> None:
@@ -242,7 +239,7 @@ class ReplicatedStore(SqlStore):
         return has_more
 
     @override
-    async def _read_latest(self, work: Callable[[Connection], T]) -> T:
+    async def _read_latest[T](self, work: Callable[[Connection], T]) -> T:
         await self._catch_up_with_leader()
         return await super()._read_latest(work)
 
@@ -322,7 +319,7 @@ class ReplicatedStore(SqlStore):
         local = partial(getattr(super(), _FORWARDED[method]), **params)
         return await self._run_on_leader(local, method, lambda: params)
 
-    async def _run_on_leader(
+    async def _run_on_leader[T](
         self,
         local: Callable[[], Awaitable[T]],
         method: str,

@@ -5,7 +5,7 @@ from collections import deque
 from collections.abc import Callable
 from dataclasses import dataclass
 from threading import Lock
-from typing import Any, TypeVar
+from typing import Any
 
 from sqlalchemy import Connection
 
@@ -22,8 +22,6 @@ from tocsin.store.sqlite.errors import translate_error
 from tocsin.store.sqlite.statements import raw_connection
 from tocsin.store.sqlite.threads import BlockingRunner
 
-T = TypeVar("T")
-
 MAX_GROUP_SIZE = 200
 GROUP_ROWS = 1_500
 """Limits on transactions and changed rows per group, to bound latency."""
@@ -32,7 +30,7 @@ GROUP_ROWS = 1_500
 @dataclass(slots=True)
 class _PendingWrite:
     work: Callable[[Connection], Any]
-    caller: "asyncio.Future[Any]"
+    caller: asyncio.Future[Any]
     result: Any = None
     error: Exception | None = None
     alone: bool = False
@@ -64,7 +62,7 @@ class GroupWriter:
         """Whether any writes are queued."""
         return bool(self._first or self._others)
 
-    def add(self, work: Callable[[Connection], T], *, first: bool) -> "asyncio.Future[T]":
+    def add[T](self, work: Callable[[Connection], T], *, first: bool) -> asyncio.Future[T]:
         """Queue a write for the next group commit, and return a future for its result."""
         pending = _PendingWrite(work, asyncio.get_running_loop().create_future())
         (self._first if first else self._others).append(pending)

@@ -3,10 +3,9 @@
 import asyncio
 from collections.abc import Callable
 from contextlib import suppress
-from typing import TypeVar
+from typing import override
 
 from sqlalchemy import Connection
-from typing_extensions import override
 
 from tocsin.domain.errors import StoreError
 from tocsin.listeners import Listeners
@@ -47,8 +46,6 @@ from tocsin.store.sql.runners.store import SqlRunners
 from tocsin.store.sql.search.store import SqlSearch
 from tocsin.store.sql.secrets.store import SqlSecrets
 from tocsin.store.sql.sources.store import SqlSources
-
-T = TypeVar("T")
 
 CACHED_JOBS = 20_000
 """The job cache capacity: about 50 MB of small, distinct definitions."""
@@ -98,7 +95,7 @@ class SqlStore(
         self._dependency_changes = Listeners[[DependencyChanges]]()
 
     @override
-    async def _write(self, work: Callable[[Transaction], T], kind: WriteKind = "user") -> T:
+    async def _write[T](self, work: Callable[[Transaction], T], kind: WriteKind = "user") -> T:
         while True:
             try:
                 return await self._try_write(work, kind)
@@ -106,7 +103,7 @@ class SqlStore(
                 await self._finish_batch(unfinished.namespace)
 
     @override
-    async def _try_write(self, work: Callable[[Transaction], T], kind: WriteKind = "user") -> T:
+    async def _try_write[T](self, work: Callable[[Transaction], T], kind: WriteKind = "user") -> T:
         def run(conn: Connection) -> tuple[T, DependencyChanges | None, bool]:
             tx = Transaction(conn, self._statements, self._cache)
             result = work(tx)

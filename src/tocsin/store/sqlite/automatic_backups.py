@@ -9,9 +9,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from datetime import UTC, datetime
 from pathlib import Path
-from typing import NamedTuple
-
-from typing_extensions import override
+from typing import NamedTuple, override
 
 from tocsin.domain.doctor_findings import Finding, FindingReporter
 from tocsin.domain.errors import StoreFull, TocsinError
@@ -121,7 +119,7 @@ class BackupsBeside(BackupFolder):
             return None
         return f"{self.folder} lacks {format_mib(missing)} of free space"
 
-    def _measure(self) -> "_Room":
+    def _measure(self) -> _Room:
         size = Path(self._database).stat().st_size
         return _Room(size, shutil.disk_usage(self.folder).free - 3 * size - RESERVE)
 

@@ -8,7 +8,7 @@ from contextvars import ContextVar
 from functools import cache
 from pathlib import Path
 from threading import Lock
-from typing import Literal, TypeAlias, TypeVar
+from typing import Literal, TypeAlias
 
 from sqlalchemy import Connection, Engine, FromClause, create_engine
 from sqlalchemy.dialects.sqlite.base import SQLiteCompiler
@@ -38,7 +38,6 @@ WRITER_CACHE_KIB = 16 * 1024
 READER_CACHE_KIB = 8 * 1024
 
 Mode: TypeAlias = Literal["rw", "rwc"]
-T = TypeVar("T")
 
 _make: ContextVar[Callable[[], sqlite3.Connection]] = ContextVar("make")
 """The connection factory for the current thread's ``connect`` call."""
@@ -194,7 +193,7 @@ class ConnectionPool:
             if conn is not None:
                 _close_connection(conn)
 
-    def write(self, work: Callable[[Connection], T], *, requested_at: float | None = None) -> T:
+    def write[T](self, work: Callable[[Connection], T], *, requested_at: float | None = None) -> T:
         """Run a write transaction.
 
         ``requested_at`` is when the write was queued (monotonic time). If another write has timed
@@ -208,7 +207,7 @@ class ConnectionPool:
             self._locked = time.monotonic(), str(error)
             raise
 
-    def _write(self, work: Callable[[Connection], T]) -> T:
+    def _write[T](self, work: Callable[[Connection], T]) -> T:
         with self._translate_errors():
             self._require_files()
             conn = self._writer
@@ -229,7 +228,7 @@ class ConnectionPool:
                     _close_connection(conn)
                 raise
 
-    def read(self, work: Callable[[Connection], T]) -> T:
+    def read[T](self, work: Callable[[Connection], T]) -> T:
         """Run a read-only transaction on a consistent snapshot."""
         if self.path == MEMORY:
             return self.write(work)

@@ -5,7 +5,6 @@ import time
 from collections.abc import Callable
 from functools import partial
 from pathlib import Path
-from typing import TypeVar
 
 from sqlalchemy import Connection
 
@@ -17,8 +16,6 @@ from tocsin.store.sqlite.engine import MEMORY, ConnectionPool
 from tocsin.store.sqlite.schema import copy_empty_database
 from tocsin.store.sqlite.statements import SqliteStatements
 from tocsin.store.sqlite.threads import BlockingRunner, ThreadRunner
-
-T = TypeVar("T")
 
 
 class SqliteStore(SqlStore):
@@ -67,7 +64,7 @@ class _SqliteDatabase:
         else:
             migrations.require_current_schema(conn, self._connections.path)
 
-    async def write(self, work: Callable[[Connection], T], kind: WriteKind = "user") -> T:
+    async def write[T](self, work: Callable[[Connection], T], kind: WriteKind = "user") -> T:
         """Run a write transaction."""
         write = partial(self._connections.write, work, requested_at=time.monotonic())
         if kind == "bulk":
@@ -76,6 +73,6 @@ class _SqliteDatabase:
                 return await self._runner.write(write)
         return await self._runner.write(write, first=kind in OVERTAKING)
 
-    async def read(self, work: Callable[[Connection], T]) -> T:
+    async def read[T](self, work: Callable[[Connection], T]) -> T:
         """Run a read-only transaction."""
         return await self._runner.read(lambda: self._connections.read(work))

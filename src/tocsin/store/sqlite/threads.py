@@ -9,11 +9,9 @@ import asyncio
 from collections import deque
 from collections.abc import Callable
 from concurrent.futures import Future, ThreadPoolExecutor
-from typing import Protocol, TypeAlias, TypeVar
+from typing import Protocol, TypeAlias
 
 from tocsin.domain.errors import StoreUnavailable
-
-T = TypeVar("T")
 
 READERS = 3
 
@@ -28,10 +26,10 @@ class BlockingRunner(Protocol):
     def open(self) -> None:
         """Start the runner."""
 
-    async def write(self, work: Callable[[], T], *, first: bool = False) -> T:
+    async def write[T](self, work: Callable[[], T], *, first: bool = False) -> T:
         """Run a write after earlier writes, or ahead of the queue if ``first``."""
 
-    async def read(self, work: Callable[[], T]) -> T:
+    async def read[T](self, work: Callable[[], T]) -> T:
         """Run a read concurrently with other work."""
 
     async def close(self, last: Callable[[], None]) -> None:
@@ -44,12 +42,12 @@ class InlineRunner:
     def open(self) -> None:
         """Do nothing: there are no threads to start."""
 
-    async def write(self, work: Callable[[], T], *, first: bool = False) -> T:
+    async def write[T](self, work: Callable[[], T], *, first: bool = False) -> T:
         """Run a write inline."""
         del first  # nothing ever waits
         return work()
 
-    async def read(self, work: Callable[[], T]) -> T:
+    async def read[T](self, work: Callable[[], T]) -> T:
         """Run a read inline."""
         return work()
 
@@ -77,7 +75,7 @@ class ThreadRunner:
             self._writing = ThreadPoolExecutor(1, "tocsin-store-write")
             self._reading = ThreadPoolExecutor(self._readers, "tocsin-store-read")
 
-    async def write(self, work: Callable[[], T], *, first: bool = False) -> T:
+    async def write[T](self, work: Callable[[], T], *, first: bool = False) -> T:
         """Run a write on the writer thread."""
         if self._writing is None:
             raise StoreUnavailable(NOT_OPEN)
@@ -100,7 +98,7 @@ class ThreadRunner:
         task = (self._first or self._waiting).popleft()
         task()
 
-    async def read(self, work: Callable[[], T]) -> T:
+    async def read[T](self, work: Callable[[], T]) -> T:
         """Run a read on a reader thread."""
         if self._reading is None:
             raise StoreUnavailable(NOT_OPEN)

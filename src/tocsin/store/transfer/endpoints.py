@@ -77,7 +77,7 @@ class SqliteEndpoint:
         """Return the current time on the clock used for leases."""
         return time.time_ns() // 1_000_000
 
-    def read_batches(self, conn: Connection, query: str) -> Generator[Batch, None, None]:
+    def read_batches(self, conn: Connection, query: str) -> Generator[Batch]:
         """Stream a query's rows in batches."""
         with _translate_errors(self):
             cursor = sqlite.raw_connection(conn).execute(query)
@@ -136,7 +136,7 @@ class PostgresEndpoint:
         """Return the current time on the clock used for leases."""
         return postgres.database_time(conn)
 
-    def read_batches(self, conn: Connection, query: str) -> Generator[Batch, None, None]:
+    def read_batches(self, conn: Connection, query: str) -> Generator[Batch]:
         """Stream a query's rows in batches."""
         with (
             _translate_errors(self),

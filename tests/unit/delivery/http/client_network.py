@@ -110,7 +110,7 @@ class Leaving:
                     sock.unwrap()
             sock.close()
 
-    def __enter__(self) -> "Leaving":
+    def __enter__(self) -> Leaving:
         return self
 
     def close(self) -> None:

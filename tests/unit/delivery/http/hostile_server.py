@@ -114,7 +114,7 @@ class Peer:
 
     def __init__(
         self,
-        server: "HostileServer",
+        server: HostileServer,
         reader: asyncio.StreamReader,
         writer: asyncio.StreamWriter,
         number: int,
@@ -128,7 +128,7 @@ class Peer:
         """Read up to the empty line; nothing where the client closes."""
         try:
             return await self._reader.readuntil(b"\r\n\r\n")
-        except (asyncio.IncompleteReadError, ConnectionError):
+        except asyncio.IncompleteReadError, ConnectionError:
             return b""
 
     async def request(self) -> Seen | None:
@@ -180,7 +180,7 @@ class Peer:
         try:
             while await self._reader.read(65536):
                 pass
-        except (ConnectionError, ssl.SSLError):
+        except ConnectionError, ssl.SSLError:
             pass
 
 
@@ -269,7 +269,7 @@ async def serving(
         script = served.scripts[min(number, len(served.scripts) - 1)]
         try:
             await script(Peer(served, reader, writer, number))
-        except (ConnectionError, asyncio.IncompleteReadError, asyncio.CancelledError):
+        except ConnectionError, asyncio.IncompleteReadError, asyncio.CancelledError:
             pass
         except RuntimeError as error:  # uvloop's word for a write after the client has closed
             if "closed" not in str(error):

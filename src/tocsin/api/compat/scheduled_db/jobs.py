@@ -147,7 +147,7 @@ def _extract_payload(job: Job) -> Json:
         sent = orjson.loads(
             Template.parse(str(call.decode_body())).render(dict.fromkeys(NAMES, "0"))
         )
-    except (ValueError, KeyError):
+    except ValueError, KeyError:
         return None  # The body was edited elsewhere.
     return sent.get("payload") if isinstance(sent, dict) else None
 

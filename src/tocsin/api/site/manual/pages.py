@@ -122,13 +122,13 @@ def search_sections() -> Iterator[Section]:
 
 
 @cache
-def _markdown() -> "MarkdownIt":
+def _markdown() -> MarkdownIt:
     from markdown_it import MarkdownIt  # Most nodes never show the manual.
 
     return MarkdownIt("commonmark", {"html": False}).enable("table")
 
 
-def _parse(name: str) -> "list[Token]":
+def _parse(name: str) -> list[Token]:
     tokens = _markdown().parse(_LEADING_COMMENT.sub("", manual_files()[name].read_text("utf-8")))
     for token, following in pairwise(tokens):
         if token.type == "heading_open":
@@ -140,7 +140,7 @@ def _parse(name: str) -> "list[Token]":
     return tokens
 
 
-def _links(tokens: "list[Token]", page: str) -> Iterator[Link]:
+def _links(tokens: list[Token], page: str) -> Iterator[Link]:
     """Yield a page's links, with targets that are relative to the manual's root."""
     target, title = "", ""
     for token in (child for parent in tokens for child in parent.children or ()):
@@ -153,7 +153,7 @@ def _links(tokens: "list[Token]", page: str) -> Iterator[Link]:
             yield Link(title=title, target=posixpath.normpath(path))
 
 
-def _label_cells(tokens: "list[Token]") -> None:
+def _label_cells(tokens: list[Token]) -> None:
     """Give table cells the name of their column, for phones, which show them one below another."""
     columns: list[str] = []
     remaining: Iterator[str] = iter(())
@@ -168,13 +168,13 @@ def _label_cells(tokens: "list[Token]") -> None:
             token.attrSet("data-label", label)
 
 
-def _plain_text(token: "Token") -> str:
+def _plain_text(token: Token) -> str:
     if token.type == "inline":
         return "".join(map(_plain_text, token.children or ()))
     return {"softbreak": " ", "tr_close": "·"}.get(token.type, token.content)
 
 
-def _without_missing_files(tokens: "list[Token]", page: str) -> "list[Token]":
+def _without_missing_files(tokens: list[Token], page: str) -> list[Token]:
     """Drop pictures and disable links whose files are only in the repository."""
     kept = []
     for token in tokens:

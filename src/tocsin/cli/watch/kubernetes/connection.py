@@ -72,7 +72,7 @@ class Connection:
         if response.status != 200:
             try:
                 message = json.loads(response.data)["message"]
-            except (ValueError, KeyError):
+            except ValueError, KeyError:
                 message = response.reason
             raise KubernetesError(response.status, message)
         return response

@@ -4,14 +4,12 @@ import re
 import time
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
-from typing import Any, Generic, TypeVar
+from typing import Any
 
 from kubernetes.watch import Watch
 
 from tocsin.cli.watch.kubernetes.connection import Connection
 from tocsin.cli.watch.kubernetes.objects import Object, decode_page
-
-T = TypeVar("T")
 
 PAGE = 500
 LIST_TIMEOUT = 60
@@ -20,7 +18,7 @@ WATCH_SLACK = 2
 
 
 @dataclass(kw_only=True)
-class Stream(Generic[T]):
+class Stream[T]:
     """Follows one kind of object. It reads plain JSON: the library's models are large and slow."""
 
     api: Connection

@@ -66,7 +66,7 @@ class Rule:
         ignores_failures = bool(self.alert_types) and AlertType.FAILED not in self.alert_types
         return self.failures > 1 or ignores_failures
 
-    def for_one_off(self) -> "Rule":
+    def for_one_off(self) -> Rule:
         """Return the rule with ``failures`` set to 1, for a subject that runs only once."""
         return replace(self, failures=1)
 
@@ -83,7 +83,7 @@ class RunLimits:
     has_skip_limit: bool = False
 
     @classmethod
-    def from_rules(cls, rules: Iterable[Rule]) -> "RunLimits":
+    def from_rules(cls, rules: Iterable[Rule]) -> RunLimits:
         """Return the strictest start delay and duration limits among the rules."""
         known = list(rules)
         return cls(

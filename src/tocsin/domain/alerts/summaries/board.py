@@ -103,11 +103,11 @@ class BoardState:
         return json.dumps(asdict(self), separators=(",", ":"))
 
     @classmethod
-    def from_json(cls, text: str | None) -> "BoardState | None":
+    def from_json(cls, text: str | None) -> BoardState | None:
         """Parse a stored state; return ``None`` if it is missing or invalid."""
         try:
             return cls(**json.loads(text or ""))
-        except (ValueError, TypeError):
+        except ValueError, TypeError:
             return None
 
 

@@ -31,9 +31,7 @@ class DailyWindow:
     """The weekdays on which the window opens."""
 
     @classmethod
-    def parse(
-        cls, text: str, *, timezone: str = "UTC", days: Iterable[str] = DAYS
-    ) -> "DailyWindow":
+    def parse(cls, text: str, *, timezone: str = "UTC", days: Iterable[str] = DAYS) -> DailyWindow:
         """Parse a window such as ``00:00-06:00``, with weekdays ``mon`` to ``sun``.
 
         Raises ``ValueError`` if the range, the time zone or a weekday is invalid.

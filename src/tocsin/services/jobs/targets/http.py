@@ -240,7 +240,7 @@ def _read_body(data: Mapping[str, object], problems: Problems, limit: int) -> tu
 def _check_base64(text: str, problems: Problems) -> None:
     try:
         size = len(a2b_base64(text, strict_mode=True)) if text else 0
-    except (Base64Error, ValueError):
+    except Base64Error, ValueError:
         problems.append(
             target_problem("body_base64", "must be base64 (RFC 4648, with padding)", "invalid")
         )

@@ -23,7 +23,7 @@ def upgrade() -> None:
         try:
             target = json.loads(spec)["target"]
             body = json.dumps([target.get("body"), target.get("body_text")], ensure_ascii=False)
-        except (ValueError, LookupError, TypeError, AttributeError):
+        except ValueError, LookupError, TypeError, AttributeError:
             continue  # No node can run a job that is unreadable.
         used.update((namespace, name) for name in _REFERENCE.findall(body) if name)
     allow = sa.text("UPDATE secrets SET in_body = true WHERE namespace = :space AND name = :name")

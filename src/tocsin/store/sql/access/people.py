@@ -2,11 +2,10 @@
 
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import replace
-from typing import Any
+from typing import Any, override
 
 import msgspec
 from sqlalchemy import ColumnElement, Connection, Row, delete, select, update
-from typing_extensions import override
 
 from tocsin.domain.access.audit import AuditEntry
 from tocsin.domain.access.people import Link, MembershipLink, Person, list_changed, may_manage

@@ -1,9 +1,9 @@
 """SQL storage for attempts to sign in."""
 
 from collections.abc import Collection, Mapping, Sequence
+from typing import override
 
 from sqlalchemy import Connection, delete, select, update
-from typing_extensions import override
 
 from tocsin.domain.access.audit import AuditEntry
 from tocsin.domain.access.failure_limits import FailureLimit, Failures

@@ -1,11 +1,11 @@
 """The SQL queue of alert messages: leasing each channel's next message, and recording results."""
 
 from collections.abc import Sequence
+from typing import override
 from uuid import UUID, uuid5
 
 from msgspec.structs import replace
 from sqlalchemy import Connection, bindparam, case, delete, func, select, text, update
-from typing_extensions import override
 
 from tocsin.domain.alerts.notification import NotificationType
 from tocsin.domain.alerts.outbox.channel_rate_limit import (

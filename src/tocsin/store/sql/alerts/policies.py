@@ -2,11 +2,10 @@
 
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping
-from typing import Any
+from typing import Any, override
 
 import structlog
 from sqlalchemy import Connection, Text, bindparam, cast, func, select
-from typing_extensions import override
 
 from tocsin.domain.alerts.policy.codec import rule_from_json, silence_from_json
 from tocsin.domain.alerts.policy.routing import AlertPolicy, BoardRoute, RoutableChannel

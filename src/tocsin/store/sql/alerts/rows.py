@@ -1,6 +1,6 @@
 """The JSON codecs of stored signals, incidents, component problems, subjects and deliveries."""
 
-from typing_extensions import override
+from typing import override
 
 from tocsin.domain.alerts.incident import Subject
 from tocsin.domain.alerts.incident_state import IncidentState

@@ -3,7 +3,7 @@
 from collections import defaultdict
 from collections.abc import Callable, Mapping, Sequence
 from functools import partial
-from typing import TypeAlias
+from typing import TypeAlias, override
 
 from sqlalchemy import (
     Connection,
@@ -13,7 +13,6 @@ from sqlalchemy import (
     select,
     text,
 )
-from typing_extensions import override
 
 from tocsin.domain.access.audit import AuditEntry
 from tocsin.domain.alerts.announcements.status import SubjectAlert

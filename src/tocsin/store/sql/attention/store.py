@@ -1,9 +1,9 @@
 """The SQL implementation of ``AttentionStore``."""
 
 from collections.abc import Mapping, Sequence
+from typing import override
 
 from sqlalchemy import Connection
-from typing_extensions import override
 
 from tocsin.domain.access.audit import AuditEntry
 from tocsin.domain.alerts.policy.routing import AlertPolicy

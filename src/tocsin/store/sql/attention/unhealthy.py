@@ -89,7 +89,7 @@ def add_job_errors(conn: Connection, failures: Collection[Signal], now: Millis) 
 
 
 @lru_cache(maxsize=64)
-def _select_ranks(namespace: str, tags: tuple[str, ...] | None) -> Select[Any]:
+def _select_ranks(namespace: str, tags: tuple[str, ...] | None) -> Select[Any, Any]:
     """Select the jobs that may be unhealthy, with the rank of those that are in no incident."""
     job_id = merge_ids(select_troubled(NOW))
     rank = select_if_matching(

@@ -2,7 +2,7 @@
 
 from collections.abc import Mapping, Sequence
 from operator import itemgetter
-from typing import Any, NamedTuple, TypeAlias, TypeVar
+from typing import Any, NamedTuple, TypeAlias
 
 from sqlalchemy import Column, ColumnElement, Connection, bindparam, select, text
 
@@ -41,7 +41,6 @@ MAX_SHARED_CHILDREN = 40
 Planning such a timer takes five times as long as planning another.
 """
 
-AnyRow = TypeVar("AnyRow", bound=Sequence[Any])
 
 Candidate: TypeAlias = tuple[Millis, str, bool, Any]
 """A due timer or execution, as (due time, job or execution id, whether it is exact, its row)."""
@@ -222,7 +221,9 @@ def _newest_quota(request: ClaimRequest, limit: int) -> int:
     return newest_work_quota(limit) if request.scope is None else 0
 
 
-def _exclude_duplicate_rows(found: Sequence[AnyRow], newest: Sequence[AnyRow]) -> list[AnyRow]:
+def _exclude_duplicate_rows[AnyRow: Sequence[Any]](
+    found: Sequence[AnyRow], newest: Sequence[AnyRow]
+) -> list[AnyRow]:
     ids = {row[0] for row in found}
     return [row for row in newest if row[0] not in ids]
 

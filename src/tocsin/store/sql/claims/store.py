@@ -1,9 +1,9 @@
 """The store's methods that claim due work, release claims and record the results of calls."""
 
 from collections.abc import Collection, Sequence
+from typing import override
 
 from sqlalchemy import ColumnElement, Connection, bindparam, select, text, update
-from typing_extensions import override
 
 from tocsin.domain.errors import LeaseRevoked
 from tocsin.domain.executions.model import Execution, State

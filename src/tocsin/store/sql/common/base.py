@@ -8,7 +8,7 @@ import asyncio
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Coroutine, Sequence
 from functools import wraps
-from typing import Any, Concatenate, Literal, ParamSpec, Protocol, TypeAlias, TypeVar
+from typing import Any, Concatenate, Literal, Protocol, TypeAlias
 
 from sqlalchemy import Connection
 
@@ -18,11 +18,6 @@ from tocsin.store.port.shared_reads import may_share_reads
 from tocsin.store.sql.common.job_cache import JobCache
 from tocsin.store.sql.common.statements import Statements
 from tocsin.store.sql.common.transaction import Transaction
-
-T = TypeVar("T")
-P = ParamSpec("P")
-S = TypeVar("S", bound="StoreBase")
-
 
 WriteKind: TypeAlias = Literal["bulk", "user", "engine", "ahead", "urgent", "lease"]
 """Decides which queue a write waits in.
@@ -51,10 +46,10 @@ class Database(Protocol):
     def ensure_schema(self, conn: Connection) -> None:
         """Raise ``SchemaMismatch`` unless the database has the current schema."""
 
-    async def write(self, work: Callable[[Connection], T], kind: WriteKind = "user") -> T:
+    async def write[T](self, work: Callable[[Connection], T], kind: WriteKind = "user") -> T:
         """Run a write transaction; ``work`` may be rerun after a conflict."""
 
-    async def read(self, work: Callable[[Connection], T]) -> T:
+    async def read[T](self, work: Callable[[Connection], T]) -> T:
         """Run a read-only transaction on a consistent snapshot."""
 
 
@@ -67,7 +62,7 @@ class StoreBase(ABC):
         self._cache = cache
         self._shared_reads = GroupCommit(self._read_together, max_size=MAX_SHARED_READS)
 
-    async def _read(self, work: Callable[[Connection], T]) -> T:
+    async def _read[T](self, work: Callable[[Connection], T]) -> T:
         """Run a read, which shares its transaction with the others of a ``gather_reads``."""
         return await (self._shared_reads.submit if may_share_reads.get() else self._db.read)(work)
 
@@ -80,20 +75,20 @@ class StoreBase(ABC):
             # Repeat them apart, so that an error reaches only the caller that caused it.
             return await asyncio.gather(*map(self._db.read, reads), return_exceptions=True)
 
-    async def _read_latest(self, work: Callable[[Connection], T]) -> T:
+    async def _read_latest[T](self, work: Callable[[Connection], T]) -> T:
         """Run a read that sees every committed write, also on a follower."""
         return await self._db.read(work)
 
     @abstractmethod
-    async def _write(self, work: Callable[[Transaction], T], kind: WriteKind = "user") -> T:
+    async def _write[T](self, work: Callable[[Transaction], T], kind: WriteKind = "user") -> T:
         """Run a write transaction, including the work that it leaves for its end."""
 
     @abstractmethod
-    async def _try_write(self, work: Callable[[Transaction], T], kind: WriteKind = "user") -> T:
+    async def _try_write[T](self, work: Callable[[Transaction], T], kind: WriteKind = "user") -> T:
         """Like ``_write``, but raise ``UnfinishedBatch`` instead of finishing that batch first."""
 
 
-def read_transaction(
+def read_transaction[S: "StoreBase", **P, T](
     work: Callable[Concatenate[S, Connection, P], T],
 ) -> Callable[Concatenate[S, P], Coroutine[Any, Any, T]]:
     """Wrap a method in a read-only transaction."""
@@ -105,7 +100,7 @@ def read_transaction(
     return method
 
 
-def write_transaction(
+def write_transaction[S: "StoreBase", **P, T](
     work: Callable[Concatenate[S, Transaction, P], T],
 ) -> Callable[Concatenate[S, P], Coroutine[Any, Any, T]]:
     """Wrap a method in a write transaction."""
@@ -117,7 +112,7 @@ def write_transaction(
     return method
 
 
-def engine_transaction(
+def engine_transaction[S: "StoreBase", **P, T](
     work: Callable[Concatenate[S, Transaction, P], T],
 ) -> Callable[Concatenate[S, P], Coroutine[Any, Any, T]]:
     """Wrap a method in a write transaction that does not wait behind user writes."""
@@ -129,7 +124,7 @@ def engine_transaction(
     return method
 
 
-def read_method(
+def read_method[**P, T](
     query: Callable[Concatenate[Connection, P], T],
 ) -> Callable[Concatenate[StoreBase, P], Coroutine[Any, Any, T]]:
     """Turn a function that takes a connection into a method that runs it in a read transaction."""
@@ -141,7 +136,7 @@ def read_method(
     return method
 
 
-def write_method(
+def write_method[**P, T](
     work: Callable[Concatenate[Transaction, P], T],
 ) -> Callable[Concatenate[StoreBase, P], Coroutine[Any, Any, T]]:
     """Like ``read_method``, for a write transaction."""

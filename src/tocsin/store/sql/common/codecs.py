@@ -6,7 +6,6 @@ New fields need a default, and renaming a field needs a migration.
 import json
 from collections.abc import Iterable
 from functools import cached_property
-from typing import Generic, TypeVar
 
 import msgspec
 import structlog
@@ -17,10 +16,8 @@ from tocsin.domain.errors import StoreCorrupt
 
 log = structlog.stdlib.get_logger("tocsin.store")
 
-T = TypeVar("T")
 
-
-class Codec(Generic[T]):
+class Codec[T]:
     """A JSON codec for a dataclass."""
 
     def __init__(self, kind: type[T]) -> None:
@@ -59,7 +56,7 @@ class Codec(Generic[T]):
         return [value for value in map(self.try_load, texts) if value is not None]
 
 
-class StructCodec(Codec[T]):
+class StructCodec[T](Codec[T]):
     """A faster JSON codec for msgspec structs, used for every report."""
 
     def __init__(self, kind: type[T]) -> None:

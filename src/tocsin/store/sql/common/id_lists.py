@@ -5,11 +5,11 @@ statement for each batch, which costs far more than the lookups.
 """
 
 from collections.abc import Sequence
+from typing import override
 
 import orjson
 from sqlalchemy import ColumnElement, Dialect, Text, TypeDecorator, bindparam
 from sqlalchemy.sql.functions import FunctionElement
-from typing_extensions import override
 
 
 def in_ids(column: ColumnElement[str]) -> ColumnElement[bool]:

@@ -59,7 +59,7 @@ def load_json(text: str) -> Any:
     """Decode ``dump_json``'s output. Unlike orjson, msgspec keeps large integers exact."""
     try:
         return msgspec.json.decode(text)
-    except (msgspec.DecodeError, ValueError):  # It rejects lone surrogates.
+    except msgspec.DecodeError, ValueError:  # It rejects lone surrogates.
         return json.loads(text)
 
 
@@ -123,7 +123,7 @@ def parse_definition(text: str) -> Any:
         target = _MEMBERS.decode(fields.pop("target"))
         body = target.pop("body", None)
         data = _decode_members(fields) | {"target": _decode_members(target)}
-    except (msgspec.DecodeError, ValueError):  # It rejects lone surrogates.
+    except msgspec.DecodeError, ValueError:  # It rejects lone surrogates.
         return load_json(text)
     if body is not None:
         data["target"]["body"] = EncodedBody(str(body, "utf-8"))
@@ -168,7 +168,7 @@ def parse_stored_tags(spec: str) -> set[str] | None:
     """Return the tags in a definition's JSON as stored in ``job_tags``; ``None`` if corrupt."""
     try:
         return {sanitize_text(tag) for tag in load_json(spec)["tags"]}
-    except (ValueError, KeyError, TypeError):
+    except ValueError, KeyError, TypeError:
         return None
 
 

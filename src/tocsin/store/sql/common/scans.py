@@ -5,14 +5,12 @@ short or empty, and its cursor is the last row that was examined.
 """
 
 from collections.abc import Callable, Sequence
-from typing import Any, TypeVar
+from typing import Any
 
 from sqlalchemy import Column, ColumnElement, Connection, Select, func, literal_column, select, text
 
 from tocsin.store.port import Page
 from tocsin.store.sql.common.rows import fold_case
-
-T = TypeVar("T")
 
 SCAN_LIMIT = 5_000
 
@@ -35,7 +33,7 @@ def has_at_most(conn: Connection, query: Select[Any], count: int) -> bool:
     return conn.scalar(rows.offset(count).limit(1)) is None
 
 
-def build_page(
+def build_page[T](
     found: Sequence[T], limit: int, scan_end: str | None, id_of: Callable[[T], str]
 ) -> Page[T]:
     """Build a page from the first matches of a scan: one more than ``limit`` if there are more."""

@@ -5,7 +5,7 @@ They follow ``LOCK_ORDER`` in ``transaction``.
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from enum import Enum, auto
-from typing import Any, NamedTuple, Protocol, TypeAlias, TypeVar
+from typing import Any, NamedTuple, Protocol, TypeAlias
 
 from msgspec import Struct
 from sqlalchemy import Connection
@@ -16,9 +16,6 @@ from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.codec import attempts_to_json
 from tocsin.store.sql.common.report_statements import ReportStatements
 from tocsin.store.sql.common.rows import Row, dump_json, last_error_kind
-
-T = TypeVar("T")
-
 
 DueTimer: TypeAlias = tuple[str, Millis, Millis, int, int]
 """``job_id, fire_at, due_at, lane``, then the version of the job."""
@@ -156,7 +153,7 @@ class NextDue(NamedTuple):
         return min((at for at in self if at is not None), default=None)
 
 
-def earliest_due(
+def earliest_due[T](
     alternating: Sequence[T],
     kinds: Sequence[bool],
     read: Callable[[T], Iterable[Millis | None]],

@@ -2,13 +2,10 @@
 
 from collections.abc import Callable
 from time import perf_counter
-from typing import TypeVar
 
 from sqlalchemy import Connection
 
 from tocsin.store.sql.common.base import Database, WriteKind
-
-T = TypeVar("T")
 
 
 class TimedDatabase:
@@ -37,7 +34,7 @@ class TimedDatabase:
         """Check the database's schema."""
         self._database.ensure_schema(conn)
 
-    async def write(self, work: Callable[[Connection], T], kind: WriteKind = "user") -> T:
+    async def write[T](self, work: Callable[[Connection], T], kind: WriteKind = "user") -> T:
         """Run and time a write transaction."""
         began = perf_counter()
         try:
@@ -45,7 +42,7 @@ class TimedDatabase:
         finally:
             self._on_write(perf_counter() - began)
 
-    async def read(self, work: Callable[[Connection], T]) -> T:
+    async def read[T](self, work: Callable[[Connection], T]) -> T:
         """Run and time a read-only transaction."""
         began = perf_counter()
         try:

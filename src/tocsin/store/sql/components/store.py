@@ -1,9 +1,9 @@
 """The SQL implementation of ``ComponentStore``."""
 
 from collections.abc import Sequence
+from typing import override
 
 from sqlalchemy import Connection, delete, select
-from typing_extensions import override
 
 from tocsin.domain.access.keys import ApiKey
 from tocsin.domain.components.lost_nodes import LostNode

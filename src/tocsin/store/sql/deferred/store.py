@@ -2,11 +2,11 @@
 
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from functools import cache, partial
+from typing import override
 
 import structlog
 from msgspec.structs import replace
 from sqlalchemy import Connection, bindparam, delete, exists, func, select, text, tuple_, update
-from typing_extensions import override
 
 from tocsin.domain.alerts.policy.routing import AlertPolicy
 from tocsin.domain.deferred import attempts as deferred

@@ -155,7 +155,9 @@ class ParentLinks:
     def _load_rows(self, job_ids: Iterable[str]) -> list[Link]:
         return self._read(_LINKS, [{"ids": part} for part in sorted_chunks(job_ids)])
 
-    def _read(self, query: Select[Any], parts: Sequence[Mapping[str, object]]) -> list[Link]:
+    def _read(
+        self, query: Select[*tuple[Any, ...]], parts: Sequence[Mapping[str, object]]
+    ) -> list[Link]:
         # Read the unfinished edits before the links. If another transaction writes the last links
         # and finishes the edit in between, the other order would miss the new values.
         edits: Mapping[str, Any] = load_unfinished_edits(self._conn) if parts else {}

@@ -4,9 +4,9 @@ from collections import defaultdict
 from collections.abc import Collection, Iterator, Sequence
 from functools import partial
 from itertools import count
+from typing import override
 
 from sqlalchemy import Connection, select
-from typing_extensions import override
 
 from tocsin.domain.dependencies.graph import Follower, plan_follow, used_parent_error
 from tocsin.domain.dependencies.parent_order import Parents

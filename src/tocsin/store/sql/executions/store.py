@@ -2,6 +2,7 @@
 
 from collections.abc import Sequence
 from dataclasses import replace
+from typing import override
 
 from sqlalchemy import (
     Connection,
@@ -9,7 +10,6 @@ from sqlalchemy import (
     select,
     text,
 )
-from typing_extensions import override
 
 from tocsin.domain.access.audit import AuditEntry
 from tocsin.domain.claims.misfire_and_overlap import is_replaceable, skipped_execution

@@ -72,7 +72,7 @@ class JobFilter(NamedTuple):
     candidates: Sequence[Candidates]
     """Alternatives, of which a list may read any one."""
 
-    def narrow(self, condition: ColumnElement[bool]) -> "JobFilter":
+    def narrow(self, condition: ColumnElement[bool]) -> JobFilter:
         """Return the filter with a further condition."""
         return JobFilter([*self.conditions, condition], self.candidates)
 

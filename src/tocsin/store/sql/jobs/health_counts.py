@@ -54,20 +54,20 @@ def count_by_health(
 
 
 @lru_cache(maxsize=64)
-def _select_corrections(namespace: str, any_tags: tuple[str, ...] | None) -> Select[Any]:
+def _select_corrections(namespace: str, any_tags: tuple[str, ...] | None) -> Select[Any, int]:
     """Count the special jobs by their plain and their actual rank, as digits of one number."""
     pair = _PLAIN_RANK * len(_HEALTHS) + build_rank(NOW)
     return _select_counts(pair, [*select_troubled(NOW), WITH_UNFINISHED_RUN], namespace, any_tags)
 
 
-def _select_plain_counts(namespace: str, any_tags: tuple[str, ...]) -> Select[Any]:
+def _select_plain_counts(namespace: str, any_tags: tuple[str, ...]) -> Select[Any, int]:
     candidates = select_by_health(namespace, _HEALTHS, NOW)
     return _select_counts(_PLAIN_RANK, candidates, namespace, any_tags)
 
 
 def _select_counts(
     value: Any, parts: Sequence[Select[Any]], namespace: str, any_tags: tuple[str, ...] | None
-) -> Select[Any]:
+) -> Select[Any, int]:
     """Count the jobs that some queries select by a value, which is null for invisible ones."""
     tagged = tag_conditions(required_tag_sets(JobQuery(any_tags=any_tags)), jobs.c.id)
     job_id = merge_ids(parts)

@@ -5,11 +5,10 @@ reads all of it, through any index that begins with the namespace.
 """
 
 from collections.abc import Sequence
-from typing import Any
+from typing import Any, override
 
 from sqlalchemy import Dialect, Text, TypeDecorator, bindparam
 from sqlalchemy.sql.functions import FunctionElement
-from typing_extensions import override
 
 from tocsin.store.sql.common.rows import dump_json, sanitize_text
 from tocsin.store.sql.jobs.tables import jobs

@@ -1,9 +1,9 @@
 """SQL storage for job definitions and their timers."""
 
 from collections.abc import Sequence
+from typing import override
 
 from sqlalchemy import Connection, bindparam, select, text
-from typing_extensions import override
 
 from tocsin.domain.access.audit import AuditEntry
 from tocsin.domain.claims.misfire_and_overlap import Timer

@@ -30,8 +30,8 @@ _BY_NAMES = STREAM_JOBS.where(HAS_NAME)
 
 
 def stream_job_rows(
-    conn: Connection, query: Select[Any], **values: object
-) -> Generator[Row, None, None]:
+    conn: Connection, query: Select[*tuple[Any, ...]], **values: object
+) -> Generator[Row]:
     """Yield a query's rows, which begin with ``READ_JOB_COLUMNS``."""
     with conn.execute(query, values) as rows:
         for row in rows:

@@ -150,7 +150,7 @@ def own_retention(spec: str | None, field: str) -> Millis | None:
     """Extract a retention from a stored job definition."""
     try:
         return parse_duration(own) if spec and (own := load_json(spec).get(field)) else None
-    except (ValueError, TypeError, AttributeError):
+    except ValueError, TypeError, AttributeError:
         return None
 
 

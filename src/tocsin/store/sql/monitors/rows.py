@@ -138,7 +138,7 @@ def parse_monitor_retention(text: str) -> Millis | None:
     """Extract only the retention from a stored monitor definition."""
     try:
         return parse_duration(own) if (own := load_json(text).get("retention")) else None
-    except (ValueError, TypeError, AttributeError):
+    except ValueError, TypeError, AttributeError:
         return None
 
 

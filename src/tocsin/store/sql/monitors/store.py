@@ -1,10 +1,9 @@
 """Monitor definitions, report ingestion and deadline checks."""
 
 from collections.abc import Callable, Sequence
-from typing import Any
+from typing import Any, override
 
 from sqlalchemy import Connection, bindparam, delete, func, select, text
-from typing_extensions import override
 
 from tocsin.domain.access.audit import AuditEntry
 from tocsin.domain.errors import StoreCorrupt

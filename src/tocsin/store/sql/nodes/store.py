@@ -2,9 +2,9 @@
 
 from collections.abc import Sequence
 from dataclasses import replace
+from typing import override
 
 from sqlalchemy import Connection, bindparam, delete, insert, select
-from typing_extensions import override
 
 from tocsin.domain.executions.model import Execution
 from tocsin.domain.instant import Millis

@@ -1,9 +1,9 @@
 """The SQL implementation of ``NumberStore``."""
 
 from collections.abc import Mapping, Sequence
+from typing import override
 
 from sqlalchemy import Connection, select, text
-from typing_extensions import override
 
 from tocsin.domain.alerts.incident import SubjectKind
 from tocsin.domain.jobs.model import JobStatus

@@ -1,9 +1,7 @@
 """The SQL implementation of ``OperationStore``."""
 
 from collections.abc import Sequence
-from typing import assert_never
-
-from typing_extensions import override
+from typing import assert_never, override
 
 from tocsin.domain.executions.model import Execution
 from tocsin.domain.instant import Millis

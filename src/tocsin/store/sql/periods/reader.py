@@ -3,10 +3,10 @@
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from functools import cached_property
+from typing import override
 
 from msgspec.structs import replace
 from sqlalchemy import Connection, bindparam, select, text
-from typing_extensions import override
 
 from tocsin.domain.backfills.model import Backfill
 from tocsin.domain.dependencies.model import Need
@@ -73,7 +73,7 @@ _RUNNING = (
 _BACKFILL = StructCodec(Backfill)
 
 
-def read_periods_in(tx: Transaction, now: Millis) -> "SqlPeriodReader":
+def read_periods_in(tx: Transaction, now: Millis) -> SqlPeriodReader:
     """Return a reader for a write transaction."""
     return SqlPeriodReader(tx.conn, tx.cache, now)
 

@@ -1,10 +1,9 @@
 """The SQL implementation of ``PeriodStore``."""
 
 from collections.abc import Callable, Sequence
-from typing import TypeVar
+from typing import override
 
 from sqlalchemy import Connection, delete, select
-from typing_extensions import override
 
 from tocsin.domain.access.audit import AuditEntry
 from tocsin.domain.components.problem import Problem
@@ -32,8 +31,6 @@ from tocsin.store.sql.periods.reader import SqlPeriodReader
 from tocsin.store.sql.periods.tables import undone_warnings
 from tocsin.store.sql.results.undone_work import WARNING, review_list
 
-T = TypeVar("T")
-
 _WARNINGS = select(undone_warnings.c.problem)
 
 
@@ -41,7 +38,7 @@ class SqlPeriods(StoreBase, PeriodStore):
     """The SQL implementation of ``PeriodStore``."""
 
     @override
-    async def read_periods(self, read: Callable[[PeriodReader], T], *, now: Millis) -> T:
+    async def read_periods[T](self, read: Callable[[PeriodReader], T], *, now: Millis) -> T:
         return await self._db.read(lambda conn: read(SqlPeriodReader(conn, self._cache, now)))
 
     mark_periods = write_method(mark_periods)

@@ -44,7 +44,7 @@ class PoolWaits:
             data = self._conn.scalar(_DEFINITION, {"space": key[0], "name": key[1]})
             try:
                 self._limits[key] = Pool.from_json(load_json(data or "{}")).max_wait
-            except (ValueError, KeyError, TypeError, AttributeError):
+            except ValueError, KeyError, TypeError, AttributeError:
                 self._limits[key] = DEFAULT_MAX_WAIT
         return self._limits[key]
 

@@ -53,7 +53,7 @@ def _parse_tags(spec: str) -> tuple[str, ...]:
     except ValueError:
         try:  # msgspec rejects lone surrogates.
             return tuple(map(str, load_json(spec)["tags"]))
-        except (ValueError, KeyError, TypeError):
+        except ValueError, KeyError, TypeError:
             return ()
 
 

@@ -2,11 +2,10 @@
 
 from collections.abc import Callable, Sequence
 from functools import partial
-from typing import NamedTuple
+from typing import NamedTuple, override
 
 from msgspec.structs import replace
 from sqlalchemy import Connection, bindparam, delete, func, select
-from typing_extensions import override
 
 from tocsin.domain.alerts.notification import ReportSummary
 from tocsin.domain.instant import DAY, MINUTE, SECOND, Millis

@@ -1,9 +1,9 @@
 """The SQL implementation of ``DocumentStore``."""
 
 from collections.abc import Sequence
+from typing import override
 
 from sqlalchemy import Connection, delete
-from typing_extensions import override
 
 from tocsin.domain.access.audit import AuditEntry
 from tocsin.domain.alerts.summaries.daily_summary import SETTING, gets_daily_summary

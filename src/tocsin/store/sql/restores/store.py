@@ -2,10 +2,10 @@
 
 from collections.abc import Sequence
 from functools import partial
+from typing import override
 
 from msgspec.structs import replace
 from sqlalchemy import Connection, delete, func, select, text
-from typing_extensions import override
 
 from tocsin.domain.access.audit import AuditEntry
 from tocsin.domain.instant import Millis

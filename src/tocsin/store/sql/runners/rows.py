@@ -43,7 +43,7 @@ def runners_from_rows(conn: Connection, rows: Iterable[Row[Any]]) -> list[Runner
 
 
 def _decode_row(row: Row[Any]) -> Runner:
-    decoded = {
+    decoded: dict[str, Any] = {
         "labels": tuple(load_json(row.labels)),
         "host": convert(load_json(row.host), RunnerHost),
         "instances": convert(load_json(row.instances or "{}"), Instances),

@@ -1,12 +1,11 @@
 """The SQL implementation of ``RunnerStore``."""
 
 from collections.abc import Collection, Mapping, Sequence
-from typing import Any
+from typing import Any, override
 
 from msgspec import to_builtins
 from msgspec.structs import replace
 from sqlalchemy import ColumnElement, Connection, bindparam, delete, func, select, update
-from typing_extensions import override
 
 from tocsin.domain.access.audit import AuditEntry
 from tocsin.domain.errors import Conflict

@@ -2,10 +2,9 @@
 
 import re
 from collections.abc import Mapping, Sequence
-from typing import Any, NamedTuple
+from typing import Any, NamedTuple, override
 
 from sqlalchemy import Column, ColumnElement, Connection, Table, and_, func, or_, select, text, true
-from typing_extensions import override
 
 from tocsin.domain.alerts.incident import SubjectKind
 from tocsin.domain.search.terms import Pattern, SearchHit, SearchTerm

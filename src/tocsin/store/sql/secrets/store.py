@@ -1,9 +1,9 @@
 """The SQL implementation of ``SecretStore``."""
 
 from collections.abc import Sequence
+from typing import override
 
 from sqlalchemy import Connection, delete, func, select
-from typing_extensions import override
 
 from tocsin.domain.access.audit import AuditEntry
 from tocsin.store.port import SecretStore, StoredSecret

@@ -1,9 +1,9 @@
 """The SQL implementation of ``SourceStore``."""
 
 from collections.abc import Callable, Sequence
+from typing import override
 
 from sqlalchemy import Connection, delete, func, select
-from typing_extensions import override
 
 from tocsin.domain.access.audit import AuditEntry
 from tocsin.domain.errors import Conflict, StoreCorrupt
