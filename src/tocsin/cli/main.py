@@ -108,6 +108,8 @@ def show_help(
 
 def main() -> None:
     """Run the command given in ``sys.argv`` and exit with its exit code."""
+    # httpx would load its own command line, which makes each of ours a fifth slower.
+    sys.modules.setdefault("httpx._main", None)  # type: ignore[arg-type]
     sys.exit(run(sys.argv[1:]))
 
 

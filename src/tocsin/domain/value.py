@@ -1,7 +1,6 @@
 """The base class of immutable values on hot paths.
 
-A ``msgspec.Struct`` is created and copied ten times as fast as a frozen dataclass. Hot paths also
-alias enum members at module level: in Python 3.11 a member lookup costs as much as a function call.
+A ``msgspec.Struct`` is created and copied ten times as fast as a frozen dataclass.
 
 Values that exist for every job or run, and cannot be part of a cycle, have ``gc=False``. The
 garbage collector would otherwise stop all calls while it visits them.

@@ -67,7 +67,7 @@ def test_a_superseded_run_is_not_missed_however_long_it_waited(state: State) -> 
 
 
 @pytest.mark.parametrize(
-    "reason", [one for one in Reason if one not in {Reason.SUPERSEDED, Reason.RESTORED}]
+    "reason", sorted(set(Reason) - {Reason.SUPERSEDED, Reason.RESTORED, Reason.UNKNOWN_OUTCOME})
 )
 def test_a_user_excuses_only_a_run_that_was_not_in_trouble(reason: Reason) -> None:
     job, by_tocsin = build.job("sync"), reason not in BY_USER

@@ -22,22 +22,23 @@ from tocsin.node.replication.placeholder_api import not_ready_app
 from tocsin.services.monitors.ping_urls import Ping, PingResult
 
 PATH = "/ping/0f8fad5b-d9cb-469f-a165-70867728950e"
-LAST = f"GET {PATH} HTTP/1.1\r\nConnection: close\r\n\r\n"
+HTTP = "HTTP/1.1\r\nHost: x"
+LAST = f"GET {PATH} {HTTP}\r\nConnection: close\r\n\r\n"
 REQUESTS = [
     f"GET {PATH} HTTP/1.0\r\n\r\n",
-    f"HEAD {PATH}/start HTTP/1.1\r\nUser-Agent: curl/8\r\nX-Request-Id: mine\r\n\r\n",
-    f"GET {PATH} HTTP/1.1\r\nX-Request-Id: not one word\r\n\r\n",
-    f"POST {PATH}/3 HTTP/1.1\r\nContent-Length: 9\r\n\r\ndisk full",
-    f"POST {PATH}/log HTTP/1.1\r\nTransfer-Encoding: chunked\r\n\r\n2\r\nab\r\n0\r\n\r\n",
-    f"POST {PATH} HTTP/1.1\r\nExpect: 100-continue\r\nContent-Length: 2\r\n\r\nab",
-    f"POST {PATH} HTTP/1.1\r\nContent-Length: 300000\r\n\r\n{'x' * 300_000}",
-    f"GET {PATH} HTTP/1.1\r\nX-Forwarded-For: 192.0.2.7\r\nX-Forwarded-Proto: https\r\n\r\n",
-    f"GET {PATH} HTTP/1.1\r\nConnection: Upgrade\r\nUpgrade: h2c\r\n\r\n",
-    f"GET {PATH}?rid=1 HTTP/1.1\r\n\r\nGET /healthz HTTP/1.1\r\n\r\n",
-    f"DELETE {PATH} HTTP/1.1\r\nContent-Length: 6\r\n\r\nunread",
-    f"OPTIONS {PATH} HTTP/1.1\r\n\r\n",
-    "GET /ping/key/busy HTTP/1.1\r\n\r\n",
-    "GET /ping/key/bug HTTP/1.1\r\n\r\n",
+    f"HEAD {PATH}/start {HTTP}\r\nUser-Agent: curl/8\r\nX-Request-Id: mine\r\n\r\n",
+    f"GET {PATH} {HTTP}\r\nX-Request-Id: not one word\r\n\r\n",
+    f"POST {PATH}/3 {HTTP}\r\nContent-Length: 9\r\n\r\ndisk full",
+    f"POST {PATH}/log {HTTP}\r\nTransfer-Encoding: chunked\r\n\r\n2\r\nab\r\n0\r\n\r\n",
+    f"POST {PATH} {HTTP}\r\nExpect: 100-continue\r\nContent-Length: 2\r\n\r\nab",
+    f"POST {PATH} {HTTP}\r\nContent-Length: 300000\r\n\r\n{'x' * 300_000}",
+    f"GET {PATH} {HTTP}\r\nX-Forwarded-For: 192.0.2.7\r\nX-Forwarded-Proto: https\r\n\r\n",
+    f"GET {PATH} {HTTP}\r\nConnection: Upgrade\r\nUpgrade: h2c\r\n\r\n",
+    f"GET {PATH}?rid=1 {HTTP}\r\n\r\nGET /healthz {HTTP}\r\n\r\n",
+    f"DELETE {PATH} {HTTP}\r\nContent-Length: 6\r\n\r\nunread",
+    f"OPTIONS {PATH} {HTTP}\r\n\r\n",
+    f"GET /ping/key/busy {HTTP}\r\n\r\n",
+    f"GET /ping/key/bug {HTTP}\r\n\r\n",
 ]
 
 
@@ -118,7 +119,7 @@ async def test_a_server_that_shuts_down_responds_to_the_ping_in_progress(
         PREFIX, PingMiddleware(not_ready_app, check_ins=None, ingest=hear).respond, trusted=[]
     )
     async with serving(clock, Config(not_ready_app, ws="none", lifespan="off"), shortcut) as port:
-        asking = asyncio.create_task(ask(port, f"GET {PATH} HTTP/1.1\r\n\r\n"))
+        asking = asyncio.create_task(ask(port, f"GET {PATH} HTTP/1.1\r\nHost: x\r\n\r\n"))
         await came.wait()
     assert (await asking).endswith(b"\r\n\r\nOK")
 
@@ -137,7 +138,7 @@ async def test_a_kept_connection_is_closed_when_idle_and_not_during_a_request(
     async with serving(clock, config, shortcut) as port:
         reader, writer = await asyncio.open_connection("127.0.0.1", port)
         for method in ("GET", "POST", "GET"):
-            writer.write(f"{method} {PATH} HTTP/1.1\r\n\r\n".encode())
+            writer.write(f"{method} {PATH} HTTP/1.1\r\nHost: x\r\n\r\n".encode())
             await reader.readuntil(b"\r\n\r\nOK")
         await clock.advance(2)
         async with real_timeout():

@@ -8,13 +8,9 @@ from tests.support.store.migrations import upgrade_to
 
 UNUSED = {
     # The other commands, and their output.
-    "tocsin.cli.main", "rich", "pygments", "httpx", "yaml", "tocsin.importers",
+    "tocsin.cli.main", "httpx", "yaml", "tocsin.importers",
     # Migrations, when the schema is new or up to date.
     "alembic",
-    # FastAPI loads it when it analyzes the first route that has parameters.
-    "pydantic.v1",
-    # Structlog's support for greenlets.
-    "structlog._greenlets",
     # Features that are not configured.
     "psycopg", "redis", "grpc", "authlib", "botocore", "aiormq", "apprise", "hvac", "joserfc",
     "google.auth", "opentelemetry.sdk", "opentelemetry.exporter", "holidays", "icalendar",

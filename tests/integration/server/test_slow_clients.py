@@ -393,9 +393,9 @@ async def test_requests_that_are_sent_ahead_wait_as_bytes_and_are_all_answered(
     """One that is begun takes a hundred times the memory of its bytes, and nobody needs a key to
     send it: 16 MB of them filled more than a gigabyte."""
     reader, writer = await server.connect()
-    get = b"GET / HTTP/1.1\r\n\r\n"
+    get = b"GET / HTTP/1.1\r\nHost: x\r\n\r\n"
     count, most = 4_000, 0
-    writer.write(b"GET /held HTTP/1.1\r\n\r\n" + get * count)
+    writer.write(b"GET /held HTTP/1.1\r\nHost: x\r\n\r\n" + get * count)
     async with real_timeout():
         while not (held := server.connections) or not held[0].pipeline:
             await asyncio.sleep(0)
@@ -430,7 +430,7 @@ async def test_who_would_like_another_protocol_is_answered_by_http(
         b"POST / HTTP/1.1\r\nHost: x\r\nConnection: Upgrade, HTTP2-Settings\r\nUpgrade: h2c\r\n"
         b"HTTP2-Settings: AAMAAABkAAQAAP__\r\nContent-Length: 5\r\n\r\n"
     )
-    for piece in (head, b"hello", b"POST / HTTP/1.1\r\nContent-Length: 3\r\n\r\nbye"):
+    for piece in (head, b"hello", b"POST / HTTP/1.1\r\nHost: x\r\nContent-Length: 3\r\n\r\nbye"):
         if apart:
             await server.deliver(writer, piece)
         else:

@@ -13,7 +13,6 @@ from pathlib import Path
 import certifi
 import pytest
 import trustme
-import urllib3.connection
 
 from tests.support.alerts.alerts import notice
 from tests.support.channels.service import reaching
@@ -33,21 +32,7 @@ HOST = "127.0.0.1"
 
 
 @pytest.fixture(autouse=True)
-def _strict_defaults(monkeypatch):
-    """Give older Pythons the defaults of 3.13, and forget cached contexts."""
-
-    def make_strict(module, name):
-        create = getattr(module, name)
-
-        def create_strict(*args, **options):
-            context = create(*args, **options)
-            context.verify_flags |= ssl.VERIFY_X509_STRICT
-            return context
-
-        monkeypatch.setattr(module, name, create_strict)
-
-    make_strict(ssl, "create_default_context")
-    make_strict(urllib3.connection, "create_urllib3_context")
+def _forget_cached_contexts(monkeypatch):
     monkeypatch.setattr(sockets, "_tls_contexts", [])
     monkeypatch.setattr(email, "_default_tls_context", email._default_tls_context.__wrapped__)
     monkeypatch.delenv("SSL_CERT_DIR", raising=False)

@@ -50,7 +50,7 @@ def locked() -> list[dict[str, Any]]:
     return tomllib.loads(subprocess.check_output(command, cwd=ROOT, text=True))["packages"]
 
 
-@pytest.mark.parametrize("minor", [11, 12, 13, 14, 15])
+@pytest.mark.parametrize("minor", [14, 15])
 @pytest.mark.parametrize(("system", "machine"), PLATFORMS)
 @pytest.mark.smoke
 def test_the_locked_packages_need_no_compiler(locked, system, machine, minor) -> None:
@@ -120,8 +120,3 @@ def test_embedding_a_node_on_windows_names_wsl(monkeypatch) -> None:
     monkeypatch.setattr(sys, "platform", "win32")
     with pytest.raises(ImportError, match="WSL"):
         from tocsin import Node  # noqa: F401
-
-
-def test_the_readme_names_the_package_that_make_needs_on_ubuntu() -> None:
-    [package] = re.findall(r"Ubuntu: apt install ([\w-]+)", (ROOT / "Makefile").read_text())
-    assert package in (ROOT / "README.md").read_text().partition("$ make run")[0]

@@ -84,7 +84,7 @@ def day_by_numpy(nominal, rule, busdays):
         if nominal.day != 1:
             return None
         month = np.datetime64(nominal, "M")
-        start = (month + (nth < 0)).astype("datetime64[D]")
+        start = (month + np.timedelta64(int(nth < 0), "M")).astype("datetime64[D]")
         found = np.busday_offset(start, nth - (nth > 0), "forward", busdaycal=busdays)
         return found.item() if found.astype("datetime64[M]") == month else None
     roll = {"skip": "nat", "next": "forward", "previous": "backward"}[rule["when_closed"]]

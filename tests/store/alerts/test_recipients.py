@@ -47,6 +47,7 @@ async def test_the_recipients_come_with_the_conditions_of_the_rule_and_a_silence
     await lab.post("jobs/sync/silence", duration="1h")
     assert await recipients(lab, "jobs/sync") == {
         "channels": ["ops"],
+        "missing_channels": [],
         "muted": False,
         "silenced": True,
         "on": ["failed"],

@@ -32,7 +32,7 @@ def _process_value(param: Any, convert: Callable[[Any, Any], Any], ctx: Any, val
 
 def _plain_value(param: Any, value: Any) -> Any:
     if value is None:
-        return () if param.multiple or param.nargs == -1 else None
+        return None
     kind, declared = param.type_descriptor.annotation, param.type_descriptor.parameter_info
     if declared.parser is not None:
         return _NEEDS_TYPER

@@ -47,7 +47,7 @@ def _is_user_decision(reason: Reason) -> bool:
             return True
         case Reason.NOT_NEEDED | Reason.RETIRED | Reason.SUPERSEDED | Reason.RESTORED:
             return True
-        case Reason.UNKNOWN_OUTCOME:
+        case Reason.UNKNOWN_OUTCOME:  # Only a failure handler's run, which is never scheduled.
             return True
         case Reason.EXPIRED | Reason.UPSTREAM:
             return False

@@ -269,6 +269,8 @@ class LeaderRouter:
             (TOKEN, self._state.roster.identity.token.encode()),
             (CLIENT, f"{scope['scheme']} {client}".encode("latin-1")),
         ]
+        if b"host" not in dict(headers):
+            headers.append((b"host", b""))  # Optional in HTTP/1.0, but not in HTTP/1.1.
         target = b"?".join(filter(None, [scope["raw_path"], scope["query_string"]]))
         async with self._wire.request(leader, scope["method"], target, headers) as exchange:
             sending = asyncio.create_task(_send_body(request, exchange))

@@ -287,9 +287,7 @@ async def serving(
         server.close()
         for task, writer in under_way.items():
             task.cancel()
-            # Python 3.11.2 raises this for a TLS transport that was closed twice.
-            with contextlib.suppress(AttributeError):
-                writer.transport.abort()
+            writer.transport.abort()
         if under_way:
             await asyncio.wait(under_way)
             for writer in under_way.values():
