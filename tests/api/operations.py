@@ -60,6 +60,8 @@ class Operations:
             body["jobs"] = [{**body["jobs"][0], "name": name}]
         if path == f"{API}/session" and body:
             body["key"] = ADMIN
+        if path.startswith(f"{API}/rules") and "when" in body:
+            body["when"]["tags"] = [name]  # Equal rules would hide one another.
         if "email" in body:
             body["email"] = self.email(name)
         return body | {key: name for key in ("name", "scheduler_id") if key in body}

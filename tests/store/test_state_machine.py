@@ -31,6 +31,7 @@ from tests.support.build import job as make_job
 from tests.support.scale import SCALE, scaled
 from tests.support.store.drive import by_overlap, executions, jobs
 from tests.support.store.stores import STORES, InMemory, make_store
+from tocsin.domain.claims.claiming_ahead import is_claimed_ahead_if_idle
 from tocsin.domain.claims.misfire_and_overlap import (
     ClaimWindow,
     FirePlan,
@@ -614,7 +615,10 @@ class StoreMachine(RuleBasedStateMachine):
         assert len(ahead_of) <= limit
         assert len(claimed.claims) - len(ahead_of) <= exact_limit
         for job, timer, window, plan in witness.plans:
-            assert timer == self.timers[job.id], "a timer moved between two plans"
+            allowed = [written := self.timers[job.id]]
+            if is_claimed_ahead_if_idle(job.spec):
+                allowed.append(replace(written, exact=False))
+            assert timer in allowed, "a timer moved between two plans"
             self.note_planned(job, timer, window, plan)
 
     def note_planned(self, job: Job, timer: Timer, window: ClaimWindow, plan: FirePlan) -> None:

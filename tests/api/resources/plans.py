@@ -44,9 +44,10 @@ def errors(plan):
 
 
 async def state(api):
-    """Read every resource through its own route, without the flag that others give a channel."""
+    """Read every resource through its own route, without what rules say of other resources."""
+    derived = {("channel", "unselected"), ("rule", "error")}
     return {
-        f"{kind}/{item['name']}": {field: item[field] for field in item if field != "unselected"}
+        f"{kind}/{item['name']}": {key: item[key] for key in item if (kind, key) not in derived}
         for kind in (*KINDS, "owner")
         for item in (await api.get(f"{API}/{plural(kind)}"))["items"]
     }

@@ -153,7 +153,8 @@ def test_owners_change_only_their_own_resources_and_break_no_reference(server, s
         file = random_file(rng, owner)
         foreign = {key for key in before if owners[key] != owner}
         status = namespace.apply(file, "--prune", *["--take-over"] * take_over)
-        after = namespace.state(ignore={"unselected"})  # Any rule can select a channel.
+        # Any rule can select a channel, or hide another rule.
+        after = namespace.state(ignore={"unselected", "error"})
         if take_over:
             foreign -= keys(file)
         # Another owner's board needs its channel to stay a Slack channel.

@@ -191,8 +191,8 @@ CASES = {
     ),
     # The `case_of` fixture completes the sources. A value is write-only, and has its own test.
     "secrets": Case(
-        "/secrets?edit={}", [{"source": "before"}], "Source", "source", TEXTS, ({}, {}),
-        exempt=frozenset({"value", "overlap"}),
+        "/secrets?edit={}", [{"source": "before", "in_body": True}], "Source", "source", TEXTS,
+        ({}, {}), exempt=frozenset({"value", "overlap"}),
     ),
 }  # fmt: skip
 
@@ -214,7 +214,9 @@ def case_of(home):
     for name in ("before", *TEXTS):
         (home / "secrets" / name).write_text(f"made-up-{name}")
     before, *values = (f"file:{home}/secrets/{name}" for name in ("before", *TEXTS))
-    secrets = replace(CASES["secrets"], bodies=[{"source": before}], values=tuple(values))
+    secrets = replace(
+        CASES["secrets"], bodies=[{"source": before, "in_body": True}], values=tuple(values)
+    )
     return CASES | {"secrets": secrets}
 
 

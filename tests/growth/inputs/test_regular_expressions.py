@@ -86,6 +86,8 @@ WILDCARD_USERS = {
     "domain/access/sso_role_rules.py": "the patterns are settings, and have only `*`",
     "domain/calls/aws.py": "the patterns are constants",
     "importers/shell/conditions.py": "it limits a pattern's length and classes",
+    "node/lost_database.py": "it escapes the name of the database's file",
+    "node/master_key.py": "it escapes the name of the key's file",
     "standalone/runner/config.py": "the patterns are in the host's own file",
     "standalone/watch/settings.py": "the patterns are options of the host's own command",
 }

@@ -8,7 +8,7 @@ COMMANDS = {
     r"(node|npm|npx) |tocsin jobs trigger clean-carts ": "run by test_nodejs.py",
     r"(sudo )?(systemctl|useradd|install|apt install) ": "changes the machine",
     r"(cp deploy/systemd/|\(umask 077; echo ).* /etc/": "changes the machine",
-    r"(\S*/)?pip install |python3 -m venv ": "installs packages; see test_packaging.py",
+    r"(\S*/)?pip install |python3\S* -m venv ": "installs packages; see test_packaging.py",
     r"cd /var/lib/tocsin|export PATH=.*/opt/tocsin": "run by hosts/test_production.py",
     r"(sudo )?make ": "builds or tests this repository; only the targets are checked",
     r"(\w+=\w+ |sudo )*\.venv/bin/(pytest |python (-m bench |-m tests\.|tools/))": "developer tool",

@@ -16,5 +16,4 @@ def test_every_library_and_font_comes_with_the_text_of_its_licence():
     assert set(json.loads((ui.UI / "package.json").read_text())["dependencies"]) <= set(texts)
     for font in ("inter", "jetbrains-mono"):
         assert "SIL OPEN FONT LICENSE" in texts[f"@fontsource-variable/{font}"]
-    # This package has no licence file, so the notice only names its licence.
-    assert [name for name, text in texts.items() if not text.strip()] == ["react-remove-scroll-bar"]
+    assert [name for name, text in texts.items() if not text.strip()] == []
