@@ -80,7 +80,7 @@ groups:
         annotations:
           summary: "{{ $value | humanizePercentage }} of the executions fail"
           description: >-
-            Retries included. `tocsin executions list --state failed` shows which; the panel
+            Retries included. `tocsin runs list --state failed` shows which; the panel
             "Attempts that failed" shows why.
 
       - alert: TocsinLatenessHigh

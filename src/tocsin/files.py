@@ -5,8 +5,10 @@ import tempfile
 from pathlib import Path
 
 
-def write_private_file(path: Path, data: bytes, *, keep_permissions: bool = False) -> None:
-    """Write a file atomically, with mode 0600; raise ``OSError`` on failure.
+def write_private_file(
+    path: Path, data: bytes, *, mode: int = 0o600, keep_permissions: bool = False
+) -> None:
+    """Write a file atomically, also across a power cut; raise ``OSError`` on failure.
 
     With ``keep_permissions``, a file that already exists keeps its owner and mode.
     """
@@ -14,6 +16,7 @@ def write_private_file(path: Path, data: bytes, *, keep_permissions: bool = Fals
     temporary = Path(name)
     try:
         with os.fdopen(descriptor, "wb") as file:
+            os.fchmod(descriptor, mode)
             file.write(data)
             file.flush()
             os.fsync(descriptor)

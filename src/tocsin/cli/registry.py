@@ -88,7 +88,6 @@ COMMANDS = {
     "sources": CommandEntry("sources.commands:app"),
     "watch": CommandEntry("watch.command:app"),
     "runs": CommandEntry("executions.commands:app"),
-    "executions": CommandEntry("executions.commands:app", hidden=True),
     "runners": CommandEntry("runners.commands:app"),
     "incidents": CommandEntry("alerts.incidents:app"),
     "channels": CommandEntry("alerts.settings:GROUPS"),

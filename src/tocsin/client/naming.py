@@ -21,9 +21,6 @@ FIRST_NAMING = 20.0
 NAMING_INTERVAL = 60.0
 """The server counts a run as alive for three times as long."""
 
-OLD_SERVER_INTERVAL = 1_800.0
-"""A server before 0.6.0 has no use for namings, and keeps each in the monitor's history."""
-
 R = TypeVar("R", bound=Hashable)
 
 
@@ -47,5 +44,4 @@ class Namings(Generic[R]):
                 if response.verdict is Verdict.HOLD_ALL:
                     return
             else:
-                is_old = "accept_unproven" not in response  # Monitors have had it since 0.6.0.
-                self._due[run] = now + (OLD_SERVER_INTERVAL if is_old else NAMING_INTERVAL)
+                self._due[run] = now + NAMING_INTERVAL

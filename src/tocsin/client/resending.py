@@ -35,8 +35,6 @@ _SERVER_STATUSES = frozenset({401, 404, 405, 407, 408, 421, 425, 429})
 
 _INVALID_STATUSES = frozenset({400, 413, 415, 422})
 
-_NEW_FIELDS = ("skip_reason", "guarded", "hint", "output_unseen")
-
 
 class Verdict(Enum):
     """What happens to a report that got an error."""
@@ -143,12 +141,9 @@ class Round:
 def strip_refused_fields(report: Mapping[str, object], refusal: Refusal) -> dict[str, object]:
     """Return a report without the fields that may have caused its refusal, or else nothing.
 
-    An older server refuses the ``_NEW_FIELDS``. Firewalls refuse long bodies, SQL and
-    tracebacks, and a failure's alert matters more than its output. A success keeps its output, in
-    which the monitor's keywords may find a failure.
+    Firewalls refuse long bodies, SQL and tracebacks, and a failure's alert matters more than its
+    output. A success keeps its output, in which the monitor's keywords may find a failure.
     """
-    if any(map(report.get, _NEW_FIELDS)) and refusal.code and refusal.status in _INVALID_STATUSES:
-        return {name: report[name] for name in report if name not in _NEW_FIELDS}
     is_from_proxy = not refusal.code and refusal.verdict is Verdict.HOLD_REPORT
     has_output = report.get("error") or report.get("message")
     if not (is_from_proxy and has_output and report.get("status") == "failed"):

@@ -14,7 +14,5 @@ class Embedding:
     """The executor and the status of a program that embeds a node."""
 
     make_executor: Callable[[Vault, Lease], Executor]
-    alias: tuple[str, str]
-    """A URL prefix, and the kind of executor that gets the calls to it."""
     published: Mapping[str, Callable[[], Json]]
     """Functions, by name, whose results the node adds to the status that it publishes."""

@@ -123,7 +123,6 @@ class OutboundComponents:
         self.router = ExecutorRouter(
             http,
             [self._amqp, SqsExecutor(self.authenticated, may_send), *embedded],
-            alias=None if embedding is None else embedding.alias,
             may_send=may_send,
             vault=self.vault,
             clock=clock,

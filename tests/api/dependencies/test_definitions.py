@@ -80,9 +80,7 @@ async def test_a_job_lists_its_relatives_and_can_be_sent_back(site):
     assert [one["name"] for one in found["children"]] == ["mail"]
     job = await site.api.get(f"{JOBS}/report")
     assert job["inherited_schedule"]["cron"] == "0 1 * * *"
-    fields = {
-        one: job[one] for one in ("schedule", "inherited_schedule", "after", "wait", "target")
-    }
+    fields = {one: job[one] for one in ("schedule", "after", "wait", "target")}
     assert (await site.api.ask("PUT", f"{JOBS}/report", json=fields)).json()["version"] == 1
 
 

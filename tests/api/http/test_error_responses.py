@@ -74,10 +74,9 @@ class TestBodies:
         answer = await api.ask("POST", JOBS, status=201, content=text)
         assert answer.json()["metadata"] == metadata
 
-    @pytest.mark.parametrize("encoding", ["utf-8-sig", "utf-16", "utf-16-be", "utf-32"])
-    async def test_every_encoding_of_unicode_is_accepted(self, api: Api, encoding: str) -> None:
+    async def test_a_byte_order_mark_is_accepted(self, api: Api) -> None:
         text = json.dumps({**JOB, "description": "Grüße"}, ensure_ascii=False)
-        answer = await api.ask("POST", JOBS, status=201, content=text.encode(encoding))
+        answer = await api.ask("POST", JOBS, status=201, content=text.encode("utf-8-sig"))
         assert answer.json()["description"] == "Grüße"
 
     @pytest.mark.parametrize("body", [b"1", b"null", b"[]", b'"x"', b"true"])
@@ -285,7 +284,8 @@ class TestRequestIds:
     [
         ('{"ü": 1,\n  // why\n}'.encode(), "line 2 column 3: JSON has no comments; remove"),
         ('{\n"name": "Müll"}'.encode("cp1252"), "line 2 column 11: this character is not UTF-8"),
-        ("{\u201cname\u201d: 1}".encode("utf-16"), "column 2: \u201c is no quotation mark"),
+        ("{\u201cname\u201d: 1}".encode(), "column 2: \u201c is no quotation mark"),
+        ("{}".encode("utf-16"), "save or send the text as UTF-8"),
         ('{"a":\u00a01}'.encode(), "column 6: this is a no-break space"),
         (b'{"a": 1,\n}', "no comma before }; remove it"),
         (b"{'a': 1}", "column 2: JSON has no single quotes"),

@@ -3,7 +3,6 @@
 import pytest
 
 from tests.api.harness import JOBS
-from tests.api.runners.commands import CommandLab
 from tocsin.api.jobs import responses
 
 PIPELINE = "pg_dump shop | gzip > shop.gz"
@@ -123,36 +122,11 @@ async def test_a_script_without_a_shell_gets_the_program_of_its_first_line(api, 
     assert saved.json()["target"]["shell"] == shell
 
 
-@pytest.mark.parametrize(
-    ("version", "line", "warns"),
-    [
-        ("0.7.0", "#!/bin/bash -e", True),
-        ("0.7.0", "#!/usr/bin/env bash", False),
-        ("0.8.0", "#!/bin/bash -e", False),
-    ],
-)
-async def test_saving_names_a_runner_that_would_ignore_an_option(api, version, line, warns):
-    await CommandLab(api).runner("db-1", version=version, free_form=True)
-    saved = await api.ask("POST", JOBS, json=job("a", f"{line}\nwork", None), status=201)
-    text = saved.json().get("warning", "")
-    assert text.startswith("the runner db-1 ignores the script's #! line") if warns else not text
-
-
 @pytest.mark.parametrize(("chosen", "shell"), [(None, "/usr/bin/perl"), ("/bin/zsh", "/bin/zsh")])
 async def test_a_new_first_line_replaces_only_a_shell_that_nobody_chose(api, chosen, shell):
     await api.ask("POST", JOBS, json=job("a", "#!/bin/bash\nwork", chosen), status=201)
     patch = {"target": {"command": "#!/usr/bin/perl\nwork"}}
     assert (await api.ask("PATCH", f"{JOBS}/a", json=patch)).json()["target"]["shell"] == shell
-
-
-@pytest.mark.parametrize(("version", "warns"), [("0.8.0", True), ("0.9.0", False)])
-async def test_saving_names_a_runner_that_would_ignore_keep_background(api, version, warns):
-    await CommandLab(api).runner("db-1", version=version, free_form=True)
-    body = job("a", "#!/bin/sh\nservice &", None)
-    body["target"]["keep_background"] = True
-    saved = (await api.ask("POST", JOBS, json=body, status=201)).json()
-    assert saved["target"]["keep_background"] is True
-    assert ("db-1 ignores keep_background" in saved.get("warning", "")) == warns
 
 
 async def test_only_the_runners_file_sets_keep_background_for_a_named_command(api):

@@ -107,24 +107,3 @@ async def test_a_skipped_one_off_job_is_no_misfire_and_can_be_made_up_for(api):
     (skipped,) = (await api.get(EXECUTIONS))["items"]
     await api.ask("POST", f"{EXECUTIONS}/{skipped['id']}/retry", status=202)
     assert [one.logical_time for one in await api.run()] == [NOW + HOUR]
-
-
-async def test_a_client_that_knows_neither_field_can_send_the_job_back(api):
-    await api.create(name="job", **HOURLY)
-    await post(api, "skip")
-    shown = await post(api, "pause", until=hours(2))
-    known = ("id", "status", "version", "created_at", "updated_at", "next_fire_at")
-    known += ("last_execution", "failing_since", "failures_in_a_row")
-    sent = {name: value for name, value in shown.items() if name not in known}
-    await post(api, "pause", until=hours(3))
-    for method, path, status, body in (
-        ("PUT", JOB, 200, sent | {"description": "edited"}),
-        ("PATCH", JOB, 200, sent | {"description": "edited"}),
-        ("POST", JOBS, 201, sent | {"name": "copy"}),
-        ("POST", f"{JOBS}:batch", 201, {"jobs": [sent | {"name": "another"}]}),
-    ):
-        warning = (await api.ask(method, path, status=status, json=body)).headers["tocsin-warning"]
-        assert warning == 'ignored in the body: "paused_until", "skipped_fire_at"'
-    job = await api.get(JOB)
-    assert (job["description"], job["paused_until"]) == ("edited", hours(3))
-    assert job["skipped_fire_at"] == hours(1)

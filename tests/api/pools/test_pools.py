@@ -129,11 +129,8 @@ async def test_pause_purge_and_resume_are_audited_and_leave_the_definition(api):
     assert (await api.get(first))["pool_wait"]["description"] == "it is paused"
 
     assert (await api.ask("PUT", DB, json={"concurrency": 2})).json()["paused"]
-    as_received = {"concurrency": 2, "expire_after": None, "paused": True, "held_until": None}
-    await api.ask("PUT", DB, json=as_received)
-    assert await api.problems("PUT", DB, json=as_received | {"paused": False}) == [
-        ("paused", "read_only")
-    ]
+    problems = await api.problems("PUT", DB, json={"concurrency": 2, "paused": False})
+    assert problems == [("paused", "read_only")]
 
     assert (await api.ask("POST", f"{DB}/purge")).json() == {"purged": 2}
     assert [one.reason for one in api.news[-1].executions] == ["purged", "purged"]

@@ -9,6 +9,7 @@ BACKUP = f"{JOBS}/db-1.backup"
 CRONTAB_HOST = {
     "user": "root",
     "timezone": "Europe/Berlin",
+    "pam": "",
     "cronie": False,
     "environment": {"LANG": "C.UTF-8"},
     "expired_users": [],

@@ -103,15 +103,6 @@ async def test_renaming_a_parents_command_blocks_nothing_and_warns_on_its_child(
     assert "its parent db-1.backup is retired" in (await quick.api.get(f"{JOBS}/report"))["warning"]
 
 
-async def test_a_runner_of_0_3_0_retires_its_jobs_too(quick):
-    runner = await allowed(quick)
-    await send(runner, backup=NIGHTLY)
-    await quick.api.create(name="report", after=["db-1.backup"])
-    poll = {**runner.host, "capacity": 0, "wait": 0, "schedules": {}, "schedules_complete": True}
-    await runner.post("poll", json=poll)
-    assert await names(quick, status="retired") == ["db-1.backup"]
-
-
 @pytest.mark.parametrize("concurrent", [False, True])
 async def test_a_runner_is_removed_with_all_its_jobs_or_not_at_all(lab, monkeypatch, concurrent):
     async def see_no_children(*_, **__):

@@ -107,7 +107,8 @@ async def test_the_server_refuses_edits_for_as_long_as_the_runner_has_the_comman
         )
     await send(runner, complete=False)
     await quick.api.ask("DELETE", BACKUP, status=204)
-    assert "managed_by" not in await quick.api.create(managed_by="db-1")
+    problems = await quick.api.problems("POST", JOBS, json=JOB | {"managed_by": "db-1"})
+    assert problems == [("managed_by", "read_only")]
 
 
 @pytest.mark.slow(
@@ -176,7 +177,7 @@ async def test_a_cloned_host_changes_no_job(quick):
     runner = await allowed(quick)
     await send(runner, backup=NIGHTLY)
     body = {"hostname": "staging", "instance": "other", "capacity": 0, "wait": 0}
-    await runner.post("poll", 409, json=body | {"schedules": {}, "schedules_complete": True})
+    await runner.post("poll", 409, json=body | {"schedules": {}, "retire_others": True})
     assert await names(quick) == ["db-1.backup"]
 
 

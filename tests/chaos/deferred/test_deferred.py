@@ -98,7 +98,7 @@ def test_the_work_survives_the_death_of_all_nodes(installation):
     with listening() as target, ThreadPoolExecutor() as pool:
         create(node, target.url("/accept"), overlap="skip")
         execution, headers = start(node, target)
-        with cli(node, "executions", "logs", "-f", execution) as follower:
+        with cli(node, "runs", "logs", "-f", execution) as follower:
             try:
                 run = DeferredRun(headers["tocsin-report-url"], timeout=WAIT_TIMEOUT).__enter__()
                 print("before", file=run)
@@ -137,9 +137,9 @@ def test_failure_retry_and_cancellation_through_the_library_and_the_cli(tmp_path
         with pytest.raises(KeyError):
             work()
         wait_until(lambda: len(target.seen) == 2, "the retry")
-        code, text = run_cli(node, "executions", "cancel", execution)
+        code, text = run_cli(node, "runs", "cancel", execution)
         assert (code, text.split()[0]) == (0, "cancelling")
-        assert "  cancelling" in run_cli(node, "executions", "show", execution)[1]
+        assert "  cancelling" in run_cli(node, "runs", "show", execution)[1]
         with DeferredRun(target.seen[1].headers["tocsin-report-url"]) as run:
             assert run.cancelled
             run.write("x" * 3_000_000)
@@ -151,7 +151,7 @@ def test_failure_retry_and_cancellation_through_the_library_and_the_cli(tmp_path
         ]
         assert "[secret]" in found["attempts"][0]["response"]["excerpt"]
         assert url.rpartition(".")[2] not in json.dumps(found) + node.whole_log()
-        code, text = run_cli(node, "executions", "logs", "-f", execution)
+        code, text = run_cli(node, "runs", "logs", "-f", execution)
         assert code == 1
         assert text.startswith("connecting with [secret]\nTraceback (most")
         assert text.endswith("the run ended as cancelled\n")

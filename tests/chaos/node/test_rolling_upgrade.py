@@ -416,16 +416,8 @@ def test_a_new_feature_waits_for_the_old_node_which_then_cannot_return(old_code,
 
 
 @pytest.fixture(scope="module")
-def code_of_0_5_0(tmp_path_factory):
-    return forkable_path(released_code("0037", tmp_path_factory.mktemp("release"))["PYTHONPATH"])
-
-
-def migrate_from_0_5_0(node):
-    """Leave the node's database with this version's tables and format 6, as --keep-format does."""
-    for env in (node.env, SETTINGS):
-        ended = run_tocsin("migrate", "--database", node.database_url(), env=clean_environment(env))
-        assert ended.returncode == 0, ended.stdout
-    assert node.rows().query("SELECT version_num, format FROM tocsin_version") == [(HEAD, 6)]
+def code_of_0_8_0(tmp_path_factory):
+    return forkable_path(released_code("0044-2", tmp_path_factory.mktemp("release"))["PYTHONPATH"])
 
 
 def wait_for_leases_in(node):
@@ -443,26 +435,23 @@ def assert_too_new_for(old_name, node):
 
 
 @pytest.mark.slow
-def test_a_node_does_not_start_beside_0_5_0_although_no_migration_is_due(code_of_0_5_0, tmp_path):
-    env = SETTINGS | code_of_0_5_0
+def test_a_node_does_not_start_beside_0_8_0(code_of_0_8_0, tmp_path):
+    env = SETTINGS | code_of_0_8_0
     old = Tocsin(tmp_path, env=env, name="old", options=("--node-name", "old"))
     new = Tocsin(tmp_path, env=SETTINGS, name="new", options=("--node-name", "new"))
     with contextlib.closing(old), contextlib.closing(new):
-        migrate_from_0_5_0(old)
         old.start()
         assert_too_new_for("old", new)
         assert old.terminate() == 0
         assert new.start().is_ready()
+        assert_refused(code_of_0_8_0, f"sqlite:///{old.database}")
 
 
 @pytest.mark.alone
 @pytest.mark.exhaustive
 @pytest.mark.needs("etcd")
-def test_a_replica_does_not_start_beside_0_5_0_although_no_migration_is_due(
-    code_of_0_5_0, tmp_path
-):
-    with Replicas(tmp_path, env=SETTINGS | STEADY | code_of_0_5_0) as cluster:
-        migrate_from_0_5_0(cluster.nodes[0])
+def test_a_replica_does_not_start_beside_0_8_0(code_of_0_8_0, tmp_path):
+    with Replicas(tmp_path, env=SETTINGS | STEADY | code_of_0_8_0) as cluster:
         cluster.start().wait_healthy()
         leader, follower = cluster.leader(), cluster.followers()[0]
         assert follower.terminate() == 0

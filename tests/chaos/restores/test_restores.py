@@ -13,7 +13,7 @@ from datetime import datetime
 import httpx
 import pytest
 
-from tests.integration.released.releases import released_code
+from tests.integration.released.releases import MASTER_KEY, read, read_json
 from tests.support.postgres.postgres import shared_server
 from tests.support.processes.process import (
     KEY,
@@ -169,34 +169,6 @@ def test_a_backup_that_is_copied_in_place_repeats_no_payment(host, receiver, tmp
     check_payments(new, receiver)
 
 
-@pytest.mark.parametrize(
-    "kind",
-    [Sqlite, pytest.param(Postgres, marks=[pytest.mark.exhaustive, pytest.mark.needs("postgres")])],
-)
-def test_version_0_5_0_starts_on_a_backup_with_its_payments_paused(kind, host, receiver, tmp_path):
-    data, previous = kind(tmp_path), released_code("0037", tmp_path)
-    old = host("old", data.old, previous).start()
-    add_payroll(old, receiver)
-    old.create([{"name": "poll", "schedule": {"every": "1s"}, "target": {"log": "tick"}}])
-    data.back_up()
-    lease_ends = now_ms() + 5_000
-    go_on_paying(receiver)
-    old.kill()
-    new = host("new", data.new, previous)
-    wait_until(lambda: now_ms() > lease_ends, "the old node's lease in the backup has ended")
-    assert "default/pay default/refund" in data.restore("--keep-format")
-
-    started = now_ms()
-    new.start()
-    wait_until(
-        lambda: new.get("/jobs/poll")["last_execution"]["fire_time"] > rfc3339(started + 2_000),
-        "other jobs run",
-    )
-    assert [new.get(f"/jobs/{job}")["status"] for job in ("pay", "refund")] == ["paused"] * 2
-    assert set(payments(receiver).values()) == {1}
-    assert max(payments(receiver)) < started
-
-
 @pytest.mark.needs("etcd")
 def test_a_replicated_cluster_is_rebuilt_held(receiver, tmp_path):
     backup = tmp_path / "backup.db"
@@ -223,3 +195,20 @@ def test_a_replicated_cluster_is_rebuilt_held(receiver, tmp_path):
             lambda: "tocsin_restore_held 0" in follower.client.get("/metrics").text,
             "the follower knows of the release",
         )
+
+
+@pytest.mark.needs("etcd")
+def test_a_replicated_cluster_skips_versions_by_a_rebuild_from_a_backup(tmp_path):
+    (backup := tmp_path / "backup.db").write_bytes(read("0032", "sqlite.db"))
+    names = {job["name"] for job in read_json("0032", "sqlite")["jobs"]}
+    env = {"TOCSIN_EGRESS_ALLOW": "", "TOCSIN_SECRET_KEY": MASTER_KEY}
+    with Replicas(tmp_path, 2, env=env | STEADY) as cluster:
+        output = database("restore", backup, "--database", cluster.nodes[0].database_url(), env=env)
+        key = {"Authorization": f"Bearer {output.partition('TOCSIN_KEY=')[2].split()[0]}"}
+        for node in cluster.nodes:
+            node.start(ready=False)
+        for node in cluster.nodes:
+            wait_until(node.is_ready, "the node is ready")
+            for name in names:
+                node.client.get(f"/api/v1/jobs/{name}", headers=key).raise_for_status()
+            assert "tocsin_restore_held 1" in node.client.get("/metrics", headers=key).text

@@ -84,7 +84,7 @@ def test_a_node_runs_named_commands_if_its_operator_turns_that_on(tmp_path):
         execution, output = run()
         assert (execution["state"], output.splitlines()[0]) == ("succeeded", "$(id) hello")
         assert "tcs_" not in output
-        assert "exit status 3" in cli("executions", "show", execution["id"])
+        assert "exit status 3" in cli("runs", "show", execution["id"])
         assert "server-node-1" in cli("runners", "list")
         assert node.get("/runners/server-node-1")["free_form"] is False
 

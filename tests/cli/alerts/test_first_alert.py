@@ -51,7 +51,7 @@ def test_first_alert(shell, receiver, complete):
     assert "created the webhook channel ops" in shell.run(*create, "--set", 'headers={"X-A": "b"}')
     shell.run(*create, status=5)
     shell.run("jobs", "create", "sync", "--every", "30d", "--url", f"{receiver.url}/missing")
-    assert "has not run yet" in shell.run("executions", "logs", "sync", status=4)
+    assert "has not run yet" in shell.run("runs", "logs", "sync", status=4)
     shell.run("jobs", "trigger", "sync")
     (incident,) = wait_until(lambda: listed(shell, "incidents", "list"), "an incident opens")
     (alert,) = wait_until(lambda: [a for a in receiver.asked if a.path == "/alerts"], "an alert")
@@ -59,9 +59,9 @@ def test_first_alert(shell, receiver, complete):
 
     (number,) = complete("incidents ack ")
     assert f"acknowledged incident {incident['number']}" in shell.run("incidents", "ack", number)
-    (execution,) = listed(shell, "executions", "list")
+    (execution,) = listed(shell, "runs", "list")
     assert f"run {execution['id']}" in shell.run("runs", "logs", "sync")
-    assert "Did you mean 'sync'?" in shell.run("executions", "logs", "synk", status=4)
+    assert "Did you mean 'sync'?" in shell.run("runs", "logs", "synk", status=4)
 
     assert re.search(r"test-first-alert +1 +\d +0 +1 +1\n", shell.run("namespaces"))
     assert "test-first-alert" in [one["name"] for one in listed(shell, "namespaces", "list")]
@@ -164,12 +164,12 @@ def test_help_runs_nothing(shell):
 def test_shortened_ids(shell, monkeypatch):
     (job,) = listed(shell, "jobs", "create", "a", "--every", "30d", "--log", "hi")
     first, second = (listed(shell, "jobs", "trigger", "a", "--wait")[0]["id"] for _ in range(2))
-    assert listed(shell, "executions", "show", first[:23].upper())[0]["id"] == first
+    assert listed(shell, "runs", "show", first[:23].upper())[0]["id"] == first
     assert listed(shell, "jobs", "show", job["id"][:8])[0]["name"] == "a"
-    assert len(listed(shell, "executions", "list", job["id"][:13])) == 2
-    assert "no output" in shell.run("executions", "logs", second[:23])
+    assert len(listed(shell, "runs", "list", job["id"][:13])) == 2
+    assert "no output" in shell.run("runs", "logs", second[:23])
     for unknown in ("00000000", "ffffffff", first[:7]):
-        assert "there is no run" in shell.run("executions", "show", unknown, status=4)
+        assert "there is no run" in shell.run("runs", "show", unknown, status=4)
     monkeypatch.setattr(short_ids, "MAX_SEARCHED", 0)
     assert "Give the whole id" in shell.run("jobs", "delete", job["id"][:8], status=2)
 
@@ -177,9 +177,11 @@ def test_shortened_ids(shell, monkeypatch):
 def test_an_ambiguous_id_changes_nothing(shell, receiver):
     ids = [f"01a28785-86f5-8bb9-86b1-00000000000{digit}" for digit in "12"]
     receiver.on("GET", "/executions", {"items": [{"id": one, "job_name": "a"} for one in ids]})
-    shown = shell.run("executions", "cancel", "01a28785", "--server", receiver.url, status=5)
+    shown = shell.run("runs", "cancel", "01a28785", "--server", receiver.url, status=5)
     assert all(f"{one}  a\n" in shown for one in ids)
-    assert receiver.calls() == ["POST /executions/01a28785/cancel", "GET /executions"]
+    assert [call for call in receiver.calls() if "GET" not in call] == [
+        "POST /executions/01a28785/cancel"
+    ]
 
 
 @pytest.mark.slow

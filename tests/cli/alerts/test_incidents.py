@@ -39,7 +39,7 @@ def listed(shell, *command):
 @pytest.mark.slow
 def test_an_incident_is_silenced_and_retried(shell, target):
     def failures():
-        return [one for one in listed(shell, "executions", "list") if one["state"] == "failed"]
+        return [one for one in listed(shell, "runs", "list") if one["state"] == "failed"]
 
     shell.write(FAILING.replace("URL", target))
     shell.apply()
@@ -63,7 +63,7 @@ def test_an_incident_is_silenced_and_retried(shell, target):
     assert "interval" in retry("--interval", "2m", status=2)
     assert retry("--dry-run") == "to retry: 2 (at most once: 0)\n"
     assert retry("--latest") == "retries scheduled: 1, one every 1s\n"
-    retried = [one["retry_of"] for one in listed(shell, "executions", "list") if one["retry_of"]]
+    retried = [one["retry_of"] for one in listed(shell, "runs", "list") if one["retry_of"]]
     assert retried == [latest]
 
 

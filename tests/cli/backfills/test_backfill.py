@@ -86,5 +86,5 @@ def test_parameters_and_downstream_jobs(shell):
     done = shell.run(*command, "who=a=b", "--wait")
     assert "who=a=b" in done
     assert "digest: 2 of 2 periods succeeded" in done
-    runs = map(json.loads, shell.run("executions", "list", "--job", "feed", "--json").splitlines())
+    runs = map(json.loads, shell.run("runs", "list", "--job", "feed", "--json").splitlines())
     assert [one["params"] for one in runs] == [{"who": "a=b"}] * 2

@@ -52,7 +52,7 @@ def test_options_set_and_remove_parents_and_a_run_says_what_it_waits_for(shell):
         return json.loads(shell.run("jobs", "show", "report", "--json"))["last_execution"]
 
     run = wait_until(newest, "it waits")
-    shown = words(shell.run("executions", "show", run["id"]))
+    shown = words(shell.run("runs", "show", run["id"]))
     assert "waiting for parents" in shown
     assert "Parents load for 20" in shown
     assert "the monitor feed since 20" in shown

@@ -85,7 +85,7 @@ def test_a_group_names_all_its_commands_except_those_that_another_has_replaced(s
         if name not in re.findall(r"[\w-]+", show(path, "--help"))
     }
     assert left_out == {
-        *("executions", "discover", "jobs apply", "jobs import", "silences mute"),
+        *("discover", "jobs apply", "jobs import"),
         *("monitors apply", "monitors import", "monitors import-healthchecks"),
     }
 

@@ -24,8 +24,12 @@ def test_a_saturated_node_has_a_remedy_for_the_operator_and_one_for_the_teams(ca
 
 
 def test_what_needs_attention_is_listed_with_its_errors_and_the_rest_is_counted(capsys):
-    print_attention({})  # An old server has no such list.
-    print_attention({"items": [item_json(channel_item("ops", "no such host", 0))], "total": 3})
+    print_attention(
+        {
+            "items": [item_json(channel_item("ops", "no such host", 0)) | {"label": "failing"}],
+            "total": 3,
+        }
+    )
     shown = "".join(capsys.readouterr())
     assert shown.count("NEEDS ATTENTION") == 1
     assert all(text in shown for text in ("channel ops", "failing", "no such host", "and 2 more"))

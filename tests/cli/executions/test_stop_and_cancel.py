@@ -54,7 +54,7 @@ def test_the_help_of_cancel_and_mistyped_commands_point_to_stop(shell):
     shown = " ".join(shell.run("jobs", "cancel", "--help").split())
     assert "End the schedule" in shown
     assert "tocsin jobs stop" in shown
-    for words in (["stop"], ["jobs", "kill"], ["executions", "stop"]):
+    for words in (["stop"], ["jobs", "kill"], ["runs", "stop"]):
         assert "tocsin jobs stop JOB" in shell.run(*words, status=2)
 
 

@@ -119,15 +119,10 @@ def test_show_prints_the_details_of_a_monitor(api: FakeApi, capsys: Captured) ->
         assert text in shown
 
 
-@pytest.mark.parametrize(
-    ("is_terminal", "text"),
-    [(True, "a missed run cannot be noticed"), (False, "only failures and overruns count")],
-)
-def test_show_says_what_a_missing_schedule_means(api, capsys, monkeypatch, is_terminal, text):
-    monkeypatch.setattr("sys.stdout.isatty", lambda: is_terminal)
+def test_show_says_what_a_missing_schedule_means(api, capsys):
     api.on("GET", "/monitors/nightly-import", a_monitor(schedule=None))
     assert api.tocsin("monitors", "show", "nightly-import") == 0
-    assert capsys.readouterr().out.count(f"none: {text}") == 1
+    assert capsys.readouterr().out.count("none: a missed run cannot be noticed") == 1
 
 
 def test_create_sends_its_options_as_fields(api: FakeApi, capsys: Captured) -> None:
@@ -290,14 +285,6 @@ def test_an_interrupted_apply_says_that_changes_may_have_been_made(
     api.on("POST", "/apply", Answer("<h1>nginx</h1>", 504, "text/html"))
     assert api.tocsin("apply", both) == 3
     assert "Some changes may have been made" in capsys.readouterr().err
-
-
-def test_a_server_without_plans_is_reported_as_outdated(
-    api: FakeApi, both: str, capsys: Captured
-) -> None:
-    api.on("POST", "/plan", problem(405, "Method not allowed"))
-    assert api.tocsin("apply", both) == 1
-    assert "is older than 0.3.0" in capsys.readouterr().err
 
 
 def test_help_has_the_verbs_of_jobs(capsys: Captured) -> None:

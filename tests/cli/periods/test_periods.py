@@ -139,7 +139,7 @@ def test_the_history_shows_the_period_and_parameters_of_each_run(shell):
     schedule = ("--cron", "0 3 * 3 *", "--tz", "Europe/Berlin")
     shell.run("jobs", "create", "export", *schedule, "--log", "x", "--param", "region=eu")
     shell.run("jobs", "backfill", "export", *RANGE, "--param", "region=us", "--wait")
-    listed = shell.run("executions", "list", "export")
+    listed = shell.run("runs", "list", "export")
     assert [listed.count(text) for text in ("2024-03-30", "2024-03-31", "region=us")] == [1, 1, 2]
 
 
@@ -157,13 +157,6 @@ def test_the_history_shows_the_period_and_parameters_of_each_run(shell):
 def test_an_error_names_its_cause(shell, command, status, message):
     shell.run("jobs", "create", "dump", "--cron", "0 3 * 3 *", "--log", "x")
     assert message in shell.run("jobs", *command.split(), status=status)
-
-
-@pytest.mark.parametrize("command", ["periods", "repair"])
-def test_a_server_without_the_routes_is_reported_as_too_old(command, capsys):
-    with serving_fake() as old:
-        assert old.tocsin("jobs", command, "dump") == 1
-    assert "is older than 0.4.0" in capsys.readouterr().err
 
 
 @pytest.mark.slow

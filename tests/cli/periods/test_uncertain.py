@@ -8,7 +8,6 @@ import pytest
 
 from tests.support.channels.service import hanging_once
 from tests.support.processes.process import KEY, wait_until
-from tests.unit.cli.fake_api import serving_fake
 from tocsin.client import Client
 
 DAY = "2024-03-30"
@@ -51,19 +50,6 @@ def test_commands_say_what_they_leave_out_and_how_to_run_it(shell, target):
             assert (preview.total, preview.uncertain) == (repeat, not repeat)
     assert len(target.asked) == 1
     assert "1 of 1 period succeeded" in shell.run(*backfill, "--repeat-uncertain", "--wait")
-
-
-def test_the_option_is_sent_only_if_it_is_set(shell):
-    counts = {"found": 0, "at_most_once": 0, "left_out": 0, "more": False}
-    preview = dict.fromkeys(("scheduled", "total", "succeeded", "unfinished"), 0)
-    preview |= {"timezone": "UTC", "periods": [], "downstream": {}}
-    with serving_fake() as older, Client(older.url, key=KEY) as client:
-        older.on("POST", "/incidents/1/retry", counts)
-        older.on("POST", "/jobs/pay/backfills:preview", preview)
-        shell.run("incidents", "retry", "1", "--dry-run", "--server", older.url)
-        shell.run("jobs", "backfill", "pay", "--from", DAY, "--dry-run", "--server", older.url)
-        assert client.backfills.preview("pay", DAY, repeat_uncertain=False).uncertain == 0
-        assert ["repeat_uncertain" in asked.body for asked in older.asked] == [False] * 3
 
 
 @pytest.mark.slow

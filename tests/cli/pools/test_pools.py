@@ -52,10 +52,10 @@ def test_a_waiting_execution_is_explained_and_starts_after_an_edit(shell):
     shell.apply()
     execution = json.loads(shell.run("jobs", "trigger", "backup", "--json"))["id"]
     wait_until(lambda: execution in shell.run("pools", "show", "db"), "it waits")
-    shown = " ".join(shell.run("executions", "show", execution).split())
+    shown = " ".join(shell.run("runs", "show", execution).split())
     assert "Waiting for the pool db: it is paused number 1 in the queue" in shown
     shell.run("pools", "set", "db", "--concurrency", "1")
-    wait_until(lambda: "succeeded" in shell.run("executions", "show", execution), "it ran")
+    wait_until(lambda: "succeeded" in shell.run("runs", "show", execution), "it ran")
 
 
 def test_apply_and_export_leave_a_pause_alone(shell):

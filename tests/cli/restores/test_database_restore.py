@@ -84,13 +84,6 @@ def test_without_the_master_key_it_names_the_key_and_changes_nothing(tocsin, mon
     assert files() == before
 
 
-@pytest.mark.slow
-def test_a_backup_of_this_format_cannot_go_back(tocsin):
-    tocsin("restore", "backup.db")
-    tocsin("backup", "newer.db")
-    assert "from before the upgrade" in tocsin("restore", "newer.db", "--keep-format", code=5)
-
-
 def test_a_log_beside_a_damaged_file_is_named(tocsin):
     for end in ("", "-wal"):
         Path(f"tocsin.db{end}").write_bytes(b"damaged" * 1_000)
@@ -124,12 +117,6 @@ def test_the_preview_says_what_is_lost_and_what_runs_next(tocsin, backup):
     assert "skips and marks since the backup are lost" in output
     assert "passwords and second factors" in output
     assert re.search(r"next 24 hours\. Stop any that you had cancelled: \S+ \d{4}-", output)
-
-
-def test_going_back_says_which_jobs_may_run_again(tocsin, backup):
-    backup.write_bytes(read("0030", "sqlite.db"))
-    output = tocsin("restore", "backup.db", "--keep-format")
-    assert "Tracked and one-off jobs may run again" in output
 
 
 def test_a_backup_of_another_user_is_refused_with_the_cure(tocsin, backup, monkeypatch):

@@ -193,13 +193,13 @@ def test_a_failure_is_described_everywhere(kind, site, visit):
     assert failure.output in (subject["output"] or "")
     assert (seen.report["failed"], seen.report["on_time_rate"]) == (1, 1)
 
-    shown = site.cli("executions", "show", seen.id)
+    shown = site.cli("runs", "show", seen.id)
     incident = site.cli("incidents", "show", str(seen.incident["number"]))
     for text in (*texts_of(seen.email), shown, incident):
         assert [fact for fact in facts if fact not in text] == []
         assert [noise for noise in ("[31m", "50%") if noise in text] == []
-    assert seen.id in site.cli("executions", "list", "--error-kind", failure.error_kind)
-    assert seen.id not in site.cli("executions", "list", "--error-kind", "dns")
+    assert seen.id in site.cli("runs", "list", "--error-kind", failure.error_kind)
+    assert seen.id not in site.cli("runs", "list", "--error-kind", "dns")
 
     browser = visit(at=site, key=None)
     page = browser.open(f"/ns/default/executions?error_kind={failure.error_kind}")
@@ -218,13 +218,13 @@ def test_a_wait_is_described_everywhere(kind, site, visit):
     reason, seen = site.call_in_loop(site.run_waiting, kind)
 
     (subject,) = seen.incident["subjects"]
-    shown = site.cli("executions", "show", seen.id)
+    shown = site.cli("runs", "show", seen.id)
     for text in (subject["error"], *texts_of(seen.email), shown):
         assert f"waiting for {reason}" in text.lower()
     assert "Started" not in shown
     assert (seen.report["on_time_rate"], seen.stats["lateness_ms"]["p50"]) == (None, None)
-    assert seen.id in site.cli("executions", "list", "--state", "waiting")
-    assert seen.id not in site.cli("executions", "list", "--state", "running")
+    assert seen.id in site.cli("runs", "list", "--state", "waiting")
+    assert seen.id not in site.cli("runs", "list", "--state", "running")
 
     browser = visit(at=site, key=None)
     page = browser.open("/ns/default/executions?state=waiting")

@@ -93,7 +93,6 @@ async def measure_work(installation, meter):
             "report retention": lambda now=now: store.purge_reports(
                 after=None, now=now, keep=keep.executions
             ),
-            "reorganize": store.reorganize,
         }
         for name, run in work.items():
             _, costs[name] = await meter.cost_of(run())

@@ -15,7 +15,6 @@ from tocsin.domain.executions.model import Reason, State
 from tocsin.domain.executions.retention import Retention
 from tocsin.domain.instant import format_instant
 from tocsin.store.sql.common import scans
-from tocsin.store.sql.executions.missing_history import MOVING_UNTIL_KEY
 from tocsin.store.sql.executions.success_gaps import find_gap, store_gap
 from tocsin.store.sql.executions.tables import executions
 from tocsin.store.sql.maintenance.retention import rewind_positions
@@ -110,14 +109,10 @@ async def test_a_success_during_a_visit_is_found(api, job, run):
     assert await last_success(api) == late.id
 
 
-@pytest.mark.parametrize("cause", ["moving partition", "clock set back"])
-async def test_a_success_that_does_not_shorten_a_gap_is_found(api, job, cause):
+async def test_a_success_after_the_clock_was_set_back_is_found(api, job):
     await add_skips(api, job, range(1, 100))
-    if cause == "moving partition":
-        await api.store.set_metadata(MOVING_UNTIL_KEY, str(NOW), if_value=None)
     await visit(api)
-    if cause == "clock set back":
-        await api.store._db.write(partial(rewind_positions, now=NOW - 60 * HOUR))
+    await api.store._db.write(partial(rewind_positions, now=NOW - 60 * HOUR))
     (run,) = await add_ended(api, job.id, [NOW - 50 * HOUR - MINUTE], State.SUCCEEDED)
     assert await last_success(api) == run.id
 

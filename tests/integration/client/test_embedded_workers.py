@@ -16,6 +16,7 @@ import pytest
 from fastapi import FastAPI
 
 import tocsin
+from tests.integration.released.databases import rerun_conversions
 from tests.support.postgres.postgres import new_database
 from tests.support.processes.process import (
     KEY,
@@ -125,11 +126,12 @@ def test_declaration_does_not_take_over_another_job(database):
         assert jobs(node) == {"report": before}
 
 
-def test_jobs_stored_by_the_released_version_keep_working(database):
+def test_jobs_that_version_0_1_0_stored_keep_working(database):
     url, bodies = "http://program.invalid/functions/report", []
     with Node(database=database) as node:
         before = node.sync_client.jobs.put("report", every="1d", url=url)
         node.sync_client.jobs.put("copy", every="1d", url=url, body={"job": "{{ job_name }}"})
+    rerun_conversions(database)
     scheduled("report", every="1d")(lambda call: bodies.append(call.json()))
     with Node(database=database) as node:
         after = jobs(node)["report"]
@@ -228,17 +230,6 @@ def test_script_leaves_jobs_to_the_application_until_that_stops(database, declar
             assert {run(client, "note").data["attempts"][0]["node"] for _ in range(3)} == {"app"}
             application.stop()
             assert run(client, "note").data["attempts"][0]["node"] == "script"
-
-
-def test_removed_function_stored_by_the_released_version_is_left_to_its_worker(database):
-    scheduled("removed", every="1d")(lambda: None)
-    with Node(database=database, lease_ttl="1m") as old:
-        url = "http://program.invalid/functions/removed"
-        old.sync_client.jobs.put("removed", every="1d", url=url, retry={"max_attempts": 1})
-        declared.clear()
-        scheduled("added", every="1d")(lambda: None)
-        with Node(database=database, lease_ttl="1m") as new:
-            assert {run(new.sync_client, "removed").state for _ in range(3)} == {"succeeded"}
 
 
 @pytest.mark.parametrize(("overlap", "is_route"), [("skip", False), ("replace", True)])

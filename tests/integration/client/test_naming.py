@@ -1,4 +1,4 @@
-"""A process keeps naming its live runs, and says why it skips one, also to an older server."""
+"""A process keeps naming its live runs, and says why it skips one."""
 
 import json
 import threading
@@ -8,22 +8,17 @@ import httpx
 import pytest
 
 from tests.integration.client.senders import Host, Kubernetes, serving_proxy
-from tests.integration.released.releases import released_code
-from tests.support.processes.process import KEY, Tocsin, wait_until
+from tests.support.processes.process import wait_until
 from tocsin import Client, Skipped, monitored
 from tocsin.client.naming import Namings
 from tocsin.client.resending import Refusal
 from tocsin.client.sources.runs import Run
-from tocsin.standalone.watch.entries import Report
-from tocsin.standalone.watch.server import SourceClient
-from tocsin.standalone.watch.settings import Settings
 
 
 @pytest.mark.parametrize(
     ("response", "times"),
     [
-        ({"accept_unproven": False}, [20, 80, 140]),
-        ({}, [20]),  # An older server would fill the history with them.
+        ({}, [20, 80, 140]),
         (Refusal("unreachable"), [20, 40, 60, 80, 100, 120, 140]),
     ],
 )
@@ -99,30 +94,3 @@ async def test_a_monitored_function_says_why_it_did_no_work(node, admin, reason)
     history = node.get(f"/monitors/{name}/reports")["items"]
     ends = [(report["status"], report["skip_reason"]) for report in history[::2]]
     assert ends == [("skipped", reason.value)] * 2
-
-
-@pytest.mark.slow
-@pytest.mark.needs("git", "linux")
-def test_a_server_of_version_0_5_gets_skips_without_their_reason(tmp_path, monkeypatch):
-    machine = tmp_path / "machine-id"
-    machine.write_text("machine")
-    monkeypatch.setattr("tocsin.standalone.watch.identity.Path", lambda _: machine)
-    node = Tocsin(tmp_path, env=released_code("0037", tmp_path))
-    try:
-        node.start()
-        url = f"http://127.0.0.1:{node.port}"
-        with Client(url, key=KEY) as client:
-            monitored("web.function", client=client)(lambda: Skipped.LOCKED)()
-            Run(client, "web", "task", "1", environment="", part="").skip(Skipped.LOCKED)
-            watcher = SourceClient(Settings(name="web", servers=[url], key=KEY))
-            assert not watcher.send_report(Report("line", "skipped", "1", 1, skip_reason="locked"))
-            assert not watcher.send_report(
-                Report("line", "ended", "3", 1, guarded=True, hint="Do.")
-            )
-            assert "accept_unproven" not in watcher.name_run(("line", "2"))
-            watcher._connections[0].close()
-            for name in ("function", "task", "line"):
-                path = f"/api/v1/monitors/web.{name}/reports"
-                wait_until(lambda path=path: "skipped" in node.client.get(path).text, name)
-    finally:
-        node.close()

@@ -1,10 +1,14 @@
 """Restore the database that a release recorded."""
 
+import sqlite3
 import subprocess
+from contextlib import closing
 from pathlib import Path
 
 from tests.integration.released.releases import read
+from tests.store.postgres.roles import sql
 from tests.support.postgres.postgres import shared_server
+from tocsin.node import databases
 
 
 def restored(kind: str, release: str, home: Path) -> str:
@@ -22,3 +26,16 @@ def restored(kind: str, release: str, home: Path) -> str:
         check=True,
     )
     return url
+
+
+def execute(url, statement):
+    if not url.startswith("sqlite"):
+        return sql(url, statement)
+    with closing(sqlite3.connect(url.removeprefix("sqlite:///"))) as conn, conn:
+        return conn.execute(statement).fetchall()
+
+
+def rerun_conversions(url):
+    """Convert the rows of old shapes that a test has added to a current database."""
+    execute(url, "UPDATE tocsin_version SET version_num = '0047'")
+    assert databases.migrate(url)

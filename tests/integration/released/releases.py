@@ -46,6 +46,9 @@ MASTER_KEY = "AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8="
 LAST_WITH_ALEMBIC_TABLE = "0016"
 """Later releases keep their revision in ``tocsin_version``. Upgrading this one locks tables."""
 
+OLDEST_RUNNER = "0045"
+"""The server refuses the polls of earlier ones."""
+
 RELEASES = sorted(path.name for path in HERE.iterdir() if path.name[0].isdigit())
 LATEST = RELEASES[-1]
 

@@ -227,15 +227,9 @@ def test_a_field_can_be_new_for_one_kind_only():
 
 @pytest.mark.parametrize(
     ("load", "expected"),
-    [
-        (None, 1),
-        ({"held": 0}, 1),
-        ({"zone_rules": None}, 2),
-        ({"zone_rules": "2026f", "capabilities": []}, 3),
-        ({"zone_rules": "2026f", "capabilities": [], "format": 9}, 9),
-    ],
+    [(None, 0), ({"capabilities": []}, 0), ({"format": 9}, 9)],
 )
-def test_a_node_without_a_number_is_classified_by_what_it_publishes(load, expected):
+def test_a_node_without_a_number_is_older_than_any_format(load, expected):
     assert replace(build.node(), load=load).format == expected
 
 

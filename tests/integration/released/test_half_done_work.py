@@ -57,7 +57,6 @@ async def test_every_operation_is_finished(api):
     others = {OperationKind.JOB_BATCH, OperationKind.AUDIT, OperationKind.HANDLER_RENAME}
     assert kinds == set(OperationKind) - others
     await take_steps(store, NOW)
-    assert any(await count_new_rows(store))
     await finish_operations(store, NOW)
     await check_all(store, NOW)
 
@@ -72,7 +71,7 @@ async def test_every_operation_is_finished(api):
     assert [execution["state"] for execution in paused] == ["cancelled"] * 5
 
 
-async def test_stored_state_is_read_before_and_after_it_moves(api):
+async def test_stored_state_has_moved_to_its_tables(api):
     store = api.store
     edited = (await store.get_job("default", "edited", now=NOW)).job
 
@@ -87,10 +86,6 @@ async def test_stored_state_is_read_before_and_after_it_moves(api):
 
     expected = 3_000, [(NOW, "0 9 * * *")], ["too large"], ["default"]
     await finish_operations(store, NOW)
-    assert (await read_state(), await count_new_rows(store)) == (expected, [0, 0, 0, 0])
-    while await store.reorganize():
-        pass
-    await store.delete_refusals([])
     assert (await read_state(), await count_new_rows(store)) == (expected, [0, 1, 3, 1])
     assert [name for (name,) in await sql(store, "SELECT name FROM facts") if "/" in name] == []
     assert await sql(store, "SELECT name FROM documents ORDER BY 1") == [("office",), ("shop",)]

@@ -16,13 +16,12 @@ from cryptography.hazmat.primitives.twofactor.totp import TOTP
 
 from tests.integration.released.databases import restored
 from tests.integration.released.releases import (
-    FORMATS,
     LATEST,
     MASTER_KEY,
+    OLDEST_RUNNER,
     RELEASES,
     read,
     read_json,
-    released_code,
     releases_with,
 )
 from tests.support.postgres.postgres import shared_server
@@ -229,12 +228,22 @@ def test_stored_data_is_returned_unchanged(
         node.close()
 
 
+CONVERTED = {
+    "incidents": "id, namespace, number, cause, closed_at, "
+    "json_remove(data, '$.route', '$.escalate_from', '$.escalated_at', '$.pending')",
+    "transitions": "monitor_id, id, json_remove(data, '$.by')",
+}
+"""What stays of the rows to which a migration adds values."""
+
+
 @pytest.mark.parametrize("release", RELEASES)
 def test_migrations_keep_every_row(release: str, tmp_path: Path) -> None:
     """Also the rows that the API does not return, such as those of the outbox."""
     url, rows = restored("sqlite", release, tmp_path), Rows(tmp_path / "tocsin.db")
     queries = [
-        f"SELECT {columns} FROM {table}"
+        f"SELECT {CONVERTED.get(table, columns)} FROM {table}"
+        + " WHERE start_offset >= 0"
+        * (table == "output_chunks")  # The others are bodies, which move.
         for table, columns in rows.query(
             """SELECT t.name, group_concat('"' || c.name || '"')
             FROM sqlite_master t, pragma_table_info(t.name) c
@@ -250,11 +259,24 @@ def test_migrations_keep_every_row(release: str, tmp_path: Path) -> None:
 
 @pytest.mark.slow
 @pytest.mark.needs("python39", "linux")
-@pytest.mark.parametrize("release", releases_with("tocsin.pyz"))
-def test_a_released_runner_runs_a_command(release: str, tmp_path: Path) -> None:
+def test_an_older_runner_prints_how_to_upgrade(tmp_path: Path) -> None:
+    with closing(Tocsin(tmp_path)) as node:
+        node.start()
+        for release in set(releases_with("tocsin.pyz")) - {OLDEST_RUNNER}:
+            with closing(Host(tmp_path / release, download=read(release, "tocsin.pyz"))) as host:
+                host.define(hello="echo hello")
+                key = node.post("/runners", {"name": release})["key"]
+                host.start([f"http://127.0.0.1:{node.port}"], key)
+                host.wait_for_log("sudo python3 tocsin.pyz runner setup")
+                assert "runner.connected" not in host.log()
+
+
+@pytest.mark.slow
+@pytest.mark.needs("python39", "linux")
+def test_the_oldest_accepted_runner_runs_a_command(tmp_path: Path) -> None:
     with (
         closing(Tocsin(tmp_path)) as node,
-        closing(Host(tmp_path / "host", download=read(release, "tocsin.pyz"))) as host,
+        closing(Host(tmp_path / "host", download=read(OLDEST_RUNNER, "tocsin.pyz"))) as host,
     ):
         node.start()
         host.define(hello="echo hello")
@@ -282,31 +304,12 @@ def test_a_released_runner_runs_a_command(release: str, tmp_path: Path) -> None:
 
 
 @pytest.mark.exhaustive
-@pytest.mark.needs("python39", "linux", "git")
-@pytest.mark.parametrize("release", releases_with("tocsin.pyz"))
-def test_the_runner_works_with_a_released_node(release: str, tmp_path: Path) -> None:
-    with (
-        closing(Tocsin(tmp_path, env=released_code(release, tmp_path))) as node,
-        closing(Host(tmp_path / "host")) as host,
-    ):
-        node.start()
-        host.define(hello="echo hello")
-        key = node.post("/runners", {"name": "new"})["key"]
-        host.start([f"http://127.0.0.1:{node.port}"], key).wait_for_log("runner.connected")
-        assert ("instance" in node.get("/runners/new")) == (FORMATS[release] >= 4)
-        job = {"schedule": {"every": "1s"}, "target": {"command": "hello", "runner": ["new"]}}
-        node.post("/jobs", job)
-        wait_until(lambda: node.get("/executions", state="succeeded")["items"], "a run succeeds")
-
-
-@pytest.mark.exhaustive
 @pytest.mark.needs("python39", "linux")
-@pytest.mark.parametrize("release", [name for name in RELEASES if FORMATS[name] >= 4])
-def test_a_released_runner_retires_a_job_and_gets_it_back(release: str, tmp_path: Path) -> None:
+def test_the_oldest_accepted_runner_retires_a_job_and_gets_it_back(tmp_path: Path) -> None:
     def wait_for_status(status: str) -> None:
         wait_until(lambda: node.get("/jobs", status=status)["items"], f"the job is {status}")
 
-    host = Host(tmp_path / "host", download=read(release, "tocsin.pyz"))
+    host = Host(tmp_path / "host", download=read(OLDEST_RUNNER, "tocsin.pyz"))
     with closing(Tocsin(tmp_path)) as node, closing(host):
         node.start()
         hello = {"script": "true", "schedule": "@daily"}

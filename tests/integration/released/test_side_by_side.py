@@ -2,15 +2,14 @@
 
 import sqlite3
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import closing
 
 import psycopg
 import pytest
 
-from tests.integration.released.databases import restored
+from tests.integration.released.databases import execute, restored
 from tests.integration.released.releases import FORMATS, LATEST, RELEASES, revision_of
 from tests.store.postgres.roles import sql
-from tests.support.processes.process import WAIT_TIMEOUT, wait_until
+from tests.support.processes.process import WAIT_TIMEOUT, now_ms, wait_until
 from tocsin.cli.main import run
 from tocsin.domain.errors import SchemaMismatch, StoreError
 from tocsin.domain.formats import FORMAT, PREVIOUS_FORMAT
@@ -25,13 +24,6 @@ WAITING = """SELECT pid FROM pg_stat_activity
     WHERE datname = current_database() AND wait_event_type = 'Lock'"""
 
 
-def execute(url, statement):
-    if not url.startswith("sqlite"):
-        return sql(url, statement)
-    with closing(sqlite3.connect(url.removeprefix("sqlite:///"))) as conn, conn:
-        return conn.execute(statement).fetchall()
-
-
 def registration(number):
     load = f'{{"format": {number}}}'
     return f"INSERT INTO nodes VALUES ('i', 'old', '', '0.x', 0, 0, {2**42}, '{load}')"
@@ -39,12 +31,22 @@ def registration(number):
 
 @ON_BOTH
 @pytest.mark.parametrize("release", RELEASES[-3:])
-def test_a_migration_leaves_the_format_to_the_nodes(kind, release, tmp_path):
+def test_a_migration_admits_the_previous_release_and_no_older_one(kind, release, tmp_path):
     url = restored(kind, release, tmp_path)
     assert (databases.migrate(url), databases.migrate(url)) == (revision_of(release) != HEAD, False)
     stored = execute(url, "SELECT version_num, format FROM tocsin_version")
-    assert stored == [(HEAD, FORMATS[release])]
-    assert FORMATS[LATEST] == PREVIOUS_FORMAT
+    assert stored == [(HEAD, FORMATS[LATEST])] == [(HEAD, PREVIOUS_FORMAT)]
+    with pytest.raises((sqlite3.Error, psycopg.Error), match="a newer Tocsin has upgraded it"):
+        execute(url, registration(PREVIOUS_FORMAT - 1))
+    execute(url, registration(PREVIOUS_FORMAT))
+
+
+@ON_BOTH
+def test_history_before_a_migration_is_not_judged_by_newer_rules(kind, tmp_path):
+    url, began = restored(kind, "0037", tmp_path), now_ms()
+    databases.migrate(url)
+    ((since,),) = execute(url, "SELECT value FROM facts WHERE name = 'format_7_since'")
+    assert began <= int(since) <= now_ms()
 
 
 @ON_BOTH
@@ -60,23 +62,6 @@ def test_an_unfinished_upgrade_from_0_5_0_continues_once_its_nodes_have_stopped(
 
 
 @ON_BOTH
-@pytest.mark.parametrize("release", ["0037", "0044-2"])
-def test_a_node_of_format_6_or_7_is_refused_although_no_migration_is_due(kind, release, tmp_path):
-    url = restored(kind, release, tmp_path)
-    assert databases.migrate(url)
-    execute(url, registration(FORMATS[release]))
-    for attempt in (databases.migrate, databases.check_schema):
-        with pytest.raises(
-            SchemaMismatch, match=r"too old to run beside this version: old \(0.x\)"
-        ):
-            attempt(url)
-
-    execute(url, "UPDATE nodes SET lease_until = 1")
-    assert not databases.migrate(url)
-    databases.check_schema(url)
-
-
-@ON_BOTH
 def test_an_unfinished_upgrade_from_0_4_0_continues_once_its_nodes_have_stopped(kind, tmp_path):
     url = restored(kind, "0037", tmp_path)
     unfinished = "version_num = '0032', hidden_revision = '0037', format = 5"
@@ -87,7 +72,7 @@ def test_an_unfinished_upgrade_from_0_4_0_continues_once_its_nodes_have_stopped(
 
     execute(url, "DELETE FROM nodes")
     assert databases.migrate(url)
-    assert execute(url, "SELECT * FROM tocsin_version") == [(HEAD, 6, None)]
+    assert execute(url, "SELECT * FROM tocsin_version") == [(HEAD, PREVIOUS_FORMAT, None)]
     with pytest.raises((sqlite3.Error, psycopg.Error), match="a newer Tocsin has upgraded it"):
         execute(url, registration(5))
 
@@ -126,7 +111,7 @@ def test_a_version_can_be_skipped_only_once_its_nodes_have_stopped(kind, tmp_pat
     assert databases.migrate(url)
     copy = f"sqlite:///{tmp_path}/copy.db"
     assert run(["database", "copy", url, copy]) == 0
-    assert execute(copy, "SELECT format FROM tocsin_version") == [(6,)]
+    assert execute(copy, "SELECT format FROM tocsin_version") == [(PREVIOUS_FORMAT,)]
 
 
 @pytest.mark.slow

@@ -149,8 +149,8 @@ def test_secrets_are_in_the_calls_and_in_no_output(
     for words in (
         ("jobs", "list", "--json"),
         ("jobs", "show", "echo", "--json"),
-        ("executions", "list", "--json"),
-        ("executions", "show", execution["id"]),
+        ("runs", "list", "--json"),
+        ("runs", "show", execution["id"]),
         ("secrets", "list", "--json"),
         ("signing", "status"),
         ("status",),

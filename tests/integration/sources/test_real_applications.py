@@ -7,7 +7,6 @@ import sys
 
 import pytest
 
-from tests.integration.released.releases import released_code
 from tests.integration.sources.site import APPLICATIONS
 from tests.support.channels.service import Answer, answering
 from tests.support.processes.installing import UV, run
@@ -179,17 +178,3 @@ def test_a_task_that_a_cold_shutdown_redelivers_does_not_alert(site):
 def test_a_scheduler_with_a_model_of_its_own_is_listed(tmp_path):
     (entry,) = json.loads(run(sys.executable, APPLICATIONS / "own_model.py", cwd=tmp_path))
     assert (entry["key"], entry["schedule"]["oncalendar"]) == ("backup", "*-*-* 02:00:00")
-
-
-@exhaustive
-@pytest.mark.needs("git")
-@pytest.mark.parametrize("older", ["beat", "worker"])
-def test_beat_and_worker_can_be_upgraded_from_version_0_4_in_any_order(site, tmp_path, older):
-    source = released_code("0032", tmp_path)["PYTHONPATH"]
-    env = {older: {"PYTHONPATH": f"{source}:{APPLICATIONS}"}}
-    site.worker(**env.get("worker", {}))
-    site.schedule("beat", "mail retries exhausted link_healthy", **env.get("beat", {}))
-    site.wait_for_health(mail="up", retries="up", link_healthy="up", exhausted="down")
-    site.wait_for_alerts("exhausted")
-    assert ("max_wait" in site.monitors()["mail"]["entry"]) == (older == "worker")
-    assert site.node.get("/sources/shop")["warnings"] == []

@@ -240,14 +240,6 @@ def test_new_jobs_are_named_as_the_watcher_names_them(cron):
     assert len(cron.files.config.commands) == 6
 
 
-def test_accept_takes_the_former_name_unless_another_line_has_it_now(cron):
-    cron.write(
-        ["bundle exec rake pay | logger", "# tocsin: new", "work &", "# tocsin: work", "php &"]
-    )
-    cron.adopt("--accept", "bundle-exec", "--accept", "work")
-    assert cron.moved == {1: "rake.pay", 5: "work"}
-
-
 def test_a_job_that_an_interrupted_adoption_has_created_keeps_its_name(cron):
     cron.write(["# tocsin: former", "work"])
     cron.adopt(starts_at=None)

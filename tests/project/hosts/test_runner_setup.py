@@ -1,12 +1,12 @@
 """``tocsin runner setup`` under a real systemd: failures and upgrades."""
 
-import gzip
 import io
 import zipfile
 
 import pytest
 
 import tocsin
+from tests.integration.released.releases import OLDEST_RUNNER, read
 from tests.project.hosts.guide import (
     CREATE_TOKEN,
     DOWNLOAD,
@@ -19,8 +19,6 @@ from tests.project.manual.pages import ROOT
 from tests.support.processes.process import wait_until
 
 UPGRADE = "python3 tocsin.pyz runner setup"
-RELEASED_RUNNERS = sorted(ROOT.glob("tests/integration/released/*/tocsin.pyz.gz"))
-assert RELEASED_RUNNERS
 
 
 @pytest.mark.parametrize(
@@ -64,9 +62,8 @@ def test_a_failed_upgrade_restores_the_working_version(host, server, authority):
     assert trigger(server, "db-1.a") == "succeeded"
 
 
-@pytest.mark.parametrize("released", RELEASED_RUNNERS, ids=lambda path: path.parent.name)
 def test_an_upgrade_from_a_released_runner_keeps_its_private_ca_and_running_command(
-    host, server, authority, released
+    host, server, authority
 ):
     script = "echo started >> /runs; until [ -e /gate ]; do sleep 0.1; done"
     for path, content in {
@@ -79,7 +76,7 @@ def test_an_upgrade_from_a_released_runner_keeps_its_private_ca_and_running_comm
         ).read_text(),
     }.items():
         host.write(f"/etc/{path}", content)
-    host.write("/usr/local/bin/tocsin", gzip.decompress(released.read_bytes()), mode=0o755)
+    host.write("/usr/local/bin/tocsin", read(OLDEST_RUNNER, "tocsin.pyz"), mode=0o755)
     host.run("systemctl enable --now tocsin-runner")
     server.post(
         "/jobs",

@@ -228,6 +228,6 @@ def test_an_edited_timer_runs_through_the_runner_as_its_override_says(
     assert trigger(server, "db-1.purge") == "succeeded"
     job = server.get("/jobs/db-1.purge")
     assert job["schedule"]["oncalendar"] == "Sun 05:00"
-    output = server.cli(f"tocsin executions logs {job['last_execution']['id']}").stdout
+    output = server.cli(f"tocsin runs logs {job['last_execution']['id']}").stdout
     assert "nobody --keep-days 365\n" in output
     assert host.run("systemctl is-active purge.timer", check=False).stdout == "inactive\n"

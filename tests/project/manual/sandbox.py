@@ -178,7 +178,7 @@ class Sandbox:
             (self.folder / script[1]).write_text(self.last_file)
         if namespace := re.search(r"--namespace (\S+) export", command):
             node.post(f"/jobs?namespace={namespace[1]}", JOB)
-        if "executions show" in command:
+        if "runs show" in command:
             execution = node.post("/jobs/sample/trigger", expect=202)
             return re.sub(r"[0-9a-f-]{36}", execution["id"], command)
         if "login --show" in command:

@@ -1,4 +1,4 @@
-"""One instance of a runner has its key. Clones and wrong clocks open incidents."""
+"""One instance of a runner has its key. Clones, wrong clocks and old versions open incidents."""
 
 import asyncio
 from asyncio import sleep
@@ -69,7 +69,7 @@ def test_a_clone_is_refused_and_reported_and_never_takes_over(store):
     simulate(story, store)
 
 
-OLD, NEW = {}, {"instance": "a"}
+NEW = {"instance": "a"}
 SLOW = pytest.mark.exhaustive
 
 
@@ -78,12 +78,8 @@ SLOW = pytest.mark.exhaustive
     ("before", "after", "overlap", "at_once"),
     [
         pytest.param(NEW, NEW | {"hostname": "pod-2"}, 0, True, id="same state, new host name"),
-        pytest.param(OLD, NEW, 0, True, id="upgrade", marks=SLOW),
         pytest.param(NEW, {"instance": "b"}, 0, False, id="reboot", marks=SLOW),
         pytest.param(NEW, {"instance": "b", "hostname": "pod-2"}, 50, False, id="rolling update"),
-        pytest.param(
-            OLD, {"hostname": "pod-2"}, 0, False, id="old runner, new host name", marks=SLOW
-        ),
     ],
 )
 def test_a_successor_needs_no_manual_step(before, after, overlap, at_once):
@@ -141,3 +137,36 @@ def test_a_clock_that_is_far_off_opens_an_incident():
         runner.stop()
 
     simulate(story)
+
+
+@pytest.mark.parametrize("store", STORES)
+def test_a_runner_that_is_too_old_gets_no_work_and_its_own_incident(store):
+    async def story(site):
+        key = await register(site)
+        old = Instance(site, key, instance="a", version="0.8.0")
+        await sleep(1)
+        target = {"command": "backup", "runner": ["db-1"], "start_timeout": "1h"}
+        job = await site.api(
+            "POST", "/jobs", {"name": "backup", "schedule": {"cron": "@yearly"}, "target": target}
+        )
+        assert "db-1 is too old" in job["warning"]
+        await sleep(5 * MINUTE)
+        assert not any(old.accepted)
+        assert "0.8.0, and the server needs 0.9.0" in old.response["detail"]
+        (problem,) = await site.problems()
+        assert (problem["kind"], problem["critical"]) == ("runner_too_old", True)
+        for text in (old.response["detail"], problem["remedy"]):
+            assert "sudo python3 tocsin.pyz runner setup" in text
+
+        await site.api("POST", "/jobs/backup/trigger")
+        await sleep(20)
+        old.stop()
+        new = Instance(site, key, instance="b", version="0.9.0")
+        await sleep(1)
+        assert new.accepted[0]
+        assert len(new.response["offers"]) == 1
+        await sleep(2 * MINUTE)
+        assert await kinds(site) == []
+        new.stop()
+
+    simulate(story, store=store)

@@ -7,7 +7,6 @@ from functools import partial
 import pytest
 
 from tests.support.stories.installation import MINUTE, STORES, Installation, simulate
-from tocsin.domain.components.problem import Problem
 from tocsin.services.access.random_secrets import new_key_secret
 
 HOUR = 60 * MINUTE
@@ -179,32 +178,6 @@ def test_a_start_on_the_remaining_host_does_not_renew_the_warning_of_a_slower_mo
         await send(site, "export", "db-1", status="started")
         await sleep(MINUTE)
         assert site.events() == ["opened", "closed"]
-
-    simulate(story)
-
-
-@pytest.mark.slow
-def test_a_stored_problem_about_a_gone_host_keeps_its_rule_and_ends_without_a_recovery():
-    async def story(site):
-        rule = {"when": {"tags": ["twin_host_gone"]}, "severity": "info"}
-        await site.api("PUT", "/rules/gone", rule)
-        await site.api("PUT", "/monitors/backup", BACKUP)
-        await report(site, *BOTH, times=3)
-        await report(site, "db-1", times=4)
-
-        async def check_of_version_0_6(_known, now):
-            text = {"cause": "db-2 has stopped reporting", "remedy": "Check it."}
-            fields = {"name": "backup", "namespace": "default", "since": now}
-            return [Problem(kind="twin_host_gone", component="monitor", **text, **fields)]
-
-        site.node().parts.components.stored_checks.append(check_of_version_0_6)
-        await sleep(20)
-        site.node().parts.components.stored_checks.pop()
-        await sleep(2 * MINUTE)
-        (incident,) = await site.incidents()
-        assert (incident["severity"], incident["closing"]) == ("info", None)
-        await site.fast_forward(24 * HOUR)
-        assert (await site.incidents())[0]["closing"] == "paused"
 
     simulate(story)
 

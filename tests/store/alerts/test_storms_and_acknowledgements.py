@@ -9,6 +9,7 @@ from tests.store.rows import sql
 from tests.support.build import DAY, HOUR, MINUTE, NOW, SECOND, at, every
 from tests.support.monitors.monitors import report
 from tests.support.store import drive
+from tests.support.store.migrations import convert_alert_rows
 from tocsin.domain.alerts.incident_lifecycle import acknowledge_incident, close_manually
 from tocsin.domain.alerts.policy.selectors import SubjectSelector
 from tocsin.domain.monitors.apply_report import apply_report
@@ -286,6 +287,7 @@ async def test_rows_of_version_0_1_carry_on(desk, fields, row, expected):
         f" wanted, told, error) VALUES ('{key}', 'ops', {NOW}, 0, {NOW}, 'old', {row})",
     ):
         await sql(desk.store, statement)
+    await desk.store._db.write(convert_alert_rows)
     desk.news()
     desk.start()
     await desk.wait(SECOND)

@@ -62,22 +62,11 @@ async def list_owners(store):
     return await store._db.read(lambda conn: [set(conn.scalars(query)) for query in queries])
 
 
-def store_as_format_5(conn):
-    """Move the bodies to the chunk of output that ends at offset 0."""
-    for run_id, data in conn.execute(select(trigger_bodies)).all():
-        chunk = {"start_offset": -len(data), "end_offset": 0, "attempt": 0, "data": data}
-        conn.execute(output_chunks.insert().values(execution_id=run_id, **chunk))
-    conn.execute(trigger_bodies.delete())
-
-
-async def test_bodies_from_before_and_after_the_upgrade_are_sent_and_expire(store):
-    old = await add_triggers(store, 1, "old")
-    await store._db.write(store_as_format_5)
+async def test_bodies_are_sent_and_expire(store):
     new = await add_triggers(store, 10, "new")
-    assert await list_owners(store) == [set(old), set(new)]
-    assert not await store.read_output(min(old), offset=0, limit=10)
+    assert await list_owners(store) == [set(), set(new)]
     claims = [each for _ in range(2) for each in (await claim(store)).claims]
-    assert bodies_of(claims) == old | new
+    assert bodies_of(claims) == new
     await record(store, *(succeed(each, NOW) for each in claims))
     for left in (3, 0):  # A transaction deletes 2 MB.
         await store.delete_history(before=NOW + HOUR, limit=500)

@@ -30,8 +30,3 @@ def succeeded(of: Job, fire_time: int, **fields) -> Execution:
 
 async def write(store, *rows):
     await store._database.write(lambda conn: store._statements.insert_executions(conn, rows))
-
-
-async def merge(store):
-    while await store.reorganize():
-        pass

@@ -5,23 +5,13 @@ from concurrent.futures import ThreadPoolExecutor
 import psycopg
 import pytest
 
-from tests.store.postgres.partitions import (
-    MERGED,
-    OLD,
-    TABLES,
-    daily_partition,
-    merge,
-    succeeded,
-    write,
-)
 from tests.store.postgres.roles import sql
 from tests.store.postgres.waiting import QUEUED
-from tests.support.build import job
 from tests.support.postgres.postgres import PostgresServer
 from tests.support.processes.process import WAIT_TIMEOUT, wait_until
 from tocsin.node import databases
 from tocsin.store import migrations
-from tocsin.store.postgres import partitions, schema
+from tocsin.store.postgres import schema
 
 pytestmark = [pytest.mark.needs("postgres"), pytest.mark.slow]
 
@@ -122,19 +112,3 @@ def test_doctor_and_a_restart_leave_autovacuum_alone(url):
     assert not databases.migrate(url)
     assert databases.list_blockers(url) == []
     assert sql(url, workers) == before
-
-
-@pytest.mark.exhaustive
-@pytest.mark.parametrize("rows", [5, 25])
-async def test_merge_of_partitions_interrupts_autovacuum(url, store, monkeypatch, rows):
-    monkeypatch.setattr(partitions, "BATCH", 10)
-    await store.begin_rollups(now=OLD)
-    sql(url, daily_partition(OLD))
-    await write(store, *(succeeded(job("old"), OLD + number) for number in range(rows)))
-    start_autovacuum(url, "executions_default")
-    assert await store.reorganize()
-    for (moving,) in sql(url, TABLES)[1:]:
-        start_autovacuum(url, moving)
-    await merge(store)
-    assert sql(url, TABLES) == MERGED
-    assert sql(url, "SELECT count(*) FROM executions") == [(rows,)]

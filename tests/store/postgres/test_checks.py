@@ -21,7 +21,7 @@ from tocsin.domain.errors import SchemaMismatch
 from tocsin.domain.instant import DAY
 from tocsin.node import databases
 from tocsin.store import migrations
-from tocsin.store.postgres import PostgresNotifications, PostgresStore, partitions, schema
+from tocsin.store.postgres import PostgresNotifications, PostgresStore, schema
 
 pytestmark = pytest.mark.needs("postgres")
 
@@ -122,23 +122,29 @@ async def record_failures(store, errors):
     return [(await store.get_execution(one)).attempts[-1].error for one in stored]
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize(
-    "encoding",
-    [
-        "LATIN1",
-        *(pytest.param(one, marks=pytest.mark.exhaustive) for one in ("WIN1251", "SQL_ASCII")),
-    ],
-)
-async def test_an_installation_with_another_encoding_warns_and_stores_all_results(
-    encoding, monkeypatch
-):
+def installed_with(encoding, monkeypatch):
     url = encoded(encoding)
     with monkeypatch.context() as patched:
         patched.setattr(schema, "run_checks", lambda *_: [])
         databases.migrate(url)
     (finding,) = warnings(url)
     assert "tocsin database copy" in finding.remedy
+    return url
+
+
+@pytest.mark.slow
+async def test_an_installation_in_latin_1_is_refused_and_can_be_copied(monkeypatch):
+    url, copy = installed_with("LATIN1", monkeypatch), shared_server().create()
+    sql(url, "INSERT INTO facts VALUES ('greeting', 'Grüße')")
+    with pytest.raises(SchemaMismatch, match=r"encoding LATIN1.*tocsin database copy"):
+        await PostgresStore(url).open()
+    assert run(["database", "copy", url, copy]) == 0
+    assert sql(copy, "SELECT value FROM facts WHERE name = 'greeting'") == [("Grüße",)]
+
+
+@pytest.mark.slow
+async def test_an_installation_without_an_encoding_warns_and_stores_all_results(monkeypatch):
+    url = installed_with("SQL_ASCII", monkeypatch)
     store = PostgresStore(url)
     await store.open()
     try:
@@ -165,8 +171,6 @@ async def test_a_role_that_owns_nothing_warns_starts_and_deletes_history(url, st
     other = PostgresStore(limited)
     await other.open()
     try:
-        # It does not try, which for a large day would begin with a scan.
-        assert not await other._database.write(partitions.merge_partitions)
         assert await other.delete_history(before=day + DAY, limit=10) == 1
     finally:
         await other.close()

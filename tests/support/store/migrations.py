@@ -1,9 +1,12 @@
 """Migrate a SQLite file to a given revision."""
 
+from importlib import import_module
 from pathlib import Path
 
 from alembic import command
 from alembic.config import Config
+from alembic.operations import Operations
+from alembic.runtime.migration import MigrationContext
 
 from tocsin.store import migrations
 from tocsin.store.sqlite.engine import connect, transaction
@@ -19,3 +22,9 @@ def upgrade_to(revision: str, path: Path) -> None:
         config.attributes["connection"] = conn
         command.upgrade(config, revision)
     conn.close()
+
+
+def convert_alert_rows(conn):
+    """Run the migration of old alert rows on those that a test has written."""
+    with Operations.context(MigrationContext.configure(conn)):
+        import_module("tocsin.store.migrations.versions.0050_old_alert_rows").upgrade()

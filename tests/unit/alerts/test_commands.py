@@ -15,8 +15,9 @@ INCIDENT = {
     "closed_at": None,
     "acknowledged_at": None,
     "subject_count": 3,
+    "title": "Nightly import and 2 more",
     "subjects": [
-        {"name": "import", "title": "Nightly import", "error": "disk\nfull", "trouble": "failed"}
+        {"name": "import", "error": "disk\nfull", "label": "failed", "paused_by_rule": False}
     ],
 }
 
@@ -49,7 +50,7 @@ def test_acknowledge_prints_the_acknowledged_incident(
         ("incidents close 7", "/incidents/7/close"),
         ("jobs pause a b", "/jobs/b/pause"),
         ("jobs cancel b", "/jobs/b/cancel"),
-        ("executions cancel b", "/executions/b/cancel"),
+        ("runs cancel b", "/executions/b/cancel"),
         ("monitors pause b", "/monitors/b/pause"),
         ("monitors cancel b", "/monitors/b/cancel"),
         ("pools pause b --json", "/pools/b/pause"),
@@ -66,7 +67,6 @@ def test_a_note_is_sent(api: FakeApi, command: str, path: str) -> None:
 
 def test_a_paused_job_says_why(api: FakeApi, capsys: pytest.CaptureFixture[str]) -> None:
     api.on("GET", "/jobs/a", {"name": "a", "status": "paused"})
-    assert api.tocsin("jobs", "show", "a") == 0  # An older server cannot say.
     pause = {"at": "2026-01-01T02:00:00Z", "by": "ana", "note": "Disk swap"}
     api.on("GET", "/jobs/a/pause", {"pause": pause})
     assert api.tocsin("jobs", "show", "a") == 0
@@ -82,18 +82,16 @@ def test_an_incident_is_shown_with_its_timeline_and_what_is_left(
     closed = {"closing": "recovered", "closed_at": at, "channels": ["ops"], "subjects": []}
     left = {"unfinished_retries": 5, "silences": [silence]}
     api.on("GET", "/incidents/7", {**INCIDENT, **closed, **left})
-    assert api.tocsin("incidents", "show", "7") == 0  # An older server has no timeline.
+    event = {"at": at, "kind": "paused", "summary": "Paused a", "detail": None, "until": None}
+    event |= {"by": "ana", "note": "[red]Disk\x1b\nswap"}
+    api.on("GET", "/incidents/7/timeline", {"items": [event], "truncated": False})
+    assert api.tocsin("incidents", "show", "7") == 0
     shown = capsys.readouterr().out
     assert "5 waiting or running" in shown
     assert "tocsin silences end quick-incident-7-ab" in shown
     api.on("POST", "/silences/quick-incident-7-ab/end", {})
     assert api.tocsin("silences", "end", "quick-incident-7-ab") == 0
-
-    event = {"at": at, "kind": "paused", "summary": "Paused a", "detail": None, "until": None}
-    event |= {"by": "ana", "note": "[red]Disk\x1b\nswap"}
-    api.on("GET", "/incidents/7/timeline", {"items": [event], "truncated": False})
-    assert api.tocsin("incidents", "show", "7") == 0
-    assert capsys.readouterr().out.splitlines()[-3:] == [
+    assert shown.splitlines()[-3:] == [
         "Timeline",
         "2026-01-01T02:00:00Z  Paused a, by ana",
         '                      "[red]Disk  swap"',
@@ -115,7 +113,7 @@ def test_a_channel_is_set_up_from_a_file_and_tested(
 
 def test_a_mute_ends_by_itself(api: FakeApi) -> None:
     api.on("PUT", "/silences/deploy", {"name": "deploy"}, status=201)
-    assert api.tocsin("silences", "mute", "deploy", "--for", "2h", "--tag", "web") == 0
+    assert api.tocsin("silences", "create", "deploy", "--for", "2h", "--tag", "web") == 0
     body = api.asked[-1].body
     assert body["when"] == {"tags": ["web"], "names": []}
     assert body["ends_at"].endswith("Z")

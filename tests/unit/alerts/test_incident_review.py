@@ -124,25 +124,6 @@ def test_only_unsilenced_alerts_give_an_incident_its_routing_and_severity():
 
 
 @pytest.mark.parametrize(
-    ("state", "expected"),
-    [
-        ({}, {"escalate_from": None, "escalated_at": None}),
-        ({"notified_at": NOW}, {"escalate_from": minute(-60), "escalated_at": None}),
-        (
-            {"notified_at": NOW, "escalate_to": ("pager",), "escalate_from": minute(-9)},
-            {"escalate_from": minute(-9), "escalated_at": 0},
-        ),
-        (
-            {"notified_at": NOW, "escalate_to": ("pager",), "escalate_at": minute(9)},
-            {"escalated_at": None},
-        ),
-    ],
-)
-def test_an_incident_of_version_0_1_gets_the_timers_that_it_lacks(state, expected):
-    assert_fields(review({"route": None} | state), expected)
-
-
-@pytest.mark.parametrize(
     ("state", "time"),
     [
         ({}, minute(60)),

@@ -37,6 +37,7 @@ KNOWN = ("5xx", "app", 502)
 )
 def test_what_continues_an_outage(failure, since_opening, since_join, facts, joins):
     state = IncidentState(
+        route=(),
         id="1",
         namespace="default",
         number=1,

@@ -19,7 +19,7 @@ from tocsin.domain.alerts.incident import (
     measure_downtime,
 )
 from tocsin.domain.alerts.incident_lifecycle import apply_rules
-from tocsin.domain.alerts.incident_review import next_review_time, review_incident
+from tocsin.domain.alerts.incident_review import review_incident
 from tocsin.domain.alerts.incident_state import IncidentMembership, IncidentState
 from tocsin.domain.alerts.policy.routing import AlertPolicy, RoutableChannel
 from tocsin.domain.alerts.policy.rules import Rule
@@ -242,21 +242,3 @@ def test_the_pause_of_a_silenced_job_is_announced_only_where_the_silence_holds_i
     state = replace(INCIDENT, silenced_until=silenced_until)
     after = apply_to(state, down("a", paused_by="strict"), (Silence(name="quiet"),))["1"]
     assert (after.reminded_at, after.silenced_until) == (reminded_at, silenced_until)
-
-
-@pytest.mark.parametrize(
-    ("fields", "escalates"),
-    [
-        ({"notified_at": NOW, "escalate_at": NOW + HOUR}, True),
-        ({"notified_at": NOW}, False),
-        ({}, False),
-    ],
-    ids=["pending", "escalated", "unsent"],
-)
-def test_an_incident_of_version_0_1_is_reviewed_at_once_and_keeps_its_escalation(fields, escalates):
-    state, now = (
-        replace(INCIDENT, route=None, escalate_after=HOUR, escalate_to=("boss",), **fields),
-        NOW + DAY,
-    )
-    assert next_review_time(state, AlertPolicy(), now) == now
-    assert (review(state, [], now).escalated_at == now) is escalates

@@ -18,6 +18,7 @@ from tocsin.domain.alerts.timeline import build_timeline, delivery_event
 
 CLOSED_AT = NOW + HOUR
 CLOSED = IncidentState(
+    route=(),
     id="1",
     namespace="default",
     number=1,

@@ -242,3 +242,11 @@ def an_attempt(number: int = 1, **more: Any) -> dict[str, Any]:
         },
         "response": {"excerpt": '{"ok": true}', "truncated": False},
     } | more
+
+
+def without_problems(api: FakeApi) -> None:
+    """Answer what ``tocsin status`` asks as a server on which nothing has happened."""
+    for path in ("/attention:summary", "/attention", "/stats", "/cluster", "/alerting", "/restore"):
+        api.on("GET", path, {})
+    for path in ("/jobs:count", "/monitors:count", "/undone", "/executions"):
+        api.on("GET", path, {"items": [], "total": 0})

@@ -53,9 +53,9 @@ def test_list_shows_a_table_that_fits(
             an_execution("something_new", job_name="a" * 90),
         ),
     )
-    assert api.tocsin("executions", "list") == 0
+    assert api.tocsin("runs", "list") == 0
     lines = capsys.readouterr().out.splitlines()
-    assert lines[0].split() == ["ID", "JOB", "PERIOD", "RESULT", "ATTEMPTS", "TOOK"]
+    assert lines[0].split() == ["ID", "JOB", "SCHEDULED", "RESULT", "ATTEMPTS", "TOOK"]
     assert max(map(len, lines)) <= 110
     for line, text in zip(
         lines[1:],
@@ -75,12 +75,12 @@ def test_list_and_show_give_the_period_and_parameters_of_a_backfill(
     run = an_execution(original_fire_time="2024-03-09T12:00:00Z", params={"region": "eu"})
     api.on("GET", "/executions", page(run))
     api.on("GET", "/executions/e", run)
-    assert api.tocsin("executions", "list") == 0
+    assert api.tocsin("runs", "list") == 0
     _, *lines = capsys.readouterr().out.splitlines()
     assert max(map(len, lines)) <= width
     assert " 2024-03-" in lines[0]
     assert lines[-1].endswith("  region=eu")
-    assert api.tocsin("executions", "show", "e") == 0
+    assert api.tocsin("runs", "show", "e") == 0
     assert "Period        2024-03-09T12:00:00Z" in capsys.readouterr().out
 
 
@@ -88,7 +88,7 @@ def test_list_passes_its_filters_on(api: FakeApi) -> None:
     api.on("GET", "/executions", page())
     args = ["nightly-report", "-s", "failed", "-s", "skipped", "--error-kind", "timeout", "-n", "5"]
     instants = ["--since", "2026-03-01T01:00:00Z", "--until", "2026-03-02T01:00:00Z"]
-    assert api.tocsin("executions", "list", *args, *instants) == 0
+    assert api.tocsin("runs", "list", *args, *instants) == 0
     assert api.asked[0].query == {
         "job": ["nightly-report"],
         "state": ["failed", "skipped"],
@@ -108,7 +108,7 @@ def test_show_prints_attempts_and_a_sanitized_response(api: FakeApi, capsys: Cap
     ]
     found = an_execution("failed", error="no response within 30s", attempts=[first, last])
     api.on("GET", "/executions/e", found)
-    assert api.tocsin("executions", "show", "e") == 0
+    assert api.tocsin("runs", "show", "e") == 0
     shown = capsys.readouterr().out
     assert "Started       2026-03-01T01:00:00.002Z (" in shown
     assert ", 2.0 ms late\n" in shown
@@ -138,7 +138,7 @@ def test_show_prints_the_trigger_source(
     api: FakeApi, capsys: Captured, trigger: str, words: str
 ) -> None:
     api.on("GET", "/executions/e", an_execution("succeeded", trigger=trigger))
-    assert api.tocsin("executions", "show", "e") == 0
+    assert api.tocsin("runs", "show", "e") == 0
     assert f"Triggered by  {words}\n" in capsys.readouterr().out
 
 
@@ -153,7 +153,7 @@ def test_show_prints_the_range_of_skipped_fire_times(api: FakeApi, capsys: Captu
         duration_ms=None,
     )
     api.on("GET", "/executions/e", skipped)
-    assert api.tocsin("executions", "show", "e") == 0
+    assert api.tocsin("runs", "show", "e") == 0
     shown = capsys.readouterr().out
     assert "Stands for    12 runs up to 2026-03-01T02:00:00Z\n" in shown
     assert "Started" not in shown
@@ -163,18 +163,17 @@ def test_cancel_and_retry_send_their_requests(api: FakeApi, capsys: Captured) ->
     api.on("POST", "/executions/e/cancel", an_execution("cancelled"))
     again = an_execution("pending", finished_at=None, retry_of="e")
     api.on("POST", "/executions/e/retry", again, status=202)
-    assert api.tocsin("executions", "cancel", "e") == 0
-    assert api.tocsin("executions", "retry", "e", "--idempotency-key", "k") == 0
+    assert api.tocsin("runs", "cancel", "e") == 0
+    assert api.tocsin("runs", "retry", "e", "--idempotency-key", "k") == 0
     assert capsys.readouterr().out == (
-        "cancelled nightly-report: execution e\n"
-        f"triggered nightly-report: execution {EXECUTION_ID}\n"
+        f"cancelled nightly-report: run e\ntriggered nightly-report: run {EXECUTION_ID}\n"
     )
     assert api.asked[1].headers["idempotency-key"] == "k"
 
 
 def test_an_ended_execution_cannot_be_cancelled(api: FakeApi) -> None:
     api.on("POST", "/executions/e/cancel", problem(409, "The execution has ended"))
-    assert api.tocsin("executions", "cancel", "e") == 5
+    assert api.tocsin("runs", "cancel", "e") == 5
 
 
 def ids(text: str) -> list[str]:
@@ -185,7 +184,7 @@ def test_tail_without_following_shows_the_last_ones_oldest_first(
     api: FakeApi, capsys: Captured
 ) -> None:
     api.on("GET", "/executions", page(numbered(3), numbered(1), numbered(2)))
-    assert api.tocsin("executions", "tail", "--no-follow", "-n", "3") == 0
+    assert api.tocsin("runs", "tail", "--no-follow", "-n", "3") == 0
     assert ids(capsys.readouterr().out) == ["execution-1", "execution-2", "execution-3"]
     assert api.asked[0].query["limit"] == ["3"]
     assert "pending" not in api.asked[0].query["state"]
@@ -228,7 +227,7 @@ def test_tail_follows_over_broken_connections_and_shows_each_outcome_once(
             event(9, numbered(4, "skipped", reason="overlap", attempt_count=0)),
         ),
     )
-    assert api.tocsin("executions", "tail", "nightly-report") == 0
+    assert api.tocsin("runs", "tail", "nightly-report") == 0
     captured = capsys.readouterr()
     assert ids(captured.out) == [f"execution-{n}" for n in (1, 2, 3, 3, 4)]
     assert [line.split()[2] for line in captured.out.splitlines()] == [
@@ -247,7 +246,7 @@ def test_tail_catches_up_where_events_were_missed(
     api.on("GET", "/executions", page(numbered(1)), page(numbered(3), numbered(2), numbered(1)))
     reset = 'event: reset\nid: y-0\ndata: {"reason": "unknown_id"}\n\n'
     api.on("GET", "/events", stream(), stream(reset, event(4, numbered(4))))
-    assert api.tocsin("executions", "tail") == 0
+    assert api.tocsin("runs", "tail") == 0
     captured = capsys.readouterr()
     assert ids(captured.out) == [f"execution-{n}" for n in (1, 2, 3, 4)]
     assert "some events were missed" in captured.err
@@ -263,7 +262,7 @@ def test_tail_shows_only_the_outcomes_that_were_asked_for(
         stream(event(1, numbered(1)), event(2, numbered(2, "failed")), event(3, retrying)),
     )
     args = ("-s", "failed", "-s", "retrying", "-n", "0", "--json")
-    assert api.tocsin("executions", "tail", *args) == 0
+    assert api.tocsin("runs", "tail", *args) == 0
     lines = [json.loads(line) for line in capsys.readouterr().out.splitlines()]
     assert [(one["id"], one["state"]) for one in lines] == [
         ("execution-2", "failed"),
@@ -280,7 +279,7 @@ def test_the_lines_of_tail_fit_and_keep_the_id(
     api.on("GET", "/executions", page(an_execution(), failed))
     for columns, with_error in ((100, False), (160, True)):
         monkeypatch.setenv("COLUMNS", str(columns))
-        assert api.tocsin("executions", "tail", "--no-follow") == 0
+        assert api.tocsin("runs", "tail", "--no-follow") == 0
         lines = capsys.readouterr().out.splitlines()
         assert len(lines) == 2
         assert max(map(len, lines)) <= columns
@@ -288,18 +287,12 @@ def test_the_lines_of_tail_fit_and_keep_the_id(
         assert ("no response within" in lines[1]) is with_error
 
 
-@pytest.mark.parametrize("group", ["runs", "executions"])
-@pytest.mark.parametrize(
-    ("at_terminal", "heading", "line"),
-    [(True, "SCHEDULED", ": run e\n"), (False, "PERIOD", ": execution e\n")],
-)
-def test_people_read_run_and_scripts_read_what_they_did(
-    api, capsys, monkeypatch, group, at_terminal, heading, line
-):
+@pytest.mark.parametrize("at_terminal", [True, False])
+def test_people_and_scripts_read_the_same_words(api, capsys, monkeypatch, at_terminal):
     api.on("GET", "/executions", page(numbered(1)))
     api.on("POST", "/executions/e/cancel", an_execution("cancelled"))
     monkeypatch.setattr("sys.stdout.isatty", lambda: at_terminal)
-    assert api.tocsin(group, "list") == api.tocsin(group, "cancel", "e") == 0
+    assert api.tocsin("runs", "list") == api.tocsin("runs", "cancel", "e") == 0
     shown = capsys.readouterr().out
-    assert heading in shown
-    assert line in shown
+    assert "SCHEDULED" in shown
+    assert ": run e\n" in shown

@@ -64,7 +64,7 @@ def test_tables_fit_80_columns(
     key |= {"last_used_at": "2026-01-01T00:00:00Z", "expires_at": "2099-01-01T00:00:00Z"}
     api.on("GET", "/keys", {"items": [key], "next_cursor": None})
     monkeypatch.setenv("COLUMNS", "80")
-    for group in ("jobs", "executions", "nodes", "keys"):
+    for group in ("jobs", "runs", "nodes", "keys"):
         assert api.tocsin(group, "list") == 0
         lines = capsys.readouterr().out.splitlines()
         assert len(lines) > 1
@@ -334,7 +334,7 @@ def test_trigger_sends_the_body_and_idempotency_key(api: FakeApi, capsys: Captur
     api.on("POST", "/jobs/a/trigger", an_execution("claimed", finished_at=None), status=202)
     args = ("--body", '{"n": 1}', "--idempotency-key", "k")
     assert api.tocsin("jobs", "trigger", "a", *args) == 0
-    assert capsys.readouterr().out == f"triggered nightly-report: execution {EXECUTION_ID}\n"
+    assert capsys.readouterr().out == f"triggered nightly-report: run {EXECUTION_ID}\n"
     assert api.asked[0].body == {"body": {"n": 1}}
     assert api.asked[0].headers["idempotency-key"] == "k"
     api.tocsin("jobs", "trigger", "a")

@@ -1,29 +1,24 @@
 """What ``tocsin jobs import`` reads: lines in any encoding of Unicode, and no documents."""
 
-import asyncio
 import json
 from pathlib import Path
 
 import pytest
 
 from tocsin.cli.common.failure import CommandFailed
-from tocsin.cli.files.line_input import open_unbuffered, read_chunks
+from tocsin.cli.files.line_input import read_lines
 
 JOB = {"name": "é", "schedule": {"every": "1h"}, "target": {"log": "hi"}}
 LINE = json.dumps(JOB, ensure_ascii=False) + "\n"
 
 
 def read(path: Path, data: bytes) -> bytes:
-    async def whole() -> bytes:
-        with open_unbuffered(str(path)) as source:
-            return b"".join([piece async for piece in read_chunks(source, str(path))])
-
     path.write_bytes(data)
-    return asyncio.run(whole())
+    return b"".join(line + b"\n" for lines in read_lines(str(path)) for line in lines)
 
 
 @pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16", "utf-16-le", "utf-32"])
-@pytest.mark.parametrize("count", [0, 1, 3_000])
+@pytest.mark.parametrize("count", [0, 1, 20_000])
 def test_every_encoding_of_unicode_is_sent_as_utf_8(
     tmp_path: Path, encoding: str, count: int
 ) -> None:

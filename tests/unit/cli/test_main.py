@@ -14,6 +14,7 @@ from tests.unit.cli.fake_api import (
     api_fixture,
     nowhere_fixture,
     problem,
+    without_problems,
 )
 from tocsin.cli.main import run
 from tocsin.domain.schedule.zone_rules import local_rules
@@ -166,6 +167,7 @@ def test_a_refused_parameter_is_named_as_its_option(
 def test_status_prints_job_and_execution_counts(
     api: FakeApi, capsys: pytest.CaptureFixture[str]
 ) -> None:
+    without_problems(api)
     stats = {
         "window": "1h",
         "jobs": {"active": 3, "paused": 0},
@@ -192,6 +194,7 @@ def test_status_prints_job_and_execution_counts(
 def test_status_fails_where_the_server_is_not_ready(
     api: FakeApi, capsys: pytest.CaptureFixture[str]
 ) -> None:
+    without_problems(api)
     checks = [{"name": "store", "ok": False, "detail": "the disk is full"}]
     api.on("GET", "/readyz", Answer({"ready": False, "checks": checks}, 503))
     api.on("GET", "/stats", {"jobs": {}, "executions": {}, "next_fires": []})
@@ -212,6 +215,7 @@ def test_status_fails_where_the_server_is_not_ready(
     ],
 )
 def test_status_is_green_only_while_tocsin_itself_works(api, capsys, path, problem):
+    without_problems(api)
     green = {"level": "ok", "title": "All systems operational", "detail": ""}
     responses = {"/readyz": {"ready": True}, "/attention:summary": {"headline": green}}
     for route, response in (responses | {path: problem}).items():
@@ -286,7 +290,7 @@ def test_jobs_list_does_not_load_other_commands(api: FakeApi) -> None:
 @pytest.mark.slow
 def test_a_pipe_that_is_closed_early_is_not_an_error(api: FakeApi) -> None:
     api.on("GET", "/executions", {"items": [an_execution()] * 5_000, "next_cursor": None})
-    command = f'"{sys.executable}" -c "$PROGRAM" executions list --json -n 5000 | head -n 1'
+    command = f'"{sys.executable}" -c "$PROGRAM" runs list --json -n 5000 | head -n 1'
     done = subprocess.run(
         ["bash", "-c", command],
         capture_output=True,

@@ -5,7 +5,7 @@ from typing import Any
 
 import pytest
 
-from tests.unit.cli.fake_api import FakeApi, api_fixture, problem
+from tests.unit.cli.fake_api import FakeApi, api_fixture, problem, without_problems
 from tocsin.api.system.cluster_schemas import EXAMPLE
 
 api = api_fixture
@@ -26,7 +26,7 @@ def test_list_shows_healthy_and_unreachable_nodes(api: FakeApi, capsys: Captured
     captured = capsys.readouterr()
     header, alpha, beta = captured.out.splitlines()
     assert header.split() == [
-        *("NAME", "STATE", "LEASE", "ENDS", "IN", "FLIGHT", "EXECUTIONS", "CLOCK"),
+        *("NAME", "STATE", "LEASE", "ENDS", "IN", "FLIGHT", "RUNS", "CLOCK"),
         *("VERSION", "FORMAT", "UPTIME", "ADDRESS"),
     ]
     assert alpha.split() == [
@@ -91,6 +91,7 @@ def test_list_fails_if_the_store_is_unavailable(api: FakeApi, capsys: Captured) 
 
 
 def test_status_counts_the_nodes(api: FakeApi, capsys: Captured) -> None:
+    without_problems(api)
     api.on("GET", "/readyz", {"ready": True, "checks": []})
     api.on("GET", "/stats", {"jobs": {}, "executions": {}, "next_fires": []})
     api.on("GET", "/cluster", EXAMPLE)
@@ -100,16 +101,17 @@ def test_status_counts_the_nodes(api: FakeApi, capsys: Captured) -> None:
     assert json.loads(capsys.readouterr().out)["cluster"] == EXAMPLE
 
 
-def test_status_omits_nodes_if_the_server_does_not_list_them(
-    api: FakeApi, capsys: Captured
-) -> None:
+def test_status_omits_nodes_if_the_key_may_not_list_them(api: FakeApi, capsys: Captured) -> None:
+    without_problems(api)
     api.on("GET", "/readyz", {"ready": True, "checks": []})
     api.on("GET", "/stats", {"jobs": {}, "executions": {}, "next_fires": []})
+    api.on("GET", "/cluster", problem(403, "Forbidden"))
     assert api.tocsin("status") == 0
     assert "Nodes" not in capsys.readouterr().out
 
 
 def test_status_fails_if_the_nodes_cannot_be_read(api: FakeApi, capsys: Captured) -> None:
+    without_problems(api)
     api.on("GET", "/readyz", {"ready": True, "checks": []})
     api.on("GET", "/stats", {"jobs": {}, "executions": {}, "next_fires": []})
     api.on("GET", "/cluster", problem(503, "The store does not respond", detail="try again"))

@@ -31,8 +31,8 @@ Captured = pytest.CaptureFixture[str]
         (["jobs", "rm", "a"], "DELETE /jobs/a"),
         (["jobs", "run", "a"], "POST /jobs/a/trigger"),
         (["jobs", "unpause", "a"], "POST /jobs/a/resume"),
-        (["executions", "list", "--job", "a", "--tag", "b"], "GET /executions"),
-        (["executions", "tail", "--no-follow", "--job", "a"], "GET /executions"),
+        (["runs", "list", "--job", "a", "--tag", "b"], "GET /executions"),
+        (["runs", "tail", "--no-follow", "--job", "a"], "GET /executions"),
     ],
 )
 def test_commands_of_other_tools_are_accepted(api: FakeApi, args: list[str], call: str) -> None:
@@ -43,7 +43,7 @@ def test_commands_of_other_tools_are_accepted(api: FakeApi, args: list[str], cal
     api.on("POST", "/jobs/a/trigger", an_execution("claimed", finished_at=None), status=202)
     api.on("POST", "/jobs/a/resume", a_job("a"))
     assert api.tocsin(*args) == 0
-    assert [one for one in api.calls() if not one.endswith("/dependencies")] == [call]
+    assert [one for one in api.calls() if not one.endswith(("/dependencies", "/healthz"))] == [call]
     if "--tag" in args:
         assert api.asked[0].query["tag"] == ["b"]
     if "--job" in args:
@@ -67,7 +67,7 @@ def test_commands_of_other_tools_are_accepted(api: FakeApi, args: list[str], cal
         (["users", "list"], "'tocsin people'"),
         (["checks"], "'tocsin monitors'"),
         (["jobs", "kill", "x"], "'tocsin jobs stop JOB'"),
-        (["executions", "stop", "x"], "'tocsin runs cancel ID' or 'tocsin jobs stop JOB'"),
+        (["runs", "stop", "x"], "'tocsin runs cancel ID' or 'tocsin jobs stop JOB'"),
         (["people", "create", "x"], "'tocsin people invite EMAIL'"),
         (["keys", "delete", "x"], "'tocsin keys revoke NAME'"),
         (["montiors"], "'monitors'"),
@@ -91,7 +91,7 @@ def test_the_logs_of_a_call_are_its_response(api: FakeApi, capsys: Captured) -> 
     api.on("GET", "/executions/e1/output", page)
     response = {"status": 500, "excerpt": "database is locked", "truncated": False}
     api.on("GET", "/executions/e1", an_execution(attempts=[{"response": response}]))
-    assert api.tocsin("executions", "logs", "e1") == 0
+    assert api.tocsin("runs", "logs", "e1") == 0
     shown = capsys.readouterr()
     assert shown.out == "database is locked\n"
     assert "no output" not in shown.err
@@ -119,7 +119,7 @@ def test_a_similar_job_is_offered(api: FakeApi, capsys: Captured) -> None:
     api.on("GET", "/jobs", search)
     api.on("GET", "/jobs/nigthly-report", problem(404, "x", detail="there is no job"))
     api.on("GET", "/executions", problem(404, "x", detail="there is no job"))
-    for args in (["jobs", "show", "nigthly-report"], ["executions", "list", "nigthly-report"]):
+    for args in (["jobs", "show", "nigthly-report"], ["runs", "list", "nigthly-report"]):
         assert api.tocsin(*args) == 4
         assert capsys.readouterr().err == (
             "Error: there is no job\nDid you mean 'nightly-report'?\n"
@@ -186,7 +186,7 @@ def test_a_closed_output_pipe_does_not_fail_a_command(api: FakeApi) -> None:
     api.on("GET", "/executions", executions)
     api.on("DELETE", "/jobs/a", Answer(None, 204))
     commands = (
-        "executions list -n 3000 --json",
+        "runs list -n 3000 --json",
         "jobs delete a a a",
         "version",
     )

@@ -13,7 +13,7 @@ from tocsin.services.monitors import schemas as monitors
 @pytest.mark.parametrize(
     ("answer", "request_shape", "read_only"),
     [
-        (JobOut, jobs.JobIn, jobs.READ_ONLY | jobs.ECHOED),
+        (JobOut, jobs.JobIn, jobs.READ_ONLY),
         (MonitorOut, monitors.MonitorIn, monitors.READ_ONLY),
     ],
 )

@@ -6,7 +6,7 @@ import pytest
 
 from tests.support.build import DAY, HOUR, MINUTE, NOW, SECOND
 from tests.unit.runners.fleet import runner
-from tocsin.domain.runners.instances import admit_instance, clone_hosts, instance_id
+from tocsin.domain.runners.instances import admit_instance, clone_hosts
 from tocsin.domain.runners.model import RunnerHost
 
 ORIGINAL, COPY = (RunnerHost(hostname=name, instance=name) for name in ("original", "copy"))
@@ -17,13 +17,16 @@ def after_polls(*polls):
     known = runner("db")
     for host, delay in polls:
         known = replace(known, instances=admit_instance(known, host, NOW + delay))
-        if known.instances.holder == instance_id(host):
+        if known.instances.holder == host.instance:
             known = replace(known, host=host, last_seen_at=NOW + delay)
     return known
 
 
 def test_an_upgraded_runner_keeps_its_key():
-    assert after_polls((replace(ORIGINAL, instance=""), 0), (ORIGINAL, 1)).host == ORIGINAL
+    assert (
+        after_polls((replace(ORIGINAL, instance="", version="0.2.0"), 0), (ORIGINAL, 1)).host
+        == ORIGINAL
+    )
 
 
 @pytest.mark.parametrize(("absence", "holder"), [(DAY - 1, ORIGINAL), (DAY, COPY)])

@@ -60,7 +60,7 @@ def test_the_first_releases_see_a_revision_that_they_refuse(path):
     path.write_bytes(read(LAST_WITH_ALEMBIC_TABLE, "sqlite.db"))
     sql(path, "DELETE FROM nodes; INSERT INTO nodes VALUES ('i', 'old', '', '', 0, 0, 0, NULL)")
     assert migrate(str(path))
-    assert sql(path, query=REVISION) == [(migrations.HEAD,)]
+    assert sql(path, query=REVISION) == [("0048",)]
 
     sql(path, OTHER_APPLICATION)  # It takes the name over.
     assert not migrate(str(path))

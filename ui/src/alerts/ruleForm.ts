@@ -1,4 +1,4 @@
-import type { RuleIn, RuleOut, ScopeOut, Severity, Trouble } from "../api/schema";
+import type { AlertType, RuleIn, RuleOut, ScopeOut, Severity } from "../api/schema";
 import type { Resource } from "../forms";
 import { abbreviateList, joinList, MATCH_ALL, scopeFrom } from "./scope";
 
@@ -162,7 +162,7 @@ function describeAutoPause({ pause_after: after }: RuleForm): string[] {
 }
 
 /** The form's option for each alert type, and its verb in the rule's description. */
-export const ALERT_TYPE_OPTIONS: Record<Trouble, { label: string; verb: string }> = {
+export const ALERT_TYPE_OPTIONS: Record<AlertType, { label: string; verb: string }> = {
   failed: { label: "Failed", verb: "fails" },
   never_reported: { label: "Never reported", verb: "has never reported" },
   missed: { label: "Missed", verb: "misses a run" },
@@ -175,7 +175,7 @@ export const ALERT_TYPE_OPTIONS: Record<Trouble, { label: string; verb: string }
   degraded: { label: "Too many runs fail", verb: "needs attention" },
 };
 
-const alertTypeVerb = (trouble: Trouble) => ALERT_TYPE_OPTIONS[trouble]?.verb ?? trouble;
+const alertTypeVerb = (trouble: AlertType) => ALERT_TYPE_OPTIONS[trouble]?.verb ?? trouble;
 
 /** Sorts rules in evaluation order: by position, then by name. */
 export function sortByPosition(rules: readonly RuleOut[]): RuleOut[] {

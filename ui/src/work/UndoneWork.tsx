@@ -41,9 +41,8 @@ export function UndoneWork({ job }: { job?: string }) {
   const { total = 0, expired = 0 } = list.data?.pages[0] ?? {};
   if (!list.data && list.error instanceof ApiError && !list.error.unreachable)
     return <ErrorNote error={`Could not list undone work: ${list.error.message}`} />;
-  const upgrading = list.data?.pages[0]?.upgrading ?? false;
   const since = list.data?.pages[0]?.complete_since;
-  const isNew = upgrading || (since != null && list.dataUpdatedAt - Date.parse(since) < NEW_FOR);
+  const isNew = since != null && list.dataUpdatedAt - Date.parse(since) < NEW_FOR;
   if (total + expired === 0 && !isNew) return null;
   const entries = list.data?.pages.flatMap((page) => page.items) ?? [];
   const groups = groupEntries(entries);
@@ -90,18 +89,12 @@ export function UndoneWork({ job }: { job?: string }) {
           />
         )}
         {expired > 0 && <Expired runs={expired} ofOneJob={job !== undefined} />}
-        {(upgrading || since) && (
+        {since && (
           <div className="work-head undone-note">
             <div className="grow dim">
               {total === 0 && "Nothing is listed. "}
-              {since ? (
-                <>
-                  This list is complete since the upgrade <RelTime at={since} />.
-                </>
-              ) : (
-                "This list may be incomplete until the upgrade has finished."
-              )}{" "}
-              Look for earlier failures on each job's page.
+              This list is complete since the upgrade <RelTime at={since} />. Look for earlier
+              failures on each job's page.
             </div>
           </div>
         )}

@@ -18,8 +18,8 @@ from tocsin.domain.components.problem import format_title
 from tocsin.domain.components.tracking import OpenProblem
 from tocsin.domain.instant import FOREVER, Millis, format_instant, format_optional
 from tocsin.domain.monitors.proof import find_offer
-from tocsin.domain.old_text import read_parents
 from tocsin.domain.secrets.credential_patterns import mask_credentials
+from tocsin.domain.stored_sentences import read_parents
 from tocsin.domain.targets.description import find_last_line
 from tocsin.domain.wording.alert_types import CLOSING_WORDS, NO_LONGER_CHECKED
 from tocsin.domain.wording.announcements import describe_alert

@@ -1,6 +1,6 @@
 """Size-limited reading and parsing of JSON request bodies."""
 
-import json
+import codecs
 from collections.abc import AsyncIterator, Iterator
 from functools import partial
 from typing import Any
@@ -138,28 +138,15 @@ def parse_line(raw: bytes) -> Any:
 
 
 def _decode_json(raw: bytes, what: str, where: str) -> Any:
+    raw = raw.removeprefix(codecs.BOM_UTF8)
     try:
         value = orjson.loads(raw)
     except orjson.JSONDecodeError as error:
-        plain = _as_utf8(raw)
-        if plain is None:
-            raise _invalid_json_error(raw, error, what, where) from None
-        return _decode_json(plain, what, where)
+        raise _invalid_json_error(raw, error, what, where) from None
     if b"\\u0000" in raw:
         _reject_nul(value)
     reject_duplicate_keys(raw, value)
     return value
-
-
-def _as_utf8(raw: bytes) -> bytes | None:
-    """Convert UTF-16, UTF-32 or text with a BOM to plain UTF-8; otherwise return ``None``."""
-    encoding = json.detect_encoding(raw[:4])
-    if encoding == "utf-8":
-        return None
-    try:
-        return raw.decode(encoding).encode()
-    except UnicodeError:
-        return None
 
 
 def is_ndjson(request: Request) -> bool:

@@ -259,9 +259,7 @@ def _encode_schemas(requests: tuple[Any, ...], responses: tuple[Any, ...]) -> by
         for schema in group
     ]
     _, definitions = TypeAdapter.json_schemas(adapters, ref_template=_REF)
-    encoded = orjson.dumps(_replace_inline_schemas(definitions["$defs"]))
-    # Generated clients name a type after its schema, so this one keeps its released name.
-    return encoded.replace(b'AlertType"', b'Trouble"')
+    return orjson.dumps(_replace_inline_schemas(definitions["$defs"]))
 
 
 def _replace_inline_schemas(value: Any) -> Any:

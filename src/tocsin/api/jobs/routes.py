@@ -27,7 +27,7 @@ from tocsin.api.http.openapi import (
 from tocsin.api.http.paging import encode_cursor, read_job_cursor
 from tocsin.api.http.parameters import JobExtrasQuery, JobFilterQuery, JobRef, RefuseRepeat
 from tocsin.api.http.responses import items_json, json_response, replay_headers
-from tocsin.api.http.warnings import ignore_fields, warn
+from tocsin.api.http.warnings import warn
 from tocsin.api.http.workers import read_batch
 from tocsin.api.jobs.examples import BATCH, JOB, PATCH, PAUSE
 from tocsin.api.jobs.hidden_parents import concealed_response
@@ -48,7 +48,7 @@ from tocsin.domain.periods.warnings import warn_of_staying_cancelled
 from tocsin.services.common.pauses import read_pause_end
 from tocsin.services.common.slots import SlotLimiter
 from tocsin.services.jobs.hidden_failures import describe_hidden_failures
-from tocsin.services.jobs.schemas import ECHOED, BatchIn, JobIn, JobPatch, JobPauseIn
+from tocsin.services.jobs.schemas import BatchIn, JobIn, JobPatch, JobPauseIn
 from tocsin.store.port import JobQuery, JobSort, JobView
 
 PREFIX = "/api/v1/jobs"
@@ -124,7 +124,6 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     @requires(Action.DEFINE)
     async def create_job(request: Request) -> Response:
         data = await read_json(request, limits.body)
-        _warn_of_echoed_fields(request, [data])
         saved = await scoped(request).create(data, key=request.headers.get("idempotency-key"))
         warn_of_text(request, [data])
         headers = {"Location": f"{PREFIX}/{saved.view.job.id}", **replay_headers(saved.replayed)}
@@ -173,7 +172,6 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
 
     async def create_batch(request: Request, data: Any) -> Response:
         key = request.headers.get("idempotency-key")
-        _warn_of_echoed_fields(request, data.get("jobs") if isinstance(data, dict) else None)
         saved = await scoped(request).create_batch(data, key=key)
         warn_of_text(request, data["jobs"])
         await warn_of_definitions(context, request, [new.job for new in saved.fresh])
@@ -251,7 +249,6 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     ) -> Response:
         match, only_new = parse_if_match(request), is_create_only(request)
         data = await read_json(request, limits.body)
-        _warn_of_echoed_fields(request, [data])
         saved = await scoped(request).put(
             ref, data, match=match, only_new=only_new, refuse_repeat=refuse_repeat
         )
@@ -277,7 +274,6 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     ) -> Response:
         match = parse_if_match(request)
         data = await read_json(request, limits.body)
-        _warn_of_echoed_fields(request, [data])
         async with warning_of_rename(context, request, data):
             view = await scoped(request).patch(ref, data, match=match, refuse_repeat=refuse_repeat)
         warn_of_text(request, [data])
@@ -365,10 +361,3 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         view = await jobs.cancel(ref, match=parse_if_match(request))
         warn(request, *view.warnings)
         return await job_response(context, request, view)
-
-
-def _warn_of_echoed_fields(request: Request, definitions: object) -> None:
-    """Warn that a definition does not change a job's pause or skip."""
-    for definition in definitions if isinstance(definitions, list) else ():
-        if isinstance(definition, dict) and not ECHOED.isdisjoint(definition):
-            ignore_fields(request, ECHOED.intersection(definition))

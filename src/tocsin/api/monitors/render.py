@@ -11,7 +11,7 @@ from tocsin.domain.monitors.due_times import find_missed_since, list_live_runs, 
 from tocsin.domain.monitors.model import Health, MonitorSpec, SourceEntry
 from tocsin.domain.monitors.proof import find_waiver
 from tocsin.domain.monitors.state import Report, Run, Transition
-from tocsin.domain.old_text import split_no_result
+from tocsin.domain.stored_sentences import split_no_result
 from tocsin.domain.wording.health import describe_monitor, describe_transition
 from tocsin.domain.wording.phrases import phrase_json
 from tocsin.domain.wording.reasons import OpenWarning, explain_monitor

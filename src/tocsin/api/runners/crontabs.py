@@ -2,7 +2,7 @@
 
 from dataclasses import asdict
 from functools import partial
-from typing import Annotated, Any, NotRequired
+from typing import Annotated, Any
 
 from fastapi import FastAPI, Request, Response
 from pydantic import Field
@@ -27,8 +27,7 @@ class _CrontabIn(TypedDict):
     """Empty for a system crontab."""
     timezone: str
     cronie: bool
-    pam: NotRequired[str]
-    """Absent if the runner is older than 0.5.0."""
+    pam: str
     environment: _Variables
     expired_users: list[str]
     variables: _Variables
@@ -67,7 +66,7 @@ def _convert(body: _CrontabIn, runner: str, now: Millis) -> list[dict[str, Any]]
         variables=body["variables"],
         notify_output=tuple(body["notify_output"]),
         hostname=runner,
-        pam=body.get("pam"),
+        pam=body["pam"],
         user=body["user"],
         cron_session=CronSession(body["environment"], set(body["expired_users"])),
         existing_commands=dict.fromkeys(body["taken"], CommandTable(settings={})),

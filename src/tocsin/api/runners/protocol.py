@@ -1,6 +1,6 @@
 """Routes under ``/api/v1/runner``, which only runners call, with their own keys.
 
-They ignore unknown fields, so that runners and nodes can be upgraded in any order.
+They ignore unknown fields, so that a new runner also works with a node that is not upgraded yet.
 """
 
 import asyncio
@@ -55,8 +55,6 @@ class _CheckIn(TypedDict, total=False):
 
 class _PollIn(_CheckIn, total=False):
     retire_others: bool
-    schedules_complete: bool
-    """What runners of 0.3.0 send instead."""
     allow_schedules: bool
     hostname: _Line
     version: _Line
@@ -138,11 +136,10 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
             ],
         }
         if "schedules" in body:  # After the poll, which refuses a copy of the runner.
-            complete = body.get("schedules_complete", False)
             report = await schedules.apply(
                 runner,
                 body["schedules"],
-                retire=body.get("retire_others", complete),
+                retire=body.get("retire_others", False),
                 address=get_client_address(request),
             )
             work |= {"schedule_errors": _errors_json(report), "schedules_pending": report.pending}

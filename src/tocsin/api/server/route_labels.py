@@ -1,7 +1,7 @@
 """Route templates such as ``/jobs/{id}``, which label metrics and spans instead of raw paths."""
 
 import re
-from collections.abc import Callable, Iterable
+from collections.abc import Iterable
 from http import HTTPMethod
 from typing import Any
 
@@ -17,9 +17,6 @@ UNMATCHED = "unmatched"
 
 _METHODS = frozenset(method.value for method in HTTPMethod)
 
-# Older versions of FastAPI keep included routes in a flat list.
-_flatten: Callable[[Any], Iterable[Any]] = getattr(routing, "iter_route_contexts", iter)
-
 
 def method_label(scope: Scope) -> str:
     """Return the request method, or ``_OTHER`` if it is not a standard one."""
@@ -32,7 +29,8 @@ class RouteLabels:
 
     def __init__(self, app: FastAPI) -> None:
         self._routes: dict[str, list[tuple[str, re.Pattern[str], str]]] = {}
-        for route in _flatten(app.routes):
+        routes: Iterable[Any] = routing.iter_route_contexts(app.routes)
+        for route in routes:
             entry = route.path.partition("{")[0], route.path_regex, route.path_format
             for method in route.methods:
                 self._routes.setdefault(method, []).append(entry)

@@ -14,7 +14,6 @@ from starlette.exceptions import HTTPException
 from starlette.requests import Request
 from starlette.responses import Response
 
-from tocsin.api.http.accept import prefers_html
 from tocsin.api.http.error_responses import RequestRejected
 from tocsin.api.server.base_path import base_path
 
@@ -159,7 +158,7 @@ def _add_not_found_page(app: FastAPI, index_html: Callable[[], str | None]) -> N
             and error.status_code == 404
             and request.method in ("GET", "HEAD")
             and request.url.path.removeprefix("/").partition("/")[0] not in NO_PAGES
-            and prefers_html(request.headers.get("accept", ""))
+            and request.headers.get("accept", "").startswith("text/html")  # As browsers send it.
         ):
             html = index_html()
         if html is None:

@@ -40,7 +40,7 @@ def ask_to_revoke(known: Sequence[Item], *, revoke: bool | None, otherwise: str)
 
 
 def print_credentials(credentials: Item | None, *, dry_run: bool = False) -> None:
-    """Print what was revoked and what stays valid. An older server sends neither."""
+    """Print what was revoked and what stays valid."""
     if not credentials:
         return
     _print_effects("revoked:", credentials["revoked"])

@@ -36,7 +36,7 @@ def namespaces(
         try:
             items, counts = client.get("/namespaces:summary")["items"], _COUNTS
         except ApiError as error:
-            if error.status not in {403, 404}:  # A key limited to tags, or an older server.
+            if error.status != 403:  # A key limited to tags.
                 raise
             items, counts = client.get("/namespaces")["items"], {}
     if as_json:

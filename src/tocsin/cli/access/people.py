@@ -1,7 +1,6 @@
 """The ``tocsin people`` commands, which invite, list, change and remove people."""
 
 import sys
-from contextlib import suppress
 from functools import partial
 from typing import Annotated, Any, TypeAlias
 
@@ -35,7 +34,6 @@ from tocsin.cli.display.output import (
 from tocsin.cli.jobs.definition import without_none
 from tocsin.cli.remote.api import call_api, connect, resource_path
 from tocsin.cli.remote.completion import complete_namespaces
-from tocsin.cli.remote.errors import ApiError, requiring_version
 from tocsin.domain.access.people import normalize_email
 from tocsin.domain.access.permissions import ALL_NAMESPACES, Role
 
@@ -87,8 +85,7 @@ def add(
 ) -> None:
     """Print a link with which an account of another team joins yours."""
     body = without_none({"role": role, "namespaces": namespace or None})
-    with requiring_version(server, "0.6.0", "memberships"):
-        offer = call_api(server, "POST", resource_path("people", email, "memberships"), body=body)
+    offer = call_api(server, "POST", resource_path("people", email, "memberships"), body=body)
     _print_link({"name": email, **offer}, as_json=as_json)
 
 
@@ -138,13 +135,11 @@ def update(
     body = without_none({**change, "namespaces": namespace or None})
     send = partial(call_api, server, "PATCH", resource_path("people", email), body=body)
     if not dry_run and _may_ask(revoke, yes=yes, as_json=as_json):
-        # An older server refuses the preview. Any other error recurs in the change itself.
-        with suppress(ApiError):
-            revoke = ask_to_revoke(
-                _list_known(send(params={"dry_run": True})),
-                revoke=revoke,
-                otherwise="Change the role, and keep them valid?",
-            )
+        revoke = ask_to_revoke(
+            _list_known(send(params={"dry_run": True})),
+            revoke=revoke,
+            otherwise="Change the role, and keep them valid?",
+        )
     person = send(params={"dry_run": True} if dry_run else {"revoke": True} if revoke else {})
     if as_json:
         print_json(person)
@@ -165,8 +160,7 @@ def reset(email: Email, server: Server = DEFAULT_SERVER, as_json: AsJson = False
 @app.command("reset-second-factor")
 def reset_second_factor(email: Email, server: Server = DEFAULT_SERVER) -> None:
     """Remove an account's authenticator app and recovery codes."""
-    with requiring_version(server, "0.6.0", "second factors"):
-        call_api(server, "POST", resource_path("people", email, "reset-second-factor"))
+    call_api(server, "POST", resource_path("people", email, "reset-second-factor"))
     print_note(f"{email} now has no second factor; their password stays valid")
 
 
@@ -269,11 +263,7 @@ def _print_preview(found: Item, sign_ins: list[Item], *, as_json: bool) -> None:
         print_note(f"would remove {name} from {namespaces}{_UNCHANGED}")
     else:
         print_note(f"{name} has no role in your namespaces{_UNCHANGED}")
-    # A server before 0.6.0 lists only keys.
-    if "credentials" not in found:
-        for key in found["keys"]:
-            print_note(f"they made the key {key['name']}")
-    print_credentials(found.get("credentials"), dry_run=True)
+    print_credentials(found["credentials"], dry_run=True)
 
 
 def _format_name(sign_ins: list[Item]) -> str:

@@ -5,7 +5,6 @@ from collections.abc import Callable, Mapping, Sequence
 from rich.text import Text
 
 from tocsin.cli.common.times import format_relative_time, format_short_time, now_ms
-from tocsin.cli.display.health import label_problem
 from tocsin.cli.display.output import (
     Cells,
     DetailView,
@@ -91,7 +90,7 @@ def _print_affected_resource(subject: Item, now: int) -> None:
     if missed_since := subject.get("missed_since"):
         table.add("Missed since", format_timestamp(missed_since, now))
     is_component = subject["kind"] == "component"
-    problem = subject["title"] if is_component else label_problem(subject, "trouble") + streak
+    problem = subject["title"] if is_component else subject["label"] + streak
     table.add("Before that" if missed_since else "Problem", single_line(problem))
     table.add("Since", format_timestamp(subject["since"], now))
     if (alert := subject.get("alert")) and alert["status"] not in {"sent", "none"}:

@@ -1,6 +1,5 @@
 """The ``tocsin incidents`` commands, which inspect and handle incidents."""
 
-from collections.abc import Mapping
 from typing import Annotated, Any
 
 import typer
@@ -20,7 +19,6 @@ from tocsin.cli.common.parameters import (
     note_body,
 )
 from tocsin.cli.common.times import now_ms
-from tocsin.cli.display.health import label_problem
 from tocsin.cli.display.output import (
     ListTable,
     format_age,
@@ -34,7 +32,6 @@ from tocsin.cli.remote.api import call_api, connect, resource_path
 from tocsin.cli.remote.completion import complete_open_incidents
 from tocsin.cli.remote.errors import errors_with_option_names
 from tocsin.cli.remote.repeats import send_after_asking
-from tocsin.domain.old_text import is_about_pause
 
 app = create_command_group("Inspect, acknowledge, silence, retry and close incidents.")
 
@@ -76,12 +73,12 @@ def list_incidents(
             else ""
         )
         first = incident["subjects"][0] if incident["subjects"] else {}
-        reason = add_last_line(first.get("error"), first) or label_problem(first, "trouble")
+        reason = add_last_line(first.get("error"), first) or first.get("label", "")
         if first.get("missed_since"):
             reason = f"missed; before that: {reason}"
         table.add(
             str(incident["number"]),
-            Text(incident_title(incident), style=style),
+            Text(incident["title"], style=style),
             format_age(incident["opened_at"], now),
             "closed"
             if incident["closed_at"]
@@ -98,31 +95,28 @@ def show(ref: IncidentRef, server: Server = DEFAULT_SERVER, as_json: AsJson = Fa
     """Show what is down in an incident and why, and its timeline."""
     with connect(server) as client:
         incident = client.get(resource_path("incidents", ref))
-        # Older servers have no timelines.
-        timeline = client.get_optional(resource_path("incidents", ref, "timeline"))
+        timeline = client.get(resource_path("incidents", ref, "timeline"))
     if as_json:
-        print_json(incident if timeline is None else {**incident, "timeline": timeline})
+        print_json({**incident, "timeline": timeline})
         return
     print_incident(incident)
-    if timeline is not None:
-        print_timeline(timeline)
+    print_timeline(timeline)
 
 
 @app.command("acknowledge")
 def acknowledge(ref: IncidentRef, note: Note = None, server: Server = DEFAULT_SERVER) -> None:
     """Acknowledge an incident (short: ack), which stops reminders and escalations for a day."""
     incident = _post_action(server, ref, "acknowledge", note_body(note))
-    print_line(f"acknowledged incident {incident['number']}: {incident_title(incident)}")
+    print_line(f"acknowledged incident {incident['number']}: {incident['title']}")
 
 
 @app.command("close")
 def close(ref: IncidentRef, note: Note = None, server: Server = DEFAULT_SERVER) -> None:
     """Close an incident. Another failure opens a new one."""
     incident = _post_action(server, ref, "close", note_body(note))
-    print_line(f"closed incident {incident['number']}: {incident_title(incident)}")
+    print_line(f"closed incident {incident['number']}: {incident['title']}")
     for subject in incident.get("subjects", ()):
-        was_paused = not subject.get("recovered_at") and is_about_pause(subject.get("changed"))
-        if subject.get("paused_by_rule", was_paused):  # Older servers only say it in words.
+        if subject["paused_by_rule"]:
             print_line(f"{subject['name']} stays paused until you resume it")
 
 
@@ -176,15 +170,13 @@ def retry(
 ) -> None:
     """Retry the runs that failed or were missed in an incident, oldest first."""
     body = {"latest_only": latest, "interval": interval, "dry_run": dry_run}
-    if repeat_uncertain:  # Older servers refuse the field.
-        body["repeat_uncertain"] = True
+    body["repeat_uncertain"] = repeat_uncertain
     options = {"repeat_uncertain": "--repeat-uncertain"}
     with connect(server) as client, errors_with_option_names(options):
         path = resource_path("incidents", ref, "retry")
         result = send_after_asking(client, path, repeat=repeat, body=body)
     if dry_run:
         print_line(f"to retry: {result['found']:,} (at most once: {result['at_most_once']:,})")
-        # If the response does not list the uncertain periods, the server's warning mentions them.
         if uncertain := result.get("uncertain"):
             print_line(f"left out: {describe_uncertain(uncertain)}")
     else:
@@ -197,15 +189,3 @@ def retry(
 
 def _post_action(server: str, ref: str, action: str, body: Any = None) -> Any:
     return call_api(server, "POST", resource_path("incidents", ref, action), body=body)
-
-
-def incident_title(incident: Mapping[str, Any]) -> str:
-    """Return an incident's title: the server's, or from an older one its first subject."""
-    if title := incident.get("title"):
-        return str(title)
-    subjects = incident["subjects"]
-    if not subjects:
-        return "(deleted)"
-    more = incident["subject_count"] - 1
-    name = subjects[0]["title"] or subjects[0]["name"]
-    return f"{name} and {more:,} more" if more else str(name)

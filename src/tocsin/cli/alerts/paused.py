@@ -17,10 +17,8 @@ from tocsin.cli.display.output import (
     single_line,
 )
 from tocsin.cli.remote.api import connect
-from tocsin.cli.remote.errors import requiring_version
 
 MAX_LISTED = 1_000
-_VERSION = "0.7.0"
 
 
 def paused(
@@ -41,7 +39,7 @@ def paused(
     """List what has been paused or silenced for over a week, or mark it as intended."""
     if intended and bool(names) == everything:
         raise usage_error("--intended: give either the names of some pauses, or --all")
-    with connect(server) as client, requiring_version(client.server, _VERSION, "long pauses"):
+    with connect(server) as client:
         found = client.get("/pauses", limit=MAX_LISTED)
         if names:
             found = _select(found, names)

@@ -183,7 +183,6 @@ def end_silence(name: Name, server: Server = DEFAULT_SERVER) -> None:
 
 
 @GROUPS["silences"].command("create")
-@GROUPS["silences"].command("mute", hidden=True)
 def create_silence(
     name: Name,
     *,

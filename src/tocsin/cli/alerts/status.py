@@ -7,7 +7,6 @@ from typing import Any
 from rich.text import Text
 
 from tocsin.cli.common.times import format_relative_time, now_ms
-from tocsin.cli.display.health import label_problem
 from tocsin.cli.display.output import (
     DetailView,
     ListTable,
@@ -15,7 +14,6 @@ from tocsin.cli.display.output import (
     print_line,
     print_note,
     single_line,
-    terminal_word,
 )
 from tocsin.domain.components.problem import owner_of_component
 from tocsin.domain.wording.phrases import count_noun, list_names
@@ -90,7 +88,7 @@ def print_attention(attention: Mapping[str, Any]) -> None:
         name = list_names(item["names"] or [""], item["more"])
         if item["kind"] == "channel":
             name = f"channel {name}"
-        problem = label_problem(item, "problem")
+        problem = item["label"]
         if item["kind"] == "undone":
             problem += f" ({item.get('undone') or item['count']:,})"
         elif item["count"] > 1 and not others:
@@ -101,7 +99,7 @@ def print_attention(attention: Mapping[str, Any]) -> None:
             name, problem = list_names(titles[:1], others), item["severity"]
         handled = [state for state in ("acknowledged", "silenced") if item[state]]
         if item["muted"]:
-            handled.append(terminal_word("alerts off", piped="muted"))
+            handled.append("alerts off")
         style = "dim" if handled else LEVEL_STYLES.get(item["severity"], "")
         table.add(
             single_line(name),

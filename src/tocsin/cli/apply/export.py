@@ -28,10 +28,9 @@ def export(
     tocsin --namespace shop export | tocsin --namespace test apply -
     """
     from tocsin.cli.apply.file import APPLY_TIMEOUT
-    from tocsin.cli.apply.plans import call_file_route
 
     with connect(server, timeout=APPLY_TIMEOUT) as client:
-        found = call_file_route(client, "GET", "/export", params={"owner": owner})
+        found = client.call("GET", "/export", params={"owner": owner})
         write_utf8("\n".join(_export_lines(client.server, found)), sys.stdout)
 
 

@@ -2,7 +2,7 @@
 
 from collections.abc import Callable, Iterator, Sequence
 
-from tocsin.cli.apply.plans import call_file_route, step_error
+from tocsin.cli.apply.plans import step_error
 from tocsin.cli.apply.results import ApplyOutcome, ApplyResult, Definition
 from tocsin.cli.files.definitions import MONITORS
 from tocsin.cli.remote.client import Client
@@ -19,7 +19,7 @@ def apply_monitors(
     """Apply monitors and yield their results in order, continuing after rejections."""
     for start in range(0, len(monitors), BATCH):
         body = {"resources": {MONITORS: monitors[start : start + BATCH]}}
-        plan = call_file_route(client, "POST", "/plan" if dry_run else "/apply", body=body)
+        plan = client.call("POST", "/plan" if dry_run else "/apply", body=body)
         for step in plan["steps"]:
             advance()
             if error := step_error(step):

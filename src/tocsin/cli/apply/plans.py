@@ -5,7 +5,7 @@ from typing import Any, TypeAlias
 
 from tocsin.cli.common.failure import CommandFailed
 from tocsin.cli.remote.client import Client
-from tocsin.cli.remote.errors import ApiError, requiring_version
+from tocsin.cli.remote.errors import ApiError
 
 Plan: TypeAlias = Mapping[str, Any]
 Step: TypeAlias = Mapping[str, Any]
@@ -22,7 +22,7 @@ _STATE_OUTCOME = ("capacity_exceeded", "worker_failed")
 
 def request_plan(client: Client, request: Mapping[str, Any]) -> Plan:
     """Ask the server what applying a file would do."""
-    plan: Plan = call_file_route(client, "POST", "/plan", body=request)
+    plan: Plan = client.call("POST", "/plan", body=request)
     return plan
 
 
@@ -41,12 +41,6 @@ def apply_plan(client: Client, request: Mapping[str, Any], plan: Plan) -> Plan:
             error.hint = _INTERRUPTED
         raise
     return done
-
-
-def call_file_route(client: Client, method: str, path: str, **options: Any) -> Any:
-    """Call a route that servers before 0.3.0 lack."""
-    with requiring_version(client.server, "0.3.0", "plans or exports"):
-        return client.call(method, path, **options)
 
 
 def step_key(step: Step) -> str:

@@ -13,7 +13,6 @@ from tocsin.cli.display.output import (
     format_state,
     print_json_lines,
     print_note,
-    terminal_word,
 )
 from tocsin.cli.remote.api import call_api
 
@@ -28,15 +27,14 @@ def list_nodes(server: Server = DEFAULT_SERVER, as_json: AsJson = False) -> None
         print_json_lines(nodes)
         return
     is_mixed = len({node.get("format") for node in nodes}) > 1
-    runs = terminal_word("RUNS", piped="EXECUTIONS")
     table = ListTable(
-        *("NAME", "STATE", "LEASE ENDS", "IN FLIGHT", runs, "CLOCK"),
+        *("NAME", "STATE", "LEASE ENDS", "IN FLIGHT", "RUNS", "CLOCK"),
         *("VERSION", "FORMAT", "UPTIME", "ADDRESS"),
         flexible=("ADDRESS", "NAME"),
-        spare=("UPTIME", "CLOCK", runs, "IN FLIGHT")
+        spare=("UPTIME", "CLOCK", "RUNS", "IN FLIGHT")
         if is_mixed
         else ("FORMAT", "VERSION", "UPTIME", "CLOCK"),
-        right=("IN FLIGHT", runs, "CLOCK", "FORMAT", "UPTIME"),
+        right=("IN FLIGHT", "RUNS", "CLOCK", "FORMAT", "UPTIME"),
     )
     lapsed = 0
     for node in nodes:

@@ -1,7 +1,6 @@
 """The ``tocsin status`` command, which summarizes a server's readiness, jobs and alerts."""
 
 from collections.abc import Sequence
-from contextlib import suppress
 from typing import TYPE_CHECKING, Any
 
 import typer
@@ -60,42 +59,33 @@ def status(server: Server = DEFAULT_SERVER, as_json: AsJson = False) -> None:
 
 
 def _fetch_report(client: Client, *, as_json: bool) -> Item:
-    # An old server has no summary.
-    summary = client.get_optional("/attention:summary", limit=LISTED_ITEMS) or {}
-    report: dict[str, Any] = {"summary": summary}
-    report["stats"] = _get_if_allowed(client, "/stats") if summary else client.get("/stats")
-    for name in ("cluster", "alerting", "restore"):
+    report: dict[str, Any] = {"summary": client.get("/attention:summary", limit=LISTED_ITEMS)}
+    for name in ("stats", "cluster", "alerting", "restore"):
         report[name] = _get_if_allowed(client, f"/{name}")
-    if as_json or not summary:
-        report |= _fetch_plain_list(client)
-    if not as_json:
-        report["retries"] = _list_retries(client)
-        client.note_other_namespaces()
+    if as_json:
+        return {**report, **_fetch_plain_list(client)}
+    # The runs that wait for a retry are in no incident yet.
+    report["retries"] = client.get("/executions", retrying="true", limit=_COUNTED_RETRIES)["items"]
+    client.note_other_namespaces()
     return report
 
 
-def _get_if_allowed(client: Client, path: str, **params: str | int) -> Item:
-    """Return nothing if the server is too old for a route, or the key is limited to tags."""
+def _get_if_allowed(client: Client, path: str) -> Item:
+    """Return nothing if the key is limited to tags."""
     try:
-        return client.get_optional(path, **params) or {}
+        found: Item = client.get(path)
     except ApiError as error:
         if error.status != 403:
             raise
         return {}
-
-
-def _list_retries(client: Client) -> list[Item]:
-    """Return the newest runs that wait for a retry, which are in no incident yet."""
-    with suppress(ApiError):  # An older server refuses the filter.
-        return list(client.get("/executions", retrying="true", limit=_COUNTED_RETRIES)["items"])
-    return []
+    return found
 
 
 def _fetch_plain_list(client: Client) -> Item:
-    """Fetch the fields that scripts read, and that an older server has instead of a summary."""
+    """Fetch the fields that only scripts read."""
     return {
-        "undone": (client.get_optional("/undone", limit=1) or {}).get("total"),
-        "attention": client.get_optional("/attention", limit=LISTED_ITEMS) or {},
+        "undone": client.get("/undone", limit=1)["total"],
+        "attention": client.get("/attention", limit=LISTED_ITEMS),
         "down": {
             kind: _get_if_allowed(client, f"/{kind}:count").get("down", 0)
             for kind in ("jobs", "monitors")
@@ -133,11 +123,11 @@ def _print_status(report: Item) -> None:
     for index, problem in enumerate(describe_delivery_problems(alerting) if alerting else ()):
         table.add("" if index else "Alerts", Text(single_line(problem), style="red"))
     add_problem_rows(table, alerting)
-    _add_retry_rows(table, report.get("retries", ()))
+    _add_retry_rows(table, report["retries"])
     if stats:
         _add_figure_rows(table, stats)
     table.print()
-    print_attention(report["summary"] or report["attention"])
+    print_attention(report["summary"])
     fires = stats.get("next_fires") or []
     if fires:
         now = now_ms()

@@ -3,7 +3,6 @@
 from rich.text import Text
 
 from tocsin.cli.display.output import Item
-from tocsin.domain.wording.alert_types import get_alert_words
 
 HEALTH_STYLES = {
     "new": "cyan",
@@ -13,11 +12,6 @@ HEALTH_STYLES = {
     "unknown": "magenta",
     "paused": "yellow",
 }
-
-
-def label_problem(item: Item, field: str) -> str:
-    """Return the server's label for the alert type in ``field``. Up to 0.7.0, it sent none."""
-    return str(item.get("label") or get_alert_words(item.get(field, "")).label)
 
 
 def format_health(subject: Item) -> Text:

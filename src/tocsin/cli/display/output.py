@@ -105,14 +105,9 @@ def print_json_lines(values: Iterable[Any]) -> bool:
     return True
 
 
-def terminal_word(word: str, *, piped: str) -> str:
-    """Return ``word`` at a terminal, and otherwise the word that scripts expect in its place."""
-    return word if sys.stdout.isatty() else piped
-
-
 def format_run_id(execution_id: object) -> str:
     """Name a run by its id."""
-    return f"{terminal_word('run', piped='execution')} {execution_id}"
+    return f"run {execution_id}"
 
 
 def print_line(text: str) -> None:

@@ -31,7 +31,6 @@ from tocsin.cli.display.output import (
     print_json,
     print_line,
     print_note,
-    terminal_word,
 )
 from tocsin.cli.executions.logs import logs
 from tocsin.cli.executions.tail import tail
@@ -115,9 +114,8 @@ def list_executions(
             format_memory(execution.get("peak_memory_bytes")),
         )
 
-    scheduled = terminal_word("SCHEDULED", piped="PERIOD")
     table = ListTable(
-        "ID", "JOB", scheduled, "RESULT", "HOST", "ATTEMPTS", "TOOK", "PARAMETERS", "MEMORY",
+        "ID", "JOB", "SCHEDULED", "RESULT", "HOST", "ATTEMPTS", "TOOK", "PARAMETERS", "MEMORY",
         flexible=("JOB", "RESULT"), spare=("HOST", "ATTEMPTS", "MEMORY", "TOOK"),
         right=("ATTEMPTS", "TOOK", "MEMORY"), below="PARAMETERS", is_last_optional=True,
     )  # fmt: skip

@@ -26,6 +26,7 @@ READ_ONLY_FIELDS = {
         "paused_until",
         "skipped_fire_at",
         "managed_by",
+        "inherited_schedule",
         "failures_in_a_row",
         "warning",
     ),

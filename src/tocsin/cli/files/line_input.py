@@ -1,62 +1,65 @@
-"""Stream JSON Lines from a file or standard input as UTF-8 chunks."""
+"""Reading JSON Lines from a file or standard input, as they arrive."""
 
 import codecs
 import json
+import os
 import re
+import select
 import sys
-from collections.abc import AsyncIterator
+import time
+from collections.abc import Iterator
+from contextlib import nullcontext
+from functools import partial
+from itertools import chain
 from pathlib import Path
-from typing import BinaryIO
+from typing import Any
 
 from tocsin.cli.common.failure import usage_error
 from tocsin.cli.files.text_input import input_name
-from tocsin.cli.remote.duplex import CHUNK_SIZE, run_in_daemon_thread
+
+CHUNK_SIZE = 2 << 20
+
+GATHER_SECONDS = 1.0
+"""How long lines from a pipe wait for further ones, since each request counts as a write."""
 
 _FIELD = re.compile(r"(- +)*[\w.-]+:( |$)|---")
 
 
-def open_unbuffered(path: str) -> BinaryIO:
-    """Open a file or standard input (``-``) without buffering.
+def read_lines(path: str) -> Iterator[list[bytes]]:
+    """Yield the lines of a file or of standard input (``-``) in UTF-8, as many as have arrived.
 
-    Reads then return whatever data is available, and no buffer lock can block interpreter exit.
+    Raises ``CommandFailed`` if it is unreadable, or a single document rather than JSON Lines.
     """
     try:
-        if path == "-":
-            return open(sys.stdin.fileno(), "rb", buffering=0, closefd=False)
-        return Path(path).open("rb", buffering=0)
+        with nullcontext(sys.stdin.buffer) if path == "-" else Path(path).open("rb") as source:
+            read = partial(_read_arrived, source)
+            start = source.read(len(codecs.BOM_UTF32)) + read()
+            encoding = json.detect_encoding(start)
+            if is_single_document(start.decode(encoding, "replace")):
+                raise usage_error(
+                    f"{input_name(path)} is one document, and not a job on each line: "
+                    f"use 'tocsin jobs apply -f {path}'"
+                )
+            # Bytes that are not UTF-8 stay as they are, for the server to report with their line.
+            errors = "surrogateescape" if encoding.startswith("utf-8") else "replace"
+            rest = b""
+            for text in codecs.iterdecode(chain([start], iter(read, b"")), encoding, errors):
+                *lines, rest = (rest + text.encode(errors=errors)).split(b"\n")
+                yield lines
+            yield [rest] if rest else []
     except OSError as error:
         raise usage_error(f"cannot read {path}: {error.strerror}") from None
 
 
-async def read_chunks(source: BinaryIO, path: str) -> AsyncIterator[bytes]:
-    """Yield a file's content in chunks, converted to UTF-8 without a byte-order mark.
-
-    Raises ``CommandFailed`` if it is a single document rather than JSON Lines.
-    """
-
-    async def read() -> bytes:
-        return await run_in_daemon_thread(lambda: source.read(CHUNK_SIZE))
-
-    chunk = await read()
-    while len(chunk) < len(codecs.BOM_UTF32_LE) and (more := await read()):
-        chunk += more
-    encoding = json.detect_encoding(chunk)
-    decoder = codecs.getincrementaldecoder(encoding)(errors="replace")
-    if is_single_document(decoder.decode(chunk)):
-        raise usage_error(
-            f"{input_name(path)} is one document, and not a job on each line: "
-            f"use 'tocsin jobs apply -f {path}'"
-        )
-    if encoding.startswith("utf-8"):  # unchanged; the server reports invalid UTF-8
-        chunk = chunk.removeprefix(codecs.BOM_UTF8)
-        while chunk:
-            yield chunk
-            chunk = await read()
-        return
-    decoder.reset()
-    while chunk:
-        yield decoder.decode(chunk).encode()
-        chunk = await read()
+def _read_arrived(source: Any) -> bytes:
+    data, until = bytearray(source.read1(CHUNK_SIZE)), time.monotonic() + GATHER_SECONDS
+    while (
+        os.name == "posix" and 0 < len(data) < CHUNK_SIZE and (left := until - time.monotonic()) > 0
+    ):
+        if not select.select([source], [], [], left)[0] or not (more := source.read1(CHUNK_SIZE)):
+            break
+        data += more
+    return bytes(data)
 
 
 def is_single_document(start: str) -> bool:

@@ -69,8 +69,8 @@ def _ask_server(server: str, *, send_test: bool) -> dict[str, Any]:
     except CommandFailed as failure:
         if failure.exit_code not in {ExitCode.UNREACHABLE, ExitCode.FAILED}:
             failure.hint = (
-                "This needs Tocsin 0.3 or newer, and an admin key for all namespaces. On the "
-                "server's machine, `tocsin doctor --local` needs no key."
+                "This needs an admin key for all namespaces. On the server's machine, "
+                "`tocsin doctor --local` needs no key."
             )
             raise
         return _explain_failure(server, failure)

@@ -23,7 +23,6 @@ from tocsin.cli.display.output import (
     single_line,
 )
 from tocsin.cli.remote.api import connect
-from tocsin.cli.remote.errors import requiring_version
 from tocsin.domain.access.permissions import ALL_NAMESPACES, DEFAULT_NAMESPACE
 
 MAX_SHOWN = 50
@@ -49,10 +48,7 @@ def release(
 
     def request(*, preview: bool) -> Any:
         if database is None:
-            with (
-                requiring_version(server, "0.6.0", "restores"),
-                connect(server, timeout=TIMEOUT) as client,
-            ):
+            with connect(server, timeout=TIMEOUT) as client:
                 return client.call("GET" if preview else "POST", "/restore/release")
         from tocsin.node import recovery
 
@@ -90,9 +86,9 @@ def _print_preview(preview: Item) -> None:
     table.add("Lost from", format_timestamp(restore["backup_at"], now))
     table.add("Lost until", format_timestamp(restore["restored_at"], now))
     table.print()
-    if notice := preview.get("notice"):  # 0.6.0 sends neither it nor the upcoming runs.
+    if notice := preview.get("notice"):
         console().print(f"\n{notice}", markup=False)
-    _print_upcoming(preview.get("upcoming", []), now)
+    _print_upcoming(preview["upcoming"], now)
     credentials = defaultdict(list)
     for credential in preview["credentials"]:
         credentials[credential["kind"]].append(_name(credential))

@@ -5,9 +5,8 @@ from typing import TYPE_CHECKING, Annotated, TypeAlias
 
 import typer
 
-from tocsin.cli.common.failure import usage_error
 from tocsin.cli.common.parameters import ServerDatabase
-from tocsin.cli.display.output import console, print_line, single_line
+from tocsin.cli.display.output import console, print_line
 from tocsin.cli.host import upkeep
 from tocsin.domain.restores.model import RestoreKind
 
@@ -18,26 +17,17 @@ if TYPE_CHECKING:
 Drill: TypeAlias = Annotated[
     bool, typer.Option("--drill", help="Only try the backup: no reminder, and no release.")
 ]
-KeepFormat: TypeAlias = Annotated[
-    bool,
-    typer.Option(
-        "--keep-format",
-        help="For going back to 0.5.0: pause never-repeat jobs instead. Tracked and one-off jobs "
-        "may run again.",
-    ),
-]
 
 
 def restore(
     file: Annotated[Path, typer.Argument(help="The backup, which is not changed.", readable=False)],
     drill: Drill = False,
-    keep_format: KeepFormat = False,
     database: ServerDatabase = None,
 ) -> None:
     """Put a SQLite backup in place, held until you release it."""
     from tocsin.node.restores.commands import restore_file
 
-    kind = _choose_kind(drill=drill, keep_format=keep_format)
+    kind = RestoreKind.DRILL if drill else RestoreKind.COMMAND
     settings, path = upkeep.sqlite_database(
         database, "Run pg_restore into an empty database, and then `tocsin database hold`."
     )
@@ -49,24 +39,16 @@ def restore(
     _print_next_steps(settings, restored)
 
 
-def hold(
-    drill: Drill = False, keep_format: KeepFormat = False, database: ServerDatabase = None
-) -> None:
+def hold(drill: Drill = False, database: ServerDatabase = None) -> None:
     """Hold a database after pg_restore, or after a failover that lost data."""
     from tocsin.cli.host.settings import effective_settings
     from tocsin.node.restores.commands import hold_database
 
-    kind = _choose_kind(drill=drill, keep_format=keep_format)
+    kind = RestoreKind.DRILL if drill else RestoreKind.COMMAND
     settings = effective_settings({} if database is None else {"database": database})
     with upkeep.failing_with("Start no node on a restored database until this command succeeds."):
         restored = hold_database(settings, kind)
     _print_next_steps(settings, restored)
-
-
-def _choose_kind(*, drill: bool, keep_format: bool) -> RestoreKind | None:
-    if drill and keep_format:
-        raise usage_error("--drill: cannot be combined with --keep-format, which does not hold")
-    return None if keep_format else RestoreKind.DRILL if drill else RestoreKind.COMMAND
 
 
 def _print_next_steps(settings: Settings, restored: Restored) -> None:
@@ -75,30 +57,19 @@ def _print_next_steps(settings: Settings, restored: Restored) -> None:
     def say(text: str) -> None:
         console().print(text, markup=False)
 
-    if restored.restore is None:
+    then = (
+        "look around. A drill cannot be released."
+        if restored.restore.kind is RestoreKind.DRILL
+        else "then run `tocsin database release`."
+    )
+    if restored.is_empty:
         say(
-            "\nThe database is not held. Start 0.5.0, and not this version, which would upgrade it."
+            "\nWarning: this database has no job and no monitor. A plain copy of a running "
+            "server's file lacks the latest data, so look for another backup. It is held."
         )
-        say("Tracked and one-off jobs may run again for times after the backup.")
-        if restored.paused:
-            say("These never-repeat jobs are paused. Before you resume or repair one, check what")
-            say("it did after the backup, even if its work is shown as not done:")
-        for namespace, name in restored.paused:
-            print_line(single_line(f"  {namespace}/{name}"))
     else:
-        then = (
-            "look around. A drill cannot be released."
-            if restored.restore.kind is RestoreKind.DRILL
-            else "then run `tocsin database release`."
-        )
-        if restored.is_empty:
-            say(
-                "\nWarning: this database has no job and no monitor. A plain copy of a running "
-                "server's file lacks the latest data, so look for another backup. It is held."
-            )
-        else:
-            say(f"\nThis is {restored.restore.describe_backup()}. It is held, and starts no work.")
-        say(f"Start the server, and {then}")
+        say(f"\nThis is {restored.restore.describe_backup()}. It is held, and starts no work.")
+    say(f"Start the server, and {then}")
     if restored.key is not None:
         say("\nSessions and unused links have ended. This admin key works for 24 hours:")
         print(f"  In a browser  {find_link_base(settings)}/sign-in#key={restored.key}")

@@ -1,7 +1,6 @@
 """The command ``tocsin jobs backfill``."""
 
 import time
-from contextlib import suppress
 from typing import TYPE_CHECKING, Annotated
 
 import typer
@@ -39,7 +38,7 @@ from tocsin.cli.jobs.periods import (
     print_periods,
 )
 from tocsin.cli.remote.api import connect, resource_path
-from tocsin.cli.remote.errors import ApiError, errors_with_option_names
+from tocsin.cli.remote.errors import errors_with_option_names
 from tocsin.cli.remote.repeats import send_after_asking
 
 if TYPE_CHECKING:
@@ -103,7 +102,7 @@ def backfill(
         "all": everything,
         "params": params,
         "downstream": downstream,
-        **({"repeat_uncertain": True} if repeat_uncertain else {}),  # Older servers refuse it.
+        "repeat_uncertain": repeat_uncertain,
     }
     with connect(server) as client, errors_with_option_names(_OPTIONS):
         if dry_run:
@@ -121,7 +120,7 @@ def backfill(
             return
         if wait:
             found = wait_for_backfill(client, job, found["id"], job, with_children=True)
-        children = _list_children(client, found)
+        children = found["children"]
         if as_json:
             print_json(found)
         else:
@@ -140,7 +139,7 @@ def wait_for_backfill(
     with error_console().status(name) as status:
         while True:
             found: Item = {item["id"]: item for item in client.get(path)["items"]}[backfill_id]
-            children = _list_children(client, found) if with_children else []
+            children = found["children"] if with_children else []
             parts = ({**found, "job_name": name}, *children)
             active = next((part for part in parts if part["state"] == "running"), None)
             if active is None:
@@ -151,23 +150,11 @@ def wait_for_backfill(
             pause_s = min(pause_s * 1.5, 1.0)
 
 
-def _list_children(client: Client, found: Item) -> list[Item]:
-    """Return the progress of the backfills that follow one. Older servers only name their jobs."""
-    if "children" in found:
-        return list(found["children"])
-    return [
-        {**client.get(resource_path("jobs", name, "backfills"))["items"][0], "job_name": name}
-        for name in found["downstream"]
-    ]
-
-
 def _list_periods(client: Client, found: Item) -> Item:
     """Return the newest page of the periods in a backfill's range."""
     query = {"from": found["first"], "to": found["last"], "limit": MAX_PERIODS_SHOWN}
-    with suppress(ApiError):  # Older servers lack the route.
-        page: Item = client.get(resource_path("jobs", found["job_id"], "periods"), **query)
-        return page
-    return {"items": [], "next_cursor": None}
+    page: Item = client.get(resource_path("jobs", found["job_id"], "periods"), **query)
+    return page
 
 
 def _combine_states(found: Item, children: list[Item]) -> str:

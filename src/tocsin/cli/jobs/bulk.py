@@ -23,7 +23,7 @@ from tocsin.cli.display.output import (
 )
 from tocsin.cli.jobs.periods import count_periods
 from tocsin.cli.remote.api import connect
-from tocsin.cli.remote.errors import errors_with_option_names, requiring_version
+from tocsin.cli.remote.errors import errors_with_option_names
 from tocsin.cli.remote.operations import is_interactive
 
 if TYPE_CHECKING:
@@ -77,11 +77,7 @@ def settle_many(
     action: BulkAction, body: Item, *, dry_run: bool, yes: bool, server: str, as_json: bool
 ) -> None:
     """Show what an action would do, ask, and then do it in batches."""
-    with (
-        connect(server) as client,
-        errors_with_option_names(_OPTIONS),
-        requiring_version(client.server, "0.7.0", "marks or repairs of many jobs"),
-    ):
+    with connect(server) as client, errors_with_option_names(_OPTIONS):
         preview = _send_batches(client, f"{action.path}:preview", body, "found {:,}".format)
         total = _count(preview["items"])
         if not as_json:

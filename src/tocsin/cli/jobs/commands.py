@@ -162,7 +162,6 @@ def list_jobs(
     as_json: AsJson = False,
 ) -> None:
     """List jobs. Retired ones are shown only with --status retired."""
-    # Only on request, because a server of 0.5.0 refuses `include`.
     shows_health = bool(health) or sort in {"health", "-health"}
     params = {
         "text": text,

@@ -5,7 +5,6 @@ from tocsin.cli.common.groups import create_command_group
 from tocsin.cli.common.parameters import DEFAULT_SERVER, AsJson, Server
 from tocsin.cli.display.output import Item, print_json, print_line, print_note
 from tocsin.cli.remote.api import connect
-from tocsin.cli.remote.errors import requiring_version
 
 app = create_command_group("Try a failure in the demonstration, or remove it.")
 
@@ -44,6 +43,6 @@ def remove(server: Server = DEFAULT_SERVER, as_json: AsJson = False) -> None:
 
 
 def _call(server: str, method: str, path: str) -> Item:
-    with connect(server) as client, requiring_version(client.server, "0.7.0", "the demonstration"):
+    with connect(server) as client:
         response: Item = client.call(method, path)
         return response

@@ -26,7 +26,6 @@ from tocsin.cli.display.output import (
     format_timestamp,
     print_json,
     single_line,
-    terminal_word,
 )
 from tocsin.cli.jobs.parents import add_parent_rows, add_wait_rows
 from tocsin.cli.jobs.periods import format_undone
@@ -110,8 +109,7 @@ def print_job(job: Item) -> None:
         table.add("Tracks", "the latest period" if job.get("track") == "latest" else "every period")
     if count := work.get("undone"):
         table.add("Undone", format_undone(count, job["name"]))
-    runs = terminal_word("runs", piped="executions")
-    kept = (("retention", runs), ("success_retention", "successes"))
+    kept = (("retention", "runs"), ("success_retention", "successes"))
     if retention := [f"{what} {job[field]}" for field, what in kept if job.get(field)]:
         table.add("Retention", ", ".join(retention))
     if runner := job.get("managed_by"):
@@ -155,7 +153,7 @@ def print_execution(execution: Item) -> None:
     table.add("Id", str(execution.get("id")))
     table.add("Job", str(execution.get("job_id")))
     period = execution.get("original_fire_time")
-    label = "Period" if period else terminal_word("Scheduled", piped="Period")
+    label = "Period" if period else "Scheduled"
     table.add(label, format_timestamp(period or execution.get("fire_time"), now))
     if period:
         table.add("Requested", format_timestamp(execution.get("fire_time"), now))

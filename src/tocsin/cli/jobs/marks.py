@@ -10,7 +10,6 @@ from tocsin.cli.common.times import load_zone
 from tocsin.cli.display.output import Item, print_json, print_line
 from tocsin.cli.jobs.bulk import BulkAction, Confirmed, NameSelector, TagSelector, settle_many
 from tocsin.cli.jobs.periods import (
-    MARKS_VERSION,
     RangeEnd,
     RangeStart,
     count_periods,
@@ -18,7 +17,7 @@ from tocsin.cli.jobs.periods import (
 )
 from tocsin.cli.jobs.undone import print_entries
 from tocsin.cli.remote.api import connect, resource_path
-from tocsin.cli.remote.errors import errors_with_option_names, requiring_version
+from tocsin.cli.remote.errors import errors_with_option_names
 
 _NAMES = {"status": "STATUS", "periods": "PERIOD", "downstream": "--downstream"}
 
@@ -107,11 +106,7 @@ def _mark(
     collection: str, ref: str, body: Item, *, dry_run: bool, server: str, as_json: bool
 ) -> None:
     path, status = resource_path(collection, ref, "marks"), body["status"].lower()
-    with (
-        connect(server) as client,
-        errors_with_option_names(_NAMES),
-        requiring_version(client.server, MARKS_VERSION, "marks"),
-    ):
+    with connect(server) as client, errors_with_option_names(_NAMES):
         path = f"{path}:preview" if dry_run else path
         result = client.call("POST", path, body={**body, "status": status})
     if as_json:

@@ -1,11 +1,12 @@
-"""The ``tocsin jobs import`` command, which streams jobs from an NDJSON file to the server."""
+"""The ``tocsin jobs import`` command, which sends jobs from an NDJSON file to the server."""
 
 import json
 import shlex
 import time
-from collections.abc import AsyncIterator, Callable, Iterator, Mapping
-from contextlib import aclosing, contextmanager
+from collections.abc import Callable, Iterable, Iterator, Mapping
+from contextlib import contextmanager
 from dataclasses import dataclass, field
+from itertools import chain, groupby
 from typing import TYPE_CHECKING, Annotated, Any
 from uuid import uuid4
 
@@ -22,6 +23,11 @@ if TYPE_CHECKING:
     from tocsin.cli.remote.client import Client
 
 LinePrinter = Callable[[str], None]
+
+BLOCK_LINES = 4_000
+"""The server reads that many lines before its response must be read, which httpx does last."""
+
+TIMEOUT = 120.0
 
 REFRESH_INTERVAL = 0.1
 """Seconds between progress updates."""
@@ -46,11 +52,11 @@ def import_jobs(
     Jobs are stored as they arrive. Rejected lines are reported by number. Unlike 'apply', it never
     changes an existing job.
     """
-    import asyncio  # Slow to load, and no other `jobs` command needs it.
+    from tocsin.cli.files.line_input import read_lines
 
-    from tocsin.cli.files.line_input import open_unbuffered, read_chunks
-
-    with open_unbuffered(file) as source, connect(server) as client:
+    arriving = read_lines(file)
+    first = next(arriving)
+    with connect(server, timeout=TIMEOUT) as client:
         key = idempotency_key or str(uuid4())
         if idempotency_key is None:
             print_note(f"idempotency key {key}, should this import have to be continued")
@@ -66,7 +72,7 @@ def import_jobs(
                 progress=progress,
                 as_json=as_json,
             )
-            asyncio.run(importing.run(read_chunks(source, file)))
+            importing.run(chain([first], arriving))
     importing.report_result()
 
 
@@ -93,7 +99,7 @@ class ImportCounts:
 
 
 class JobImport:
-    """Streams job lines to the server, counts results and reports rejections.
+    """Sends job lines to the server, counts results and reports rejections.
 
     ``resume_command`` is the command that resumes the import; ``progress`` receives the counts.
     """
@@ -115,69 +121,80 @@ class JobImport:
         self._progress = progress
         self._as_json = as_json
         self.counts = ImportCounts()
-        self._summary: Mapping[str, Any] | None = None
+        self._problem: Mapping[str, Any] | None = None
 
-    async def run(self, body: AsyncIterator[bytes]) -> None:
-        """Upload the jobs; raise ``CommandFailed`` if the server's response is cut short."""
-        import asyncio
-
-        from tocsin.cli.remote.duplex import StreamInterrupted, stream_response_lines
-
-        headers = {"Content-Type": "application/x-ndjson", "Idempotency-Key": self._key}
-        responses = stream_response_lines(self._client, "/jobs:batch", body, headers)
+    def run(self, arriving: Iterable[list[bytes]]) -> None:
+        """Upload lines as they arrive, until they end or the server stops storing them."""
+        sent = 0
         try:
-            async with aclosing(responses):
-                async for line in responses:
-                    self._handle_line(line)
-        except StreamInterrupted as error:
-            raise self._interruption_error(
-                f"the server at {self._client.server} is gone: {error}"
-            ) from error
-        except BrokenPipeError:  # the output pipe was closed
+            for lines in arriving:
+                for _, block in groupby(enumerate(lines, sent), lambda at: at[0] // BLOCK_LINES):
+                    self._send(part := [line for _, line in block], sent)
+                    sent += len(part)
+                    if self._problem is not None:
+                        return
+        except CommandFailed as error:
+            if isinstance(error, ApiError) and not sent:
+                raise
+            raise self._interruption_error(error.message, error.exit_code) from error
+        except BrokenPipeError, KeyboardInterrupt:
             self._print_resume_info()
             raise
-        except OSError as error:
-            raise self._interruption_error(
-                f"cannot read on: {error.strerror or error}", ExitCode.USAGE
-            ) from error
-        except asyncio.CancelledError:
-            self._print_resume_info()
-            raise
-        if self._summary is None:
-            raise self._interruption_error(
-                f"the server at {self._client.server} ended its response without a summary"
+
+    def _send(self, lines: list[bytes], sent: int) -> None:
+        """Send lines of one block, after ``sent`` others.
+
+        The server recognizes a line by the key and its number in the request. So each block has a
+        key of its own, and empty lines stand in for those of the block that were sent before.
+        """
+        block, before = divmod(sent, BLOCK_LINES)
+        key = f"{block}/{self._key}" if block else self._key
+        headers = {"Content-Type": "application/x-ndjson", "Idempotency-Key": key}
+        body = b"\n" * before + b"\n".join(lines)
+        response = self._client.exchange("POST", "/jobs:batch", body=body, headers=headers)
+        if not response.headers.get("content-type", "").startswith("application/x-ndjson"):
+            raise CommandFailed(
+                f"{self._client.server} does not take streams of jobs",
+                exit_code=ExitCode.UNREACHABLE,
             )
+        results = list(map(json.loads, response.content.splitlines()))
+        for result in filter(lambda result: "line" in result, results):
+            self._handle_result(result | {"line": sent - before + result["line"]})
+        if not results or "complete" not in results[-1]:
+            raise CommandFailed(
+                f"the server at {self._client.server} ended its response without a summary",
+                exit_code=ExitCode.UNREACHABLE,
+            )
+        self._problem = results[-1].get("problem")
 
     def report_result(self) -> None:
         """Print the totals; fail if the import is incomplete or had rejections."""
-        if not self._as_json:
-            console().print(self.counts.describe(), style="bold")
-        summary = self._summary or {}
-        if not summary.get("complete"):
-            problem = summary.get("problem") or {}
+        counts, problem = self.counts, self._problem
+        if self._as_json:
+            summary: dict[str, Any] = {"complete": problem is None, "created": counts.created}
+            summary |= {"replayed": counts.replayed, "refused": counts.rejected}
+            _print_json_line(summary | ({"problem": problem} if problem else {}))
+        else:
+            console().print(counts.describe(), style="bold")
+        if problem is not None:
             error = ApiError(problem.get("status", 0), problem)
             raise self._interruption_error(
                 f"the server ended the import: {error.message}",
                 error.exit_code,
                 remainder_note="what came after it has created nothing",
             )
-        if self.counts.exit_codes:
-            raise typer.Exit(int(combine_exit_codes(self.counts.exit_codes)))
+        if counts.exit_codes:
+            raise typer.Exit(int(combine_exit_codes(counts.exit_codes)))
 
-    def _handle_line(self, line: bytes) -> None:
-        response = json.loads(line)
+    def _handle_result(self, result: Mapping[str, Any]) -> None:
         if self._as_json:
-            print(escape_controls(line.decode()), flush=True)
+            _print_json_line(result)
         counts = self.counts
-        number = response.get("line")
-        if number is None:
-            self._summary = response
-            return
-        counts.last_line = number
-        if problem := response.get("problem"):
+        counts.last_line = result["line"]
+        if problem := result.get("problem"):
             counts.rejected += 1
-            self._report_rejection(number, response.get("status", 0), problem)
-        elif response.get("replayed"):
+            self._report_rejection(result["line"], result.get("status", 0), problem)
+        elif result.get("replayed"):
             counts.replayed += 1
         else:
             counts.created += 1
@@ -222,6 +239,10 @@ class JobImport:
             "Send the same lines again within 24 hours to continue; none is created twice:\n"
             f"  {self._resume_command}"
         )
+
+
+def _print_json_line(value: Mapping[str, Any]) -> None:
+    print(escape_controls(json.dumps(value, ensure_ascii=False, separators=(",", ":"))), flush=True)
 
 
 @contextmanager

@@ -57,7 +57,7 @@ def pause(
         raise usage_error(f"--times: must be owed or skipped, not {times!r}")
     body = dict(note_body(note) or {})
     if end := parse_pause_end(until):
-        if parse_instant(end) <= now_ms():  # An older server would pause without an end.
+        if parse_instant(end) <= now_ms():  # Before any question is asked.
             raise usage_error(f"--until: must be in the future, such as 'in 2h', not {end}")
         body["until"] = end
     with connect(server) as client:
@@ -153,7 +153,7 @@ def _offer_owed(client: Client, jobs: Sequence[Item]) -> None:
 
 
 def _list_owed(client: Client, job_id: str, *, ranges: bool | None = None) -> list[Item]:
-    with suppress(ApiError):  # An older server has no such list, or the key may not read it.
+    with suppress(ApiError):  # The key may not read the list.
         listed = client.pages("/undone", limit=None, job=job_id, ranges=ranges)
         return [entry for entry in listed if entry["period"].get("owed")]
     return []

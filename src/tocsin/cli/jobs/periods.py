@@ -26,11 +26,7 @@ from tocsin.cli.display.output import (
 )
 from tocsin.cli.jobs.parameters import JobRef
 from tocsin.cli.remote.api import connect, resource_path
-from tocsin.cli.remote.errors import requiring_version
 from tocsin.cli.remote.operations import NEWEST_NOTE
-
-PERIODS_VERSION = "0.4.0"
-MARKS_VERSION = "0.5.0"
 
 _STATES = ("in-progress", "done", "skipped", "check", "not-done")
 _MIN_TEXT_WIDTH = 20
@@ -74,7 +70,7 @@ def periods(
     states = [name.replace("-", "_").replace(" ", "_") for name in state or ()]
     filters = {"from": start, "to": end, "state": states or None}
     path = resource_path("jobs", job, "periods")
-    with connect(server) as client, requiring_version(client.server, PERIODS_VERSION, "periods"):
+    with connect(server) as client:
         pages = client.pages(path, limit=None if everything else limit, **filters)
         if as_json:
             print_json_lines(pages)

@@ -28,8 +28,6 @@ from tocsin.cli.jobs.bulk import (
 )
 from tocsin.cli.jobs.parameters import OptionalJobRef
 from tocsin.cli.jobs.periods import (
-    MARKS_VERSION,
-    PERIODS_VERSION,
     RangeEnd,
     RangeStart,
     count_periods,
@@ -37,7 +35,7 @@ from tocsin.cli.jobs.periods import (
 )
 from tocsin.cli.jobs.undone import print_entries, print_remedies
 from tocsin.cli.remote.api import connect, resource_path
-from tocsin.cli.remote.errors import errors_with_option_names, requiring_version
+from tocsin.cli.remote.errors import errors_with_option_names
 
 if TYPE_CHECKING:
     from tocsin.cli.remote.client import Client
@@ -131,8 +129,7 @@ def repair(
     with connect(server) as client, errors_with_option_names(_OPTIONS):
         if period or undone:
             request = {"periods": _select(client, path, period or [], undone=undone)}
-        with requiring_version(client.server, PERIODS_VERSION, "repairs"):
-            found = client.call("POST", f"{path}:preview" if dry_run else path, body=request)
+        found = client.call("POST", f"{path}:preview" if dry_run else path, body=request)
         if not as_json:
             _print_steps(found, request, dry_run=dry_run)
         if wait and found["steps"]:
@@ -155,8 +152,6 @@ def repair(
 
 
 def _select(client: Client, path: str, texts: list[str], *, undone: bool) -> list[Item]:
-    with requiring_version(client.server, MARKS_VERSION, "selections of periods"):
-        client.get("/undone", limit=1)
     parts = (text.rpartition("=") for text in texts)
     choices = client.call("POST", f"{path}:preview", body={})["choices"] if undone else ()
     return [

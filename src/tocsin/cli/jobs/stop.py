@@ -11,13 +11,11 @@ from tocsin.cli.display.output import Item, console, print_json, print_line, pri
 from tocsin.cli.jobs.details import print_confirmation
 from tocsin.cli.jobs.parameters import JobRefs
 from tocsin.cli.remote.api import connect, resource_path
-from tocsin.cli.remote.errors import ApiError, requiring_version
+from tocsin.cli.remote.errors import ApiError
 from tocsin.cli.remote.operations import run_for_each_resource
 
 if TYPE_CHECKING:
     from tocsin.cli.remote.client import Client
-
-STOP_VERSION = "0.6.0"
 
 
 def stop(
@@ -32,8 +30,7 @@ def stop(
 
         def stop_job(ref: str) -> None:
             path, params = resource_path("jobs", ref, "stop"), {"force": force or None}
-            with requiring_version(client.server, STOP_VERSION, "'jobs stop'"):
-                result = client.call("POST", path, params=params, body=note_body(note))
+            result = client.call("POST", path, params=params, body=note_body(note))
             (print_json if as_json else _print_result)(result)
 
         run_for_each_resource(jobs, stop_job)

@@ -18,9 +18,8 @@ from tocsin.cli.display.output import (
     print_line,
     print_note,
 )
-from tocsin.cli.jobs.periods import MARKS_VERSION, count_periods, print_periods
+from tocsin.cli.jobs.periods import count_periods, print_periods
 from tocsin.cli.remote.api import connect
-from tocsin.cli.remote.errors import ApiError, requiring_version
 from tocsin.cli.remote.operations import NEWEST_NOTE
 
 MANY_JOBS = 5
@@ -40,7 +39,7 @@ def undone(
     """List the work that is not done, or needs a check."""
     if dismiss and job:
         raise usage_error("--dismiss-expired: applies to all jobs; leave out JOB")
-    with connect(server) as client, requiring_version(client.server, MARKS_VERSION, "undone work"):
+    with connect(server) as client:
         if dismiss:
             result = client.call("POST", "/undone:dismiss")
             if as_json:
@@ -53,10 +52,7 @@ def undone(
             print_json_lines(client.pages("/undone", limit=most, job=job))
             return
         counts = client.get("/undone", limit=1, job=job)
-        try:
-            listed = list(client.pages("/undone", limit=most, job=job, ranges=True))
-        except ApiError:  # Older servers refuse the parameter.
-            listed = list(client.pages("/undone", limit=most, job=job))
+        listed = list(client.pages("/undone", limit=most, job=job, ranges=True))
     print_line(f"undone work: {count_periods(counts['total']) if listed else 'none'}")
     if listed:
         print_entries(listed)
@@ -65,9 +61,7 @@ def undone(
         print_note(NEWEST_NOTE.format(limit))
     if expired := counts["expired"]:
         print_note(f"{count_periods(expired)} expired undone; --dismiss-expired removes this note")
-    if counts.get("upgrading"):
-        print_note("the list may be incomplete until the upgrade has finished")
-    elif since := counts.get("complete_since"):
+    if since := counts["complete_since"]:
         print_note(f"the list is complete since the upgrade at {format_in_zone(since, None)}")
         print_note("for earlier work, see: tocsin jobs periods JOB")
 

@@ -16,7 +16,6 @@ from tocsin.cli.display.output import (
     format_timestamp,
     print_json,
     single_line,
-    terminal_word,
 )
 from tocsin.cli.monitors.parameters import DURATIONS
 
@@ -76,10 +75,7 @@ def print_monitor(monitor: Item) -> None:
         table.add("Schedule", schedule.get("description") or format_schedule(schedule))
         table.add("", Text(format_schedule(schedule), style="dim"))
     else:
-        effect = terminal_word(
-            "a missed run cannot be noticed", piped="only failures and overruns count"
-        )
-        table.add("Schedule", f"none: {effect}")
+        table.add("Schedule", "none: a missed run cannot be noticed")
     if due := monitor.get("due_at"):
         table.add("Due", format_timestamp(due, now))
         table.add("", Text(f"at the latest {monitor.get('deadline_at')}", style="dim"))

@@ -6,7 +6,7 @@ from typing import Any
 from rich.text import Text
 
 from tocsin.cli.common.times import format_relative_time, now_ms
-from tocsin.cli.display.output import DetailView, ListTable, console, terminal_word
+from tocsin.cli.display.output import DetailView, ListTable, console
 
 
 def format_limits(pool: Mapping[str, Any]) -> str:
@@ -71,9 +71,7 @@ def print_pool(pool: Mapping[str, Any], queue: Mapping[str, Any]) -> None:
     if not (queue["running"] or queue["waiting"]):
         return
     out.print()
-    table = ListTable(
-        "STATE", "JOB", "SINCE", terminal_word("RUN", piped="EXECUTION"), flexible=("JOB",)
-    )
+    table = ListTable("STATE", "JOB", "SINCE", "RUN", flexible=("JOB",))
     for state in ("running", "waiting"):
         for entry in queue[state]:
             since = format_relative_time(entry["since"], now)

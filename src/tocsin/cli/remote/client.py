@@ -4,7 +4,6 @@ import json
 import os
 import re
 import ssl
-from collections.abc import Mapping
 from functools import partial
 from typing import Any, Self
 from urllib.parse import unquote
@@ -71,7 +70,8 @@ class Client(Transport):
         )
 
     def _encode(self, body: Any) -> bytes:
-        return json.dumps(body).encode()  # The server reports NaN and invalid Unicode.
+        # The server reports NaN and invalid Unicode.
+        return body if isinstance(body, bytes) else json.dumps(body).encode()
 
     def name_request(self, method: str, path: str) -> str:  # noqa: ARG002
         """Name the running command, and the resource in the path, since it may act on several."""
@@ -147,17 +147,6 @@ class Client(Transport):
             return self._http.get(path)
         except httpx.RequestError as error:
             raise self.network_error(error) from error
-
-    def build_streaming_request(
-        self, method: str, path: str, *, headers: Mapping[str, str]
-    ) -> httpx.Request:
-        """Build a request below ``/api/v1`` with a body of unknown length."""
-        plain = {"Accept-Encoding": "identity", **headers}
-        return self._http.build_request(method, API + path, headers=plain, content=iter(()))
-
-    def tls_context(self) -> ssl.SSLContext:
-        """Return the TLS context that verifies the server's certificate."""
-        return _tls_context(self.server)
 
     def network_error(self, error: Exception) -> CommandFailed:
         """Build the ``CommandFailed`` error for a request that got no response."""

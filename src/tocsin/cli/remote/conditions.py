@@ -2,7 +2,6 @@
 
 import sys
 from collections.abc import Callable, Iterator, Mapping
-from contextlib import suppress
 from itertools import chain, islice
 from typing import TYPE_CHECKING, Any, TypeAlias
 
@@ -80,19 +79,18 @@ def _fetch(
 
 def get_with_condition(client: Client, path: str) -> dict[str, Any]:
     """Fetch a job or monitor; at a terminal also its condition, and its incidents' messages."""
-    if sys.stdout.isatty():
-        with suppress(ApiError):  # Older servers refuse `include`.
-            item: dict[str, Any] = client.get(path, include=_INCLUDE[path.split("/")[1]])
-            condition = read_condition(item)
-            if condition is not None and condition.is_troubled:
-                own = client.get("/incidents", open=True, subject=item["id"])["items"]
-                numbers = {incident["number"] for incident in own}
-                others = {warning["incident"] for warning in condition.warnings} - numbers
-                own += [client.get(f"/incidents/{number}") for number in sorted(others)]
-                for incident in own:
-                    sent = client.get(f"/incidents/{incident['number']}/deliveries")
-                    incident["deliveries"] = sent["items"]
-                item["open_incidents"] = own
-            return item
-    plain: dict[str, Any] = client.get(path)
-    return plain
+    if not sys.stdout.isatty():
+        plain: dict[str, Any] = client.get(path)
+        return plain
+    item: dict[str, Any] = client.get(path, include=_INCLUDE[path.split("/")[1]])
+    condition = read_condition(item)
+    if condition is not None and condition.is_troubled:
+        own = client.get("/incidents", open=True, subject=item["id"])["items"]
+        numbers = {incident["number"] for incident in own}
+        others = {warning["incident"] for warning in condition.warnings} - numbers
+        own += [client.get(f"/incidents/{number}") for number in sorted(others)]
+        for incident in own:
+            sent = client.get(f"/incidents/{incident['number']}/deliveries")
+            incident["deliveries"] = sent["items"]
+        item["open_incidents"] = own
+    return item

@@ -60,20 +60,6 @@ def errors_with_option_names(options: Mapping[str, str]) -> Iterator[None]:
         raise
 
 
-@contextmanager
-def requiring_version(server: str, version: str, feature: str) -> Iterator[None]:
-    """Report a route that is missing in the block as a server that is too old for a feature."""
-    try:
-        yield
-    except ApiError as error:
-        if error.status == 405 or (error.status == 404 and "nothing at" in error.message):
-            raise CommandFailed(
-                f"the server at {server} is older than {version}, and has no {feature}",
-                hint="Upgrade it, or use the command line of its version.",
-            ) from None
-        raise
-
-
 def _format_field_errors(problem: Mapping[str, Any], options: Mapping[str, str]) -> tuple[str, ...]:
     details = []
     for item in problem.get("errors") or ():

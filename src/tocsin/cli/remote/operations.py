@@ -73,8 +73,7 @@ def show_with_pause(
     with connect(server) as client:
         item = client.get(path) if as_json else get_with_condition(client, path)
         if not as_json and item.get("status") == "paused":
-            with suppress(ApiError):  # Older servers lack the route.
-                item |= client.get(f"{path}/pause")
+            item |= client.get(f"{path}/pause")
         if not as_json and (item.get("expect") or item.get("usual")):
             with suppress(ApiError):
                 item["numbers"] = client.get(f"{path}/numbers")["items"]

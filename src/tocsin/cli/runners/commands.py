@@ -52,9 +52,7 @@ def add(
     as_json: AsJson = False,
 ) -> None:
     """Register a runner, and print its key once."""
-    body: dict[str, Any] = {"name": name, "labels": split_commas(label)}
-    if allow_schedules:  # An older server rejects the field.
-        body["allow_schedules"] = True
+    body = {"name": name, "labels": split_commas(label), "allow_schedules": allow_schedules}
     with errors_with_option_names({"name": "NAME", "labels": "--label"}):
         runner = call_api(server, "POST", "/runners", body=body)
     _print_key(runner, as_json=as_json)

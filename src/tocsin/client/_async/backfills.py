@@ -98,7 +98,4 @@ def format_range(start: Bound | None, end: Bound | None) -> dict[str, str | None
 
 
 def _request(start: Bound, end: Bound | None, options: BackfillOptions) -> dict[str, Any]:
-    request = {**format_range(start, end), **options}
-    if not options.get("repeat_uncertain"):
-        request.pop("repeat_uncertain", None)  # Older servers refuse the field.
-    return request
+    return {**format_range(start, end), **options}

@@ -4,8 +4,10 @@ import asyncio
 import json
 import os
 import random
+import re
 import sys
 from collections.abc import AsyncIterator, Callable, Mapping
+from contextlib import suppress
 from typing import TYPE_CHECKING, Any
 
 import httpx
@@ -26,6 +28,7 @@ MAX_RETRY_AFTER = 60.0
 """The longest ``Retry-After`` delay that the client waits for, in seconds."""
 
 _UNAVAILABLE = (502, 503, 504)
+_UNKNOWN_TO_SERVER = re.compile(r'"there is nothing at |"unknown_(field|parameter)"')
 _REPORTED_TO = ("/monitors", "/sources")
 
 
@@ -125,7 +128,7 @@ class AsyncTransport:
         if once:
             headers["Idempotency-Key"] = os.urandom(16).hex()
         if body is not None:
-            headers["Content-Type"] = "application/json"
+            headers.setdefault("Content-Type", "application/json")
         content = None if body is None else self._encode(body)
         url, query = self.server + API + path, plain(given(params or {})) or None
         idempotent = once or method.upper() != "POST"
@@ -150,9 +153,26 @@ class AsyncTransport:
                 if (retry_after := response.headers.get("retry-after", "")).isdecimal():
                     delay = float(retry_after)
                 if last or response.status_code not in retried or delay > MAX_RETRY_AFTER:
-                    raise self.response_error(response)
+                    raise self.response_error(await self._blame_older_server(response))
             await asyncio.sleep(delay)
         raise AssertionError("unreachable")
+
+    async def _blame_older_server(self, response: httpx.Response) -> httpx.Response:
+        """Replace the refusal of a route or field that an older server does not know."""
+        if response.status_code != 405 and not _UNKNOWN_TO_SERVER.search(response.text):
+            return response
+        from .. import __version__
+
+        with suppress(httpx.RequestError, ValueError, LookupError, TypeError):
+            theirs = (await self._http.get(f"{self.server}/healthz")).json()["version"]
+            if _parse_version(theirs) < _parse_version(__version__):
+                detail = (
+                    f"the server at {self.server} runs Tocsin {theirs}, and this client has "
+                    f"{__version__}; upgrade the server first. It said: {response.json()['detail']}"
+                )
+                problem = {"code": "server_too_old", "detail": detail}
+                return httpx.Response(501, json=problem, request=response.request)
+        return response
 
     def _encode(self, body: Any) -> bytes:
         text = json.dumps(plain(body), ensure_ascii=False, separators=(",", ":"), allow_nan=False)
@@ -242,6 +262,10 @@ class AsyncTransport:
         # Some proxies send their own 404 while the server restarts.
         from_proxy = status == 404 and "json" not in response.headers.get("content-type", "")
         return status == 429 or status >= 500 or from_proxy
+
+
+def _parse_version(text: str) -> list[int]:
+    return [int(part) for part in text.split(".")[:2]]
 
 
 def _backoff(failures: int) -> float:

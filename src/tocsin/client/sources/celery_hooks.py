@@ -15,7 +15,7 @@ from celery.result import EagerResult
 from ..skipped import Skipped
 from . import celery_tracing
 from .celery_entries import BeatReader, entry_key, is_one_off
-from .celery_marks import ENTRY_HEADER, Mark
+from .celery_marks import Mark
 from .celery_tracing import Effects
 from .runs import NEVER_AWAITED, Run, describe_error, errors_logged
 from .source import Source
@@ -115,7 +115,6 @@ class CeleryHooks:
         entry = _sending.get()
         if entry is None or entry.task != sender or not headers.get("id"):
             return
-        headers[ENTRY_HEADER] = f"{self._source.name}:{entry.name}"
         mark = Mark(
             source=self._source.name,
             key=entry_key(entry.name, entry.task),

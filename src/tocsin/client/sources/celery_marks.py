@@ -5,9 +5,6 @@ import os
 from dataclasses import dataclass, replace
 from typing import Any
 
-ENTRY_HEADER = "tocsin_entry"
-"""``SOURCE:NAME``, on a run's first task. Adapters of version 0.4 know only this one."""
-
 RUN_HEADER = "tocsin_run"
 
 MAX_AWAITED = 100
@@ -35,12 +32,7 @@ class Mark:
             mark = cls(**{name: fields[name] for name in fields.keys() & cls.__annotations__})
             # An application may copy all headers to a task of its own.
             return mark if fields["task"] == headers.get("id") else None
-        source, _, key = str(headers.get(ENTRY_HEADER)).partition(":")
-        return (
-            cls(source=source, key=key, run=headers.get("id"))
-            if key and headers.get("id")
-            else None
-        )
+        return None
 
     def write(self, headers: Any) -> None:
         """Add the mark to a message."""

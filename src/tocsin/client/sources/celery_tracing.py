@@ -14,7 +14,7 @@ from inspect import iscoroutine
 from typing import Any
 
 from ..skipped import Skipped
-from .celery_marks import ENTRY_HEADER, RUN_HEADER, Mark
+from .celery_marks import RUN_HEADER, Mark
 from .runs import errors_logged
 
 
@@ -56,8 +56,6 @@ class _Attempt:
         delay = max(0, datetime.fromisoformat(eta).timestamp() - time.time()) if eta else None
         if headers.get("id") == request["id"] and headers.get("retries"):
             self.mark.write(headers)
-            if ENTRY_HEADER in request:
-                headers[ENTRY_HEADER] = request[ENTRY_HEADER]
             effects.retry_delay = delay or 0
             limit = getattr(self.task, "override_max_retries", self.task.max_retries)
             effects.has_retry_limit = limit is not None
@@ -88,7 +86,7 @@ def trace(task: Any) -> None:
     @wraps(original)
     def traced(uuid: str, args: Any, kwargs: Any, request: Any = None) -> Any:
         attempt = None
-        if request and (RUN_HEADER in request or ENTRY_HEADER in request):
+        if request and RUN_HEADER in request:
             with errors_logged():
                 if mark := Mark.read(request):
                     _wrap_methods(task)

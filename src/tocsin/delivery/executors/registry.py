@@ -38,10 +38,7 @@ class ExecutorRouter:
         clock: Clock,
         node_name: str,
         may_send: Callable[[], bool],
-        alias: tuple[str, str] | None = None,
     ) -> None:
-        """Register the executors; ``alias`` pairs a URL prefix with the executor kind for it."""
-        self._alias = alias
         self._http = http
         self.prepare, self.begin = http.prepare, http.begin  # Both decline other kinds.
         self.has_sent = http.has_sent
@@ -59,17 +56,14 @@ class ExecutorRouter:
         target = claim.job.spec.target
         if self._vault.external.secrets and (failure := await self._load_secrets(claim)):
             return failure
-        kind = target.kind
         if isinstance(target, HttpTarget):
-            if self._alias is None or not target.url.startswith(self._alias[0]):
-                return await self._http.call(claim)
-            kind = self._alias[1]
+            return await self._http.call(claim)
         started_at, start = self._clock.now(), self._clock.monotonic()
         names = (name for _, name in target.secret_refs())
         secrets = {}
         try:
             secrets = resolve_secret_values(self._vault, claim.job.namespace, names)
-            outcome = await self._executors[kind].execute(claim, secrets)
+            outcome = await self._executors[target.kind].execute(claim, secrets)
         except CannotRender as error:
             outcome = Outcome(error_kind=ErrorKind.PROTOCOL, error=str(error), started=False)
         duration_ms = round((self._clock.monotonic() - start) * 1_000, 3)

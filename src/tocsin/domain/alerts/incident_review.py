@@ -31,8 +31,6 @@ def review_incident(facts: IncidentFacts, alerts: Sequence[Alert]) -> IncidentSt
     Also applies any due reminder, escalation or expiry.
     """
     state, now = facts.state, facts.now
-    if state.route is None:
-        state = _upgrade_legacy_state(state)
     if alerts:
         state = _update_from_alerts(state, alerts, now)
     state = cache_announcements(replace(facts, state=state))
@@ -58,8 +56,6 @@ def review_incident(facts: IncidentFacts, alerts: Sequence[Alert]) -> IncidentSt
 
 def next_review_time(state: IncidentState, policy: AlertPolicy, now: Millis) -> Millis:
     """Return when an open incident must next be checked for reminders, escalation or expiry."""
-    if state.route is None:
-        return now
     times = [now + REVIEW_INTERVAL, policy.next_silence_change(now), state.wait_ends_at]
     if not state.silenced:
         times += [state.expires_at, state.escalate_at, _remind_at(state)]
@@ -93,18 +89,6 @@ def _is_healing(state: IncidentState, alerts: Sequence[Alert]) -> bool:
     since = state.notified_at or 0
     return bool(alerts) and all(
         kind_of(alert.subject).ends_by_share and alert.subject.last_at <= since for alert in alerts
-    )
-
-
-def _upgrade_legacy_state(state: IncidentState) -> IncidentState:
-    """Fill in the fields that are missing from an incident stored by version 0.1."""
-    started = state.notified_at is not None
-    escalated = started and state.escalate_to and state.escalate_at is None
-    return replace(
-        state,
-        route=state.channels,
-        escalate_from=(state.escalate_from or state.opened_at) if started else None,
-        escalated_at=0 if escalated else None,
     )
 
 

@@ -17,7 +17,7 @@ def select_channels(
 
     Also starts the reminder and escalation timers, which count from the first message.
     """
-    if not state.open or state.route is None:
+    if not state.open:
         return state
     route = () if state.muted else policy.resolve_channels(state.route or None)
     channels = list(dict.fromkeys((*route, *escalation_channels(state, policy))))
@@ -36,7 +36,6 @@ def select_channels(
         unreached=tuple((name, errors[name]) for name in channels if name in errors),
         undeliverable=errors.keys() >= set(channels) if channels else not state.muted,
         escalate_at=find_escalation_time(state),
-        legacy_pending=None,
     )
 
 

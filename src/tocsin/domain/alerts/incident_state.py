@@ -13,7 +13,6 @@ from tocsin.domain.alerts.incident import (
     Severity,
     Subject,
 )
-from tocsin.domain.alerts.notification import NotificationType
 from tocsin.domain.instant import MINUTE, Millis
 from tocsin.domain.value import Value
 
@@ -96,8 +95,8 @@ class IncidentState(Value, frozen=True, kw_only=True, omit_defaults=True):
     wait_ends_at: Millis | None = field(default=None, name="release_at")
     """When the summary changes by itself, because the wait of a subject ends."""
 
-    route: tuple[str, ...] | None = None
-    """The channels configured for its jobs and monitors; ``None`` if written by version 0.1."""
+    route: tuple[str, ...]
+    """The channels configured for its jobs and monitors."""
     muted: bool = False
     """Whether all of its jobs and monitors are configured to notify nobody."""
     channels: tuple[str, ...] = ()
@@ -124,8 +123,6 @@ class IncidentState(Value, frozen=True, kw_only=True, omit_defaults=True):
     escalated_at: Millis | None = None
     expires_at: Millis | None = None
     """When the incident closes by itself. Set for one-off jobs and monitors, which never rerun."""
-    legacy_pending: NotificationType | None = field(default=None, name="pending")
-    """A message that version 0.1 had scheduled but not yet queued."""
 
     @property
     def closing_reason(self) -> Closing | None:

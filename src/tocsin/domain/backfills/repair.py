@@ -122,8 +122,6 @@ def plan_repair(
         raise _too_many_jobs_error(
             job, f"needs the repair of more than {MAX_DOWNSTREAM} other jobs"
         )
-    if steps:
-        reader.require_history(min(step.scheduled[0] for step in steps))
     return RepairPlan(
         steps=steps,
         leftovers=leftovers,

@@ -58,7 +58,6 @@ def select_periods(
     consent: Consent,
 ) -> Selection:
     """Select the periods that may run; raises ``InvalidInput`` if one is unknown."""
-    reader.require_history(scheduled[0])
     keys = [PeriodKey(time, variant=variant) for time in scheduled]
     periods = list(reader.load_periods(job, keys).values())
     exclusions = [find_exclusion_reason(period, consent) for period in periods]

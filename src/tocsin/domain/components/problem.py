@@ -215,6 +215,7 @@ def _register(
 RUNNER_OFFLINE = _register(
     "runner_offline", "runner", "Runner {} offline", critical=True, after=MINUTE, wait=15 * MINUTE
 )
+RUNNER_TOO_OLD = _register("runner_too_old", "runner", "Runner {} too old", critical=True)
 RUNNER_FILE_REJECTED = _register(
     "runner_file_rejected", "runner", "Configuration of runner {} rejected", critical=True
 )

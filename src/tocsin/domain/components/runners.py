@@ -10,11 +10,12 @@ from tocsin.domain.components.problem import (
     RUNNER_CLONED,
     RUNNER_FILE_REJECTED,
     RUNNER_OFFLINE,
+    RUNNER_TOO_OLD,
     Problem,
 )
 from tocsin.domain.instant import DAY, SECOND, Millis
 from tocsin.domain.runners.instances import clone_hosts
-from tocsin.domain.runners.model import Runner, RunnerStatus
+from tocsin.domain.runners.model import HOW_TO_UPGRADE, OLDEST_VERSION, Runner, RunnerStatus
 
 LONG_GONE: Millis = 7 * DAY
 """A runner that has been offline for longer when it is first noticed has been retired."""
@@ -61,6 +62,15 @@ def _runner_problems(runner: Runner, now: Millis) -> Iterator[Problem]:
             cause="The host has enrolled, but its runner has never polled, so no command starts",
             remedy="Read `journalctl -u tocsin-runner` on the host, and run the setup again. If "
             f"it is not in use yet, run `tocsin runners drain {name}`.",
+        )
+    if runner.host.is_too_old:
+        yield RUNNER_TOO_OLD.problem(
+            name,
+            namespace=runner.namespace,
+            host=host,
+            cause=f"The runner has version {runner.host.version}, and needs {OLDEST_VERSION} or "
+            "newer, so no command starts on its host",
+            remedy=f"On {host or 'the host'}, {HOW_TO_UPGRADE}.",
         )
     if runner.host.config_error:
         names_file = runner.host.config_error.startswith("/")

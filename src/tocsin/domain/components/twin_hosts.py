@@ -6,14 +6,11 @@ from collections.abc import Sequence
 from msgspec.structs import replace
 
 from tocsin.domain.alerts.subjects import own_timezone
-from tocsin.domain.components.problem import TWIN_HOSTS, Problem, ProblemKind
-from tocsin.domain.instant import DAY, MINUTE, Millis
+from tocsin.domain.components.problem import TWIN_HOSTS, Problem
+from tocsin.domain.instant import MINUTE, Millis
 from tocsin.domain.monitors.model import Health, Monitor
 from tocsin.domain.monitors.state import MonitorState
 from tocsin.domain.monitors.twin_hosts import ReportingHosts, expects_one_host
-
-LEGACY_HOST_GONE = ProblemKind(name="twin_host_gone", component=TWIN_HOSTS.component, title="")
-"""The problem that version 0.6 opens when a twin stops. Its text says that it ends after a day."""
 
 _SEPARATOR = ", "
 
@@ -43,7 +40,7 @@ def review_problems(
     """
     stops: defaultdict[str | None, list[tuple[str, Millis]]] = defaultdict(list)
     for problem, monitor, state in problems:
-        if problem.kind == TWIN_HOSTS.name and (hosts := _checked_hosts(monitor, state)):
+        if hosts := _checked_hosts(monitor, state):
             # The host stopped within a scheduled time of its last result, and three have passed.
             # So it was down by the middle of its silence.
             stops[problem.host] += (
@@ -56,9 +53,6 @@ def review_problems(
         hosts = _checked_hosts(monitor, state)
         if hosts is None or not hosts.twins:
             found.append(replace(problem, dismissed=True))
-        elif problem.kind == LEGACY_HOST_GONE.name:
-            if (has_expired := now - (problem.since or 0) >= DAY) or hosts.gone:
-                found.append(replace(problem, dismissed=has_expired))
         else:
             stopped = {host for host, by in stops[problem.host] if hosts.seen_at.get(host, 0) < by}
             found.append(_review(problem, monitor, hosts, stopped))

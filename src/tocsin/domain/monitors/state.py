@@ -13,7 +13,7 @@ from tocsin.domain.instant import Millis
 from tocsin.domain.monitors.model import OUTAGE_AFTER, Health, MonitorSpec
 from tocsin.domain.monitors.twin_hosts import ReportingHosts
 from tocsin.domain.numbers.history import Measurement
-from tocsin.domain.old_text import is_about_estimate
+from tocsin.domain.stored_sentences import is_about_estimate
 from tocsin.domain.value import Value
 
 _STORED_KEYS = {

@@ -116,9 +116,6 @@ class PeriodReader(Protocol):
     def last_start(self, job: Job) -> Millis | None:
         """Return the latest due time among a job's runs that have started or are free to start."""
 
-    def require_history(self, first: Millis) -> None:
-        """Raise ``Conflict`` while a migration may hide executions from the time ``first`` on."""
-
     def list_parents(self, job: Job) -> Sequence[LinkedParent]:
         """Return a job's parents in the order of ``after``."""
 

@@ -108,6 +108,8 @@ def _obstacle(runner: Runner, run: DeferredRun, target: CommandTarget, now: Mill
         return "never connected"
     if runner.status(now) is RunnerStatus.OFFLINE:
         return "offline"
+    if runner.host.is_too_old:
+        return "too old; upgrade it"
     if not runner.allows(target):
         wanted = "--allow-any-command" if target.shell else f"the command {target.command}"
         return f"lacks {wanted}"

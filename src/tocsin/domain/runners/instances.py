@@ -23,24 +23,18 @@ _CLONE_FORGOTTEN_AFTER: Millis = 24 * 60 * MINUTE
 _RIVAL_SEEN_INTERVAL: Millis = 30 * SECOND
 _MAX_RIVALS = 10
 
-_BY_HOST_NAME = "host:"
-
-
-def instance_id(host: RunnerHost) -> str:
-    """Return the identity of a polling process. Runners of 0.2.0 have only their host name."""
-    return host.instance or _BY_HOST_NAME + host.hostname
-
 
 def admit_instance(runner: Runner, host: RunnerHost, now: Millis) -> Instances:
     """Return a runner's instances after a poll, which is accepted if it is from their holder."""
-    known, instance = runner.instances, instance_id(host)
+    known, instance = runner.instances, host.instance
     if known.key_hash != runner.key_hash:
         return Instances(key_hash=runner.key_hash, holder=instance)
     others = tuple(
         other for other in known.rivals if other.instance != instance and _is_kept(other, now)
     )
-    upgraded = known.holder == _BY_HOST_NAME + host.hostname
-    if known.holder == instance or upgraded or _is_successor(host, runner.host):
+    # A holder that gets no work has nothing to protect.
+    is_upgrade = runner.host.is_too_old and not host.is_too_old
+    if known.holder == instance or is_upgrade or _is_successor(host, runner.host):
         return replace(known, holder=instance, rivals=others)
     new = Rival(instance=instance, hostname=host.hostname, first_seen_at=now, last_seen_at=now)
     rival = next((other for other in known.rivals if other.instance == instance), new)

@@ -22,6 +22,14 @@ MAX_POLL: Millis = 50 * SECOND
 
 OFFLINE_AFTER: Millis = 90 * SECOND
 
+OLDEST_VERSION = "0.9.0"
+"""Older runners get no work. Raise it only if the protocol must, since they never upgrade alone."""
+_TOO_OLD = re.compile(r"0\.[0-8]\.")
+HOW_TO_UPGRADE = (
+    "download tocsin.pyz from the Tocsin server again, and run `sudo python3 tocsin.pyz runner "
+    "setup`. If it comes from a package or an image, upgrade that"
+)
+
 
 class RunnerStatus(StrEnum):
     """Whether a runner is connected."""
@@ -44,13 +52,18 @@ class RunnerHost(Value, frozen=True, kw_only=True):
     cron_drift: str = ""
     """Which adopted lines cron runs again, or would no longer run."""
     instance: str = ""
-    """The same until the host boots again or the state directory changes; empty in 0.2.0."""
+    """The same until the host boots again or the state directory changes."""
     process: str = ""
     """New for each start of the runner."""
     stopped_process: str = ""
     """The last ``process`` that has recorded its own end in the state directory."""
     clock_offset: Millis = 0
     """How far the host's clock is ahead of the server's."""
+
+    @property
+    def is_too_old(self) -> bool:
+        """Whether its version is before ``OLDEST_VERSION``."""
+        return _TOO_OLD.match(self.version) is not None
 
 
 class Rival(Value, frozen=True, kw_only=True):

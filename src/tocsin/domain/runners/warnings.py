@@ -48,6 +48,8 @@ def runner_warning(
             return _describe_missing_server_runner(target, script_advice)
         hint = _suggest(unknown, known) or "; see 'tocsin runners list'"
         return f"no runner has the name or label {unknown}{hint}"
+    if old := next((runner for runner in matching if runner.host.is_too_old), None):
+        return f"the runner {old.name} is too old to get work; upgrade it"
     # The commands of a runner that has never connected are unknown.
     lacking = [
         runner

@@ -11,7 +11,6 @@ from tocsin.domain.instant import FOREVER, Millis
 from tocsin.domain.jobs.model import Job
 from tocsin.domain.monitors.model import Health
 from tocsin.domain.monitors.state import Transition
-from tocsin.domain.old_text import read_pauser
 
 MAX_RECURRENCES = 100
 """The maximum number of recurrences of one silence that a timeline shows."""
@@ -73,8 +72,9 @@ def monitor_pause_periods(transitions: Sequence[Transition]) -> Iterator[Timelin
     until = None
     for transition in transitions:
         if transition.health is Health.PAUSED:
-            by = transition.by or read_pauser(transition.detail)
-            yield TimelinePeriod(kind=BandKind.PAUSE, since=transition.at, until=until, by=by)
+            yield TimelinePeriod(
+                kind=BandKind.PAUSE, since=transition.at, until=until, by=transition.by
+            )
         until = transition.at
 
 

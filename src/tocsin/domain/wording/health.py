@@ -9,7 +9,7 @@ from tocsin.domain.jobs.model import JobStatus
 from tocsin.domain.monitors.due_times import find_missed_since, report_deadline
 from tocsin.domain.monitors.model import Health, Monitor
 from tocsin.domain.monitors.state import MonitorState, Transition
-from tocsin.domain.old_text import split_no_result
+from tocsin.domain.stored_sentences import split_no_result
 from tocsin.domain.wording.alert_types import describe_problem, get_alert_words
 from tocsin.domain.wording.phrases import At, Phrase
 from tocsin.domain.wording.reasons import NO_REPORT_YET, get_monitor_words, get_past_words

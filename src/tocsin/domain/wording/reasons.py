@@ -11,8 +11,8 @@ from tocsin.domain.jobs.health import UNDONE, JobCondition, JobHealth
 from tocsin.domain.monitors.due_times import find_missed_since, list_live_runs
 from tocsin.domain.monitors.model import Health, MonitorSpec
 from tocsin.domain.monitors.state import MonitorState
-from tocsin.domain.old_text import is_about_estimate, split_no_result
 from tocsin.domain.sentences import capitalize
+from tocsin.domain.stored_sentences import is_about_estimate, split_no_result
 from tocsin.domain.wording.alert_types import AlertWords, get_alert_words
 from tocsin.domain.wording.phrases import count_noun
 

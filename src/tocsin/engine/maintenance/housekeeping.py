@@ -39,11 +39,10 @@ class Housekeeping:
         return min(self._interval, 1.0) if self._retention.is_behind else self._interval
 
     async def reorganize(self, now: Millis) -> None:
-        """Delete abandoned batches, review undone work, and let the store tidy its tables."""
+        """Delete abandoned batches, and review undone work."""
         await self._store.delete_abandoned_batches(now)
         if self._clock.ready and self._trusts(now):
             await repeat_until_done(lambda: self._store.review_undone(now=now))
-        await repeat_until_done(self._store.reorganize)
 
     async def expire_executions(self, now: Millis) -> None:
         """Count executions for reliability reports, then delete the expired ones."""

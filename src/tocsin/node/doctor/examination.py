@@ -19,7 +19,6 @@ from tocsin.node.components import check_secrets
 from tocsin.node.daily_backup import check_backups
 from tocsin.node.doctor import addresses, cluster, database, integrations
 from tocsin.node.doctor.chains import check_chains
-from tocsin.node.doctor.namespaces import NamespaceCheckStore, check_namespaces
 from tocsin.node.doctor.workers import check_worker
 from tocsin.node.options import worker_limits
 from tocsin.node.outbound import OutboundComponents
@@ -27,6 +26,7 @@ from tocsin.node.settings import Settings
 from tocsin.node.watchdog_reasons import WatchdogReasons, WatchdogStore
 from tocsin.services.secrets.external import ExternalSecrets
 from tocsin.store.port import ComponentStore
+from tocsin.store.port.access import AccessStore
 from tocsin.store.port.dependencies import DependencyStore
 from tocsin.store.port.replication import Membership
 
@@ -53,7 +53,6 @@ _HEADINGS = (
     "integrations",
     "components",
     "chains",
-    "namespaces",
 )
 _INTEGRATION_KINDS = frozenset(
     kind.name
@@ -67,9 +66,7 @@ _INTEGRATION_KINDS = frozenset(
 _NEEDS_DATABASE = CheckResult(skipped=True, detail="needs the database")
 
 
-class _Store(
-    CheckStore, NamespaceCheckStore, WatchdogStore, ComponentStore, DependencyStore, Protocol
-): ...
+class _Store(AccessStore, CheckStore, WatchdogStore, ComponentStore, DependencyStore, Protocol): ...
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -102,7 +99,6 @@ class Examination:
             ("channels", self._check_channels(send_test=send_test)),
             ("watchdog", self._check_watchdog()),
             ("chains", self._check_chains()),
-            ("namespaces", self._check_namespaces()),
             ("integrations", self._check_integrations()),
         ]
         results = await asyncio.gather(*(_complete(check) for _, check in checks))
@@ -155,9 +151,6 @@ class Examination:
 
     async def _check_chains(self) -> CheckResult:
         return _NEEDS_DATABASE if self.store is None else await check_chains(self.store, self.now())
-
-    async def _check_namespaces(self) -> CheckResult:
-        return _NEEDS_DATABASE if self.store is None else await check_namespaces(self.store)
 
     async def _check_integrations(self) -> CheckResult:
         settings, out = self.settings, self.out

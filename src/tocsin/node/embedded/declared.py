@@ -106,8 +106,6 @@ class Program:
     def __init__(self, name: str, app: Any, address: str | None, defaults: dict[str, Any]) -> None:
         self._defaults = defaults
         self.name, self.app, self._address = name, app, address
-        self.legacy_url = f"http://{name}.invalid/"
-        """The prefix of the URLs that version 0.1.0 stored for functions and routes."""
         self.functions: dict[str, Callable[..., Any]] = {}
         """The functions that are not routes, by ``PROGRAM/NAME``."""
         self.plain_routes: set[str] = set()
@@ -177,9 +175,7 @@ class Program:
 
 
 def _iter_routes(app: Any, prefix: str = "") -> Iterator[tuple[str, Any]]:
-    # Older versions of FastAPI copy the routes of an included router; newer ones keep it whole.
-    flat = getattr(routing, "iter_route_contexts", iter)
-    for route in flat(getattr(app, "routes", ())):
+    for route in routing.iter_route_contexts(getattr(app, "routes", ())):
         path = prefix + (getattr(route, "path", None) or "")
         if getattr(route, "endpoint", None) is None:
             yield from _iter_routes(route, path)

@@ -9,11 +9,10 @@ from collections.abc import Awaitable, Callable, Mapping
 from copy import deepcopy
 from datetime import UTC, datetime
 from functools import partial
-from typing import Any, override
+from typing import Any, cast, override
 
 import httpx
 import structlog
-from msgspec.structs import replace
 from starlette.types import ASGIApp
 
 from tocsin.client import Received
@@ -29,8 +28,7 @@ from tocsin.domain.jobs.model import Job, Json
 from tocsin.domain.jobs.parameters import with_defaults
 from tocsin.domain.numbers.runs import judge_success
 from tocsin.domain.secrets.value_masking import Mask
-from tocsin.domain.targets.function import ORIGIN, FunctionTarget
-from tocsin.domain.targets.http import HttpTarget
+from tocsin.domain.targets.function import FunctionTarget
 from tocsin.node.embedded.declared import Program
 from tocsin.node.embedded.invoke import FunctionError, FunctionInvoker
 from tocsin.node.embedded.runs import FunctionRuns
@@ -72,7 +70,7 @@ class FunctionExecutor(Executor):
         return await self._runs.run(claim, work, partial(self._wait_for_others, claim.job))
 
     async def _run_function(self, claim: Claim) -> Outcome:
-        execution, target = claim.execution, self._function_target(claim)
+        execution, target = claim.execution, cast("FunctionTarget", claim.job.spec.target)
         if execution.namespace != DEFAULT_NAMESPACE:
             error = f"only jobs of the namespace {DEFAULT_NAMESPACE} may run functions"
             return Outcome(error_kind=ErrorKind.BLOCKED, error=error, started=False)
@@ -125,19 +123,9 @@ class FunctionExecutor(Executor):
         note = "" if text else "the function returned nothing"
         return dataclasses.replace(outcome, **judge_success(rules, readings, note=note))
 
-    def _function_target(self, claim: Claim) -> FunctionTarget:
-        """Return the function that a claimed job calls. Version 0.1.0 stored it as a URL."""
-        target = claim.job.spec.target
-        if isinstance(target, FunctionTarget):
-            return target
-        assert isinstance(target, HttpTarget)  # noqa: S101  # routed by its URL
-        kind, _, rest = target.url.removeprefix(self._program.legacy_url).partition("/")
-        request = replace(target, url=f"{ORIGIN}/{rest}" if kind == "routes" else ORIGIN)
-        return FunctionTarget(function=f"{self._program.name}/{rest}", request=request)
-
     def _response_outcome(self, claim: Claim, response: httpx.Response, mask: Mask) -> Outcome:
         error_kind, error = classify_status(response.status_code, claim.job)
-        keywords = self._function_target(claim).request.keywords
+        keywords = cast("FunctionTarget", claim.job.spec.target).request.keywords
         if error is None and keywords and (error := keywords.check(response.content, "response")):
             error_kind = ErrorKind.KEYWORD
         return Outcome(

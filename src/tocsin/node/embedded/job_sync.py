@@ -62,7 +62,7 @@ class JobSync:
             await self._put_job(name, definition)
         self._excluded_jobs.intersection_update(owned.values())
         for name in sorted(owned.keys() - self._program.jobs.keys()):
-            # Its target may need no capability: a route's URL, or what version 0.1.0 stored.
+            # Its target may need no capability, if it is a route's URL.
             self._excluded_jobs.add(owned[name])
             capability = self._program.job_capability(name)
             if not any(capability in node.capabilities for node in others):
@@ -121,8 +121,7 @@ class JobSync:
 
     def _require_same_target(self, job: Job, target: Mapping[str, Any]) -> None:
         """Refuse to take over an existing job that calls a different function or URL."""
-        same = all(job.target.get(field) == target.get(field) for field in ("function", "url"))
-        if not same and not job.target.get("url", "").startswith(self._program.legacy_url):
+        if any(job.target.get(field) != target.get(field) for field in ("function", "url")):
             raise TocsinError(
                 f"the job {job.name} exists and does not belong to the program "
                 f'{self._program.name}; delete it, or choose a name: @scheduled("another", …)'

@@ -109,7 +109,6 @@ async def running_node(
         settings_hash = hash_settings(settings)
         embedding = Embedding(
             make_executor=make_executor,
-            alias=(program.legacy_url, FunctionExecutor.kind),
             published={RUNS: runs.list_executions}
             if program.jobs
             else {STANDBY: lambda: settings_hash},

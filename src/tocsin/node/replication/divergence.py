@@ -105,9 +105,7 @@ class DivergenceCheck:
         copies = [copy for copy in status.roster.replicas() if copy.usable]
         nodes = set(await self._voters() if self._voters else (copy.address for copy in copies))
         responses = await self._fetch_fingerprints(nodes - {own})
-        # Nodes before 0.2.0 cannot be asked. Without their votes this node would wait for ever,
-        # instead of reaching the migration, which refuses to run beside them and names them.
-        agreeing = {own, *(copy.address for copy in copies if not copy.has_fingerprint)}
+        agreeing = {own}
         differing = []
         for address, theirs in responses.items():
             if await self._fingerprint_matches(theirs, before):

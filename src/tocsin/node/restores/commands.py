@@ -2,7 +2,7 @@
 
 import asyncio
 import os
-from collections.abc import Callable, Sequence
+from collections.abc import Callable
 from dataclasses import dataclass, replace
 from pathlib import Path
 
@@ -32,9 +32,7 @@ KEY_LIFETIME: Millis = DAY
 class Restored:
     """What a command has done."""
 
-    restore: Restore | None
-    """``None`` if the database was prepared for 0.5.0 instead of held."""
-    paused: Sequence[tuple[str, str]] = ()
+    restore: Restore
     key: str | None
     """The secret of a new admin key, unless authentication is off."""
     kept: Path | None = None
@@ -44,12 +42,9 @@ class Restored:
 
 
 def restore_file(
-    settings: Settings, backup: Path, kind: RestoreKind | None, progress: Progress
+    settings: Settings, backup: Path, kind: RestoreKind, progress: Progress
 ) -> Restored:
-    """Put a held copy of a backup in place of the SQLite database. A failure changes nothing.
-
-    Without a ``kind``, the copy is prepared for 0.5.0 instead.
-    """
+    """Put a held copy of a backup in place of the SQLite database. A failure changes nothing."""
     _refuse_replica(settings)
     database = Path(databases.sqlite_path(settings.database) or "").resolve()
     if not database.parent.is_dir():
@@ -67,7 +62,7 @@ def restore_file(
         return replace(restored, kept=restoring.put_in_place(draft, database))
 
 
-def hold_database(settings: Settings, kind: RestoreKind | None) -> Restored:
+def hold_database(settings: Settings, kind: RestoreKind) -> Restored:
     """Hold a database that was restored by other means; see ``restore_file``."""
     _refuse_replica(settings)
     if (path := databases.sqlite_path(settings.database)) is not None:
@@ -95,29 +90,21 @@ def _refuse_replica(settings: Settings) -> None:
         )
 
 
-async def _hold(
-    settings: Settings, kind: RestoreKind | None, *, key_settings: Settings
-) -> Restored:
+async def _hold(settings: Settings, kind: RestoreKind, *, key_settings: Settings) -> Restored:
     async with open_store(settings) as (store, now):
         if databases.sqlite_path(settings.database) is None:
             await _require_stopped_nodes(store, now)
         await require_master_key(store, key_settings)
         restores = RestoreService(store=store, now=now, new_id=Uuid7(now))
-        if kind is None:
-            if await store.stored_format() >= 7:
-                raise Conflict(
-                    "--keep-format: 0.5.0 cannot open this backup; choose a backup from before the "
-                    "upgrade. For 0.6.0 and later, leave the option out"
-                )
-            paused = await restores.prepare_downgrade()
-            return Restored(restore=None, paused=paused, key=await _make_key(settings, store, now))
         await restores.begin(kind)
         await restores.finish_review()
         if kind is RestoreKind.DRILL and (cluster := await store.get_metadata(CLUSTER_ID)):
             # With the same id, the copy would share events and counters in Redis with the original.
             await store.set_metadata(CLUSTER_ID, Uuid7(now)(), if_value=cluster)
+        restore = await restores.get()
+        assert restore is not None  # noqa: S101  # it has just begun
         return Restored(
-            restore=await restores.get(),
+            restore=restore,
             key=await _make_key(settings, store, now),
             is_empty=await is_empty(store, now()),
         )

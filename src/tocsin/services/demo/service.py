@@ -54,11 +54,9 @@ class DemoService(ScopedService):
             await self._move(job, base_url)
         if members.record is not None:
             return
-        if members.jobs:
-            await self._update_misfires(members.jobs)
-        elif (await self._store.storage_usage()).jobs:
-            return
-        else:
+        if not members.jobs:
+            if (await self._store.storage_usage()).jobs:
+                return
             await self._add_jobs(base_url)
         resources = self._resources
         if not await resources.jobs.find_by_refs(CHAIN):
@@ -79,12 +77,6 @@ class DemoService(ScopedService):
         if (await self.members()).calendar is None:
             jobs = [job for job in jobs if "calendar" not in job.get("schedule", ())]
         await self._resources.jobs.create_batch({"jobs": jobs})
-
-    async def _update_misfires(self, jobs: Mapping[str, Job]) -> None:
-        """Give the jobs of an earlier version the policies that keep them quiet after an outage."""
-        for example in definitions.demo_jobs("", self._now()):
-            if "misfire" in example and (job := jobs.get(example["name"])):
-                await self._resources.jobs.patch(job.id, {"misfire": example["misfire"]})
 
     async def _move(self, job: Job, base_url: str) -> None:
         if isinstance(target := job.spec.target, HttpTarget):

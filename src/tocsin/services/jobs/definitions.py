@@ -40,7 +40,6 @@ from tocsin.services.jobs.dependencies import read_after, read_wait
 from tocsin.services.jobs.minimum_interval import LOWEST_MIN_INTERVAL, require_min_interval
 from tocsin.services.jobs.parameters import check_declared, read_parameters
 from tocsin.services.jobs.schemas import (
-    ECHOED,
     FALLBACK_VALUES,
     MAX_METADATA,
     MAX_METADATA_DEPTH,
@@ -108,8 +107,6 @@ def read_definition(
     With ``as_before``, the job gets the defaults of 0.9.0, and nothing that it could not read.
     """
     unknown = None
-    if isinstance(data, dict) and not ECHOED.isdisjoint(data):
-        data = {name: value for name, value in data.items() if name not in ECHOED}
     if isinstance(data, dict) and previous_target == UnknownTarget(data.get("target", {})):
         unknown, data = previous_target, {**data, "target": {}}
     job, schema_problems = validate_partial(JobIn, data, READ_ONLY, fallbacks=FALLBACK_VALUES)
@@ -209,7 +206,7 @@ def merge_patch(old: Mapping[str, Any], patch: Mapping[str, Any]) -> dict[str, A
     """
     if INHERITED_SCHEDULE in old and not patch.get("after", True) and _keeps_times(patch):
         old = {**old, "schedule": old[INHERITED_SCHEDULE]}  # Otherwise the job would stop running.
-    merged = merge_objects(old, patch)
+    merged = merge_objects({name: old[name] for name in old if name not in READ_ONLY}, patch)
     if isinstance(target := patch.get("target"), dict):
         drop_replaced_fields(merged["target"], target)
         if _replaces_shebang(old.get("target", {}), target):

@@ -4,7 +4,6 @@ import re
 from collections.abc import Iterator, Sequence
 
 from tocsin.domain.jobs.model import Job
-from tocsin.domain.runners.model import Runner
 from tocsin.domain.targets.command import CommandTarget
 from tocsin.standalone.cron.commands import basename
 from tocsin.standalone.cron.cures import JOB_CURES, Reading, find_single_line
@@ -33,9 +32,6 @@ The group is quoted text that has a command in it.
 """
 _HERE_DOCUMENT = re.compile(r"(?<!<)<<-? ?[\"'\\]?([A-Za-z_]\w*)")
 _OPTIONS = re.compile(r"set [-+][\w +-]*")
-_BEFORE_SHEBANGS = re.compile(r"0\.[0-7]\.")
-"""The versions of the runner that give every script to its job's ``shell``."""
-_BEFORE_KEEP_BACKGROUND = re.compile(r"0\.[0-8]\.")
 
 
 def has_shell_text(job: Job) -> bool:
@@ -123,23 +119,3 @@ def _find_first_work(lines: Sequence[str]) -> int:
         elif not _PREPARATION.match(line):
             return index
     return len(lines)
-
-
-def describe_older_runners(target: CommandTarget, registered: Sequence[Runner]) -> str | None:
-    """Name a matching runner that is too old to run a script as the job says."""
-    line = find_shebang(target.command, target.shell or "")
-    needs_line = line and list(map(basename, line.interpreter)) != [basename(target.shell or "")]
-    for runner in registered if needs_line or target.keep_background else ():
-        if not (runner.is_selected_by(target) and runner.allows(target)):
-            continue
-        if needs_line and _BEFORE_SHEBANGS.match(runner.host.version):
-            return (
-                f"the runner {runner.name} ignores the script's #! line with its options, and "
-                f"gives the script to {target.shell}; upgrade it to 0.8.0 or later"
-            )
-        if target.keep_background and _BEFORE_KEEP_BACKGROUND.match(runner.host.version):
-            return (
-                f"the runner {runner.name} ignores keep_background, and stops what the script "
-                "leaves running; upgrade it to 0.9.0 or later"
-            )
-    return None

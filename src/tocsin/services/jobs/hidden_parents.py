@@ -12,8 +12,8 @@ from tocsin.domain.alerts.incident import Awaited
 from tocsin.domain.jobs.codec import INHERITED_SCHEDULE
 from tocsin.domain.jobs.model import Job
 from tocsin.domain.monitors.model import Monitor
-from tocsin.domain.old_text import read_parents, replace_in_lists
 from tocsin.domain.resources.kinds import JOB, MONITOR
+from tocsin.domain.stored_sentences import read_parents, replace_in_lists
 from tocsin.services.common.scope import ScopedService
 from tocsin.store.port import JobStore, MonitorDefinitionStore
 

@@ -21,7 +21,6 @@ from tocsin.domain.wording.parents import describe_order
 from tocsin.services.common.ids import looks_like_uuid, parse_id_or_name
 from tocsin.services.common.scope import AuditedService
 from tocsin.services.jobs.dependencies import ParentFinder, Relatives
-from tocsin.services.jobs.hidden_failures import describe_older_runners
 from tocsin.store.port import (
     AuditStore,
     ChildReader,
@@ -59,10 +58,7 @@ class JobLookup[StoreT: LookupStore](AuditedService[StoreT]):
         commands = {job.id: target for job in jobs if (target := wanted_command(job))}
         runners = await self._store.list_runners(self._scope.namespace) if commands else ()
         advice = self._find_script_advice()
-        found = {
-            key: runner_warning(target, runners, advice) or describe_older_runners(target, runners)
-            for key, target in commands.items()
-        }
+        found = {key: runner_warning(target, runners, advice) for key, target in commands.items()}
         names = sorted({name for job in jobs for name in parent_job_names(job.spec)})
         stored = await self._store.resolve_jobs(self._scope.namespace, names) if names else {}
         parents = {name: job for name, job in stored.items() if self._scope.can_see(job)}

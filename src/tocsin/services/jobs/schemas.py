@@ -451,12 +451,13 @@ READ_ONLY: Final = frozenset(
         "health",
         "failures_in_a_row",
         "warning",
+        "paused_until",
+        "skipped_fire_at",
+        "managed_by",
+        "inherited_schedule",
     }
 )
 """Job fields that only responses may contain."""
-
-ECHOED: Final = frozenset({"paused_until", "skipped_fire_at", "managed_by", "inherited_schedule"})
-"""Response fields that a definition ignores: clients of 0.2.0 send them back as they got them."""
 
 
 FALLBACK_VALUES: Final[dict[tuple[str, ...], object]] = {

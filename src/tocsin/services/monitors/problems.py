@@ -11,7 +11,7 @@ from tocsin.domain.components.problem import (
     group_by_namespace,
 )
 from tocsin.domain.components.refused_schedules import find_refused_schedule
-from tocsin.domain.components.twin_hosts import LEGACY_HOST_GONE, review_problems
+from tocsin.domain.components.twin_hosts import review_problems
 from tocsin.domain.instant import Millis
 from tocsin.store.port import ComponentStore
 
@@ -21,8 +21,7 @@ async def check_monitor_problems(
 ) -> list[Problem]:
     """Review the problems that reports have stored. No other monitor is read."""
     found = []
-    kinds = TWIN_HOSTS, LEGACY_HOST_GONE, SCHEDULE_REFUSED
-    for namespace, problems in group_by_namespace(known, *kinds).items():
+    for namespace, problems in group_by_namespace(known, TWIN_HOSTS, SCHEDULE_REFUSED).items():
         names = [problem.name for problem in problems]
         monitors = await store.find_monitors_by_name(namespace, names)
         existing = []

@@ -43,7 +43,7 @@ class PoolService(DocumentService[_Store]):
 
     @override
     async def validate(self, name: str, data: object, before: Document | None) -> DocumentContent:
-        fields = validate_input(PoolIn, await self._without_state(name, data), READ_ONLY)
+        fields = validate_input(PoolIn, data, self.response_fields)
         concurrency, rate, burst = (
             fields.get("concurrency"),
             fields.get("rate"),
@@ -73,22 +73,6 @@ class PoolService(DocumentService[_Store]):
         if expire_after is not None:  # Otherwise a pool of an earlier version would seem changed.
             stored["expire_after"] = format_duration(expire_after)
         return DocumentContent(data=stored)
-
-    async def _without_state(self, name: str, data: object) -> object:
-        """Remove the pool's state from a definition; raises ``InvalidInput`` if it differs.
-
-        The command line of 0.2.0 does not know these fields, and sends them back as it got them.
-        """
-        if not isinstance(data, dict) or not data.keys() & state_json(PoolUsage()).keys():
-            return data
-        state = state_json((await self.usage(self._scope.namespace)).get(name, PoolUsage()))
-        for field, value in state.items():
-            if data.get(field, value) != value:
-                message = (
-                    "is not part of the definition; leave it out, and pause or resume the pool"
-                )
-                raise InvalidInput.of(field, message, "read_only")
-        return {field: value for field, value in data.items() if field not in state}
 
     @override
     def definition(self, document: Document) -> dict[str, Any]:

@@ -58,7 +58,6 @@ MAX_LOOKUPS = 20
 """Up to this many monitors are read one by one; for more, all are listed."""
 
 _ENDED = (JobStatus.COMPLETED, JobStatus.CANCELLED)
-_JOB_READ_ONLY = job_schemas.READ_ONLY | job_schemas.ECHOED
 
 
 class JobHandler(Handler[Job]):
@@ -80,7 +79,7 @@ class JobHandler(Handler[Job]):
     @property
     @override
     def read_only(self) -> Collection[str]:
-        return _JOB_READ_ONLY
+        return job_schemas.READ_ONLY
 
     @override
     async def all(self) -> AsyncIterator[Resource[Job]]:

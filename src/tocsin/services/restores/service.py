@@ -31,11 +31,6 @@ class RestoreService(AuditedService[_Store]):
         audit = [self._entry("database.restore", kind)]
         await self._store.begin_restore(kind, now=self._now(), audit=audit)
 
-    async def prepare_downgrade(self) -> Sequence[tuple[str, str]]:
-        """Pause the never-repeat jobs instead of holding; return their namespaces and names."""
-        audit = [self._entry("database.restore", "keep_format")]
-        return await self._store.prepare_downgrade(now=self._now(), audit=audit)
-
     async def finish_review(self) -> None:
         """Do what remains of a review."""
         store = self._store

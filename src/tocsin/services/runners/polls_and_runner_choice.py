@@ -131,7 +131,7 @@ class RunnerPolls:
     ) -> Poll:
         """Wait up to ``wait`` seconds for runs that the runner can start now or soon.
 
-        Raises ``Conflict`` if another instance holds the runner's key.
+        Raises ``Conflict`` if another instance holds the runner's key, or the runner is too old.
         """
         if self._closed:
             raise NodeStopping("this node is stopping; poll again")

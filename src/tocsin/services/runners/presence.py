@@ -9,8 +9,14 @@ from tocsin.domain.deferred.attempts import Phase
 from tocsin.domain.errors import Conflict
 from tocsin.domain.instant import SECOND, Millis
 from tocsin.domain.runners.absent_runners import unconfirmed_claims
-from tocsin.domain.runners.instances import admit_instance, instance_id
-from tocsin.domain.runners.model import Runner, RunnerHost, RunnerStatus
+from tocsin.domain.runners.instances import admit_instance
+from tocsin.domain.runners.model import (
+    HOW_TO_UPGRADE,
+    OLDEST_VERSION,
+    Runner,
+    RunnerHost,
+    RunnerStatus,
+)
 from tocsin.services.runners.takes_and_results import MAX_LISTED, run_id
 from tocsin.store.port import DeferredStore, RunnerStore
 
@@ -39,8 +45,12 @@ class RunnerPresence:
         """The names of the nodes' own runners whose label is known to be taken."""
 
     async def admit(self, runner: Runner, host: RunnerHost) -> Runner:
-        """Return the runner as it describes itself; raises ``Conflict`` to a second instance."""
-        now, instance = self._now(), instance_id(host)
+        """Return the runner as it describes itself.
+
+        Raises ``Conflict`` to a second instance, and to a runner that is too old. The poll of that
+        is recorded, so that its problem opens.
+        """
+        now, instance = self._now(), host.instance
         if admit_instance(runner, host, now) != runner.instances:
             known = {rival.instance for rival in runner.instances.rivals}
             runner = await self._store.admit_runner(runner.key_hash, host, now) or runner
@@ -54,10 +64,17 @@ class RunnerPresence:
                 code="runner_in_use",
             )
         contested = any(not rival.is_clone for rival in runner.instances.rivals)
-        if contested or host != runner.host or runner.status(now) is not RunnerStatus.ONLINE:
+        is_news = host != runner.host or runner.status(now) is not RunnerStatus.ONLINE
+        if contested or is_news or host.is_too_old:
             await self._store.mark_runner_seen(runner.key_hash, now, host=host)
         else:
             self._seen[runner.key_hash] = now
+        if host.is_too_old:
+            raise Conflict(
+                f"this runner has version {host.version}, and the server needs {OLDEST_VERSION} or "
+                f"newer; {HOW_TO_UPGRADE}",
+                code="runner_too_old",
+            )
         if runner.is_on_server and host.free_form:
             self._warn_if_label_is_taken(runner)
         return replace(runner, host=host)
@@ -111,6 +128,4 @@ class UnconfirmedRuns:
 
     def pop(self, runner: Runner) -> dict[str, str]:
         """Return the claims, by run id, about which a runner has not been asked yet."""
-        if not runner.host.instance:
-            return {}  # A runner of 0.2.0 would ignore them.
         return self._claims.get(runner.namespace, {}).pop(runner.name, {})

@@ -46,8 +46,6 @@ class Line:
     text: str
     command: str = ""
     """The name of the command that replaces it."""
-    former_name: str = ""
-    """The name that the server's converter gives it, which was the command's until 0.6.0."""
     table: str = ""
     """That command in TOML."""
     obstacle: str = ""
@@ -64,8 +62,7 @@ class Line:
 
     def require_consent(self, accepted: Sequence[str]) -> None:
         """Leave a line that has differences as it is, unless ``--accept`` names it."""
-        is_accepted = self.command in accepted or (self.former_name or self.command) in accepted
-        if self.differences and not self.obstacle and not is_accepted:
+        if self.differences and not self.obstacle and self.command not in accepted:
             advice = f"To move it anyway, pass --accept {self.command}"
             self.command, self.obstacle = "", f"{'; '.join(self.differences)}. {advice}"
 
@@ -103,7 +100,6 @@ def plan_adoption(
     """Plan the move of the named crontabs, or of all; ``choices`` go to the server's converter."""
     request = {**_describe_host(), **choices}
     taken, origins = set(files.config.commands), read_origins(files)
-    former_names = set(taken)
     plans = [CrontabPlan(crontab, crontab.read()) for crontab in find_crontabs(names)]
     cron = Cron.read()
     returned = {
@@ -118,11 +114,9 @@ def plan_adoption(
             continue
         plan.staged = staged_commands(origins, plan.crontab)
         taken -= set(plan.staged)
-        former_names -= set(plan.staged)
         # A line is disabled while its command is staged only if an adoption was killed then.
         text = os.fsencode(enable_lines(plan.text, plan.staged)).decode(errors="replace")
-        plan.lines = _convert(plan, text, {**request, "taken": sorted(former_names)}, server)
-        former_names.update(plan.staged, (line.command for line in plan.lines if line.command))
+        plan.lines = _convert(plan, text, {**request, "taken": sorted(taken)}, server)
         parsed = {line.number: line for line in read_lines(text, plan.crontab.user)}
         _name_lines(plan, parsed, taken, origins)
         for line in filter(lambda line: line.command, plan.lines):
@@ -142,11 +136,6 @@ def plan_adoption(
             else:
                 _check(line, draft, server)
         taken.update(plan.staged, (line.command for line in plan.lines if line.command))
-    lines = [line for plan in plans for line in plan.lines]
-    present = {line.command for line in lines}
-    for line in lines:
-        if line.former_name in present:  # One --accept must not move two lines.
-            line.former_name = ""
     return plans
 
 
@@ -159,7 +148,7 @@ def _name_lines(
     """Name the commands as the watcher names lines. One that is staged keeps its name."""
     used, staged = {*taken, *plan.staged}, list(plan.staged)
     for line in filter(lambda line: line.command, plan.lines):
-        source, line.former_name = parsed[line.number], line.command
+        source = parsed[line.number]
         if kept := next((name for name in staged if origins[name].line == line.text), ""):
             staged.remove(kept)
             line.command = kept
@@ -170,7 +159,7 @@ def _name_lines(
                 if find_monitor_names(source.command)
                 else name_job(find_line_job(source), source.label)
             )
-            line.command = find_free_name(own or line.former_name, used)
+            line.command = find_free_name(own or line.command, used)
         used.add(line.command)
         key = json.dumps(line.command) if "." in line.command else line.command
         line.table = re.sub(r"(?m)^\[commands\..*", f"[commands.{key}]", line.table, count=1)

@@ -48,13 +48,13 @@ class Spool:
 
     def save(self, monitor: str, at: int, report: Report) -> None:
         """Save an undelivered report to a file; raise ``OSError`` if it cannot be written."""
-        os.makedirs(self.folder, mode=0o700, exist_ok=True)  # noqa: PTH103
+        from pathlib import Path  # Slow to load, and seldom needed.
+
+        from tocsin.files import write_private_file
+
+        Path(self.folder).mkdir(mode=0o700, parents=True, exist_ok=True)
         name = f"{at:013}-{self._server_hash}-{os.urandom(4).hex()}{self._key_suffix()}"
-        unfinished = self._path(f".{name}")
-        descriptor = os.open(unfinished, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600)
-        with open(descriptor, "w", encoding="utf-8") as file:  # noqa: PTH123
-            json.dump([monitor, report], file)
-        os.rename(unfinished, self._path(name))  # noqa: PTH104
+        write_private_file(Path(self._path(name)), json.dumps([monitor, report]).encode())
         for old in self._list_files()[:-MAX_REPORTS]:
             self._drop_file(old, f"more than {MAX_REPORTS} reports are undelivered")
 

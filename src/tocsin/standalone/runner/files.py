@@ -10,6 +10,7 @@ from contextlib import suppress
 from pathlib import Path
 from typing import NamedTuple
 
+from tocsin.files import write_private_file
 from tocsin.standalone.runner.config import MAX_COMMANDS, Config, ConfigError, parse_valid_commands
 
 COPY_NAME = "accepted.json"
@@ -140,16 +141,12 @@ class ConfigFiles:
         if self._copy is None or self._copy[1] != os.getpid():  # supervisors also reload
             return
         path = self._copy[0]
-        unfinished = path.with_suffix(".new")
+        copy = json.dumps({name: kept.dump() for name, kept in self._accepted.items()})
         try:
-            flags = os.O_WRONLY | os.O_CREAT | os.O_TRUNC
-            with os.fdopen(os.open(unfinished, flags, 0o600), "w") as file:
-                json.dump({name: kept.dump() for name, kept in self._accepted.items()}, file)
-            unfinished.replace(path)
+            write_private_file(path, copy.encode())
         except OSError:
-            for copy in (path, unfinished):  # an older copy could bring back a removed command
-                with suppress(OSError):
-                    copy.unlink()
+            with suppress(OSError):  # an older copy could bring back a removed command
+                path.unlink()
 
 
 def _parse_file(text: str, previous: _File | None) -> _File:

@@ -9,6 +9,7 @@ import sys
 from contextlib import suppress
 from pathlib import Path
 
+from tocsin.files import write_private_file
 from tocsin.standalone.runner.environment import update_variables
 from tocsin.standalone.runner.service import restart_service
 from tocsin.standalone.runner.templates import CA_COPY, ENVIRONMENT, PROGRAM
@@ -79,13 +80,7 @@ class Installer:
         """Replace a file in one step, also across a power cut."""
         path = self.path(absolute)
         path.parent.mkdir(parents=True, exist_ok=True)
-        unfinished = path.with_name(f".{path.name}.tmp")
-        unfinished.unlink(missing_ok=True)
-        with os.fdopen(os.open(unfinished, os.O_WRONLY | os.O_CREAT, mode), "wb") as file:
-            file.write(content)
-            file.flush()
-            os.fsync(file.fileno())
-        unfinished.replace(path)
+        write_private_file(path, content, mode=mode)
         if not quiet:
             print(f"wrote {path}")
 

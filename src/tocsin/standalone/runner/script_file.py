@@ -146,9 +146,7 @@ def _empty_folder(folder: Path, name: str) -> int | None:
                 if stat.S_ISLNK(os.lstat(_DOTENV, dir_fd=inner).st_mode):
                     os.unlink(_DOTENV, dir_fd=inner)
             os.rmdir(_INNER, dir_fd=outer)
-        # A runner of 0.8.0 has put the script itself here, and made the folder read-only.
-        os.fchmod(outer, 0o700)
-        for own in (_LINE, _MODULES, _PACKAGE, name):
+        for own in (_LINE, _MODULES, _PACKAGE):
             with suppress(OSError):
                 os.unlink(own, dir_fd=outer)
     # Line 1 is the runner's own. Bash also gives it for a command in the text of a trap.

@@ -49,7 +49,7 @@ class Shebang(NamedTuple):
 
     @property
     def shell(self) -> str:
-        """The interpreter's usual path, with which a runner before 0.8.0 runs the script."""
+        """The interpreter's usual path, which becomes the ``shell`` of a job that names none."""
         program = self.interpreter[0]
         if program.startswith("/"):
             return program

@@ -63,16 +63,6 @@ class KeyCount:
     """Revoked or expired."""
 
 
-@dataclass(frozen=True, kw_only=True, slots=True)
-class MisplacedJob:
-    """A job that was stored in another namespace than the audit entry of its creation."""
-
-    id: str
-    namespace: str
-    creation: AuditEntry
-    deleted_at: Millis | None
-
-
 class AuditStore(Protocol):
     """Store methods that write and read the audit log."""
 
@@ -161,12 +151,6 @@ class AccessStore(AuditStore, KeyReader, Protocol):
 
         The oldest go first. A non-empty deletion is itself audited: ``entry`` is stored in the same
         transaction, with the count added. No other method deletes audit entries.
-        """
-
-    async def find_misplaced_jobs(self, before: str | None) -> Page[MisplacedJob]:
-        """Search a bounded number of audit entries with lower ids, newest first.
-
-        Deleted jobs are found too. A page is usually empty; its cursor is ``(before,)``.
         """
 
     async def namespaces(self) -> Sequence[str]:

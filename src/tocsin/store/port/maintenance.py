@@ -183,9 +183,6 @@ class MaintenanceStore(MetadataReader, Protocol):
     ) -> Mapping[str, Millis]:
         """Return ``successes_complete_since`` of the jobs for which it is after ``since``."""
 
-    async def reorganize(self) -> bool:
-        """Do a short step of a migration that runs beside the nodes; return whether it did one."""
-
     async def delete_abandoned_batches(self, now: Millis) -> None:
         """Delete the jobs that a crashed request has staged but not committed."""
 

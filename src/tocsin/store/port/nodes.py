@@ -30,10 +30,7 @@ class Node:
     def format(self) -> int:
         """The newest format of stored data that the node supports."""
         load = self.load if isinstance(self.load, dict) else {}
-        if isinstance(published := load.get("format"), int):
-            return published
-        # Releases before 0.3.0 publish no number, but each added a field.
-        return 3 if "capabilities" in load else 2 if "zone_rules" in load else 1
+        return published if isinstance(published := load.get("format"), int) else 0
 
     @property
     def capabilities(self) -> frozenset[str]:

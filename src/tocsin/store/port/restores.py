@@ -49,12 +49,3 @@ class RestoreStore(Protocol):
 
     async def list_credentials(self, now: Millis) -> Sequence[Credential]:
         """List the valid credentials of all namespaces, except the kinds that a restore ends."""
-
-    async def prepare_downgrade(
-        self, *, now: Millis, audit: Sequence[AuditEntry] = ()
-    ) -> Sequence[tuple[str, str]]:
-        """Prepare a backup for the previous version, which knows no hold. No node may be running.
-
-        This ends sessions and unused links, forgets the backup's nodes and its mark, and pauses
-        the never-repeat jobs. Returns the namespace and the name of each.
-        """

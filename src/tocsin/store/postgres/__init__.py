@@ -5,7 +5,6 @@
 - ``arrays``, ``copy_format``: batch encoding
 - ``connector``: URLs, new connections and rotated passwords
 - ``database``: open connections, threads and transactions
-- ``partitions``: merging of the daily partitions of older releases
 - ``schema``: migration and schema checks
 - ``checks``, ``blockers``: whether a database is suitable, and who holds locks in it
 - ``autovacuum``, ``snapshots``: interrupting a vacuum, and finding what holds it back

@@ -29,12 +29,6 @@ JSON_LINES: Final = "string_to_array(%s::text, chr(10), 'null')"
 _MAX_BIGINT: Final = (1 << 63) - 1
 
 
-class NonAsciiArray(str):
-    """An array literal, in which an escape for the database's encoding needs two backslashes."""
-
-    __slots__ = ()
-
-
 def unnest_sql(types: Sequence[str]) -> str:
     """Return SQL that turns one array parameter for each type into rows."""
     return "unnest(" + ", ".join(f"%s::{sql_type}[]" for sql_type in types) + ")"
@@ -58,16 +52,12 @@ def array_literal(values: Iterable[Any]) -> str:
     if len(kinds) == 1:
         (kind,) = kinds
         if issubclass(kind, str):
-            return _mark_if_not_ascii(_encode_text_array(column))
+            return _encode_text_array(column)
         if kind is bool:
             return _encode_array_via_json(column)
         if kind is int:
             return _encode_integer_array(column)
-    return _mark_if_not_ascii("{" + ",".join(map(_encode_element, column)) + "}")
-
-
-def _mark_if_not_ascii(literal: str) -> str:
-    return literal if literal.isascii() else NonAsciiArray(literal)
+    return "{" + ",".join(map(_encode_element, column)) + "}"
 
 
 def column_arrays(rows: Sequence[Sequence[Any]], *, json_at: int | None = None) -> list[str]:

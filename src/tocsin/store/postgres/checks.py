@@ -3,6 +3,7 @@
 from sqlalchemy import Connection
 
 from tocsin.domain.doctor_findings import Finding
+from tocsin.domain.errors import SchemaMismatch
 from tocsin.store import migrations
 from tocsin.store.migrations.foreign_tables import (
     OWN_NAMES,
@@ -72,6 +73,13 @@ def run_checks(conn: Connection, name: str) -> list[Finding]:
     if revision >= migrations.HEAD:
         findings += find_replaced_tables(name, driver.execute(_COLUMNS, table_parameters()))
     return findings
+
+
+def require_encoding(conn: Connection, name: str) -> None:
+    """Raise ``SchemaMismatch`` if one character of a command's output could fail a transaction."""
+    ((encoding, user, *_),) = raw_connection(conn).execute(_SESSION).fetchall()
+    if encoding not in {"UTF8", "SQL_ASCII"}:  # The latter stores any byte.
+        raise SchemaMismatch(str(_wrong_encoding(name, encoding, user, is_new=False)))
 
 
 def _wrong_encoding(name: str, encoding: str, user: str, *, is_new: bool) -> Finding:

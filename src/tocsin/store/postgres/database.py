@@ -23,8 +23,8 @@ from sqlalchemy.pool import NullPool
 from tocsin.domain.errors import StoreError, StoreUnavailable
 from tocsin.domain.instant import Millis
 from tocsin.store import migrations
+from tocsin.store.postgres.checks import require_encoding
 from tocsin.store.postgres.connector import Connector, redact_dsn
-from tocsin.store.postgres.encoding import escape_missing_characters
 from tocsin.store.postgres.errors import is_conflict, is_read_only, translate_error
 from tocsin.store.postgres.failover import RESPONSE_TIMEOUT, Watchdog, shut_down_socket
 from tocsin.store.postgres.queries import HAS_LZ4
@@ -70,9 +70,7 @@ def begin_write_sql(stall: Millis = IDLE_TRANSACTION_TIMEOUT) -> str:
 
 BEGIN_READ = f"""BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY;
     SET LOCAL idle_in_transaction_session_timeout = 30000;
-    SET LOCAL enable_hashjoin = off;{_COMMON_SETTINGS.format(timeout=30_000)};
-    LOCK TABLE ONLY executions IN ACCESS SHARE MODE"""
-"""The lock precedes the snapshot, which would else miss rows that a merge of partitions moves."""
+    SET LOCAL enable_hashjoin = off;{_COMMON_SETTINGS.format(timeout=30_000)}"""
 
 
 def make_engine(url: str, *, prepare: bool = True) -> Engine:
@@ -84,7 +82,6 @@ def make_engine(url: str, *, prepare: bool = True) -> Engine:
         driver.prepare_threshold = PREPARE_THRESHOLD if prepare else None
         # Ids are text in this program.
         driver.adapters.register_loader("uuid", TextLoader)
-        escape_missing_characters(driver)
         return driver
 
     return create_engine(
@@ -172,8 +169,9 @@ class PostgresDatabase:
         await asyncio.shield(asyncio.get_running_loop().run_in_executor(None, finish))
 
     def ensure_schema(self, conn: Connection) -> None:
-        """Raise ``SchemaMismatch`` unless the database has the current schema."""
+        """Raise ``SchemaMismatch`` unless the database has this schema, and stores any text."""
         migrations.require_current_schema(conn, self.name)
+        require_encoding(conn, self.name)
 
     async def write[T](self, work: Callable[[Connection], T], kind: WriteKind = "user") -> T:
         """Run a write transaction on one of the ``THREADS`` for its ``kind``."""

@@ -57,12 +57,6 @@ def translate_error(error: Exception, name: str) -> TocsinError | None:
         return None
     if isinstance(found, psycopg.DataError) and not found.sqlstate:
         return InvalidInput.of("", f"holds what PostgreSQL cannot store: {found}")
-    if isinstance(found, pg.UntranslatableCharacter):
-        return InvalidInput.of(
-            "",
-            f"holds a character that the encoding of the database {name} lacks; `tocsin doctor` "
-            "says how to move to UTF8",
-        )
     return _error_for_sqlstate(found.sqlstate or "", " ".join(str(found).split()), name, found)
 
 

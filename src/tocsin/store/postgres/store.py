@@ -4,7 +4,6 @@ from typing import override
 
 from tocsin.domain.instant import Millis
 from tocsin.store.port import NewJob
-from tocsin.store.postgres import partitions
 from tocsin.store.postgres.database import IDLE_TRANSACTION_TIMEOUT, PostgresDatabase
 from tocsin.store.postgres.statements import PostgresStatements
 from tocsin.store.sql.store import SqlStore
@@ -36,14 +35,3 @@ class PostgresStore(SqlStore):
     def _blocking_cost(self, new: NewJob) -> int:
         """Count only jobs with parents: there are several writers, but one lock for all links."""
         return super()._blocking_cost(new) if new.job.spec.after else 0
-
-    async def reorganize(self) -> bool:
-        """Also merge the daily partitions of older releases."""
-        if await super().reorganize():
-            return True
-        try:
-            return await self._db.write(partitions.merge_partitions)
-        except Exception as error:
-            if not partitions.is_tolerable_error(error.__cause__ or error):
-                raise
-            return False

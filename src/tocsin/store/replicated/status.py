@@ -226,7 +226,6 @@ class ReplicaStatus:
             digest=self.checked[1],
             stopping=self.stopping,
             degraded=self.impairment,
-            has_fingerprint=True,
         )
 
     async def run(self) -> None:

@@ -6,7 +6,6 @@ of calls that the node started while it was leader. API requests are proxied by 
 
 import asyncio
 from collections.abc import Awaitable, Callable, Collection, Mapping, Sequence
-from contextlib import suppress
 from functools import partial
 from operator import itemgetter
 from typing import Any, override
@@ -21,7 +20,6 @@ from tocsin.domain.executions.model import Attempt, Execution
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.codec import attempts_from_json, attempts_to_json
 from tocsin.domain.jobs.model import Json
-from tocsin.store.migrations import admits_outdated_nodes, reject_outdated_nodes
 from tocsin.store.port import CancelCheck, Claim, Node, RecordResult
 from tocsin.store.port.deferred import HandOverResult, RunRequest
 from tocsin.store.port.replication import Peers
@@ -89,20 +87,9 @@ class ReplicatedStore(SqlStore):
     async def open(self) -> None:
         try:
             await self._replica.open()
-            await self._reject_outdated_nodes()
         except BaseException:
             await self.close()
             raise
-
-    async def _reject_outdated_nodes(self) -> None:
-        """Raise ``SchemaMismatch`` if the cluster has running nodes that are too old."""
-        if not await self._db.read(admits_outdated_nodes):
-            return
-        # In a copy that is behind, the leases of running nodes seem to have ended. Without a
-        # leader the node starts anyway, to serve reads and report the problem.
-        with suppress(StoreUnavailable):
-            await self._catch_up_with_leader()
-        await self._db.read(partial(reject_outdated_nodes, name=str(self._replica.copy.path)))
 
     @override
     async def time(self) -> Millis | None:

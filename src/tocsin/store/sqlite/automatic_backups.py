@@ -5,11 +5,13 @@ import os
 import re
 import shutil
 import time
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 from datetime import UTC, datetime
 from pathlib import Path
 from typing import NamedTuple, override
+
+from sqlalchemy import Connection
 
 from tocsin.domain.doctor_findings import Finding, FindingReporter
 from tocsin.domain.errors import StoreFull, TocsinError
@@ -141,9 +143,12 @@ def backup_before_migration(path: str, version: str, report: FindingReporter) ->
         yield
         return
     with _locked(Path(path).absolute().parent):
-        finding = None
-        if _is_outdated(path):  # Another process may have had the lock.
-            report(finding := _back_up_beside(path, Path(f"{path}.before-{version}").absolute()))
+        finding, target = None, Path(f"{path}.before-{version}").absolute()
+        # After a migration that skipped a release, its backup is the only way back.
+        is_migrated = not _check(path, migrations.next_revision)
+        is_backed_up = is_migrated and _check(str(target), migrations.is_before_previous_release)
+        if _is_outdated(path) and not is_backed_up:  # Another process may have had the lock.
+            report(finding := _back_up_beside(path, target))
         yield
         if finding and finding.code == "no_backup":
             _record_missing_backup(path, finding)
@@ -162,11 +167,15 @@ def _record_missing_backup(path: str, finding: Finding) -> None:
 
 
 def _is_outdated(path: str) -> bool:
+    return _check(path, migrations.is_upgrade_due)
+
+
+def _check(path: str, question: Callable[[Connection], object]) -> bool:
     # The migration reports what is wrong with the file.
     with suppress(TocsinError), translated_errors(translate_error, path):
         if os.path.isfile(path):  # noqa: PTH113  # `Path.is_file` may raise
             with connect(path, "rw", reader=True) as conn:
-                return migrations.is_upgrade_due(conn)
+                return bool(question(conn))
     return False
 
 

@@ -10,10 +10,10 @@ from typing import Any, TypeAlias
 from sqlalchemy import Connection, NullPool, Table, create_engine
 
 from tocsin.domain.doctor_findings import Finding
-from tocsin.domain.errors import Conflict, NotFound
+from tocsin.domain.errors import NotFound
 from tocsin.domain.instant import Millis
 from tocsin.store.postgres import checks as postgres_checks
-from tocsin.store.postgres import connector, database, partitions
+from tocsin.store.postgres import connector, database
 from tocsin.store.postgres import errors as postgres_errors
 from tocsin.store.postgres import statements as postgres
 from tocsin.store.postgres.queries import ADVISORY_LOCK
@@ -103,13 +103,8 @@ class PostgresEndpoint:
 
     @contextmanager
     def read_transaction(self) -> Iterator[Connection]:
-        """Open a read-only snapshot; raises ``Conflict`` if it would lack some executions."""
+        """Open a read-only snapshot."""
         with self._transaction("BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY") as conn:
-            if moving := partitions.find_moving_table(conn):
-                raise Conflict(
-                    f"in the database {self.name}, a day of history is being moved to another "
-                    f"table; let a node run until the table {moving} is gone"
-                )
             yield conn
 
     @contextmanager

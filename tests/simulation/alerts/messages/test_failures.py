@@ -43,7 +43,7 @@ def test_a_monitor_that_stops_after_a_failure_says_so_first_every_day(capfd):
             assert "BACKUP_KEY is not set" in summary
         assert list_alerts(site) == ["Failed: backup"]
 
-        status.print_attention(await site.api("GET", "/attention"))
+        status.print_attention(await site.api("GET", "/attention:summary"))
         display.print_incident(await site.api("GET", "/incidents/1"))
         shown = " ".join(capfd.readouterr().out.split())
         assert "backup missed, before that failed" in shown

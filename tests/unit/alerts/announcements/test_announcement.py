@@ -64,6 +64,7 @@ def facts(
         *others,
     ]
     incident = IncidentState(
+        route=(),
         id="1",
         namespace="default",
         number=1,

@@ -107,11 +107,11 @@ def test_a_relapse_leaves_the_healthy_time_out_of_the_downtime(subjects, since, 
             {"silenced_until": None, "severity": "critical", "route": ("email", "chat")},
         ),
         (
-            {"silenced_until": minute(9), "route": None},
+            {"silenced_until": minute(9)},
             False,
             {"silenced_until": minute(5)},
             False,
-            {"silenced_until": minute(9), "route": None},
+            {"silenced_until": minute(9)},
         ),
     ],
 )

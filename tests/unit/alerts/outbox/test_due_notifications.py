@@ -43,6 +43,7 @@ from tocsin.domain.alerts.outbox.entry import (
 from tocsin.domain.alerts.policy.routing import AlertPolicy
 
 OPEN = IncidentState(
+    route=(),
     id="1",
     namespace="default",
     number=1,

@@ -5,7 +5,6 @@ from functools import lru_cache
 from html import escape
 from itertools import chain
 
-from tocsin.api.site.manual.moved_sections import MOVED_SECTIONS
 from tocsin.api.site.manual.pages import (
     ALL_PAGES,
     INDEX,
@@ -39,7 +38,7 @@ _PAGE = """<!doctype html>
 </nav>
 <main>
 <article id="content">
-{moved}{body}</article>
+{body}</article>
 </main>
 </html>
 """
@@ -69,16 +68,8 @@ def render_page(name: str, script: str | None) -> str:
         script=_SCRIPT.format(root=root, script=script) if script else "",
         search=_SEARCH.format(root=root) if script else "",
         contents="\n".join(_render_contents(name, page, root)),
-        moved="".join(_render_moved_sections(name, root)),
         body=page.html,
     )
-
-
-def _render_moved_sections(name: str, root: str) -> Iterator[str]:
-    """Yield a notice for each former anchor. The style sheet shows only the one in the address."""
-    for anchor, target in MOVED_SECTIONS.get(name, {}).items():
-        link = f'<a href="{root}{target}">Go to its new place</a>'
-        yield f'<p class="moved" id="{anchor}">This section has moved. {link}.</p>\n'
 
 
 def _render_contents(name: str, page: Page, root: str) -> Iterator[str]:

@@ -9,7 +9,7 @@ from pathlib import Path
 import orjson
 from fastapi import FastAPI
 from starlette.requests import Request
-from starlette.responses import RedirectResponse, Response
+from starlette.responses import Response
 
 from tocsin.api.http.error_responses import RequestRejected
 from tocsin.api.site.manual.layout import render_page
@@ -19,28 +19,6 @@ PREFIX = "/manual"
 
 _STYLES = Path(__file__).with_name("manual.css")
 _SCRIPT_SOURCE = "src/manual/main.ts"
-_MOVED = {
-    "docs/calls/connections.md": (
-        "../operations/troubleshooting.md#your-server-sees-connections-without-a-request"
-    ),
-    "docs/clusters/discovery.md": "replicated-deployment.md#discover-the-nodes",
-    "docs/commands/runner-file.md": "runner-reference.md#the-runners-file",
-    "docs/guides/people.md": "teams.md",
-    "docs/internals/design.md": "../README.md#for-contributors",
-    "docs/internals/reliability.md": "../clusters/replication.md#what-is-guaranteed",
-    "docs/internals/testing.md": "../README.md#for-contributors",
-    "docs/monitoring/attention.md": "alerts.md#what-needs-attention",
-    "docs/monitoring/cron-shell.md": "host.md#add-the-shell-line",
-    "docs/monitoring/fleets.md": "host.md#watch-many-hosts",
-    "docs/monitoring/host-names.md": "host-reference.md#names",
-    "docs/monitoring/slack-board.md": "slack.md#boards",
-    "docs/operations/helm.md": "deployment.md#helm",
-    "docs/operations/proxy.md": "tls.md#run-behind-a-reverse-proxy",
-    "docs/usage/backfill.md": "repair-reference.md#backfill-past-dates",
-    "docs/usage/python-receiver.md": "../calls/signing.md#receive-calls-in-python",
-    "docs/usage/undone-work.md": "repair.md#find-undone-work",
-}
-"""Where the pages of earlier releases are now. A relative address also works behind a proxy."""
 
 
 def add_routes(app: FastAPI, ui: Path | None) -> None:
@@ -52,8 +30,6 @@ def add_routes(app: FastAPI, ui: Path | None) -> None:
             return Response(_STYLES.read_bytes(), media_type="text/css")
         if name == "search.json":
             return _search_response(request)
-        if name in _MOVED:
-            return RedirectResponse(_MOVED[name])
         if name not in manual_files():
             raise RequestRejected(404, "not_found", f"the manual has no page {name[:100]!r}")
         if name.endswith(".md"):

@@ -7,7 +7,7 @@ full disk, or for the same line on several hosts, as after a bad deployment.
 
 from hashlib import blake2b
 
-from tocsin.domain.old_text import split_status
+from tocsin.domain.stored_sentences import split_status
 from tocsin.domain.targets.description import STATUS_CAUSE, program_failure_key
 
 MAX_ORIGINS = 64

@@ -259,6 +259,7 @@ class _IncidentGrouper:
             updated_at=now,
             joined_at=now,
             subjects=1,
+            route=(),
         )
         self._known.save(*open_incident(state, info, alert, now), now)
 

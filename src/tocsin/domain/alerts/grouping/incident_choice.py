@@ -104,7 +104,7 @@ def can_join_incident(state: IncidentState, alert: Alert) -> bool:
         and state.acknowledged_at is None
         and state.silenced is alert.silenced
         and state.muted is alert.muted
-        and set(alert.channels) == set(state.route or ())
+        and set(alert.channels) == set(state.route)
         and apply_rules(state, [alert.rule]) == state
     )
 

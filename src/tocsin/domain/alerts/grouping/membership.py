@@ -196,8 +196,7 @@ def _has_bad_run(subject: Subject) -> bool:
 def _merge_alert(state: IncidentState, alert: Alert) -> IncidentState:
     """Add the severity and the channels of an alert to an incident."""
     state = raise_severity(state, alert)
-    if state.route is not None:
-        state = replace(state, route=tuple(dict.fromkeys((*state.route, *alert.channels))))
+    state = replace(state, route=tuple(dict.fromkeys((*state.route, *alert.channels))))
     return state if alert.silenced else replace(state, silenced_until=None)
 
 

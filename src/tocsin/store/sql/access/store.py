@@ -31,7 +31,6 @@ from tocsin.store.sql.access.audit import (
     find_pause_entries,
     write_audit,
 )
-from tocsin.store.sql.access.misplaced_jobs import find_misplaced_jobs
 from tocsin.store.sql.access.people import end_links_of
 from tocsin.store.sql.access.rows import key_from_row, key_row
 from tocsin.store.sql.access.tables import ROTATED, api_keys, sessions
@@ -39,7 +38,6 @@ from tocsin.store.sql.common.base import StoreBase, read_method, read_transactio
 from tocsin.store.sql.common.ids import is_id
 from tocsin.store.sql.common.transaction import Transaction
 from tocsin.store.sql.monitors.tables import monitors
-from tocsin.store.sql.resources.legacy_texts import IS_TEXT_PART
 from tocsin.store.sql.resources.tables import documents
 from tocsin.store.sql.stats import counters
 
@@ -192,15 +190,12 @@ class SqlAccess(StoreBase, AccessStore):
         write_audit(tx, audit, ())
         return True
 
-    find_misplaced_jobs = read_method(find_misplaced_jobs)
-
     @override
     @read_transaction
     def namespaces(self, conn: Connection) -> Sequence[str]:
         names = set(counters.count_jobs_by_namespace(conn))
-        for table in (api_keys, monitors):
+        for table in (api_keys, monitors, documents):
             names.update(conn.scalars(select(table.c.namespace).distinct()))
-        names.update(conn.scalars(select(documents.c.namespace).where(~IS_TEXT_PART).distinct()))
         return sorted(names - {ALL_NAMESPACES})
 
     @override

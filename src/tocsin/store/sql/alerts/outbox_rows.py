@@ -87,7 +87,7 @@ def entry_from_row(row: Any, stored: IncidentState) -> OutboxEntry:
     """Decode an outbox row; ``stored`` is its incident's state before this transaction began."""
     entry = None if row.data is None else _ENTRY.try_load(row.data)
     if entry is None or (entry.sequence, _latest_message_number(entry)) != (row.told, row.wanted):
-        return _decode_legacy_entry(row, stored)
+        return _rebuild_entry(row, stored)
     return replace(entry, due_at=row.due_at, tries=row.tries, reference=row.reference)
 
 
@@ -178,16 +178,15 @@ def _latest_message_number(entry: OutboxEntry) -> int:
     return entry.sequence if entry.pending is None else entry.sequence + 1
 
 
-def _decode_legacy_entry(row: Any, stored: IncidentState) -> OutboxEntry:
-    """Reconstruct an outbox entry from a version 0.1 row, which lacks the delivered state.
+def _rebuild_entry(row: Any, stored: IncidentState) -> OutboxEntry:
+    """Rebuild an entry whose ``data`` is missing or damaged from the other columns of its row.
 
-    Version 0.1 queued a message for every change. The channel is therefore assumed to be up to
-    date, except for a message that is queued, scheduled, or was abandoned after an error.
+    The channel is assumed to be up to date, except for a message that is queued or has failed.
     """
     queued = row.wanted > row.told
     owed = NotificationType(row.telling) if queued or row.error else None
-    if stored.open and owed in {None, NotificationType.CHANGED}:
-        owed = stored.legacy_pending or (NotificationType.REMINDER if row.error else owed)
+    if stored.open and row.error and owed is NotificationType.CHANGED:
+        owed = NotificationType.REMINDER
     received = (
         build_notified_state(stored, NotificationType.CHANGED, row.told) if row.told else None
     )

@@ -137,7 +137,7 @@ class SqlAlerts(StoreBase, AlertStore):
         if int(requested or FOREVER) <= now:
             await self._db.write(lambda conn: swap_metadata(conn, FULL_SWEEP_AT, str(FOREVER)))
             full = True
-        steps: list[_SweepStep] = [(sweep.find_legacy_incidents, sweep.upgrade_legacy_incidents)]
+        steps: list[_SweepStep] = []
         if full:
             steps += [
                 (sweep.find_down_monitors, sweep.report_down_monitors),

@@ -28,30 +28,23 @@ from tocsin.domain.errors import StoreCorrupt
 from tocsin.domain.executions.model import State
 from tocsin.domain.instant import FOREVER, SECOND, Millis
 from tocsin.domain.jobs.model import JobStatus
-from tocsin.store.sql.alerts.incidents import request_review
 from tocsin.store.sql.alerts.job_activity import load_activities, load_recent_executions
 from tocsin.store.sql.alerts.policies import load_policies
 from tocsin.store.sql.alerts.signals import (
     add_signals,
     find_alerting_subjects,
     find_deferred_subjects,
-    lock_incidents,
     request_full_sweep,
 )
 from tocsin.store.sql.alerts.tables import (
-    HAS_PENDING,
-    OPEN,
     UNCHECKED,
-    channel_states,
     incident_subjects,
-    incidents,
     job_deadlines,
-    notices,
 )
 from tocsin.store.sql.alerts.unproven_jobs import check_for_proof
 from tocsin.store.sql.backfills.tables import NO_BACKFILL
 from tocsin.store.sql.common.ids import sorted_chunks
-from tocsin.store.sql.common.json_fields import json_equals, json_has_field
+from tocsin.store.sql.common.json_fields import json_equals
 from tocsin.store.sql.common.policy_cache import PolicyCache
 from tocsin.store.sql.common.rows import parse_stored_tags
 from tocsin.store.sql.common.transaction import Transaction
@@ -161,16 +154,6 @@ _DOWN_MONITORS = select(watches.c.monitor_id).where(
     text(NOT_UP),
     IS_ALERTING,
     last_incident_end(watches.c.monitor_id) < FOREVER,
-)
-_channel_due = select(channel_states.c.due_at).where(
-    channel_states.c.namespace == notices.c.namespace, channel_states.c.channel == notices.c.channel
-)
-_LEGACY = union_all(
-    select(incidents.c.id).where(text(OPEN), ~json_has_field(incidents.c.data, "last_recovery")),
-    select(notices.c.incident_id).where(
-        text(HAS_PENDING),
-        or_(notices.c.priority.is_(None), _channel_due.scalar_subquery().is_(None)),
-    ),
 )
 
 
@@ -368,14 +351,3 @@ def report_down_monitors(tx: Transaction, ids: Sequence[str], now: Millis) -> No
             again_at = min(again_at, signal.at if signal.at > now else now + CATCH_UP_RECHECK)
     if again_at < FOREVER:
         request_full_sweep(tx, again_at)
-
-
-def find_legacy_incidents(conn: Connection, _now: Millis) -> Sequence[str]:
-    """Find the incidents that an earlier version has written, or with messages of version 0.1."""
-    return conn.scalars(_LEGACY).all()
-
-
-def upgrade_legacy_incidents(tx: Transaction, ids: Sequence[str], _now: Millis) -> None:
-    """Schedule a review of incidents, which rewrites them in the present format."""
-    lock_incidents(tx.conn)
-    request_review(tx, incidents.c.id.in_(ids))

@@ -42,7 +42,6 @@ from tocsin.store.sql.jobs.tables import job_batch_sections
 from tocsin.store.sql.jobs.tables import jobs as job_table
 from tocsin.store.sql.monitors.tables import monitors
 from tocsin.store.sql.operations.rows import finish_operation, lock_operation, save_operation
-from tocsin.store.sql.resources.legacy_texts import take_first_section
 from tocsin.store.sql.stats import counters
 
 SECTION_COST = MAX_WRITE_COST // 2
@@ -180,12 +179,11 @@ def _take_section(
     key = batch.state
     first: int | None = conn.scalar(_LOCK_FIRST, {"key": key})
     if first is None:
-        text = take_first_section(conn, key)
-    elif known is not None and known.key == key:
+        return ()
+    if known is not None and known.key == key:
         conn.execute(_DELETE, {"key": key, "first": first})
         return known.sections[first]
-    else:
-        text = conn.scalar(_DELETE.returning(_section.jobs), {"key": key, "first": first})
+    text = conn.scalar(_DELETE.returning(_section.jobs), {"key": key, "first": first})
     return () if text is None else _decode_section(text, batch.namespace)
 
 

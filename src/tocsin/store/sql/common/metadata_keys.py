@@ -21,8 +21,6 @@ _SET = (
 )
 _DELETE = delete(facts).where(facts.c.name == bindparam("of"))
 _DELETE_IF = _DELETE.where(facts.c.value == bindparam("was"))
-IN_RANGE = facts.c.name >= bindparam("first"), facts.c.name < bindparam("end")
-"""Matches the keys with a prefix, given ``prefix_range``."""
 
 
 def get_metadata(conn: Connection, name: str, *, lock: bool = False) -> str | None:
@@ -40,11 +38,6 @@ def get_table_value(conn: Connection, name: str, *, lock: bool = False) -> str |
 def has_prefix(prefix: str) -> ColumnElement[bool]:
     """Match the metadata keys that start with a prefix. Unlike ``LIKE``, a range uses the index."""
     return (facts.c.name >= prefix) & (facts.c.name < _prefix_end(prefix))
-
-
-def prefix_range(prefix: str) -> dict[str, str]:
-    """Return the parameters ``first`` and ``end`` of the range of keys with a prefix."""
-    return {"first": prefix, "end": _prefix_end(prefix)}
 
 
 def _prefix_end(prefix: str) -> str:

@@ -11,9 +11,6 @@ from tocsin.store.sql.common.ids import FIRST_ID, min_id_at_time, sorted_chunks
 from tocsin.store.sql.common.metadata_keys import get_metadata
 from tocsin.store.sql.maintenance.tables import history_marks
 
-MOVING_UNTIL_KEY = "history_moving_until"
-"""While a migration has some executions out of sight, an instant after their fire times."""
-
 POSITION_KEY = "retention_position"
 """The id up to which the server's retention has examined the executions."""
 
@@ -23,11 +20,6 @@ _SUCCESSES_SINCE = select(history_marks.c.job_id, history_marks.c.successes_sinc
 )
 
 
-def moving_until(conn: Connection) -> Millis:
-    """Return the value of ``MOVING_UNTIL_KEY``, or 0. No move begins after ``lock_position``."""
-    return int(get_metadata(conn, MOVING_UNTIL_KEY) or 0)
-
-
 def find_deleted_successes(
     conn: Connection, job_ids: Sequence[str], since: Millis
 ) -> dict[str, Millis]:
@@ -35,8 +27,7 @@ def find_deleted_successes(
     found = dict.fromkeys(job_ids, complete_since(get_metadata(conn, POSITION_KEY) or FIRST_ID))
     for ids in sorted_chunks(job_ids):
         found.update((row[0], row[1]) for row in conn.execute(_SUCCESSES_SINCE, {"ids": ids}))
-    moving = moving_until(conn)
-    return {key: max(at, moving) for key, at in found.items() if max(at, moving) > since}
+    return {key: at for key, at in found.items() if at > since}
 
 
 def load_successes_since(conn: Connection, job_id: str) -> Millis:

@@ -18,8 +18,7 @@ CHUNK_CHARACTERS = 8_192
 """Text is split into rows of this length. A shorter last row is extended by the next append."""
 
 _c = output_chunks.c
-# Format 5 has the trigger's body at negative offsets.
-_OF = (_c.execution_id == bindparam("of")) & (_c.start_offset >= 0)
+_OF = _c.execution_id == bindparam("of")
 _CHUNKS = select(_c.start_offset, _c.attempt, _c.data).where(_OF)
 _LAST = _CHUNKS.order_by(_c.start_offset.desc()).limit(1)
 _TRIM = delete(output_chunks).where(

@@ -18,7 +18,6 @@ from tocsin.store.sql.common.id_lists import in_ids
 from tocsin.store.sql.common.ids import FIRST_ID, LAST_ID, min_id_at_time, sorted_chunks
 from tocsin.store.sql.common.upsert import upsert_rows
 from tocsin.store.sql.executions.listing import scan_state
-from tocsin.store.sql.executions.missing_history import moving_until
 from tocsin.store.sql.executions.tables import LIVE, UNSUCCESSFUL, executions, success_gaps
 from tocsin.store.sql.jobs.tables import jobs, timers
 
@@ -72,8 +71,6 @@ def list_gap_candidates(
 
 def find_gap(conn: Connection, *, job: Any, now: Millis) -> Gap | None:
     """Return the range since a job's last success, if that is longer than one scan."""
-    if moving_until(conn):
-        return None
     # An overdue fire time could be claimed and succeed before the gap is stored.
     unclaimed = conn.scalar(_NEXT_FIRE, {"of": job.id}) or now
     before = min_id_at_time(min(now - MIN_AGE, unclaimed))

@@ -22,7 +22,6 @@ from tocsin.store.sql.common.columns import Id
 from tocsin.store.sql.common.id_lists import in_ids
 from tocsin.store.sql.common.ids import FIRST_ID, min_id_at_time, sorted_chunks
 from tocsin.store.sql.common.upsert import upsert_rows
-from tocsin.store.sql.executions.missing_history import moving_until
 from tocsin.store.sql.executions.period_runs import load_skipped_ranges
 from tocsin.store.sql.executions.tables import UNSUCCESSFUL, executions
 from tocsin.store.sql.jobs.tables import jobs
@@ -221,8 +220,6 @@ def _expired_ranges(
             ranges.append(_Range(job, job.oldest_id, horizon, before, only_successes=False))
         if keep.successes and job.oldest_id < (end := min_id_at_time(now - keep.successes)):
             windows[job.id] = _Range(job, horizon, end, now - keep.successes, only_successes=True)
-    if windows and moving_until(conn):
-        windows.clear()  # Each success is examined once, so none may be out of sight.
     for ids in sorted_chunks(windows):
         parameters = {"ids": ids, "present": min_id_at_time(now + 1)}
         for job_id, first, spared, spared_success in _SUCCESS_RANGES.all(conn, parameters):

@@ -25,7 +25,7 @@ from tocsin.store.sql.common.metadata_keys import get_metadata, lock_metadata, s
 from tocsin.store.sql.common.rows import load_json
 from tocsin.store.sql.common.upsert import upsert_rows
 from tocsin.store.sql.deferred.tables import deferred_attempts
-from tocsin.store.sql.executions.missing_history import POSITION_KEY, complete_since, moving_until
+from tocsin.store.sql.executions.missing_history import POSITION_KEY, complete_since
 from tocsin.store.sql.executions.period_runs import HAS_NO_RESPONSE
 from tocsin.store.sql.executions.tables import (
     UNSUCCESSFUL,
@@ -279,8 +279,6 @@ def rewind_positions(conn: Connection, now: Millis) -> None:
 
 def delete_tombstones(conn: Connection, job_ids: Sequence[str]) -> None:
     """Purge those of the jobs that are deleted and have no executions left."""
-    if not job_ids or moving_until(conn):
-        return
     for ids in sorted_chunks(job_ids):
         if unused := conn.scalars(_UNUSED_TOMBSTONES, {"ids": ids}).all():
             _purge_jobs(conn, unused)

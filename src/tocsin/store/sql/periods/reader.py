@@ -11,7 +11,6 @@ from sqlalchemy import Connection, bindparam, select, text
 from tocsin.domain.backfills.model import Backfill
 from tocsin.domain.dependencies.model import Need
 from tocsin.domain.dependencies.pairing import LinkedParent
-from tocsin.domain.errors import Conflict
 from tocsin.domain.executions.model import Execution
 from tocsin.domain.instant import DAY, Millis
 from tocsin.domain.jobs.model import Job
@@ -41,7 +40,6 @@ from tocsin.store.sql.dependencies.unfinished_starts import (
     has_unfinished_start,
     list_unfinished_starts,
 )
-from tocsin.store.sql.executions.missing_history import moving_until
 from tocsin.store.sql.executions.period_runs import (
     load_failed_windows,
     load_last_start,
@@ -253,14 +251,6 @@ class SqlPeriodReader(PeriodReader):
     @override
     def last_start(self, job: Job) -> Millis | None:
         return load_last_start(self._conn, job.id)
-
-    @override
-    def require_history(self, first: Millis) -> None:
-        if first < moving_until(self._conn):
-            raise Conflict(
-                "after an upgrade, a day of history is being moved, so Tocsin cannot tell yet "
-                "which periods have succeeded; try again later"
-            )
 
     def preload_parents(self, job_ids: Iterable[str]) -> None:
         """Load the parents of many jobs at once."""

@@ -1,21 +1,17 @@
 """The SQL implementation of ``RestoreStore``."""
 
 from collections.abc import Sequence
-from functools import partial
 from typing import override
 
 from msgspec.structs import replace
-from sqlalchemy import Connection, delete, func, select, text
+from sqlalchemy import Connection, delete, func, select
 
 from tocsin.domain.access.audit import AuditEntry
 from tocsin.domain.instant import Millis
-from tocsin.domain.jobs.lifecycle import JobView, plan_new_pause
-from tocsin.domain.jobs.model import DeliveryMode, Job, JobStatus
 from tocsin.domain.restores.model import AffectedJob, Restore, RestoreKind, UpcomingJob
 from tocsin.store.port.monitors import LAST_AVAILABLE_AT
 from tocsin.store.port.restores import RestoreStore
 from tocsin.store.sql.access.audit import write_audit
-from tocsin.store.sql.changes.jobs import NO_STORAGE_LIMITS, change_job
 from tocsin.store.sql.common.base import (
     StoreBase,
     read_method,
@@ -23,33 +19,16 @@ from tocsin.store.sql.common.base import (
     write_method,
     write_transaction,
 )
-from tocsin.store.sql.common.json_fields import json_equals
 from tocsin.store.sql.common.metadata_keys import delete_metadata, get_metadata
 from tocsin.store.sql.common.transaction import Transaction
-from tocsin.store.sql.executions.tables import LIVE, executions
-from tocsin.store.sql.jobs.locking import lock_jobs_and_runs
-from tocsin.store.sql.jobs.tables import jobs, timers
 from tocsin.store.sql.nodes.formats import raise_format
 from tocsin.store.sql.nodes.lost_nodes import list_lost_nodes, update_lost_nodes
 from tocsin.store.sql.nodes.tables import nodes
-from tocsin.store.sql.periods.evidence import load_first_unplanned
 from tocsin.store.sql.restores.affected_jobs import list_affected_jobs, list_upcoming_jobs
 from tocsin.store.sql.restores.credentials import end_sessions_and_links, list_credentials
 from tocsin.store.sql.restores.record import BACKUP_MARK, load_mark, load_restore, save_restore
 from tocsin.store.sql.restores.review import review_next_jobs
 from tocsin.store.sql.results.undone_work import renew_warnings
-
-_NEVER_REPEAT = (
-    select(jobs.c.id)
-    .where(
-        json_equals(jobs.c.spec, "delivery", DeliveryMode.AT_MOST_ONCE.value),
-        jobs.c.status.in_([JobStatus.ACTIVE.value, JobStatus.COMPLETED.value]),
-        (jobs.c.kind != "at")
-        | jobs.c.id.in_(select(timers.c.job_id))
-        | jobs.c.id.in_(select(executions.c.job_id).where(text(LIVE))),
-    )
-    .order_by(jobs.c.namespace, jobs.c.name)
-)
 
 
 class SqlRestores(StoreBase, RestoreStore):
@@ -113,20 +92,6 @@ class SqlRestores(StoreBase, RestoreStore):
     ) -> tuple[Sequence[UpcomingJob], str | None]:
         return list_upcoming_jobs(conn, self._cache, restore, after, now)
 
-    @override
-    async def prepare_downgrade(
-        self, *, now: Millis, audit: Sequence[AuditEntry] = ()
-    ) -> Sequence[tuple[str, str]]:
-        def begin(tx: Transaction) -> Sequence[str]:
-            _forget_the_past(tx.conn)
-            write_audit(tx, audit, ())
-            return tx.conn.scalars(_NEVER_REPEAT).all()
-
-        paused = []
-        for job_id in await self._write(begin):
-            paused += await self._write(partial(_pause, job_id=job_id, now=now))
-        return [(job.namespace, job.name) for job in paused]
-
 
 def _load_last_activity(conn: Connection) -> Millis:
     heartbeat: Millis | None = conn.scalar(select(func.max(nodes.c.heartbeat_at)))
@@ -139,21 +104,3 @@ def _forget_the_past(conn: Connection) -> None:
     update_lost_nodes(conn, list_lost_nodes(conn), kept=())
     delete_metadata(conn, BACKUP_MARK)
     end_sessions_and_links(conn)
-
-
-def _pause(tx: Transaction, *, job_id: str, now: Millis) -> list[Job]:
-    found = lock_jobs_and_runs(tx, [job_id])
-    for job in found:
-        fire_at = load_first_unplanned(tx.conn, job.id)
-        pause = plan_new_pause(JobView(job=job, next_fire_at=fire_at, last_execution=None), now=now)
-        change_job(
-            tx,
-            pause.job,
-            if_version=job.version,
-            timer=None,
-            limits=NO_STORAGE_LIMITS,
-            cancel_waiting=pause.cancel_waiting,
-            closing=pause.closing,
-            now=now,
-        )
-    return found

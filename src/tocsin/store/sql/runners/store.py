@@ -12,7 +12,7 @@ from tocsin.domain.errors import Conflict
 from tocsin.domain.executions.model import Execution
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.lifecycle import JobChange
-from tocsin.domain.runners.instances import admit_instance, instance_id
+from tocsin.domain.runners.instances import admit_instance
 from tocsin.domain.runners.model import OFFLINE_AFTER, Runner, RunnerHost
 from tocsin.store.port.runners import RunnerStore
 from tocsin.store.sql.access.audit import write_audit
@@ -167,7 +167,7 @@ class SqlRunners(StoreBase, RunnerStore):
         if runner is None:
             return None
         runner = replace(runner, instances=admit_instance(runner, host, now))
-        if runner.instances.holder == instance_id(host):
+        if runner.instances.holder == host.instance:
             runner = replace(runner, host=host, last_seen_at=now)
         row = _runner_row(runner)
         values = {name: row[name] for name in ("instances", "host", "last_seen_at")}

@@ -1,15 +1,13 @@
 """The only place that reads Tocsin's own sentences.
 
-Rows from before 0.8.0 have a sentence where newer ones also have a typed value, and so do the
-reports of released runners, watchers and ``tocsin exec``. These patterns describe what was written
-then. They must not change with today's wording.
+Stored errors and the reports of hosts have a sentence where a typed value would serve better. These
+patterns describe what has been stored, so they must not change with today's wording.
 """
 
 import re
 from collections.abc import Callable
-from dataclasses import replace
 
-from tocsin.domain.alerts.incident import AlertType, Awaited, Subject, SubjectKind
+from tocsin.domain.alerts.incident import Awaited, SubjectKind
 
 _PARENT = r"(the monitor )?([a-z0-9][a-z0-9._-]{0,100})"
 _PARENTS = rf"(?!its (?:parents|turn)\b){_PARENT}(?:(?:, | and ){_PARENT})*"
@@ -21,20 +19,6 @@ _STATUS = re.compile(
     r"(exit status -?\d+|killed by (?:signal )?\w+|the service failed with the result [\w-]+)"
     r"(?: \(\w+\))?(?:: |$)"
 )
-
-
-def complete_subject(subject: Subject) -> Subject:
-    """Give a stored subject the values that only its sentences hold."""
-    if not subject.is_paused and is_about_pause(subject.changed):
-        subject = replace(subject, is_paused=True)
-    if subject.trouble is AlertType.OVERRUN and is_about_estimate(subject.error):
-        subject = replace(subject, is_estimate=True)
-    return subject
-
-
-def is_about_pause(changed: str | None) -> bool:
-    """Whether a subject's last change is that an alert rule has paused its job."""
-    return (changed or "").startswith("paused by the rule")
 
 
 def is_about_estimate(error: str | None) -> bool:
@@ -61,11 +45,6 @@ def replace_in_lists(text: str, replace_names: Callable[[str], str]) -> str:
     for lists in (_NEEDED, _AWAITED):
         text = lists.sub(lambda names: replace_names(names[0]), text)
     return text
-
-
-def read_pauser(detail: str | None) -> str | None:
-    """Return who has paused a monitor, from the detail of that change of its health."""
-    return (detail or "").removeprefix("paused by ") or None
 
 
 def split_status(error: str) -> tuple[str, str]:

@@ -1,0 +1,38 @@
+"""What an older server does not know is one error that names both versions."""
+
+import pytest
+
+import tocsin
+from tests.unit.cli.fake_api import Answer, api_fixture, problem
+
+api = api_fixture
+
+
+def refusal(code):
+    errors = [{"field": "new", "message": "is unknown", "code": code}]
+    return Answer({"detail": "new: is unknown", "errors": errors}, 422)
+
+
+@pytest.mark.parametrize(
+    ("version", "response", "is_too_old"),
+    [
+        pytest.param("0.9.0", problem(404, "", detail="there is nothing at /x"), True, id="route"),
+        pytest.param("0.9.0", problem(405, "", detail="no GET"), True, id="method"),
+        pytest.param("0.9.0", refusal("unknown_field"), True, id="field"),
+        pytest.param("0.9.0", refusal("unknown_parameter"), True, id="parameter"),
+        pytest.param("0.9.0", refusal("required"), False, id="another mistake"),
+        pytest.param("0.9.0", problem(404, "", detail="there is no job a"), False, id="no job"),
+        pytest.param(tocsin.__version__, refusal("unknown_field"), False, id="same version"),
+        pytest.param("99.0.0", refusal("unknown_field"), False, id="newer server"),
+        pytest.param(None, refusal("unknown_field"), False, id="no version"),
+    ],
+)
+def test_the_error_names_both_versions(api, capsys, version, response, is_too_old):
+    api.on("GET", "/healthz", {"version": version} if version else {})
+    api.on("GET", "/pools", response)
+    assert (api.tocsin("pools", "list") == 1) == is_too_old
+    with tocsin.Client(api.url, key="key") as client, pytest.raises(tocsin.Refused) as caught:
+        client.request("GET", "/pools")
+    both = f"runs Tocsin {version}, and this client has {tocsin.__version__}"
+    for text in (" ".join(capsys.readouterr().err.split()), str(caught.value)):
+        assert (both in text) == is_too_old
