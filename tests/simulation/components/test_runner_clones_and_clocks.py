@@ -152,6 +152,7 @@ def test_a_runner_that_is_too_old_gets_no_work_and_its_own_incident(store):
         assert "db-1 is too old" in job["warning"]
         await sleep(5 * MINUTE)
         assert not any(old.accepted)
+        assert (await site.api("GET", "/runners/db-1"))["too_old"]
         assert "0.8.0, and the server needs 0.9.0" in old.response["detail"]
         (problem,) = await site.problems()
         assert (problem["kind"], problem["critical"]) == ("runner_too_old", True)

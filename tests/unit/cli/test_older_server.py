@@ -36,3 +36,17 @@ def test_the_error_names_both_versions(api, capsys, version, response, is_too_ol
     both = f"runs Tocsin {version}, and this client has {tocsin.__version__}"
     for text in (" ".join(capsys.readouterr().err.split()), str(caught.value)):
         assert (both in text) == is_too_old
+
+
+def test_the_new_defaults_are_not_tried_job_by_job(api, capsys):
+    api.on("GET", "/healthz", {"version": "0.9.0"})
+    assert (api.tocsin("jobs", "use-defaults"), api.calls()) == (1, ["GET /healthz"])
+    assert "runs Tocsin 0.9.0" in " ".join(capsys.readouterr().err.split())
+
+
+def test_a_batch_with_an_unknown_field_warns_of_the_versions(api, caplog):
+    api.on("GET", "/healthz", {"version": "0.9.0"})
+    api.on("PUT", "/jobs:batch", {"items": [{"problem": refusal("unknown_field").body}]})
+    with tocsin.Client(api.url, key="key") as client:
+        client.request("PUT", "/jobs:batch", {"jobs": []})
+    assert "runs Tocsin 0.9.0" in caplog.text

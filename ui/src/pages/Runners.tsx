@@ -212,6 +212,7 @@ function RunnerCells({ runner }: { runner: RunnerOut }) {
       </td>
       <td data-label="Status" className="nowrap">
         {STATUS[runner.status]}
+        {runner.too_old && <div className="tone-bad">Too old; upgrade it</div>}
         {runner.drained && <div className="tone-warn">Drained</div>}
         {runner.clones.length > 0 && (
           <div className="tone-bad">Copy refused: {runner.clones.join(", ")}</div>

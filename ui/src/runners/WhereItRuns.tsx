@@ -26,6 +26,7 @@ export function WhereItRuns({
     (runner) =>
       runner.status === "online" &&
       !runner.drained &&
+      !runner.too_old &&
       (name === null ? runner.free_form : runner.commands.includes(name)),
   );
   const names = (some: RunnerOut[]) => listOf(some.map((runner) => runner.name));

@@ -61,6 +61,7 @@ class RunnerOut(TypedDict):
         int, Field(description="How far its host's clock is ahead of the server's.")
     ]
     version: Annotated[str, Field(description="The version of its software.")]
+    too_old: Annotated[bool, Field(description="Whether it gets no work until it is upgraded.")]
     commands: Annotated[list[str], Field(description="The names in its local file.")]
     free_form: Annotated[bool, Field(description="Whether its host permits shell text.")]
     config_error: Annotated[str, Field(description="The files that it has rejected, and why.")]
@@ -111,6 +112,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
                 "clones": clone_hosts(runner, now),
                 "clock_offset_ms": runner.host.clock_offset,
                 "version": runner.host.version,
+                "too_old": runner.host.is_too_old,
                 "commands": runner.host.commands,
                 "free_form": runner.host.free_form,
                 "config_error": mask_credentials(runner.host.config_error),

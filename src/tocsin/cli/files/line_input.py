@@ -19,7 +19,7 @@ from tocsin.cli.files.text_input import input_name
 
 CHUNK_SIZE = 2 << 20
 
-GATHER_SECONDS = 1.0
+GATHER_SECONDS = 5.0
 """How long lines from a pipe wait for further ones, since each request counts as a write."""
 
 _FIELD = re.compile(r"(- +)*[\w.-]+:( |$)|---")

@@ -2,6 +2,7 @@
 
 import json
 import shlex
+import sys
 import time
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from contextlib import contextmanager
@@ -57,6 +58,7 @@ def import_jobs(
     arriving = read_lines(file)
     first = next(arriving)
     with connect(server, timeout=TIMEOUT) as client:
+        client.max_attempts = sys.maxsize  # What came from a pipe often cannot be sent again.
         key = idempotency_key or str(uuid4())
         if idempotency_key is None:
             print_note(f"idempotency key {key}, should this import have to be continued")
@@ -125,6 +127,8 @@ class JobImport:
 
     def run(self, arriving: Iterable[list[bytes]]) -> None:
         """Upload lines as they arrive, until they end or the server stops storing them."""
+        import httpx
+
         sent = 0
         try:
             for lines in arriving:
@@ -133,8 +137,10 @@ class JobImport:
                     sent += len(part)
                     if self._problem is not None:
                         return
+            if not sent:  # Even an empty input shows a wrong key or address.
+                self._send([], 0)
         except CommandFailed as error:
-            if isinstance(error, ApiError) and not sent:
+            if not sent and isinstance(error.__cause__ or error, ApiError | httpx.ConnectError):
                 raise
             raise self._interruption_error(error.message, error.exit_code) from error
         except BrokenPipeError, KeyboardInterrupt:

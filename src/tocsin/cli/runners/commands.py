@@ -196,6 +196,8 @@ def remove(name: Name, server: Server = DEFAULT_SERVER) -> None:
 
 
 def _format_status(runner: dict[str, Any]) -> Text:
+    if runner.get("too_old"):
+        return Text(f"{runner['status']}, too old", style="bold red")
     if runner.get("drained"):
         return Text(f"{runner['status']}, drained", style="yellow")
     status = format_state(runner["status"])

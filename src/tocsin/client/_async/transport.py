@@ -85,6 +85,10 @@ class AsyncTransport:
         except ValueError:
             raise self.response_error(response) from None
         warning = response.headers.get("tocsin-warning")
+        # A batch or a plan succeeds although the server has refused some of its items.
+        is_refusal = method != "GET" and b'"unknown_field"' in response.content
+        if is_refusal and (gap := await self.describe_older_server()):
+            self.show_warning(gap)
         # A program repeats its reads and reports, but each change of a job is its own event.
         once = method == "GET" or path.startswith(_REPORTED_TO)
         if method != "GET" and isinstance(result, dict) and result.get("ignored_fields"):
@@ -161,18 +165,25 @@ class AsyncTransport:
         """Replace the refusal of a route or field that an older server does not know."""
         if response.status_code != 405 and not _UNKNOWN_TO_SERVER.search(response.text):
             return response
+        if (gap := await self.describe_older_server()) is None:
+            return response
+        with suppress(ValueError):
+            gap += f". It said: {refusal(response.status_code, response.json())}"
+        problem = {"code": "server_too_old", "detail": gap}
+        return httpx.Response(501, json=problem, request=response.request)
+
+    async def describe_older_server(self) -> str | None:
+        """Name both versions, if the server is older than this client."""
         from .. import __version__
 
         with suppress(httpx.RequestError, ValueError, LookupError, TypeError):
             theirs = (await self._http.get(f"{self.server}/healthz")).json()["version"]
             if _parse_version(theirs) < _parse_version(__version__):
-                detail = (
+                return (
                     f"the server at {self.server} runs Tocsin {theirs}, and this client has "
-                    f"{__version__}; upgrade the server first. It said: {response.json()['detail']}"
+                    f"{__version__}; upgrade the server first"
                 )
-                problem = {"code": "server_too_old", "detail": detail}
-                return httpx.Response(501, json=problem, request=response.request)
-        return response
+        return None
 
     def _encode(self, body: Any) -> bytes:
         text = json.dumps(plain(body), ensure_ascii=False, separators=(",", ":"), allow_nan=False)
