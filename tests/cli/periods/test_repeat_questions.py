@@ -34,7 +34,7 @@ def test_a_no_starts_nothing_and_a_yes_repeats_the_work(shell, target, way):
         return json.loads(wait_until(lambda: shell.run(*words, "list", "--json"), "it is listed"))
 
     if way == "retry":
-        words = "runs", "retry", read_first("executions")["id"]
+        words = "runs", "retry", read_first("runs")["id"]
     elif way == "incident":
         words = "incidents", "retry", str(read_first("incidents")["number"])
     else:

@@ -43,6 +43,18 @@ COMMITS = {
 MASTER_KEY = "AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8="
 """The key with which the stored databases are encrypted."""
 
+KEY = "released-admin-key-0123456789abcdefghij"
+ENVIRONMENT = {
+    "TOCSIN_BOOTSTRAP_KEY": KEY,
+    "TOCSIN_SECRET_KEY": MASTER_KEY,
+    "TOCSIN_PUBLIC_URL": "http://tocsin.example.com",
+    # Nothing is too old to be kept, and nobody is called.
+    "TOCSIN_RETENTION": "36500d",
+    "TOCSIN_AUDIT_RETENTION": "36500d",
+    "TOCSIN_MONITOR_RETENTION": "3650d",
+    "TOCSIN_EGRESS_ALLOW": "",
+}
+
 LAST_WITH_ALEMBIC_TABLE = "0016"
 """Later releases keep their revision in ``tocsin_version``. Upgrading this one locks tables."""
 

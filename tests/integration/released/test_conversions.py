@@ -6,8 +6,7 @@ from contextlib import closing
 import pytest
 
 from tests.integration.released.databases import execute, rerun_conversions, restored
-from tests.integration.released.releases import LATEST
-from tests.integration.released.test_released import ENVIRONMENT, KEY
+from tests.integration.released.releases import ENVIRONMENT, KEY, LATEST
 from tests.support.channels.service import Answer, answering
 from tests.support.processes.process import Tocsin, wait_until
 from tocsin.domain.jobs.codec import spec_from_json

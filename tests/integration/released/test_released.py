@@ -16,8 +16,9 @@ from cryptography.hazmat.primitives.twofactor.totp import TOTP
 
 from tests.integration.released.databases import restored
 from tests.integration.released.releases import (
+    ENVIRONMENT,
+    KEY,
     LATEST,
-    MASTER_KEY,
     OLDEST_RUNNER,
     RELEASES,
     read,
@@ -32,19 +33,8 @@ from tocsin.cli.main import run
 from tocsin.domain.periods.tracking import ENTRY_RETENTION
 from tocsin.node import databases
 
-KEY = "released-admin-key-0123456789abcdefghij"
 SIGN_IN = "/api/v1/session/password"
 ACCOUNT = {"email": "colleague@example.com", "password": "a released password, long enough"}
-ENVIRONMENT = {
-    "TOCSIN_BOOTSTRAP_KEY": KEY,
-    "TOCSIN_SECRET_KEY": MASTER_KEY,
-    "TOCSIN_PUBLIC_URL": "http://tocsin.example.com",
-    # Nothing is too old to be kept, and nobody is called.
-    "TOCSIN_RETENTION": "36500d",
-    "TOCSIN_AUDIT_RETENTION": "36500d",
-    "TOCSIN_MONITOR_RETENTION": "3650d",
-    "TOCSIN_EGRESS_ALLOW": "",
-}
 
 MOVES = {
     "next_fire_at",

@@ -73,7 +73,7 @@ def test_a_migration_does_not_hold_the_audit_log_while_it_waits_for_jobs(old_url
         finally:
             reader.rollback()
         assert migration.result(WAIT_TIMEOUT)
-    assert sql(old_url, "SELECT version_num FROM alembic_version") == [(HEAD,)]
+    assert sql(old_url, "SELECT version_num FROM tocsin_version") == [(HEAD,)]
 
 
 def test_blockers_of_other_roles_are_listed(url):

@@ -126,7 +126,7 @@ async def test_what_an_older_program_stored_is_kept() -> None:
         "SELECT tablename, indexdef ~ 'owner, state' FROM pg_indexes "
         "WHERE tablename LIKE 'executions%' AND indexdef ~ 'owner'",
     )
-    assert len(shapes) == 3, "the table, the default partition and one day"
+    assert len(shapes) == 2, "the table, and the partition into which the day has moved"
     assert all(in_order for _, in_order in shapes)
     store = PostgresStore(url)
     await store.open()

@@ -58,8 +58,8 @@ async def test_old_programs_follow_a_migration_and_may_lead_after_it(
     new = cluster.start("n3")
     await cluster.until(new.opened.done)
     assert (1,) in await write(await cluster.leader(), COUNT_FAILURES)
-    assert (await cluster.agreed())["alembic_version"] == {(migrations.HEAD, None)}
-    assert (await cluster.agreed())["tocsin_version"] == {(migrations.HEAD, 6, None)}
+    assert (await cluster.agreed())["alembic_version"] == {("0048", None)}
+    assert (await cluster.agreed())["tocsin_version"] == {(migrations.HEAD, 8, None)}
     first, *later = (LogEntry.unpack(one.data) for one in entries(cluster.etcd))
     assert (first.kind, first.schema) == (EntryKind.SCHEMA, OLD)
     assert {one.schema for one in later} == {migrations.HEAD}

@@ -14,10 +14,10 @@ pytestmark = pytest.mark.needs("user-namespaces")
 AS_FIRST = ("unshare", "--user", "--map-root-user", "--pid", "--fork", "--kill-child")
 
 LIBRARY = """
-import signal
+import time
 print("loading", flush=True)
 while True:
-    signal.pause()
+    time.sleep(0.05)  # `signal.pause` would miss a signal that comes just before it.
 """
 """What is loaded instead of the first library: it says so, and the program gets no further."""
 
