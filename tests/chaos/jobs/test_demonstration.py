@@ -131,12 +131,11 @@ def test_it_is_quiet_after_days_without_a_server(node, tmp_path, how, days):
     assert server.get("/undone")["items"] == []
 
 
-def test_a_demonstration_of_0_6_0_is_completed_and_removed_without_the_users_own(node):
+def test_a_demonstration_without_a_record_is_completed_and_removed_without_the_users_own(node):
     server = node().start()
     server.post("/calendars", demo_calendar(now_ms()) | {"name": "demo-office"})
     examples = demo_jobs(f"http://127.0.0.1:{server.port}", now_ms())
-    released = [{key: job[key] for key in job.keys() - {"misfire"}} for job in examples]
-    server.create([job for job in released if job["name"] not in {"reminder", "minute-report"}])
+    server.create([job for job in examples if job["name"] not in {"reminder", "minute-report"}])
     server.post("/jobs", OWN | {"name": "reminder"})
     server.post("/jobs/flaky-every-20s/cancel", expect=200)
     server.post("/monitors", {"name": "demo-worker", "tags": ["demo"]})
@@ -144,7 +143,6 @@ def test_a_demonstration_of_0_6_0_is_completed_and_removed_without_the_users_own
     restart(server, "--demo")
     wait_for_chain(server, 1)
     assert f":{server.port}/" in server.get("/jobs/payday")["target"]["url"]
-    assert server.get("/jobs/payday")["misfire"]["policy"] == "all"
     assert "minute-report" not in names(server, "jobs")
     wait_until(lambda: server.get("/monitors/demo-backup")["health"] == "up", "it has reported")
     assert server.get("/monitors/demo-worker")["health"] == "new"
@@ -158,7 +156,7 @@ def test_a_demonstration_of_0_6_0_is_completed_and_removed_without_the_users_own
     }.items():
         assert server.client.patch(f"/api/v1/jobs/{job}", json=change).status_code == 200
     assert server.client.delete("/api/v1/jobs/payday").is_success
-    server.create([job | {"schedule": {"every": "1d"}} for job in released[-1:]])
+    server.create([job | {"schedule": {"every": "1d"}} for job in examples[-1:]])
     server.post("/jobs", OWN | {"name": "child", "after": ["orders-export"]})
 
     restart(server)

@@ -13,7 +13,7 @@ from datetime import datetime
 import httpx
 import pytest
 
-from tests.integration.released.releases import MASTER_KEY, read, read_json
+from tests.integration.released.releases import ENVIRONMENT, MASTER_KEY, read, read_json
 from tests.support.postgres.postgres import shared_server
 from tests.support.processes.process import (
     KEY,
@@ -166,6 +166,8 @@ def test_a_backup_that_is_copied_in_place_repeats_no_payment(host, receiver, tmp
     new.start()
     session = httpx.get(f"http://127.0.0.1:{new.port}/api/v1/session", cookies=cookies)
     assert session.status_code == 401
+    assert new.get("/restore")["held"]
+    database("release", "--yes", node=new)
     check_payments(new, receiver)
 
 
@@ -203,12 +205,8 @@ def test_a_replicated_cluster_skips_versions_by_a_rebuild_from_a_backup(tmp_path
     names = {job["name"] for job in read_json("0032", "sqlite")["jobs"]}
     env = {"TOCSIN_EGRESS_ALLOW": "", "TOCSIN_SECRET_KEY": MASTER_KEY}
     with Replicas(tmp_path, 2, env=env | STEADY) as cluster:
-        output = database("restore", backup, "--database", cluster.nodes[0].database_url(), env=env)
-        key = {"Authorization": f"Bearer {output.partition('TOCSIN_KEY=')[2].split()[0]}"}
-        for node in cluster.nodes:
-            node.start(ready=False)
-        for node in cluster.nodes:
-            wait_until(node.is_ready, "the node is ready")
-            for name in names:
-                node.client.get(f"/api/v1/jobs/{name}", headers=key).raise_for_status()
-            assert "tocsin_restore_held 1" in node.client.get("/metrics", headers=key).text
+        database("restore", backup, "--database", cluster.nodes[0].database_url(), env=env)
+        for node in cluster.start().nodes:
+            node.client.headers["Authorization"] = f"Bearer {ENVIRONMENT['TOCSIN_BOOTSTRAP_KEY']}"
+            assert {node.get(f"/jobs/{name}")["name"] for name in names} == names
+            assert node.get("/restore")["held"]

@@ -138,8 +138,8 @@ async def test_an_untracked_one_off_is_not_listed_and_its_alert_says_how_to_run_
     await asyncio.sleep(60)
     ((subject,),) = (incident["subjects"] for incident in await site.incidents())
     assert await site.undone() == []
-    command, _, run = subject["hint"].split("`")[1].rpartition(" ")
-    assert command == "tocsin runs retry"
+    *command, run, option, namespace = subject["hint"].split("`")[1].split()
+    assert (*command, option, namespace) == ("tocsin", "runs", "retry", "--namespace", site.name)
     await site.act(f"/executions/{run}/retry")
     assert site.successes("refund") == [DUE]
 

@@ -42,6 +42,8 @@ def check_database(database: str) -> CheckResult:
         remedy = "check TOCSIN_DATABASE, and that this user can reach and read the database"
         findings.append(Finding(code="unreachable", problem=str(error), remedy=remedy))
     else:
+        if any(finding.code == "search_path" for finding in findings):
+            return CheckResult(findings=findings, skipped=True)  # Only some sessions are affected.
         # A write could spread the damage.
         return replace(result, findings=[*findings, *(result.findings or _check_write(database))])
     return CheckResult(findings=findings, skipped=True)
