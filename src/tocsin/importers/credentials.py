@@ -117,7 +117,13 @@ class CredentialSet:
                     credential.plain_name, [exact, _key(credential.plain_name, credential.fields)]
                 )
             )
-        keys = {name: [_key(strip_hash(name), fields)] for name, fields in existing.items()}
+        keys = {
+            # Earlier versions numbered the credentials that shared a name.
+            name: [
+                _key(plain, credential) for plain in (strip_hash(name), re.sub(r"-\d+$", "", name))
+            ]
+            for name, credential in existing.items()
+        }
         return assign_names(requests, keys | dict.fromkeys(foreign, ()))
 
     def _rename_secrets(

@@ -5,6 +5,7 @@ import tomllib
 import pytest
 
 from tocsin.importers.commands.adoption import convert_crontab
+from tocsin.importers.commands.runner_file import command_keys, read_tables
 from tocsin.importers.options import ImportOptions
 
 
@@ -24,3 +25,11 @@ def test_a_rare_line_gets_five_minutes(line, grace):
     (table,) = tomllib.loads(converted.table)["commands"].values()
     assert table["misfire"] == {"policy": "skip", "grace": grace}
     assert (table["start_timeout"], table["keep_background"]) == (grace, True)
+
+
+def test_a_service_that_0_4_0_imported_as_a_script_is_recognized_and_not_imported_twice():
+    def keys(settings):
+        return command_keys("sync", read_tables(f"[commands.sync]\n{settings}\n")["sync"])
+
+    old = 'script = "unit=sync.service scope=\\nsystemctl start --wait $unit"'
+    assert keys(old) == keys('unit = "sync.service"')

@@ -67,9 +67,17 @@ def read_tables(text: str) -> dict[str, CommandTable]:
         for name, cron, source in _TABLE_WITH_CRON.findall(_validate_config(text))
     }
     return {
-        name: CommandTable(settings=settings, **lines.get(name, {}))
+        name: CommandTable(settings=_with_unit(settings), **lines.get(name, {}))
         for name, settings in tomllib.loads(text).get("commands", {}).items()
     }
+
+
+def _with_unit(settings: Command) -> Command:
+    """Recognize the script with which 0.4.0 started a service, for a repeated import."""
+    if not (old := re.match(r"unit='?([^\s']+)'? scope=(--user)?\n", settings.get("script", ""))):
+        return settings
+    others = {key: value for key, value in settings.items() if key != "script"}
+    return others | {"unit": old[1]} | ({"user_unit": True} if old[2] else {})
 
 
 def command_keys(name: str, table: CommandTable) -> list[str]:
