@@ -28,7 +28,7 @@ class Namings(Generic[R]):
     """Names each live run when it is due."""
 
     def __init__(self, send: Callable[[R], Mapping[str, object] | Refusal]) -> None:
-        """``send`` names a run, and returns the monitor from the response, or the refusal."""
+        """``send`` names a run, and returns the response or the refusal."""
         self._send = send
         self._due: dict[R, float] = {}
 

@@ -43,3 +43,17 @@ def test_a_rival_that_was_gone_is_no_clone_and_waits_anew(waited, holder):
 @pytest.mark.parametrize(("silence", "hosts"), [(2 * MINUTE - 1, ["copy"]), (2 * MINUTE, [])])
 def test_a_clone_is_reported_while_it_polls(silence, hosts):
     assert clone_hosts(after_polls(*CLONED), NOW + MINUTE + silence) == hosts
+
+
+@pytest.mark.parametrize(
+    ("version", "is_too_old"),
+    [
+        pytest.param("0.8.3", True, id="before the oldest"),
+        pytest.param("0.9.0", False, id="the oldest"),
+        pytest.param("0.10.0", False, id="two digits"),
+        pytest.param("1.0.0", False, id="next major"),
+        pytest.param("", False, id="unknown"),
+    ],
+)
+def test_a_runner_before_0_9_0_is_too_old(version, is_too_old):
+    assert RunnerHost(version=version).is_too_old == is_too_old

@@ -169,8 +169,12 @@ def retry(
     server: Server = DEFAULT_SERVER,
 ) -> None:
     """Retry the runs that failed or were missed in an incident, oldest first."""
-    body = {"latest_only": latest, "interval": interval, "dry_run": dry_run}
-    body["repeat_uncertain"] = repeat_uncertain
+    body = {
+        "latest_only": latest,
+        "interval": interval,
+        "dry_run": dry_run,
+        "repeat_uncertain": repeat_uncertain,
+    }
     options = {"repeat_uncertain": "--repeat-uncertain"}
     with connect(server) as client, errors_with_option_names(options):
         path = resource_path("incidents", ref, "retry")

@@ -24,11 +24,16 @@ OFFLINE_AFTER: Millis = 90 * SECOND
 
 OLDEST_VERSION = "0.9.0"
 """Older runners get no work. Raise it only if the protocol must, since they never upgrade alone."""
-_TOO_OLD = re.compile(r"0\.[0-8]\.")
+_VERSION = re.compile(r"([0-9]+)\.([0-9]+)\.")
 HOW_TO_UPGRADE = (
     "download tocsin.pyz from the Tocsin server again, and run `sudo python3 tocsin.pyz runner "
     "setup`. If it comes from a package or an image, upgrade that"
 )
+
+
+def _read_release(version: str) -> tuple[int, ...]:
+    found = _VERSION.match(version)
+    return tuple(map(int, found.groups())) if found else ()
 
 
 class RunnerStatus(StrEnum):
@@ -62,8 +67,8 @@ class RunnerHost(Value, frozen=True, kw_only=True):
 
     @property
     def is_too_old(self) -> bool:
-        """Whether its version is before ``OLDEST_VERSION``."""
-        return _TOO_OLD.match(self.version) is not None
+        """Whether its version is before ``OLDEST_VERSION``. An unreadable one is not."""
+        return () < _read_release(self.version) < _read_release(OLDEST_VERSION)
 
 
 class Rival(Value, frozen=True, kw_only=True):

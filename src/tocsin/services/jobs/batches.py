@@ -10,7 +10,7 @@ import re
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 from functools import lru_cache
-from typing import Any, AnyStr, Final, TypeAlias
+from typing import Any, Final, TypeAlias
 
 import orjson
 from msgspec.structs import replace

@@ -98,7 +98,6 @@ class ReplicaInfo:
     """Its impairment: why it should lead only as a last resort. The node stays ready."""
     has_fingerprint: bool = True
     """Only published, because a node of 0.9.0 counts a copy without it as equal to its own."""
-    """Whether the node's version supports comparing the histories of etcd members."""
 
     @property
     def usable(self) -> bool:
