@@ -43,6 +43,8 @@ from tocsin.api.http.openapi import openapi_document
 from tocsin.api.http.routing import Route
 from tocsin.api.jobs import conversions, dependencies, previews, rehearsals, trial_calls, upserts
 from tocsin.api.jobs import routes as jobs
+from tocsin.api.lists import jobs as job_lists
+from tocsin.api.lists import monitors as monitor_lists
 from tocsin.api.monitors import healthchecks_api, recent_results, self_registration
 from tocsin.api.monitors import metrics as monitor_metrics
 from tocsin.api.monitors import routes as monitors
@@ -95,6 +97,7 @@ RESOURCES = {
     dependencies: "jobs",
     numbers: "jobs",
     upserts: "jobs",
+    job_lists: "jobs",
     rehearsals: "jobs",
     jobs: "jobs",
     previews: "schedules",
@@ -118,6 +121,7 @@ RESOURCES = {
     enrolment: "runners",
     crontabs: "runners",
     monitor_metrics: "monitors",
+    monitor_lists: "monitors",
     monitors: "monitors",
     recent_results: "monitors",
     sources: "monitors",

@@ -1,8 +1,8 @@
 """The client's exceptions.
 
 All derive from ``TocsinError``. ``verify`` raises ``BadSignature`` and ``Repeated``. Requests raise
-``Unreachable``, or ``Refused`` and its subclasses for error responses. ``jobs.put_many`` also
-raises ``JobsRefused``.
+``Unreachable``, or ``Refused`` and its subclasses for error responses. The methods that end in
+``_many`` also raise ``JobsRefused``.
 """
 
 from collections.abc import Mapping, Sequence
@@ -88,10 +88,13 @@ class TryLater(Refused):
 
 
 class JobsRefused(TocsinError):
-    """The server refused some jobs of ``put_many``, and saved the others."""
+    """The server refused some jobs or monitors of a list, and changed the others."""
 
-    def __init__(self, refused: Mapping[str, Refused], saved: Mapping[str, str]) -> None:
-        super().__init__(refused, saved)
+    def __init__(
+        self, refused: Mapping[str, Refused], saved: Mapping[str, str], noun: str = "jobs"
+    ) -> None:
+        super().__init__(refused, saved, noun)
+        self._noun = noun
         self.refused = refused
         """The error of each refused job, by name."""
         self.saved = saved
@@ -100,7 +103,7 @@ class JobsRefused(TocsinError):
     def __str__(self) -> str:
         count = len(self.refused)
         first = "; ".join(f"{name}: {error}" for name, error in list(self.refused.items())[:3])
-        return f"{count:,} of {count + len(self.saved):,} jobs were refused: {first}"
+        return f"{count:,} of {count + len(self.saved):,} {self._noun} were refused: {first}"
 
 
 _KINDS: Mapping[int, type[Refused]] = {

@@ -22,7 +22,7 @@ def instant(text: str | None) -> datetime | None:
 
 
 class SavedJobs(dict[str, str]):
-    """``created``, ``updated`` or ``unchanged`` for the name of each job of ``put_many``."""
+    """The result for each name of a list, such as ``created`` or ``unchanged``."""
 
     warnings: Sequence[str] = ()
     """The server's warnings about the batches."""

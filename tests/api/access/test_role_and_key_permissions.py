@@ -56,6 +56,12 @@ NEEDS = {
     ("PATCH", "/api/v1/jobs/{ref}"): "define",
     ("DELETE", "/api/v1/jobs/{ref}"): "define",
     ("POST", "/api/v1/jobs/{ref}/pause"): "pause",
+    **{
+        ("POST", f"/api/v1/{section}:{action}"): needed
+        for section in ("jobs", "monitors")
+        for action, needed in {"pause": "pause", "resume": "resume", "delete": "define"}.items()
+    },
+    ("POST", "/api/v1/jobs:update"): "define",
     ("POST", "/api/v1/jobs/{ref}/resume"): "resume",
     ("POST", "/api/v1/jobs/{ref}/skip"): "pause",
     ("POST", "/api/v1/jobs/{ref}/unskip"): "resume",

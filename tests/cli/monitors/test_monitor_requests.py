@@ -194,23 +194,6 @@ def test_update_keeps_the_rest_of_the_schedule(api: FakeApi) -> None:
     assert api.tocsin("monitors", "update", "x") == 2
 
 
-def test_pause_resume_and_delete_send_their_requests(api: FakeApi, capsys: Captured) -> None:
-    for action in ("pause", "resume"):
-        api.on("POST", f"/monitors/x/{action}", a_monitor("x", due_at=None))
-    api.on("DELETE", "/monitors/x", Answer(None, 204))
-    assert api.tocsin("monitors", "pause", "x", "--until", "2099-01-01T00:00:00Z") == 0
-    assert api.tocsin("monitors", "resume", "x") == 0
-    assert api.tocsin("monitors", "rm", "x", "y") == 4
-    assert [one.body for one in api.asked[:2]] == [{"until": "2099-01-01T00:00:00Z"}, None]
-    shown = capsys.readouterr()
-    assert shown.out.splitlines() == [
-        "paused x  At 02:00 every day, Europe/Berlin",
-        "resumed x  At 02:00 every day, Europe/Berlin",
-        "deleted x",
-    ]
-    assert "1 of 2 failed\n  y: " in shown.err
-
-
 def test_a_similar_name_is_offered(api: FakeApi, capsys: Captured) -> None:
     api.on("GET", "/monitors", {"items": [a_monitor()], "next_cursor": None})
     assert api.tocsin("monitors", "show", "nightly-inport") == 4

@@ -164,7 +164,7 @@ def test_an_update_by_tag_changes_all_matching_jobs(shell: Shell) -> None:
     for name, tag in (("a", "reports"), ("b", "reports"), ("c", "other")):
         shell.run("jobs", "create", name, "--cron", "0 0 1 1 *", "--log", "x", "--tag", tag)
     which = "2 jobs have reports: a, b"
-    change = ("jobs", "update", "--tag", "reports", "--max-attempts", "7")
+    change = ("jobs", "update", "--tag", "reports", "--max-attempts", "7", "--yes")
     assert shell.run(*change, "--dry-run").startswith(f"{which} (nothing was changed")
     shown = shell.run(*change)
     assert which in shown

@@ -58,6 +58,7 @@ TITLES = {
     "length_required": "The body has the wrong length",
     "method_not_allowed": "Method not allowed",
     "name_taken": "The name is taken",
+    "needs_force": "A list leaves it as it is",
     "no_master_key": "No master key is configured",
     "not_final": "The execution has not ended",
     "not_found": "Not found",

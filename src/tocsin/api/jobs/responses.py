@@ -16,6 +16,7 @@ from tocsin.api.http.warnings import quote_names, warn
 from tocsin.api.jobs.hidden_parents import concealed_response
 from tocsin.api.jobs.render import health_json, job_json
 from tocsin.api.jobs.schemas import JobOut
+from tocsin.domain.access.audit import ANONYMOUS
 from tocsin.domain.attention.items import as_named
 from tocsin.domain.dependencies.advice import may_need_advice
 from tocsin.domain.jobs.health import JobCondition, JobHealth
@@ -94,6 +95,36 @@ async def batch_response(
         parts.append(orjson.dumps(jobs)[1:-1])
     parts.append(b"]}")
     return Response(b"".join(parts), status, replay_headers(again is not None), JSON)
+
+
+async def list_definition_warnings(
+    context: ApiContext, request: Request, data: object, job: Job
+) -> list[str]:
+    """Return the warnings about a job that was saved from ``data``."""
+    jobs = context.services.jobs.with_scope(get_caller_scope(request))
+    found = (
+        SAVED_AS_TEXT if has_text_for_placeholder([data]) else None,
+        describe_hidden_failures(job),
+        warn_of_order(data, job),
+        await jobs.advise_on_chain(job),
+    )
+    return list(filter(None, found))
+
+
+async def list_edit_warnings(
+    context: ApiContext, request: Request, data: object, job: Job
+) -> list[str]:
+    """Like ``list_definition_warnings``, for a job that has existed before."""
+    scope, found = get_caller_scope(request), list[str]()
+    # A program stores its own jobs with PUT, through an API that needs no key.
+    is_own = request.method == "PUT" and scope.actor == ANONYMOUS
+    owners = context.services.owners.with_scope(scope)
+    if not is_own and (program := await owners.find_program(job)):
+        found.append(
+            f"the program '{program}' declares this job, and its next start undoes this "
+            "edit; change @scheduled in its code"
+        )
+    return found + await list_definition_warnings(context, request, data, job)
 
 
 def warn_of_text(request: Request, saved: Sequence[object]) -> None:

@@ -34,6 +34,8 @@ from tocsin.api.jobs.hidden_parents import concealed_response
 from tocsin.api.jobs.responses import (
     batch_response,
     job_response,
+    list_definition_warnings,
+    list_edit_warnings,
     render_jobs,
     warn_of_definitions,
     warn_of_text,
@@ -41,14 +43,11 @@ from tocsin.api.jobs.responses import (
 from tocsin.api.jobs.schemas import JobBatchOut, JobCountOut, JobOut, JobPage
 from tocsin.api.jobs.stream import MAX_STREAMS, MAX_STREAMS_PER_KEY, JobStreamResponse
 from tocsin.api.jobs.stream_results import JOB_LINES, JobLineOut
-from tocsin.domain.access.audit import ANONYMOUS
 from tocsin.domain.access.permissions import Action
 from tocsin.domain.executions.model import State
 from tocsin.domain.periods.warnings import warn_of_staying_cancelled
-from tocsin.services.common.pauses import read_pause_end
+from tocsin.services.common.pauses import read_owed, read_pause_end
 from tocsin.services.common.slots import SlotLimiter
-from tocsin.services.jobs.dependencies import warn_of_order
-from tocsin.services.jobs.hidden_failures import describe_hidden_failures
 from tocsin.services.jobs.schemas import BatchIn, JobIn, JobPatch, JobPauseIn
 from tocsin.store.port import JobQuery, JobSort, JobView
 
@@ -98,23 +97,12 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         status: int = 200,
         headers: dict[str, str] | None = None,
     ) -> Response:
-        warn_of_text(request, [data])
-        found = describe_hidden_failures(view.job), warn_of_order(data, view.job)
-        warn(request, *filter(None, (*found, await scoped(request).advise_on_chain(view.job))))
+        warn(request, *await list_definition_warnings(context, request, data, view.job))
         return await checked_response(request, view, status, headers)
 
     async def edited_response(request: Request, data: object, view: JobView) -> Response:
-        scope = get_caller_scope(request)
-        # A program stores its own jobs with PUT, through an API that needs no key.
-        if request.method != "PUT" or scope.actor != ANONYMOUS:
-            owners = context.services.owners.with_scope(scope)
-            if program := await owners.find_program(view.job):
-                warn(
-                    request,
-                    f"the program '{program}' declares this job, and its next start undoes this "
-                    "edit; change @scheduled in its code",
-                )
-        return await saved_response(request, data, view)
+        warn(request, *await list_edit_warnings(context, request, data, view.job))
+        return await checked_response(request, view)
 
     @app.post(
         PREFIX,
@@ -305,7 +293,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         fields = await read_lenient(request, JobPauseIn)
         until = read_pause_end(fields.get("until"), context.now())
         jobs = scoped(request).with_note(select_note(request, fields))
-        owed = {"owed": True, "skipped": False}.get(fields.get("times") or "")
+        owed = read_owed(fields.get("times"))
         view = await jobs.pause(ref, until=until, owed=owed, match=parse_if_match(request))
         warn(request, *view.warnings)
         return await job_response(context, request, view)

@@ -97,28 +97,31 @@ ExtrasQuery: TypeAlias = Annotated[MonitorExtras, Query()]
 FilterQuery: TypeAlias = Annotated[MonitorFilter, Query()]
 
 
+def _find_ping_base(context: ApiContext, request: Request) -> str | None:
+    """Return the base of ping URLs, or ``None`` if the caller may not see these secret URLs."""
+    return context.base_url(request) if get_caller(request).grant.allows(Action.PING) else None
+
+
+async def render_monitors(
+    context: ApiContext, request: Request, records: Sequence[MonitorWithState]
+) -> list[dict[str, Any]]:
+    """Render monitors as the caller may see them."""
+    now, base = context.now(), _find_ping_base(context, request)
+    hidden = context.services.hidden_parents.with_scope(get_caller_scope(request))
+    rendered = [monitor_json(record, now, ping_base=base) for record in records]
+    return list(await hidden.conceal_monitors(rendered))
+
+
 def add_routes(app: FastAPI, context: ApiContext) -> None:
     """Add the monitor and report routes."""
     limits = context.body_limits
     scoped = scoped_to_caller(context.services.monitors)
 
-    def ping_base_url(request: Request) -> str | None:
-        """Return the base of ping URLs, or ``None`` if the caller may not see these secret URLs."""
-        if not get_caller(request).grant.allows(Action.PING):
-            return None
-        return context.base_url(request)
-
-    async def render(records: Sequence[MonitorWithState], request: Request) -> list[dict[str, Any]]:
-        now, base = context.now(), ping_base_url(request)
-        hidden = context.services.hidden_parents.with_scope(get_caller_scope(request))
-        rendered = [monitor_json(record, now, ping_base=base) for record in records]
-        return list(await hidden.conceal_monitors(rendered))
-
     async def monitor_response(
         record: MonitorWithState, request: Request, status: int = 200
     ) -> Response:
         headers = {"Location": f"{PREFIX}/{record.monitor.id}"} if status == 201 else None
-        (rendered,) = await render([record], request)
+        (rendered,) = await render_monitors(context, request, [record])
         return json_response(rendered, status, headers)
 
     async def saved_response(
@@ -131,7 +134,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     async def render_all(
         records: Sequence[MonitorWithState], extras: MonitorExtras, request: Request
     ) -> list[dict[str, Any]]:
-        now, rendered = context.now(), await render(records, request)
+        now, rendered = context.now(), await render_monitors(context, request, records)
         if extras.include:
             attention = context.services.attention.with_scope(get_caller_scope(request))
             named = [as_named(record.monitor) for record in records]
@@ -309,7 +312,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         recorded = await reports.record_report(ref, data, sender=identify_sender(request))
         record, ignored = recorded.record, recorded.ignored_fields
         if get_caller(request).grant.allows(Action.READ):
-            (rendered,) = await render([record], request)
+            (rendered,) = await render_monitors(context, request, [record])
         else:
             rendered = redacted_monitor_json(record, context.now())
         if recorded.warning:

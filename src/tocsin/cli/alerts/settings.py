@@ -22,7 +22,7 @@ from tocsin.cli.display.output import (
 from tocsin.cli.remote.api import call_api, connect, resource_path
 from tocsin.cli.remote.completion import name_completer
 from tocsin.cli.remote.errors import ApiError
-from tocsin.cli.remote.operations import delete_resources, is_interactive
+from tocsin.cli.remote.operations import is_interactive
 from tocsin.domain.duration import parse_duration
 from tocsin.domain.instant import format_instant
 
@@ -85,7 +85,8 @@ def _build_resource_commands(kind: str, description: str) -> typer.Typer:
             warn_if_unselected(name, response.json())
 
     def delete(name: Name, server: Server = DEFAULT_SERVER) -> None:
-        delete_resources(server, collection, [name], yes=True)
+        call_api(server, "DELETE", resource_path(collection, name))
+        print_line(f"deleted {name}")
 
     if kind == "channel":
         app.command("delete")(delete_channel)

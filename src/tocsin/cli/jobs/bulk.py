@@ -136,12 +136,12 @@ def _print_summary(headline: str, result: Item) -> None:
         print_line(headline.format(_describe(items)))
         check = sum(item["check"] for item in items)
         _print_indented(f"{_count(items) - check:,} not done, {check:,} check")
-        _print_indented(_join(item["job_name"] for item in items))
+        _print_indented(join_names(item["job_name"] for item in items))
     else:
         print_line("nothing can be changed" if result["left_out"] else "no undone work matches")
     if result["starts"]:
         print_line("\nthis may start:")
-        _print_indented(_join(result["starts"]))
+        _print_indented(join_names(result["starts"]))
     by_reason = defaultdict(list)
     for item in result["left_out"]:
         by_reason[item["advice"]].append(item)
@@ -152,7 +152,7 @@ def _print_summary(headline: str, result: Item) -> None:
         if advice == NEEDS_CHECK:
             advice += " --repeat-uncertain runs it anyway."
         _print_indented(advice)
-        _print_indented(_join(item["job_name"] for item in group))
+        _print_indented(join_names(item["job_name"] for item in group))
     if rest := sum(map(_count, groups[MAX_REASONS:])):
         print_line(f"\nleft out: {rest:,} more; --dry-run --json lists them")
 
@@ -170,7 +170,8 @@ def _describe(items: Sequence[Item]) -> str:
     return f"{count_periods(_count(items))} of {jobs:,} {'job' if jobs == 1 else 'jobs'}"
 
 
-def _join(names: Iterable[str]) -> str:
+def join_names(names: Iterable[str]) -> str:
+    """List the first few names, and count the others."""
     distinct = sorted(set(names))
     more = len(distinct) - MAX_NAMED
     return ", ".join(distinct[:MAX_NAMED]) + (f" and {more:,} more" if more > 0 else "")

@@ -35,7 +35,7 @@ from tocsin.cli.jobs.create import create
 from tocsin.cli.jobs.details import print_confirmation, print_job
 from tocsin.cli.jobs.marks import mark_jobs
 from tocsin.cli.jobs.ndjson_import import import_jobs
-from tocsin.cli.jobs.parameters import JobRef, JobRefs
+from tocsin.cli.jobs.parameters import JobRef, JobRefs, OptionalJobRefs
 from tocsin.cli.jobs.parents import format_job_schedule
 from tocsin.cli.jobs.pause import pause, resume
 from tocsin.cli.jobs.periods import periods
@@ -48,8 +48,8 @@ from tocsin.cli.jobs.update import update
 from tocsin.cli.jobs.use_defaults import use_defaults
 from tocsin.cli.remote.api import connect, resource_path
 from tocsin.cli.remote.conditions import FIRST_NOTE, CellFormatter, list_by_health
+from tocsin.cli.remote.lists import Force, OnlyList, Tags, delete_list
 from tocsin.cli.remote.operations import (
-    delete_resources,
     is_interactive,
     list_items,
     run_for_each_resource,
@@ -235,9 +235,17 @@ def cancel(
 
 
 @app.command(rich_help_panel=CONTROL_PANEL)
-def delete(jobs: JobRefs, yes: Yes = False, server: Server = DEFAULT_SERVER) -> None:
-    """Delete jobs. Asks for confirmation on a terminal."""
-    delete_resources(server, "jobs", jobs, yes=yes)
+def delete(
+    jobs: OptionalJobRefs = None,
+    *,
+    tag: Tags = None,
+    force: Force = False,
+    dry_run: OnlyList = False,
+    yes: Yes = False,
+    server: Server = DEFAULT_SERVER,
+) -> None:
+    """Delete jobs, after a question at a terminal. --tag leaves out those with undone work."""
+    delete_list(server, "jobs", jobs, tag, force=force, dry_run=dry_run, yes=yes)
 
 
 app.command(rich_help_panel=CONTROL_PANEL)(trigger)

@@ -23,12 +23,11 @@ OptionalJobRef: TypeAlias = Annotated[
     ),
 ]
 
-JobRefs: TypeAlias = Annotated[
-    list[str],
-    typer.Argument(
-        metavar="JOB...", help="Names or ids of jobs.", autocompletion=complete_job_names
-    ),
-]
+_MANY = typer.Argument(
+    metavar="JOB...", help="Names or ids of jobs.", autocompletion=complete_job_names
+)
+JobRefs: TypeAlias = Annotated[list[str], _MANY]
+OptionalJobRefs: TypeAlias = Annotated[list[str] | None, _MANY]
 
 JobFilter: TypeAlias = Annotated[
     str | None,

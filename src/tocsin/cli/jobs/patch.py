@@ -16,23 +16,30 @@ def patch_job(client: Client, path: str, change: dict[str, Any], *, asks: bool) 
     """Patch a job and return the result. With ``asks``, ask before it repeats a one-off call."""
     headers = {}
     target = change.get("target", {})
-    heartbeat = {name: target[name] for name in HEARTBEAT_FIELDS if name in target}
-    if heartbeat and _stays_deferred(client.get(path)["target"], target):
-        target = {name: target[name] for name in target.keys() - heartbeat} | {
-            "deferred": heartbeat
-        }
-        change = {**change, "target": target}
-    if isinstance(target.get("body"), dict):
+    is_replaced = isinstance(target.get("body"), dict)
+    if is_replaced or not target.keys().isdisjoint(HEARTBEAT_FIELDS):
         before = client.exchange("GET", path)
-        headers["If-Match"] = before.headers["etag"]
-        old = before.json()["target"].get("body")
-        change = {**change, "target": {**target, "body": _build_merge_patch(old, target["body"])}}
+        headers = {"If-Match": before.headers["etag"]} if is_replaced else {}
+        change = adapt_patch(change, before.json()["target"])
     with errors_with_option_names(OPTIONS | {"name": "--name"}):
         # A recurring job is saved first, because its repeat can still be skipped then.
         is_one_off = asks and (change.get("schedule") or {}).get("at")
         send = partial(send_after_asking, client) if is_one_off else client.call
         saved: dict[str, Any] = send(method="PATCH", path=path, body=change, headers=headers)
     return saved
+
+
+def adapt_patch(change: dict[str, Any], stored: dict[str, Any]) -> dict[str, Any]:
+    """Fit a change to a ``stored`` target: replace its body, and find the place of heartbeats."""
+    if (target := change.get("target")) is None:
+        return change
+    heartbeat = {name: target[name] for name in HEARTBEAT_FIELDS if name in target}
+    if heartbeat and _stays_deferred(stored, target):
+        target = {name: target[name] for name in target if name not in heartbeat}
+        target["deferred"] = heartbeat
+    if isinstance(target.get("body"), dict):
+        target = {**target, "body": _build_merge_patch(stored.get("body"), target["body"])}
+    return {**change, "target": target}
 
 
 def _stays_deferred(stored: dict[str, Any], change: dict[str, Any]) -> bool:
@@ -52,7 +59,7 @@ def _build_merge_patch(old: Any, new: Any) -> Any:
     if not isinstance(new, dict):
         return new
     before = old if isinstance(old, dict) else {}
-    removed = dict.fromkeys(before.keys() - new.keys())
+    removed = dict.fromkeys(sorted(before.keys() - new.keys()))
     return removed | {
         name: _build_merge_patch(before.get(name), value) for name, value in new.items()
     }

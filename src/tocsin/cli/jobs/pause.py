@@ -1,6 +1,7 @@
 """``tocsin jobs pause`` and ``resume``, with their questions about the times in a pause."""
 
-from collections.abc import Sequence
+from collections import defaultdict
+from collections.abc import Collection, Mapping, Sequence
 from contextlib import suppress
 from typing import TYPE_CHECKING, Annotated
 
@@ -13,19 +14,22 @@ from tocsin.cli.common.parameters import (
     Note,
     PauseEnd,
     Server,
+    Yes,
     complete_choices,
     note_body,
 )
 from tocsin.cli.common.times import now_ms
 from tocsin.cli.display.output import Item, console, print_line, print_note
+from tocsin.cli.jobs.bulk import join_names
 from tocsin.cli.jobs.definition import parse_pause_end
 from tocsin.cli.jobs.details import print_confirmation
-from tocsin.cli.jobs.parameters import JobRefs
+from tocsin.cli.jobs.parameters import OptionalJobRefs
 from tocsin.cli.jobs.periods import count_periods
 from tocsin.cli.jobs.undone import print_entries, print_remedies
 from tocsin.cli.remote.api import connect, resource_path
 from tocsin.cli.remote.errors import ApiError
-from tocsin.cli.remote.operations import is_interactive, run_for_each_resource
+from tocsin.cli.remote.lists import Force, ListChange, OnlyList, Tags
+from tocsin.cli.remote.operations import is_interactive
 from tocsin.domain.instant import parse_instant
 
 if TYPE_CHECKING:
@@ -35,8 +39,8 @@ _TIMES = ("owed", "skipped")
 
 
 def pause(
+    jobs: OptionalJobRefs = None,
     *,
-    jobs: JobRefs,
     until: PauseEnd = None,
     times: Annotated[
         str | None,
@@ -49,54 +53,53 @@ def pause(
         ),
     ] = None,
     note: Note = None,
+    tag: Tags = None,
+    force: Force = False,
+    dry_run: OnlyList = False,
+    yes: Yes = False,
     server: Server = DEFAULT_SERVER,
     as_json: AsJson = False,
 ) -> None:
     """Pause jobs and cancel their waiting runs."""
     if times not in {None, *_TIMES}:
         raise usage_error(f"--times: must be owed or skipped, not {times!r}")
-    body = dict(note_body(note) or {})
+    body = dict(note_body(note) or {}) | ({"times": times} if times else {})
     if end := parse_pause_end(until):
         if parse_instant(end) <= now_ms():  # Before any question is asked.
             raise usage_error(f"--until: must be in the future, such as 'in 2h', not {end}")
         body["until"] = end
     with connect(server) as client:
-        choices = dict.fromkeys(jobs, times) if times else {}
-        owing = [] if times else [ref for ref in jobs if _would_owe(client, ref, end)]
-        if owing and not as_json and is_interactive():
-            choices = _ask_about_times(owing)
-
-        def pause_job(ref: str) -> None:
-            own = body | ({"times": choices[ref]} if ref in choices else {})
-            job = client.call("POST", resource_path("jobs", ref, "pause"), body=own or None)
-            print_confirmation("paused", job, as_json=as_json)
-            if ref in owing and ref not in choices:
-                print_note(
-                    f"{job['name']} owes the scheduled times in this pause: `tocsin undone` lists "
-                    "them until you run or skip them. If they are not wanted, add --times skipped"
-                )
-
-        run_for_each_resource(jobs, pause_job)
-
-
-def _would_owe(client: Client, ref: str, end: str | None) -> bool:
-    """Whether a new pause of a job can include a scheduled time that matters."""
-    path = resource_path("jobs", ref)
-    with suppress(ApiError):  # The pause itself reports a job that does not exist.
-        due = client.get(path).get("next_fire_at")
-        if due and (end is None or parse_instant(due) < parse_instant(end)):
-            return bool(client.get(f"{path}/periods:summary").get("tracks_schedule"))
-    return False
+        change = ListChange.select(
+            client, "jobs", "pause", jobs, tag, force=force, dry_run=dry_run, yes=yes
+        )
+        entries: dict[str, Item] = {}
+        asks = is_interactive() and not (times or as_json or yes)
+        if asks and (owing := _find_owing(change.send(body, dry_run=True))):
+            # Only for these, because a job that is paused already has made its choice.
+            entries = change.send(body | {"times": _ask_about_times(owing.values())}, owing)
+        rest = change.send(body, (ref for ref in change.names if ref not in entries))
+        if not times and (names := list(_find_owing(rest).values())):
+            owe = "owes" if len(names) == 1 else "owe"
+            print_note(
+                f"{join_names(names)} {owe} the scheduled times in this pause: `tocsin undone` "
+                "lists them until you run or skip them. If they are not wanted, add --times skipped"
+            )
+        change.report(entries | rest, print_confirmation, as_json=as_json)
 
 
-def _ask_about_times(refs: Sequence[str]) -> dict[str, str]:
+def _find_owing(entries: Mapping[str, Item]) -> dict[str, str]:
+    """Return the names of the jobs whose new pause includes a scheduled time that matters."""
+    return {ref: entry["job"]["name"] for ref, entry in entries.items() if entry.get("owes_times")}
+
+
+def _ask_about_times(names: Collection[str]) -> str:
     console().print(
-        f"Every run of {', '.join(refs)} matters. The scheduled times in this pause can be:\n"
+        f"Every run of {join_names(names)} matters. The scheduled times in this pause can be:\n"
         "  owed     listed as undone work, to run or skip when you resume\n"
         "  skipped  not wanted, and not listed",
         markup=False,
     )
-    return dict.fromkeys(refs, _choose("Are they owed or skipped?", _TIMES))
+    return _choose("Are they owed or skipped?", _TIMES)
 
 
 def _choose(question: str, answers: Sequence[str]) -> str:
@@ -107,34 +110,46 @@ def _choose(question: str, answers: Sequence[str]) -> str:
             return found[0]
 
 
-def resume(jobs: JobRefs, server: Server = DEFAULT_SERVER, as_json: AsJson = False) -> None:
-    """Resume paused jobs. At a terminal, offers to run or skip the times that they owe."""
+def resume(
+    jobs: OptionalJobRefs = None,
+    *,
+    tag: Tags = None,
+    force: Force = False,
+    dry_run: OnlyList = False,
+    yes: Yes = False,
+    server: Server = DEFAULT_SERVER,
+    as_json: AsJson = False,
+) -> None:
+    """Resume paused jobs. At a terminal, offers to run or skip the times that they owe.
+
+    --tag leaves out the jobs that an import, a file or a rule has paused.
+    """
     with connect(server) as client:
-        resumed: list[Item] = []
-
-        def resume_job(ref: str) -> None:
-            try:
-                resumed.append(client.call("POST", resource_path("jobs", ref, "resume")))
-            except ApiError as error:
-                if error.problem.get("code") == "wrong_status":
-                    error.hint = (
-                        f"'tocsin jobs update {ref} --every 1h' gives it a new schedule, "
-                        "--cron and --at do as well."
-                    )
-                raise
-            print_confirmation("resumed", resumed[-1], as_json=as_json)
-
-        run_for_each_resource(jobs, resume_job)
-        if not as_json and is_interactive():
-            _offer_owed(client, resumed)
+        change = ListChange.select(
+            client, "jobs", "resume", jobs, tag, force=force, dry_run=dry_run, yes=yes
+        )
+        entries = change.send({})
+        try:
+            change.report(entries, print_confirmation, as_json=as_json)
+        except ApiError as error:  # The only job was refused.
+            if error.problem.get("code") == "wrong_status":
+                error.hint = (
+                    f"'tocsin jobs update {next(iter(entries))} --every 1h' gives it a new "
+                    "schedule, --cron and --at do as well."
+                )
+            raise
+        if is_interactive() and not (as_json or yes):
+            _offer_owed(client, [entry["job"]["id"] for entry in entries.values()])
 
 
-def _offer_owed(client: Client, jobs: Sequence[Item]) -> None:
+def _offer_owed(client: Client, ids: Sequence[str]) -> None:
     """Ask once what to do with the times that some jobs owe."""
-    by_job = {job["id"]: owed for job in jobs if (owed := _list_owed(client, job["id"]))}
+    by_job: dict[str, list[Item]] = defaultdict(list)
+    for entry in _list_owed(client, ids):
+        by_job[entry["job_id"]].append(entry)
     if not by_job:
         return
-    shown = [entry for job_id in by_job for entry in _list_owed(client, job_id, ranges=True)]
+    shown = _list_owed(client, list(by_job), ranges=True)
     print_entries(shown)
     print_line("\nRun this work only if nobody has done it in another way.")
     answer = _choose("Run it, skip it, or decide later?", ("later", "run", "skip"))
@@ -152,10 +167,11 @@ def _offer_owed(client: Client, jobs: Sequence[Item]) -> None:
                 print_line(f"this also skips their runs of {', '.join(names)}")
 
 
-def _list_owed(client: Client, job_id: str, *, ranges: bool | None = None) -> list[Item]:
+def _list_owed(client: Client, ids: Sequence[str], *, ranges: bool | None = None) -> list[Item]:
+    wanted, only = set(ids), ids[0] if len(ids) == 1 else None
     with suppress(ApiError):  # The key may not read the list.
-        listed = client.pages("/undone", limit=None, job=job_id, ranges=ranges)
-        return [entry for entry in listed if entry["period"].get("owed")]
+        listed = client.pages("/undone", limit=None, job=only, ranges=ranges)
+        return [item for item in listed if item["job_id"] in wanted and item["period"].get("owed")]
     return []
 
 

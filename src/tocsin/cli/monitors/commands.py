@@ -39,13 +39,13 @@ from tocsin.cli.monitors.create import create, update
 from tocsin.cli.monitors.details import print_confirmation, print_monitor
 from tocsin.cli.monitors.healthchecks import import_healthchecks
 from tocsin.cli.monitors.ndjson_import import import_monitors
-from tocsin.cli.monitors.parameters import MonitorRef, MonitorRefs
+from tocsin.cli.monitors.parameters import MonitorRef, MonitorRefs, OptionalMonitorRefs
 from tocsin.cli.monitors.reports import output, reports, transitions
 from tocsin.cli.remote.api import call_api, connect, resource_path
 from tocsin.cli.remote.conditions import FIRST_NOTE, CellFormatter, list_by_health
 from tocsin.cli.remote.errors import errors_with_option_names
+from tocsin.cli.remote.lists import Force, ListChange, OnlyList, Tags, delete_list
 from tocsin.cli.remote.operations import (
-    delete_resources,
     list_items,
     run_for_each_resource,
     show_with_pause,
@@ -165,22 +165,44 @@ app.command("mark", rich_help_panel=CONTROL_PANEL)(mark_monitor)
 
 @app.command(rich_help_panel=CONTROL_PANEL)
 def pause(
-    monitors: MonitorRefs,
+    monitors: OptionalMonitorRefs = None,
+    *,
     until: PauseEnd = None,
     note: Note = None,
+    tag: Tags = None,
+    force: Force = False,
+    dry_run: OnlyList = False,
+    yes: Yes = False,
     server: Server = DEFAULT_SERVER,
     as_json: AsJson = False,
 ) -> None:
     """Pause monitors: expect no reports and send no alerts."""
     body = {} if until is None else {"until": parse_pause_end(until)}
     body |= note_body(note) or {}
-    _post_monitor_action(server, monitors, "pause", "paused", body=body, as_json=as_json)
+    with connect(server) as client:
+        change = ListChange.select(
+            client, "monitors", "pause", monitors, tag, force=force, dry_run=dry_run, yes=yes
+        )
+        change.report(change.send(body), print_confirmation, as_json=as_json)
 
 
 @app.command(rich_help_panel=CONTROL_PANEL)
-def resume(monitors: MonitorRefs, server: Server = DEFAULT_SERVER, as_json: AsJson = False) -> None:
+def resume(
+    monitors: OptionalMonitorRefs = None,
+    *,
+    tag: Tags = None,
+    force: Force = False,
+    dry_run: OnlyList = False,
+    yes: Yes = False,
+    server: Server = DEFAULT_SERVER,
+    as_json: AsJson = False,
+) -> None:
     """Resume paused monitors. The next report or deadline sets their health."""
-    _post_monitor_action(server, monitors, "resume", "resumed", body=None, as_json=as_json)
+    with connect(server) as client:
+        change = ListChange.select(
+            client, "monitors", "resume", monitors, tag, force=force, dry_run=dry_run, yes=yes
+        )
+        change.report(change.send({}), print_confirmation, as_json=as_json)
 
 
 @app.command(rich_help_panel=CONTROL_PANEL)
@@ -238,9 +260,16 @@ def trigger(
 
 
 @app.command(rich_help_panel=CONTROL_PANEL)
-def delete(monitors: MonitorRefs, yes: Yes = False, server: Server = DEFAULT_SERVER) -> None:
-    """Delete monitors and their history. Asks for confirmation on a terminal."""
-    delete_resources(server, "monitors", monitors, yes=yes)
+def delete(
+    monitors: OptionalMonitorRefs = None,
+    *,
+    tag: Tags = None,
+    dry_run: OnlyList = False,
+    yes: Yes = False,
+    server: Server = DEFAULT_SERVER,
+) -> None:
+    """Delete monitors and their history, after a question at a terminal."""
+    delete_list(server, "monitors", monitors, tag, dry_run=dry_run, yes=yes)
 
 
 def _post_monitor_action(

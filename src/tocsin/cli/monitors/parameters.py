@@ -22,11 +22,8 @@ MonitorRef: TypeAlias = Annotated[
     ),
 ]
 
-MonitorRefs: TypeAlias = Annotated[
-    list[str],
-    typer.Argument(
-        metavar="MONITOR...",
-        help="Names or ids of monitors.",
-        autocompletion=complete_monitor_names,
-    ),
-]
+_MANY = typer.Argument(
+    metavar="MONITOR...", help="Names or ids of monitors.", autocompletion=complete_monitor_names
+)
+MonitorRefs: TypeAlias = Annotated[list[str], _MANY]
+OptionalMonitorRefs: TypeAlias = Annotated[list[str] | None, _MANY]

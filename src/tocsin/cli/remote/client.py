@@ -40,6 +40,7 @@ class Client(Transport):
 
     max_attempts = 6
     retry_unavailable = False  # A user, or shell completion, is waiting.
+    _has_waited = False
 
     def __init__(
         self, server: str, *, timeout: float = 60.0, key: KeyCandidate | None = None
@@ -85,6 +86,12 @@ class Client(Transport):
         """Print the server's warning about a request."""
         print_note(f"warning: {message}")
 
+    def note_rate_limit(self, delay: float) -> None:  # noqa: ARG002
+        """Say once that the command waits."""
+        if not self._has_waited:
+            print_note("waiting, because this key has reached the server's rate limit")
+        self._has_waited = True
+
     def __enter__(self) -> Self:
         return self
 
@@ -100,15 +107,16 @@ class Client(Transport):
                 raise
             params = options.get("params") or {}
             job = params.get("job") or ""
-            if (short := find_short_id(path)) and (whole := self._expand_id(*short)):
+            if (short := find_short_id(path)) and (whole := self.expand_id(*short)):
                 path = path.replace("/".join(short), f"{short[0]}/{whole}", 1)
-            elif is_short_id(job) and (whole := self._expand_id("jobs", job)):
+            elif is_short_id(job) and (whole := self.expand_id("jobs", job)):
                 options["params"] = {**params, "job": whole}
             else:
                 raise
         return self.exchange(method, path, **options)
 
-    def _expand_id(self, collection: str, short: str) -> str | None:
+    def expand_id(self, collection: str, short: str) -> str | None:
+        """Return the id that begins with ``short``, if there is one."""
         if (collection, short) not in self._expanded:
             self._expanded[collection, short] = expand_id(self.pages, collection, short)
         return self._expanded[collection, short]
@@ -188,20 +196,21 @@ class Client(Transport):
                 f"{status} {response.reason_phrase} ({kind})",
                 exit_code=ExitCode.UNREACHABLE,
             )
+        url = response.request.url
+        return self.problem_error(str(url), status, problem if isinstance(problem, dict) else {})
+
+    def problem_error(self, url: str, status: int, problem: dict[str, Any]) -> ApiError:
+        """Build the error for the server's refusal of a URL or path, with a hint at the remedy."""
         suggest = None
-        if status == 404 and (named := _requested_resource(response.request.url)):
+        if status == 404 and (named := _requested_resource(httpx.URL(url))):
             suggest = partial(suggest_similar_names, partial(Client, self.server), *named)
-        return ApiError(
-            status,
-            problem if isinstance(problem, dict) else {},
-            hint=auth_hint(self.server, self.keys, status),
-            compute_hint=suggest,
-        )
+        hint = auth_hint(self.server, self.keys, status)
+        return ApiError(status, problem, hint=hint, compute_hint=suggest)
 
 
 def _requested_resource(url: httpx.URL) -> tuple[str, str] | None:
     """Return the job or monitor that a URL refers to, such as ``("/jobs", "backup")``."""
-    path = url.raw_path.decode().partition(API)[2]
+    path = url.raw_path.decode().rpartition(API)[2]
     if found := re.match(r"(/jobs|/monitors)/([^/?]+)", path):
         return found[1], unquote(found[2])
     job = url.params.get("job")

@@ -30,9 +30,10 @@ class ApiError(CommandFailed):
         *,
         hint: str | None = None,
         compute_hint: Callable[[], str | None] | None = None,
+        options: Mapping[str, str] = {},
     ) -> None:
         message = problem.get("detail") or problem.get("title") or f"the server returned {status}"
-        if details := _format_field_errors(problem, {}):
+        if details := _format_field_errors(problem, options):
             # The detail repeats the fields in one long line.
             message = problem.get("title") or "the definition was refused"
         exit_code = _BY_STATUS.get(status, ExitCode.FAILED)

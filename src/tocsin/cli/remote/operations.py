@@ -14,10 +14,9 @@ from tocsin.cli.display.output import (
     ListTable,
     print_json,
     print_json_lines,
-    print_line,
     print_note,
 )
-from tocsin.cli.remote.api import call_api, connect, resource_path
+from tocsin.cli.remote.api import call_api, connect
 from tocsin.cli.remote.conditions import get_with_condition
 
 NEWEST_NOTE = "the newest {}; -n or --all show more"
@@ -91,19 +90,10 @@ def is_interactive() -> bool:
     return sys.stdin.isatty() and sys.stdout.isatty()
 
 
-def delete_resources(server: str, collection: str, refs: Sequence[str], *, yes: bool) -> None:
-    """Delete resources, confirming first on a terminal unless ``yes``."""
-    if not yes and is_interactive():
-        what = refs[0] if len(refs) == 1 else f"{len(refs)} {collection}"
-        if not typer.confirm(f"Delete {what}?"):
-            raise CommandFailed("nothing was deleted")
-    with connect(server) as client:
-
-        def delete_one(ref: str) -> None:
-            client.call("DELETE", resource_path(collection, ref))
-            print_line(f"deleted {ref}")
-
-        run_for_each_resource(refs, delete_one)
+def confirm_deletion(what: str) -> None:
+    """At a terminal, end the command unless the user agrees to a deletion."""
+    if is_interactive() and not typer.confirm(f"Delete {what}?"):
+        raise CommandFailed("nothing was deleted")
 
 
 def run_for_each_resource(refs: Sequence[str], operation: Callable[[str], None]) -> None:

@@ -3,7 +3,7 @@
 import asyncio
 import socket
 import time
-from collections.abc import AsyncIterator, Mapping, Sequence
+from collections.abc import AsyncIterator, Iterable, Mapping, Sequence
 from datetime import date, datetime, timezone
 from typing import Any, Literal
 from urllib.parse import quote
@@ -17,12 +17,14 @@ from ..definitions import (
     MonitorFields,
     changed_schedule,
     given,
+    job_of,
     monitor_of,
     plain,
 )
 from ..errors import NotFound
 from ..models import Execution, Job, Monitor, Pool, SavedJobs
 from ..period_models import ChainProgress
+from .lists import change_list
 from .saving import AsyncJobWriter
 from .transport import AsyncTransport
 
@@ -127,6 +129,35 @@ class AsyncJobs:
     async def delete(self, ref: str) -> None:
         """Delete a job."""
         await self._transport.call("DELETE", _path("jobs", ref))
+
+    async def pause_many(
+        self,
+        refs: Iterable[str],
+        until: Instant | None = None,
+        *,
+        note: str | None = None,
+        times: Literal["owed", "skipped"] | None = None,
+        force: bool = False,
+    ) -> SavedJobs:
+        """Pause jobs in batches. Without ``force``, paused ones stay as they are.
+
+        Like the other methods for lists, it returns ``changed`` or ``unchanged`` for each name or
+        id. If the server refuses any, the others are changed, and then ``JobsRefused`` is raised.
+        """
+        fields = given({"until": until, "note": note, "times": times, "force": force})
+        return await change_list(self._transport, "jobs", "pause", refs, fields)
+
+    async def resume_many(self, refs: Iterable[str], *, force: bool = False) -> SavedJobs:
+        """Resume jobs. One that an import, a file or a rule has paused needs ``force``."""
+        return await change_list(self._transport, "jobs", "resume", refs, {"force": force})
+
+    async def update_many(self, refs: Iterable[str], **fields: Unpack[JobArguments]) -> SavedJobs:
+        """Make the same ``update`` to many jobs."""
+        return await change_list(self._transport, "jobs", "update", refs, {"patch": job_of(fields)})
+
+    async def delete_many(self, refs: Iterable[str], *, force: bool = False) -> SavedJobs:
+        """Delete jobs. One that has undone work needs ``force``."""
+        return await change_list(self._transport, "jobs", "delete", refs, {"force": force})
 
     async def trigger(
         self,
@@ -373,6 +404,26 @@ class AsyncMonitors:
     async def delete(self, ref: str) -> None:
         """Delete a monitor with its history."""
         await self._transport.call("DELETE", _path("monitors", ref))
+
+    async def pause_many(
+        self,
+        refs: Iterable[str],
+        until: Instant | None = None,
+        *,
+        note: str | None = None,
+        force: bool = False,
+    ) -> SavedJobs:
+        """Pause monitors, as ``jobs.pause_many`` pauses jobs."""
+        fields = given({"until": until, "note": note, "force": force})
+        return await change_list(self._transport, "monitors", "pause", refs, fields)
+
+    async def resume_many(self, refs: Iterable[str], *, force: bool = False) -> SavedJobs:
+        """Resume monitors. One that an import or a file has paused needs ``force``."""
+        return await change_list(self._transport, "monitors", "resume", refs, {"force": force})
+
+    async def delete_many(self, refs: Iterable[str]) -> SavedJobs:
+        """Delete monitors with their history."""
+        return await change_list(self._transport, "monitors", "delete", refs, {})
 
 
 class AsyncPools:

@@ -114,6 +114,10 @@ class AsyncTransport:
         else:
             log.warning("%s", message)
 
+    def note_rate_limit(self, delay: float) -> None:
+        """Log that a request waits some seconds for the server's rate limit."""
+        log.info("waiting %.0f s for the rate limit of %s", delay, self.server)
+
     async def exchange(
         self,
         method: str,
@@ -158,6 +162,8 @@ class AsyncTransport:
                     delay = float(retry_after)
                 if last or response.status_code not in retried or delay > MAX_RETRY_AFTER:
                     raise self.response_error(await self._blame_older_server(response))
+                if response.status_code == 429:
+                    self.note_rate_limit(delay)
             await asyncio.sleep(delay)
         raise AssertionError("unreachable")
 

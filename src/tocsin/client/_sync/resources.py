@@ -2,7 +2,7 @@
 
 import socket
 import time
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from datetime import date, datetime, timezone
 from typing import Any, Literal
 from urllib.parse import quote
@@ -16,12 +16,14 @@ from ..definitions import (
     MonitorFields,
     changed_schedule,
     given,
+    job_of,
     monitor_of,
     plain,
 )
 from ..errors import NotFound
 from ..models import Execution, Job, Monitor, Pool, SavedJobs
 from ..period_models import ChainProgress
+from .lists import change_list
 from .saving import JobWriter
 from .transport import Transport
 
@@ -122,6 +124,35 @@ class Jobs:
     def delete(self, ref: str) -> None:
         """Delete a job."""
         self._transport.call("DELETE", _path("jobs", ref))
+
+    def pause_many(
+        self,
+        refs: Iterable[str],
+        until: Instant | None = None,
+        *,
+        note: str | None = None,
+        times: Literal["owed", "skipped"] | None = None,
+        force: bool = False,
+    ) -> SavedJobs:
+        """Pause jobs in batches. Without ``force``, paused ones stay as they are.
+
+        Like the other methods for lists, it returns ``changed`` or ``unchanged`` for each name or
+        id. If the server refuses any, the others are changed, and then ``JobsRefused`` is raised.
+        """
+        fields = given({"until": until, "note": note, "times": times, "force": force})
+        return change_list(self._transport, "jobs", "pause", refs, fields)
+
+    def resume_many(self, refs: Iterable[str], *, force: bool = False) -> SavedJobs:
+        """Resume jobs. One that an import, a file or a rule has paused needs ``force``."""
+        return change_list(self._transport, "jobs", "resume", refs, {"force": force})
+
+    def update_many(self, refs: Iterable[str], **fields: Unpack[JobArguments]) -> SavedJobs:
+        """Make the same ``update`` to many jobs."""
+        return change_list(self._transport, "jobs", "update", refs, {"patch": job_of(fields)})
+
+    def delete_many(self, refs: Iterable[str], *, force: bool = False) -> SavedJobs:
+        """Delete jobs. One that has undone work needs ``force``."""
+        return change_list(self._transport, "jobs", "delete", refs, {"force": force})
 
     def trigger(
         self,
@@ -362,6 +393,26 @@ class Monitors:
     def delete(self, ref: str) -> None:
         """Delete a monitor with its history."""
         self._transport.call("DELETE", _path("monitors", ref))
+
+    def pause_many(
+        self,
+        refs: Iterable[str],
+        until: Instant | None = None,
+        *,
+        note: str | None = None,
+        force: bool = False,
+    ) -> SavedJobs:
+        """Pause monitors, as ``jobs.pause_many`` pauses jobs."""
+        fields = given({"until": until, "note": note, "force": force})
+        return change_list(self._transport, "monitors", "pause", refs, fields)
+
+    def resume_many(self, refs: Iterable[str], *, force: bool = False) -> SavedJobs:
+        """Resume monitors. One that an import or a file has paused needs ``force``."""
+        return change_list(self._transport, "monitors", "resume", refs, {"force": force})
+
+    def delete_many(self, refs: Iterable[str]) -> SavedJobs:
+        """Delete monitors with their history."""
+        return change_list(self._transport, "monitors", "delete", refs, {})
 
 
 class Pools:

@@ -1,7 +1,7 @@
-"""The ``until`` of a request that pauses a job or a monitor."""
+"""The ``until`` and ``times`` of a request that pauses a job or a monitor."""
 
 from contextlib import suppress
-from typing import Annotated, TypeAlias
+from typing import Annotated, Literal, TypeAlias
 
 from pydantic import Field, SkipValidation, WithJsonSchema
 
@@ -17,6 +17,19 @@ PauseEnd: TypeAlias = Annotated[
     WithJsonSchema({"anyOf": [INSTANT_SCHEMA, _DURATION_SCHEMA, {"type": "null"}]}),
     Field(description="An instant, or a duration such as `2h`. By default until it is resumed."),
 ]
+PausedTimes: TypeAlias = Annotated[
+    Literal["owed", "skipped"] | None,
+    Field(
+        description="Whether a tracked job's scheduled times in the pause go on the list of "
+        "undone work. They are `owed` by default. A paused job keeps its choice unless this "
+        "gives another, which applies from now on."
+    ),
+]
+
+
+def read_owed(times: PausedTimes) -> bool | None:
+    """Return whether the times in a pause are owed; ``None`` if the request does not say."""
+    return None if times is None else times == "owed"
 
 
 def read_pause_end(value: object, now: Millis) -> Millis | None:

@@ -12,7 +12,7 @@ from tocsin.domain.dependencies.model import MAX_PARENTS, ON_MISS, ON_SUCCESS
 from tocsin.services.common.links import LinksIn
 from tocsin.services.common.notes import NoteIn
 from tocsin.services.common.number_rules import ExpectIn, UsualIn
-from tocsin.services.common.pauses import PauseEnd
+from tocsin.services.common.pauses import PausedTimes, PauseEnd
 from tocsin.services.common.schemas import (
     DURATION_SCHEMA,
     INSTANT_SCHEMA,
@@ -371,14 +371,7 @@ class JobPauseIn(NoteIn, total=False):
     """How long a job's pause lasts, and why."""
 
     until: PauseEnd
-    times: Annotated[
-        Literal["owed", "skipped"] | None,
-        Field(
-            description="Whether a tracked job's scheduled times in the pause go on the list of "
-            "undone work. They are `owed` by default. A paused job keeps its choice unless this "
-            "gives another, which applies from now on."
-        ),
-    ]
+    times: PausedTimes
 
 
 class JobPatch(JobIn, total=False):

@@ -346,7 +346,7 @@ class JobService(JobLookup[_Store]):
 
         async def decide(view: JobView, now: Millis) -> JobChange | None:
             if besides is not None:
-                await self._require_removable(view.job, children=besides, handled=besides)
+                await self.require_removable(view.job, children=besides, handled=besides)
             await require_maintainer(self._store, self._scope, view.job)
             return lifecycle.plan_retire(view, now=now)
 
@@ -375,14 +375,15 @@ class JobService(JobLookup[_Store]):
         """
 
         async def decide(view: JobView, now: Millis) -> JobChange | None:
-            await self._require_removable(view.job, children=(), handled=besides)
+            await self.require_removable(view.job, children=(), handled=besides)
             return lifecycle.plan_delete(view, now=now)
 
         return await self._change_with_retry(ref, match, decide, "job.delete")
 
-    async def _require_removable(
+    async def require_removable(
         self, job: Job, *, children: Collection[str], handled: Collection[str]
     ) -> None:
+        """Raise an error if a job has to stay, although the jobs with these ids go as well."""
         self._scope.require_target(job.spec.target)
         await require_maintainer(self._store, self._scope, job)
         await ParentFinder(self._store, self._scope).require_no_children(job, besides=children)

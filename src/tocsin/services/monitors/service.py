@@ -165,15 +165,19 @@ class MonitorService(MonitorControls):
     async def delete(self, ref: str) -> None:
         """Delete a monitor and its history; raises ``NotFound`` if the monitor is unknown."""
         found = await self.get(ref)
-        if found.monitor.entry and found.monitor.entry.removed_at is None:
-            raise entry_error(found.monitor, "would return, because it is an entry of")
-        await ParentFinder(self._store, self._scope).require_no_children(found.monitor)
+        await self.require_removable(found.monitor)
         now = self._now()
         entry = self._audit_entry(
             "monitor.delete", found.monitor, masked_definition(audit_fields(found)), None
         )
         if not await self._store.delete_monitor(found.monitor.id, now=now, audit=[entry]):
             raise monitor_not_found(ref)
+
+    async def require_removable(self, monitor: Monitor) -> None:
+        """Raise ``Conflict`` if a monitor has to stay."""
+        if monitor.entry and monitor.entry.removed_at is None:
+            raise entry_error(monitor, "would return, because it is an entry of")
+        await ParentFinder(self._store, self._scope).require_no_children(monitor)
 
     async def find_warning(self, monitor: Monitor) -> str | None:
         """Return what does not work yet in a saved monitor's definition."""

@@ -54,6 +54,11 @@ class OwnerService(DocumentService):
                 return program
         return None
 
+    async def list_file_pauses(self) -> set[tuple[str, str]]:
+        """Return the id and the pause for each line ``status: paused`` of any file set."""
+        lines = (record.data.get("paused") for record in await self.list())
+        return {(id_, str(by[id_])) for by in lines if isinstance(by, dict) for id_ in by}
+
     @override
     async def validate(self, name: str, data: object, before: Document | None) -> DocumentContent:
         fields = validate_input(OwnerIn, data, READ_ONLY)

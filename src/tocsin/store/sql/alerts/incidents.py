@@ -34,6 +34,10 @@ from tocsin.store.sql.common.upsert import upsert_rows
 REVIEW_MARGIN: Millis = 10 * SECOND
 """A review due within this time counts as due already, since nodes' clock readings differ."""
 
+LARGE_INCIDENT = 100
+SUBJECTS_PER_MILLISECOND = 2
+"""The review of a large incident waits a millisecond for this many subjects: at most 5 seconds."""
+
 _BY_ID = select(incidents.c.data, incidents.c.id, incidents.c.look_at).where(
     incidents.c.id.in_(bindparam("ids", expanding=True))
 )
@@ -232,10 +236,21 @@ def save_memberships(conn: Connection, memberships: Iterable[IncidentMembership]
     upsert_rows(conn, incident_subjects, rows)
 
 
-def request_review(tx: Transaction, *conditions: ColumnElement[bool]) -> None:
-    """Mark the matching incidents for immediate re-evaluation; requires the incident lock."""
-    not_yet = or_(incidents.c.look_at.is_(None), incidents.c.look_at > 0)
-    if tx.conn.execute(update(incidents).where(*conditions, not_yet).values(look_at=0)).rowcount:
+def request_reviews(tx: Transaction, ids: Collection[str], now: Millis) -> None:
+    """Have incidents re-evaluated after a change of one subject; requires the incident lock.
+
+    A review reads all subjects. That of a large incident therefore waits for further changes, in
+    proportion to its size, so that changing every subject takes linear time.
+    """
+    for state in load_incidents(tx.conn, ids):
+        is_large = state.subjects >= LARGE_INCIDENT
+        at = now + state.subjects // SUBJECTS_PER_MILLISECOND if is_large else 0
+        _review_by(tx, at, incidents.c.id == state.id)
+
+
+def _review_by(tx: Transaction, at: Millis, *conditions: ColumnElement[bool]) -> None:
+    later = or_(incidents.c.look_at.is_(None), incidents.c.look_at > at)
+    if tx.conn.execute(update(incidents).where(*conditions, later).values(look_at=at)).rowcount:
         tx.alerts.wake = True
 
 
@@ -254,4 +269,4 @@ def _incident_row(state: IncidentState, review_at: Millis | None) -> dict[str, o
 def request_incident_review(tx: Transaction, namespace: str) -> None:
     """Schedule a re-evaluation of a namespace's open incidents after a configuration change."""
     lock_incidents(tx.conn)
-    request_review(tx, incidents.c.closed_at.is_(None), incidents.c.namespace == namespace)
+    _review_by(tx, 0, incidents.c.closed_at.is_(None), incidents.c.namespace == namespace)

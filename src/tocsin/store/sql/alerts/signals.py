@@ -101,10 +101,12 @@ def add_signals(tx: Transaction, found: Sequence[Signal], *, now: Millis = 0) ->
         work.now = max(work.now, now, *(signal.at for signal in found))
 
 
-def request_subject_review(tx: Transaction, subject_id: str) -> bool:
+def request_subject_review(tx: Transaction, subject_id: str, now: Millis) -> bool:
     """Have the open incident of an edited job or monitor re-evaluated; ``False`` if none."""
     found = tx.conn.scalars(_INCIDENT_OF, {"of": subject_id}).all()
-    tx.alerts.reviews.update(found)
+    if found:
+        tx.alerts.reviews.update(found)
+        tx.alerts.now = max(tx.alerts.now, now)
     return bool(found)
 
 

@@ -11,7 +11,7 @@ from tocsin.domain.alerts.grouping.grouper import apply_signals
 from tocsin.domain.alerts.signal import Signal
 from tocsin.domain.instant import FOREVER, Millis
 from tocsin.store.sql.alerts.announcements import summarize_announcements
-from tocsin.store.sql.alerts.incidents import request_review, save_incidents, save_memberships
+from tocsin.store.sql.alerts.incidents import request_reviews, save_incidents, save_memberships
 from tocsin.store.sql.alerts.inputs import load_grouping_input, load_subjects
 from tocsin.store.sql.alerts.job_activity import find_unrecovered
 from tocsin.store.sql.alerts.offline_hosts import add_offline_runners
@@ -25,8 +25,7 @@ from tocsin.store.sql.alerts.signals import (
     store_pause_requests,
     store_signals,
 )
-from tocsin.store.sql.alerts.tables import incidents
-from tocsin.store.sql.common.ids import min_id_at_time, sorted_chunks
+from tocsin.store.sql.common.ids import min_id_at_time
 from tocsin.store.sql.common.metadata_keys import get_metadata, set_metadata, swap_metadata
 from tocsin.store.sql.common.transaction import Transaction
 from tocsin.store.sql.executions.descriptions import describe_signals
@@ -45,9 +44,9 @@ def update_incidents(tx: Transaction) -> None:
 def schedule_reviews(tx: Transaction) -> None:
     """Store the incident reviews and the full sweep that a transaction has requested."""
     conn, sweep_at = tx.conn, tx.alerts.sweep_at
-    for part in sorted_chunks(tx.alerts.reviews):
+    if tx.alerts.reviews:
         lock_incidents(conn)
-        request_review(tx, incidents.c.id.in_(part))
+        request_reviews(tx, tx.alerts.reviews, tx.alerts.now)
     if sweep_at < FOREVER:
         lock_incidents(conn)
         if sweep_at < int(get_metadata(conn, FULL_SWEEP_AT) or FOREVER):
@@ -94,8 +93,7 @@ def process_signals(
             store_pause_requests(tx, result.pauses.values())
             states = summarize_announcements(conn, result.incidents.values(), saved, policies, now)
             save_incidents(tx, states, policies, now, last_open=result.last_open)
-            for part in sorted_chunks(result.reviews):
-                request_review(tx, incidents.c.id.in_(part))
+            request_reviews(tx, result.reviews, now)
     except Exception as error:
         try:
             conn.exec_driver_sql("ROLLBACK TO SAVEPOINT alarm")

@@ -176,7 +176,7 @@ def _update_monitors(
         monitor, step = edit_monitor(current.monitor, current.state, days, now)
         steps.append((monitor, current.state, step))
         if current.state.alerting:
-            request_subject_review(tx, monitor.id)
+            request_subject_review(tx, monitor.id, now)
     if steps:
         rows = [{"id": monitor.id, "spec": monitor_spec_text(monitor)} for monitor, _, _ in steps]
         update_rows(tx.conn, monitors, rows)

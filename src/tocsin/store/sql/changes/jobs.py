@@ -182,7 +182,7 @@ def _signal_job_change(
     """
     sign = _SET_ASIDE.get(job.status)
     if sign is None or job.status is was or (was is JobStatus.RETIRED and job.is_paused):
-        is_down = request_subject_review(tx, job.id)
+        is_down = request_subject_review(tx, job.id, now)
         resumed = is_down and was is JobStatus.PAUSED and not job.is_paused
         if resumed:
             request_checks(tx.conn, [job.id], now)  # It may have succeeded during the pause.

@@ -69,7 +69,8 @@ def edit_locked_monitor(tx: Transaction, row: Any, change: MonitorEditor) -> Mon
         write_monitor(tx.conn, changed.monitor, before=before.monitor)
         old, now = before.monitor.spec.schedule, changed.monitor.updated_at
         add_past_schedule(tx.conn, changed.monitor, old, now)
-    if not request_subject_review(tx, row.id) and changed.step.state.alerting:
+    is_down = request_subject_review(tx, row.id, changed.monitor.updated_at)
+    if not is_down and changed.step.state.alerting:
         # Another rule may apply now, or the deadline after a manual close may have moved.
         request_full_sweep(tx, changed.monitor.updated_at)
     save_monitor_updates(tx, [(changed.monitor, before.state, changed.step)])

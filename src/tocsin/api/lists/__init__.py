@@ -1,0 +1,1 @@
+"""Routes that change a list of jobs or monitors with one request."""

@@ -1,0 +1,208 @@
+"""Commands that change many jobs or monitors, which are given by name or selected by tag."""
+
+import sys
+import textwrap
+from collections import defaultdict
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from dataclasses import dataclass, replace
+from typing import TYPE_CHECKING, Annotated, Any, Self, TypeAlias
+
+import typer
+
+from tocsin.cli.common.failure import CommandFailed, ExitCode, usage_error
+from tocsin.cli.display.output import Item, error_console, print_json, print_line, print_note
+from tocsin.cli.remote.api import connect, resource_path
+from tocsin.cli.remote.operations import confirm_deletion, run_for_each_resource
+from tocsin.cli.remote.short_ids import is_short_id
+
+if TYPE_CHECKING:
+    from tocsin.cli.remote.client import Client
+
+_PANEL = "Select by tag"
+_PAST = {"pause": "paused", "resume": "resumed", "update": "updated", "delete": "deleted"}
+_AS_WANTED = {"pause": "paused already", "resume": "not paused"}
+
+Tags: TypeAlias = Annotated[
+    list[str] | None,
+    typer.Option(
+        "--tag",
+        "-t",
+        metavar="TAG",
+        help="Instead of names: all that have these tags; repeatable.",
+        rich_help_panel=_PANEL,
+    ),
+]
+Force: TypeAlias = Annotated[
+    bool,
+    typer.Option("--force", help="Include what --tag would leave out.", rich_help_panel=_PANEL),
+]
+OnlyList: TypeAlias = Annotated[
+    bool, typer.Option("--dry-run", help="Only show the list.", rich_help_panel=_PANEL)
+]
+
+
+@dataclass(frozen=True, kw_only=True)
+class ListChange:
+    """One action on some jobs or monitors."""
+
+    client: Client
+    collection: str
+    action: str
+    names: Mapping[str, str]
+    """What to call each name or id that is to be sent."""
+    force: bool = True
+    is_by_tag: bool = False
+
+    @classmethod
+    def select(
+        cls,
+        client: Client,
+        collection: str,
+        action: str,
+        refs: Sequence[str] | None,
+        tags: Sequence[str] | None,
+        *,
+        force: bool = False,
+        dry_run: bool = False,
+        yes: bool = False,
+    ) -> Self:
+        """Take the given names, or else show what has the tags and ask for confirmation."""
+        noun = collection.removesuffix("s")
+        if bool(refs) == bool(tags):
+            raise usage_error(f"give either a {noun.upper()}, or --tag to select by tag")
+        named = {ref: ref for ref in refs or ()}
+        change = cls(client=client, collection=collection, action=action, names=named)
+        if not tags:
+            if dry_run:
+                raise usage_error("--dry-run goes with --tag")
+            return change
+        change = replace(change, force=force, is_by_tag=True)._with_tagged(tags)
+        if action != "update":  # What an update does shows only when it is made.
+            change = change._without_left_out()
+        change._confirm(" and ".join(tags), dry_run=dry_run, yes=yes)
+        return change
+
+    def _with_tagged(self, tags: Sequence[str]) -> Self:
+        tagged = list(self.client.pages(f"/{self.collection}", tag=list(tags), sort="name"))
+        if not tagged:
+            message = f"no {self.collection.removesuffix('s')} has the tag {' and '.join(tags)}"
+            raise CommandFailed(message, exit_code=ExitCode.NOT_FOUND)
+        # Only a deletion concerns ended jobs. A new schedule would even start them again.
+        ended = () if self.action == "delete" else ("completed", "cancelled")
+        names = {item["id"]: item["name"] for item in tagged if item["status"] not in ended}
+        if len(names) < len(tagged):
+            print_note(f"left out: {len(tagged) - len(names):,} completed or cancelled")
+        return replace(self, names=names)
+
+    def _without_left_out(self) -> Self:
+        """Drop what the server would leave as it is, and say why."""
+        left, by_reason, can_force = set[str](), defaultdict(list), False
+        repeats_pause = self.force and self.action == "pause"
+        for ref, entry in self.send({}, dry_run=True).items():
+            if entry["status"] == 409 or not (entry.get("changed", True) or repeats_pause):
+                problem = entry.get("problem", {})
+                reason = problem.get("detail") or _AS_WANTED[self.action]
+                by_reason[reason].append(self.names[ref])
+                can_force |= problem.get("code") == "needs_force"
+                left.add(ref)
+        for reason, names in by_reason.items():
+            print_note(_list_names(f"left out ({reason})", names))
+        if can_force:
+            print_note("--force includes those that are left out for safety")
+        return replace(self, names={ref: self.names[ref] for ref in self.names if ref not in left})
+
+    def _confirm(self, tags: str, *, dry_run: bool, yes: bool) -> None:
+        if not self.names:
+            print_note(f"nothing to {self.action}")
+            raise typer.Exit
+        have = "has" if len(self.names) == 1 else "have"
+        listed = _list_names(f"{self._count(len(self.names))} {have} {tags}", self.names.values())
+        if dry_run:
+            print_line(f"{listed} (nothing was changed: --dry-run)")
+            raise typer.Exit
+        print_note(listed)
+        if not (yes or sys.stdin.isatty()):
+            raise usage_error(f"--yes: is required to {self.action} by tag without a question")
+        question = f"{self.action.capitalize()} {self._count(len(self.names))}?"
+        if not (yes or typer.confirm(question, err=True)):
+            raise CommandFailed("nothing was changed")
+
+    def send(
+        self, fields: Mapping[str, Any], refs: Iterable[str] | None = None, *, dry_run: bool = False
+    ) -> dict[str, Item]:
+        """Send the action for all or some of the selection, and return the result for each."""
+        from tocsin.client._sync.lists import send_list  # Slow to import.
+
+        def send_refs(some: Iterable[str]) -> dict[str, Item]:
+            body = fields if self.action == "update" else {**fields, "force": self.force}
+            client, collection = self.client, self.collection
+            return dict(send_list(client, collection, self.action, some, body, dry_run=dry_run))
+
+        entries = send_refs(self.names if refs is None else refs)
+        for ref, entry in entries.items():
+            is_short = entry["status"] == 404 and is_short_id(ref)
+            if is_short and (whole := self.client.expand_id(self.collection, ref)):
+                entries[ref] = send_refs([whole])[whole]
+        return entries
+
+    def refusal(self, entry: Item) -> CommandFailed:
+        """Return the error that a request for this entry alone would have raised."""
+        path = resource_path(self.collection, entry["ref"])
+        return self.client.problem_error(path, entry["status"], entry["problem"])
+
+    def report(
+        self, entries: Mapping[str, Item], confirm: Callable[..., None], *, as_json: bool
+    ) -> None:
+        """Confirm each result, or by tag their number; then fail if any entry was refused."""
+        past, by_name = _PAST[self.action], {self.names[ref]: entries[ref] for ref in self.names}
+        if self.is_by_tag and not as_json:
+            done = sum("problem" not in entry for entry in entries.values())
+            print_line(f"{past} {self._count(done)}")
+
+        def report_entry(name: str) -> None:
+            if "problem" in (entry := by_name[name]):
+                raise self.refusal(entry)
+            subject = entry[self.collection.removesuffix("s")]
+            if as_json:
+                print_json(subject)
+            elif not self.is_by_tag:
+                confirm(past, subject, as_json=False)
+
+        run_for_each_resource(list(by_name), report_entry)
+
+    def _count(self, number: int) -> str:
+        return f"{number:,} {self.collection.removesuffix('s' if number == 1 else '')}"
+
+
+def _list_names(heading: str, names: Iterable[str]) -> str:
+    return textwrap.fill(
+        f"{heading}: {', '.join(names)}",
+        error_console().width,
+        subsequent_indent="  ",
+        break_long_words=False,
+        break_on_hyphens=False,
+    )
+
+
+def delete_list(
+    server: str,
+    collection: str,
+    refs: Sequence[str] | None,
+    tags: Sequence[str] | None,
+    *,
+    force: bool = False,
+    dry_run: bool,
+    yes: bool,
+) -> None:
+    """Delete jobs or monitors, after a question at a terminal."""
+    with connect(server) as client:
+        change = ListChange.select(
+            client, collection, "delete", refs, tags, force=force, dry_run=dry_run, yes=yes
+        )
+        if refs and not yes:
+            confirm_deletion(refs[0] if len(refs) == 1 else f"{len(refs)} {collection}")
+        change.report(change.send({}), _confirm_deletion, as_json=False)
+
+
+def _confirm_deletion(verb: str, subject: Item, **_: object) -> None:
+    print_line(f"{verb} {subject['name']}")
