@@ -119,7 +119,6 @@ export function channelQuery(name: string) {
     queryKey: ["channels", "one", name],
     queryFn: ({ signal }) =>
       unwrap(api.GET("/api/v1/channels/{name}", { params: { path: { name } }, signal })),
-    refetchInterval: pollUnlessMissing,
   });
 }
 

@@ -46,9 +46,10 @@ export function LiveProvider({ children }: { children: ReactNode }) {
     });
     let previousState = stream.state;
     const unsubscribeState = stream.onState(() => {
-      // On a disconnect, check whether the server is down. On a reconnect, refetch everything.
+      // On a disconnect, check whether the server is down or the user's role has ended. On a
+      // reconnect, refetch everything.
       if (stream.state === "lost") {
-        for (const key of [queryKeys.health, queryKeys.stats]) {
+        for (const key of [queryKeys.health, queryKeys.stats, "session"]) {
           void client.invalidateQueries({ queryKey: [key] });
         }
       }

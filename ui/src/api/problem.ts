@@ -34,6 +34,11 @@ export function isMissing(error: unknown): boolean {
   return error instanceof ApiError && error.status === 404;
 }
 
+/** Whether the error is a 403. */
+export function isDenied(error: unknown): boolean {
+  return error instanceof ApiError && error.status === 403;
+}
+
 /** The message of any thrown value. */
 export function messageOf(error: unknown): string {
   return error instanceof Error ? error.message : String(error);

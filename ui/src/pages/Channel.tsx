@@ -5,28 +5,24 @@ import { channelResource, newChannel } from "../alerts/channelForm";
 import { Deliveries } from "../alerts/Deliveries";
 import { channelKindsQuery, channelQuery } from "../alerts/queries";
 import { TestButton } from "../alerts/TestButton";
-import { isMissing, messageOf } from "../api/problem";
 import type { ChannelKindOut, ChannelOut } from "../api/schema";
 import { Loading } from "../components/Loading";
 import { Panel } from "../components/Panel";
+import { useDetail } from "../components/useDetail";
 import { DeleteButton, EditResource, InlineForm } from "../forms";
 import { withoutAdvice } from "../lib/advice";
 import { useTitle } from "../lib/useTitle";
 import { RestartAdvice } from "../runners/RestartAdvice";
 import { ChannelState } from "./Channels";
-import { NotFound } from "./NotFound";
 
 export default function Channel() {
   const { ref = "" } = useParams();
-  const channel = useQuery(channelQuery(ref));
+  const { data: channel, fallback } = useDetail("channel", channelQuery(ref));
   const kinds = useQuery(channelKindsQuery());
   useTitle(`${ref} · Channel`);
-  if (!channel.data) {
-    if (isMissing(channel.error)) return <NotFound what="channel" why={messageOf(channel.error)} />;
-    return <Loading query={channel} />;
-  }
+  if (!channel) return fallback;
   if (!kinds.data) return <Loading query={kinds} />;
-  return <ChannelView channel={channel.data} kinds={kinds.data.items} />;
+  return <ChannelView channel={channel} kinds={kinds.data.items} />;
 }
 
 function ChannelView({

@@ -3,18 +3,18 @@ import { notifications } from "@mantine/notifications";
 import { IconArrowBack, IconBan, IconNote } from "@tabler/icons-react";
 import { useMutation, useQuery, useQueryClient } from "@tanstack/react-query";
 import { Link, useParams } from "react-router";
-import { ApiError, messageOf } from "../api/problem";
+import { messageOf } from "../api/problem";
 import { executionQuery, jobMutations, queryKeys, sentRequestQuery } from "../api/queries";
 import type { ExecutionOut } from "../api/schema";
 import { useSession } from "../api/session";
 import { AttemptView, RequestView } from "../components/AttemptView";
 import { askForNote } from "../components/askForNote";
-import { ErrorNote } from "../components/ErrorNote";
 import { Guarded } from "../components/Guarded";
 import { NextAttempt } from "../components/NextAttempt";
-import { Panel, SkeletonLines } from "../components/Panel";
+import { Panel } from "../components/Panel";
 import { StateBadge } from "../components/State";
 import { ClockTime, RelTime } from "../components/Time";
+import { useDetail } from "../components/useDetail";
 import { ParentResults, WaitDeadline } from "../dependencies/ParentWait";
 import { Failure } from "../execution/Failure";
 import { OpenAttempt } from "../execution/OpenAttempt";
@@ -29,7 +29,6 @@ import { capitalize, count } from "../lib/text";
 import { exactTime } from "../lib/time";
 import { useTitle } from "../lib/useTitle";
 import { PoolWait } from "../pools/PoolWait";
-import { NotFound } from "./NotFound";
 import "../execution/execution.css";
 
 /** An attempt is stored only when it ends, so a call in progress has no details to show. */
@@ -37,29 +36,15 @@ const IN_PROGRESS_TEXT = "A call is in progress. It appears here when it finishe
 
 export default function Execution() {
   const { ref = "" } = useParams();
-  const result = useQuery({
+  const { data: execution, fallback } = useDetail("run", {
     ...executionQuery(ref),
-    // Poll as a fallback for missed live events.
-    refetchInterval: (query) => (query.state.data && !query.state.data.finished_at ? 2_000 : false),
+    // Poll as a fallback for missed live events. A run that has ended can still be deleted.
+    refetchInterval: (query) => (query.state.data?.finished_at ? 30_000 : 2_000),
   });
-  const execution = result.data;
   useTitle(
     execution ? `${execution.job_name} · ${stateDisplay(shownState(execution)).label}` : "Run",
   );
-  if (result.error && !execution) {
-    if (result.error instanceof ApiError && result.error.status === 404) {
-      return <NotFound what="run" why={result.error.message} />;
-    }
-    return <ErrorNote error={result.error} retry={() => void result.refetch()} />;
-  }
-  if (!execution) {
-    return (
-      <section className="panel">
-        <SkeletonLines count={8} />
-      </section>
-    );
-  }
-  return <ExecutionView execution={execution} />;
+  return execution ? <ExecutionView execution={execution} /> : fallback;
 }
 
 function ExecutionView({ execution }: { execution: ExecutionOut }) {

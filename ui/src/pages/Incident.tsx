@@ -1,6 +1,5 @@
 import { Button } from "@mantine/core";
 import { IconCheck, IconChecks, IconRefresh } from "@tabler/icons-react";
-import { useQuery } from "@tanstack/react-query";
 import { Link, useParams } from "react-router";
 import { DeliveryWarning } from "../alerts/DeliveryWarning";
 import { formatDowntime, isAboutUndoneWork, jobsToRepair, severityDisplay } from "../alerts/format";
@@ -9,15 +8,14 @@ import { SeverityBadge } from "../alerts/Severity";
 import { SilenceNote } from "../alerts/Silenced";
 import { SilenceMenu } from "../alerts/SilenceMenu";
 import { useIncident } from "../alerts/useIncident";
-import { isMissing } from "../api/problem";
 import type { IncidentOut } from "../api/schema";
 import { useSession } from "../api/session";
 import { describeSelection } from "../components/applyToEach";
-import { ErrorNote } from "../components/ErrorNote";
 import { Guarded } from "../components/Guarded";
-import { Panel, SkeletonLines } from "../components/Panel";
+import { Panel } from "../components/Panel";
 import { usePageShortcuts } from "../components/shortcuts";
 import { ClockTime, RelTime, useTicking } from "../components/Time";
+import { useDetail } from "../components/useDetail";
 import { CausePanel } from "../incident/CausePanel";
 import { causesOf } from "../incident/causes";
 import { NotifiedPanel } from "../incident/NotifiedPanel";
@@ -30,27 +28,12 @@ import { useTitle } from "../lib/useTitle";
 import { AcceptUnproven } from "../monitors/AcceptUnproven";
 import { UndoneWork } from "../work/UndoneWork";
 import { WorkButton } from "../work/WorkButton";
-import { NotFound } from "./NotFound";
 
 export default function Incident() {
   const { ref = "" } = useParams();
-  const incident = useQuery(incidentQuery(ref));
-  useTitle(incident.data ? `${incident.data.title} · Incident` : "Incident");
-  if (incident.error && !incident.data) {
-    return isMissing(incident.error) ? (
-      <NotFound what="incident" why="It may have been deleted, or you may not have access." />
-    ) : (
-      <ErrorNote error={incident.error} retry={() => void incident.refetch()} />
-    );
-  }
-  if (!incident.data) {
-    return (
-      <section className="panel">
-        <SkeletonLines count={8} />
-      </section>
-    );
-  }
-  return <IncidentView incident={incident.data} />;
+  const { data: incident, fallback } = useDetail("incident", incidentQuery(ref));
+  useTitle(incident ? `${incident.title} · Incident` : "Incident");
+  return incident ? <IncidentView incident={incident} /> : fallback;
 }
 
 function IncidentView({ incident }: { incident: IncidentOut }) {

@@ -3,11 +3,9 @@ import { useQuery } from "@tanstack/react-query";
 import { useParams } from "react-router";
 import { SubjectSilences } from "../alerts/Silenced";
 import { jobQuery } from "../api/jobs";
-import { ApiError } from "../api/problem";
-import { ErrorNote } from "../components/ErrorNote";
 import { History } from "../components/History";
-import { SkeletonLines } from "../components/Panel";
 import { PauseNote } from "../components/PauseNote";
+import { useDetail } from "../components/useDetail";
 import { useJobActions } from "../components/useJobActions";
 import { chainQuery } from "../dependencies/query";
 import { JobBackfill } from "../job/JobBackfill";
@@ -26,29 +24,16 @@ import { PeriodGrid } from "../periods/PeriodGrid";
 import { POLL_INTERVAL_MS, trackQuery } from "../periods/queries";
 import { useLiveGrid } from "../periods/useLiveGrid";
 import { WarningPanel } from "../subject/Warnings";
-import { NotFound } from "./NotFound";
 
 const TABS = ["overview", "history", "periods", "statistics", "definition"] as const;
 
 export default function Job() {
   const { ref = "" } = useParams();
   // No event announces that a job has become overdue.
-  const job = useQuery({ ...jobQuery(ref), refetchInterval: POLL_INTERVAL_MS });
-  useTitle(job.data ? jobTitle(job.data) : "Job");
-  if (job.error && !job.data) {
-    if (job.error instanceof ApiError && job.error.status === 404) {
-      return <NotFound what="job" why={job.error.message} />;
-    }
-    return <ErrorNote error={job.error} retry={() => void job.refetch()} />;
-  }
-  if (!job.data) {
-    return (
-      <section className="panel">
-        <SkeletonLines count={8} />
-      </section>
-    );
-  }
-  return <JobView key={job.data.id} job={job.data} />;
+  const query = { ...jobQuery(ref), refetchInterval: POLL_INTERVAL_MS };
+  const { data: job, fallback } = useDetail("job", query);
+  useTitle(job ? jobTitle(job) : "Job");
+  return job ? <JobView key={job.id} job={job} /> : fallback;
 }
 
 function JobView({ job }: { job: JobRead }) {

@@ -1,13 +1,12 @@
-import { useInfiniteQuery, useQuery, useQueryClient } from "@tanstack/react-query";
+import { useInfiniteQuery, useQueryClient } from "@tanstack/react-query";
 import { useEffect, useMemo } from "react";
 import { useParams } from "react-router";
 import { DeliveryWarning } from "../alerts/DeliveryWarning";
 import { SubjectSilences } from "../alerts/Silenced";
-import { ApiError } from "../api/problem";
 import { bandsQuery } from "../api/queries";
 import type { MonitorOut } from "../api/schema";
 import { ErrorNote } from "../components/ErrorNote";
-import { SkeletonLines } from "../components/Panel";
+import { useDetail } from "../components/useDetail";
 import { Chain } from "../dependencies/Chain";
 import { useTitle } from "../lib/useTitle";
 import { HealthLog } from "../monitors/HealthLog";
@@ -22,28 +21,13 @@ import { NumberCharts } from "../numbers/NumberCharts";
 import { DurationChart } from "../subject/DurationChart";
 import "../monitors/monitors.css";
 import { MonitorUptime } from "../reliability/MonitorUptime";
-import { NotFound } from "./NotFound";
 
 /** A monitor's page: its health, runs, snippets and settings. */
 export default function Monitor() {
   const { ref = "" } = useParams();
-  const monitor = useQuery(monitorQuery(ref));
-  useTitle(monitor.data?.title || monitor.data?.name || "Monitor");
-  if (monitor.error && !monitor.data) {
-    return monitor.error instanceof ApiError && monitor.error.status === 404 ? (
-      <NotFound what="monitor" why={monitor.error.message} />
-    ) : (
-      <ErrorNote error={monitor.error} retry={() => void monitor.refetch()} />
-    );
-  }
-  if (!monitor.data) {
-    return (
-      <section className="panel">
-        <SkeletonLines count={8} />
-      </section>
-    );
-  }
-  return <MonitorView key={monitor.data.id} monitor={monitor.data} />;
+  const { data: monitor, fallback } = useDetail("monitor", monitorQuery(ref));
+  useTitle(monitor?.title || monitor?.name || "Monitor");
+  return monitor ? <MonitorView key={monitor.id} monitor={monitor} /> : fallback;
 }
 
 function MonitorView({ monitor }: { monitor: MonitorOut }) {

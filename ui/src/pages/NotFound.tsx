@@ -1,6 +1,6 @@
 import { Button } from "@mantine/core";
 import { useQuery } from "@tanstack/react-query";
-import { useEffect } from "react";
+import { type ReactNode, useEffect } from "react";
 import { Link, useLocation, useParams } from "react-router";
 import { searchQuery } from "../api/search";
 import { useSession } from "../api/session";
@@ -28,19 +28,39 @@ export function NotFound({ what = "page", why }: { what?: string; why?: string }
   }, [target]);
   if (hits.isLoading || target) return <SkeletonLines />;
   return (
-    <div style={{ padding: "48px 0", maxWidth: 460 }}>
-      <h1 style={{ fontSize: "1.25rem", margin: "0 0 6px" }}>{capitalize(what)} not found</h1>
-      <p className="dim">
-        {elsewhere.length > 0
+    <Unavailable
+      title={`${capitalize(what)} not found`}
+      why={
+        elsewhere.length > 0
           ? `It is not in ${namespace}, but it exists in another namespace.`
-          : (why ?? "Check the URL. The page may have moved.")}
-      </p>
+          : (why ?? "Check the URL. The page may have moved.")
+      }
+    >
+      {elsewhere.map(({ name, href }) => (
+        <Button key={name} component="a" href={href}>
+          Open in {name}
+        </Button>
+      ))}
+    </Unavailable>
+  );
+}
+
+/** Stands in for a page that cannot be shown. Its children are links to other pages. */
+export function Unavailable({
+  title,
+  why,
+  children,
+}: {
+  title: string;
+  why: string;
+  children?: ReactNode;
+}) {
+  return (
+    <div style={{ padding: "48px 0", maxWidth: 460 }}>
+      <h1 style={{ fontSize: "1.25rem", margin: "0 0 6px" }}>{title}</h1>
+      <p className="dim">{why}</p>
       <div className="toolbar">
-        {elsewhere.map(({ name, href }) => (
-          <Button key={name} component="a" href={href}>
-            Open in {name}
-          </Button>
-        ))}
+        {children}
         <Button variant="default" component={Link} to="/">
           Go to overview
         </Button>

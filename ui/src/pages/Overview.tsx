@@ -2,7 +2,7 @@ import { useQuery } from "@tanstack/react-query";
 import { lazy, Suspense, useState } from "react";
 import { DeliveryWarning } from "../alerts/DeliveryWarning";
 import { alertingQuery } from "../alerts/queries";
-import { ApiError, messageOf } from "../api/problem";
+import { ApiError, isDenied, messageOf } from "../api/problem";
 import { clusterQuery, healthQuery, readyQuery, statsQuery } from "../api/queries";
 import { useSession } from "../api/session";
 import { ClusterProblems } from "../components/Nodes";
@@ -101,8 +101,4 @@ export default function Overview() {
 
 function isUnreachable(error: unknown): boolean {
   return error instanceof ApiError && error.unreachable;
-}
-
-function isDenied(error: unknown): boolean {
-  return error instanceof ApiError && error.status === 403;
 }

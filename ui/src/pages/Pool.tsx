@@ -1,29 +1,22 @@
-import { useQuery } from "@tanstack/react-query";
 import { Link, useParams } from "react-router";
-import { ApiError } from "../api/problem";
 import type { PoolEntryOut, PoolOut } from "../api/schema";
 import { useSession } from "../api/session";
-import { ErrorNote } from "../components/ErrorNote";
 import { Guarded } from "../components/Guarded";
 import { LinkButton } from "../components/LinkButton";
-import { Panel, SkeletonLines } from "../components/Panel";
+import { Panel } from "../components/Panel";
 import { RelTime } from "../components/Time";
+import { useDetail } from "../components/useDetail";
 import { ALL_TAGS } from "../lib/permissions";
 import { useTitle } from "../lib/useTitle";
 import { PoolActions, PoolPauseNote } from "../pools/PoolActions";
 import { describeLimits, poolPage, poolUsageQuery } from "../pools/query";
-import { NotFound } from "./NotFound";
 
 export default function Pool() {
   const { ref = "" } = useParams();
   useTitle(`${ref} · Pool`);
-  const { data, error, refetch } = useQuery(poolUsageQuery(ref));
+  const { data, fallback } = useDetail("pool", poolUsageQuery(ref));
   const refused = useSession().refusal("define", ALL_TAGS);
-  if (error instanceof ApiError && error.status === 404) {
-    return <NotFound what="pool" why={error.message} />;
-  }
-  if (!data)
-    return error ? <ErrorNote error={error} retry={() => void refetch()} /> : <SkeletonLines />;
+  if (!data) return fallback;
   const { pool, queue } = data;
   return (
     <>
