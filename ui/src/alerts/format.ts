@@ -1,5 +1,6 @@
 import type { IncidentOut, NotificationType, Severity, SubjectOut } from "../api/schema";
 import type { Tone } from "../lib/labels";
+import { hasPageById, lookupPath, pagePath } from "../lib/paths";
 import { formatPhrase } from "../lib/phrase";
 import { capitalize } from "../lib/text";
 import { formatDuration } from "../lib/time";
@@ -51,13 +52,13 @@ const COMPONENT_PAGES: Record<string, string> = {
 };
 
 /** The page of a resource, or the list that has a component; `null` if there is none. */
-export function subjectPath(subject: { kind: string; name: string }): string | null {
+export function subjectPath(subject: { kind: string; id: string; name: string }): string | null {
   if (subject.kind === "component") {
     const [component = "", name = ""] = subject.name.split("/");
-    if (["backfill", "schedule", "dependency"].includes(component))
-      return `/jobs/${encodeURIComponent(name)}`;
+    if (["backfill", "schedule", "dependency"].includes(component)) return lookupPath("job", name);
     return COMPONENT_PAGES[component] ?? null;
   }
+  if (hasPageById(subject.kind)) return pagePath(subject);
   return `/${subject.kind}s/${encodeURIComponent(subject.name)}`;
 }
 

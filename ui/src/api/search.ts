@@ -1,4 +1,5 @@
 import { queryOptions } from "@tanstack/react-query";
+import { hasPageById, lookupPath } from "../lib/paths";
 import { api, unwrap } from "./client";
 import type { SearchHitOut } from "./schema";
 
@@ -15,6 +16,7 @@ export function searchQuery(q: string) {
 
 /** The route of a search result within its namespace. */
 export function routeOfHit({ kind, name }: SearchHitOut): string {
+  if (hasPageById(kind)) return lookupPath(kind, name);
   return KINDS_WITHOUT_DETAIL_PAGE.has(kind)
     ? `/${kind}s`
     : `/${kind}s/${encodeURIComponent(name)}`;

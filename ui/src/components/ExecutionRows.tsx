@@ -11,6 +11,7 @@ import { awaitsParents, unmetNames } from "../dependencies/parents";
 import { beganBetween, NO_BANDS } from "../lib/bands";
 import { explainError, shownState, triggerLabel } from "../lib/labels";
 import { hrefOf } from "../lib/namespace";
+import { jobPath } from "../lib/paths";
 import { formatParams, periodOf } from "../lib/runs";
 import { count } from "../lib/text";
 import { formatMillis } from "../lib/time";
@@ -314,10 +315,7 @@ function Cells({ execution, withJob, withMemory }: RowProps) {
       </span>
       {withJob && (
         <span className="cut" role="cell">
-          <NameLink
-            name={execution.job_name}
-            href={hrefOf(`/jobs/${encodeURIComponent(execution.job_name)}`)}
-          />
+          <NameLink name={execution.job_name} href={hrefOf(jobPath({ id: execution.job_id }))} />
         </span>
       )}
       <span role="cell">

@@ -8,6 +8,7 @@ import { jobMutations, queryKeys } from "../api/queries";
 import type { JobIn } from "../api/schema";
 import { useConnection, useSession } from "../api/session";
 import { curlHeaders } from "../lib/export";
+import { jobPath } from "../lib/paths";
 import { randomUuid } from "../lib/uuid";
 import { Code } from "./Code";
 import { Guarded } from "./Guarded";
@@ -30,7 +31,7 @@ export function FirstJob() {
     mutationFn: () => jobMutations.create(SAMPLE, randomUuid()),
     onSuccess: async (job) => {
       await client.invalidateQueries({ queryKey: [queryKeys.jobs] });
-      void navigate(`/jobs/${job.name}`);
+      void navigate(jobPath(job));
     },
     onError: (error) =>
       notifications.show({

@@ -3,6 +3,7 @@ import { useQuery } from "@tanstack/react-query";
 import { calendarQuery } from "../api/queries";
 import type { CalendarDayOut } from "../api/schema";
 import { hrefOf } from "../lib/namespace";
+import { jobPath } from "../lib/paths";
 import { useZone } from "../lib/prefs";
 import { fromWallTime } from "../lib/time";
 import { ErrorNote } from "./ErrorNote";
@@ -102,7 +103,7 @@ function DayCell({
   return (
     <a
       className={unknown ? "heat-cell unknown" : "heat-cell"}
-      href={hrefOf(`/jobs/${encodeURIComponent(job)}?${query}`)}
+      href={hrefOf(`${jobPath({ id: job })}?${query}`)}
       tabIndex={-1}
       data-tip={`${day.date}\n${label}`}
       style={cellStyle(day, ended)}

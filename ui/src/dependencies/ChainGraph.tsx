@@ -4,10 +4,11 @@ import type { ChainMemberOut } from "../api/schema";
 import { useWidth } from "../charts/useWidth";
 import { HealthBadge } from "../components/HealthBadge";
 import { StateBadge, StatusBadge } from "../components/State";
+import { pagePath } from "../lib/paths";
 import { PeriodBadge } from "../periods/PeriodBadge";
 import { shownStatus } from "../periods/states";
 import { boxFor, drawChain, type Links } from "./layout";
-import { isHeldUp, parentPage } from "./parents";
+import { isHeldUp } from "./parents";
 import "./chain.css";
 
 interface Props {
@@ -59,7 +60,7 @@ export default function ChainGraph({ members, current, undone }: Props) {
           {members.map((member) => (
             <li key={member.id} style={{ ...box, ...corners.get(member.id) }}>
               <Link
-                to={parentPage(member)}
+                to={pagePath(member)}
                 aria-current={member.id === current ? "page" : undefined}
                 data-tip={[member.name, member.latest?.description].filter(Boolean).join("\n")}
               >

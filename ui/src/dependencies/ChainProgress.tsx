@@ -58,7 +58,7 @@ export function ChainProgress({ jobId, started, onClose }: Props) {
 }
 
 function Step({
-  step: { job_name, status, execution_id, cause, handles },
+  step: { job_id, job_name, status, execution_id, cause, handles },
 }: {
   step: ChainStepOut;
 }) {
@@ -66,7 +66,7 @@ function Step({
     <li>
       <div className="work-entry">
         <span className="grow wrap">
-          <JobLink name={job_name} />
+          <JobLink id={job_id} name={job_name} />
           {handles && `, the handler of ${handles}`}
         </span>{" "}
         <PeriodBadge status={status === "in_progress" && !execution_id ? "waiting" : status} />{" "}

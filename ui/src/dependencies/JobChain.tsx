@@ -2,11 +2,11 @@ import { useQuery } from "@tanstack/react-query";
 import { Fragment } from "react";
 import { Link } from "react-router";
 import type { JobOut, ParentOut } from "../api/schema";
+import { pagePath } from "../lib/paths";
 import { formatPeriod } from "../periods/states";
 import { groupEntries } from "../work/entries";
 import { choicesQuery } from "../work/requests";
 import { Chain } from "./Chain";
-import { parentPage } from "./parents";
 import { chainQuery, dependenciesQuery } from "./query";
 import "./chain.css";
 
@@ -91,7 +91,7 @@ function Names({ relatives }: { relatives: readonly Relative[] }) {
     <Fragment key={`${kind}/${name}`}>
       {index > 0 && ", "}
       {id ? (
-        <Link className="link" to={parentPage({ kind, name })}>
+        <Link className="link" to={pagePath({ kind, id })}>
           {name}
         </Link>
       ) : (

@@ -2,7 +2,8 @@ import { Link } from "react-router";
 import type { AwaitedParentOut, ExecutionOut } from "../api/schema";
 import { StateMark } from "../components/State";
 import { ClockTime, RelTime } from "../components/Time";
-import { awaitsParents, parentPage } from "./parents";
+import { pagePath } from "../lib/paths";
+import { awaitsParents } from "./parents";
 
 /** What a run needs from each of its parents, and whether it has that. */
 export function ParentResults({ execution }: { execution: ExecutionOut }) {
@@ -16,7 +17,7 @@ export function ParentResults({ execution }: { execution: ExecutionOut }) {
           <li key={parent.id}>
             <StateMark state={parent.met || ran ? "succeeded" : waiting ? "pending" : "skipped"} />
             <div className="grow" style={{ display: "flex", flexWrap: "wrap", columnGap: 10 }}>
-              <Link className="name cut" to={parentPage(parent)}>
+              <Link className="name cut" to={pagePath(parent)}>
                 {parent.name}
               </Link>
               {period && (

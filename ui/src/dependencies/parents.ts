@@ -1,4 +1,4 @@
-import type { AwaitedParentOut, ExecutionOut, JobOut } from "../api/schema";
+import type { ExecutionOut, JobOut } from "../api/schema";
 
 type Parent = NonNullable<JobOut["after"]>[number];
 
@@ -12,10 +12,6 @@ export function parentFromText(text: string): Parent {
   const [, prefix, monitor = ""] = /^(monitor|missed):\s*(?!\s)(.*)$/.exec(text.trim()) ?? [];
   if (!prefix) return text.trim();
   return { monitor, on: prefix === "missed" ? "missed" : "succeeded" };
-}
-
-export function parentPage({ kind, name }: Pick<AwaitedParentOut, "kind" | "name">): string {
-  return `/${kind}s/${encodeURIComponent(name)}`;
 }
 
 /** Whether this is what the server sends instead of a name that the user may not know. */

@@ -4,6 +4,7 @@ import type { Resource } from "../forms";
 import { fromCron } from "../lib/cron";
 import { readJob } from "../lib/definition";
 import { definitionFrom, type JobForm, jobToForm } from "../lib/form";
+import { jobPath } from "../lib/paths";
 import { refusalToDefine } from "../targets/permissions";
 import { defaultJobName } from "./defaultName";
 import { reviewEdit } from "./reviewEdit";
@@ -31,5 +32,5 @@ export const JOB: Resource<JobForm, JobOut> = {
   // PUT would restart a job that has ended.
   patch: true,
   refusal: ({ refusal }, form) => refusalToDefine(refusal, { [form.target.kind]: true }),
-  page: (job) => `/jobs/${encodeURIComponent(job.name)}`,
+  page: jobPath,
 };

@@ -16,8 +16,8 @@ import { askForNote } from "../components/askForNote";
 import { Guarded } from "../components/Guarded";
 import { Panel } from "../components/Panel";
 import { RelTime } from "../components/Time";
-import { parentPage } from "../dependencies/parents";
 import { serverTime } from "../lib/clock";
+import { jobPath } from "../lib/paths";
 import { count } from "../lib/text";
 import { DAY } from "../lib/time";
 import { showsAllDone } from "../periods/grid";
@@ -120,10 +120,7 @@ export function JobBackfill({ job }: { job: Named }) {
               .slice(0, MAX_CHILDREN_SHOWN)
               .map((child) => (
                 <li key={child.job_id}>
-                  <Link
-                    className="link wrap"
-                    to={parentPage({ kind: "job", name: child.job_name })}
-                  >
+                  <Link className="link wrap" to={jobPath({ id: child.job_id })}>
                     {child.job_name}
                   </Link>
                   <BackfillSummary progress={child} />

@@ -24,7 +24,7 @@ export function JobCharts({ job, runs }: { job: JobOut; runs: readonly Execution
     <div className="grid cols-2 subject-charts">
       <RunChart title="Duration with retries" runs={runs} field="duration_ms" />
       <Panel title="Daily results" aside="12 weeks">
-        <Heatmap job={job.name} created={job.created_at} />
+        <Heatmap job={job.id} created={job.created_at} />
       </Panel>
     </div>
   );

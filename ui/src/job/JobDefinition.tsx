@@ -8,10 +8,11 @@ import { Code } from "../components/Code";
 import { Panel } from "../components/Panel";
 import { Segments } from "../components/Segments";
 import { ClockTime } from "../components/Time";
-import { isUnseen, parentPage, parentToText } from "../dependencies/parents";
+import { isUnseen, parentToText } from "../dependencies/parents";
 import { isDefault, isFollowingCommand, type Job } from "../lib/definition";
 import { asCurl, asJson, asPython, asYaml } from "../lib/export";
 import { describeTracking, POLICY_HELP } from "../lib/labels";
+import { lookupPath } from "../lib/paths";
 import { describeRetention } from "../lib/retention";
 import { describeConditions } from "../lib/retryConditions";
 import { capitalize } from "../lib/text";
@@ -91,7 +92,7 @@ export function JobDefinition({ job }: { job: Job }) {
                   {isUnseen(job.on_failure) ? (
                     "A job that you cannot see"
                   ) : (
-                    <Link className="link" to={parentPage({ kind: "job", name: job.on_failure })}>
+                    <Link className="link" to={lookupPath("job", job.on_failure)}>
                       {job.on_failure}
                     </Link>
                   )}

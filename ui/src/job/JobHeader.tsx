@@ -29,6 +29,7 @@ import { jobTitle } from "../jobs/title";
 import { copyText } from "../lib/copy";
 import type { Job } from "../lib/definition";
 import { asCurl, asPython, asYaml } from "../lib/export";
+import { jobPath } from "../lib/paths";
 import { useZone } from "../lib/prefs";
 import { Fact, SubjectHeader } from "../subject/SubjectHeader";
 import { kindOf, TARGETS } from "../targets";
@@ -61,7 +62,7 @@ export function JobHeader({
   const pausable = paused || job.status === "active";
   const triggerable = canTrigger(job);
   const subject = { kind: "job", id: job.id, name: job.name } as const;
-  const path = `/jobs/${encodeURIComponent(job.name)}`;
+  const path = jobPath(job);
   const toggleAction = paused ? "resume" : "pause";
   const toggle = () => pausable && confirmAndRun(toggleAction, [job]);
   const defineRefusal = refusalToDefine(refusal, job.target);

@@ -13,9 +13,9 @@ import { Link } from "react-router";
 import type { JobOut } from "../api/schema";
 import { useSession } from "../api/session";
 import { type JobAction, PERMISSIONS } from "../components/useJobActions";
+import { jobPath } from "../lib/paths";
 import { refusalToDefine } from "../targets/permissions";
 import { canTrigger } from "./query";
-import { jobPath } from "./title";
 
 export interface MenuTarget {
   job: JobOut;

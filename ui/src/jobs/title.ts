@@ -6,7 +6,3 @@ export function jobTitle({ id, name, target }: Pick<JobOut, "id" | "name" | "tar
   if (name !== id) return name;
   return TARGETS[kindOf(target)].summary(target).split("?")[0] || name;
 }
-
-export function jobPath(job: Pick<JobOut, "name">): string {
-  return `/jobs/${encodeURIComponent(job.name)}`;
-}

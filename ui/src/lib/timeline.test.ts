@@ -83,7 +83,7 @@ describe("the marks of a lane", () => {
       x: 20,
       state: "ahead",
       summary: "Upcoming",
-      to: "/jobs/nightly",
+      to: "/jobs/j1",
     });
   });
 
@@ -122,7 +122,7 @@ describe("the marks of a lane", () => {
     const names = { monitor_id: "m1", monitor_name: "backup" };
     const lane = monitorLane({ ...names, past: [ended], ahead: [], down });
     expect(marksOf(lane, place)).toMatchObject([
-      { state: "unknown", summary: "Result unknown", to: "/monitors/backup" },
+      { state: "unknown", summary: "Result unknown", to: "/monitors/m1" },
     ]);
     expect(describeLane(lane)).toBe("1 run, 0 failed; down 1 time; 0 upcoming runs");
   });

@@ -6,6 +6,7 @@ import type {
   MonitorLaneOut,
   PastSpanOut,
 } from "../api/schema";
+import { pagePath } from "./paths";
 import { capitalize, count } from "./text";
 import { DAY } from "./time";
 
@@ -107,10 +108,6 @@ export function lanesOf({ items, monitors }: Lanes): Lane[] {
   );
 }
 
-export function pageOf(lane: Lane): string {
-  return `/${lane.kind}s/${encodeURIComponent(lane.name)}`;
-}
-
 export interface Mark {
   /** Pixels from the left. */
   x: number;
@@ -168,7 +165,7 @@ export function marksOf(lane: Lane, xAt: (at: number) => number): Mark[] {
     failing: 0,
     good: 0,
     summary: span.count === 1 ? "Upcoming" : `${count(span.count, "upcoming run")}`,
-    to: pageOf(lane),
+    to: pagePath(lane),
   }));
   return [...past, ...ahead];
 }
@@ -182,7 +179,7 @@ function layoutSpan(span: AheadSpanOut, xAt: (at: number) => number) {
 
 /** The route that lists a span's executions, filtered to the worst state if any did not succeed. */
 function historyRoute(lane: Lane, span: PastSpanOut, worst: string): string {
-  if (lane.kind === "monitor") return pageOf(lane);
+  if (lane.kind === "monitor") return pagePath(lane);
   const query = new URLSearchParams({ job: lane.name, since: span.since, until: span.until });
   if (worst !== "succeeded" && worst !== "live") query.set("state", worst);
   return `/executions?${query}`;

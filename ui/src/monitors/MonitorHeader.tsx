@@ -17,12 +17,12 @@ import { HealthBadge } from "../components/HealthBadge";
 import { LinkButton } from "../components/LinkButton";
 import { PauseNote } from "../components/PauseNote";
 import { usePageShortcuts } from "../components/shortcuts";
+import { monitorPath } from "../lib/paths";
 import { SubjectHeader } from "../subject/SubjectHeader";
 import { WorkButton } from "../work/WorkButton";
 import { MISSES_UNNOTICED } from "./labels";
 import { MonitorFacts } from "./MonitorState";
 import { PauseMenu } from "./PauseMenu";
-import { monitorPath } from "./paths";
 import { useMonitorActions } from "./useMonitorActions";
 
 /** The header of a monitor's page, with its name, health and actions. */

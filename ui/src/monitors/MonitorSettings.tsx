@@ -4,6 +4,7 @@ import type { MonitorOut } from "../api/schema";
 import { Panel } from "../components/Panel";
 import { ClockTime } from "../components/Time";
 import { isUnseen } from "../dependencies/parents";
+import { lookupPath } from "../lib/paths";
 import { count } from "../lib/text";
 import { formatDuration } from "../lib/time";
 import { ADVANCED_FIELDS, ADVANCED_SETTINGS } from "./advancedSettings";
@@ -59,7 +60,7 @@ export function MonitorSettings({ monitor }: { monitor: MonitorOut }) {
               {isUnseen(monitor.parent) ? (
                 "A monitor that you cannot see"
               ) : (
-                <Link className="link" to={`/monitors/${encodeURIComponent(monitor.parent)}`}>
+                <Link className="link" to={lookupPath("monitor", monitor.parent)}>
                   {monitor.parent}
                 </Link>
               )}

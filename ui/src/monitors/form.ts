@@ -6,8 +6,8 @@ import { fromCron } from "../lib/cron";
 import { type Definition, jsonEqual } from "../lib/definition";
 import { optionalNumber, optionalText } from "../lib/fields";
 import { type JobForm, NEW_JOB, scheduleForm, scheduleFrom } from "../lib/form";
+import { monitorPath } from "../lib/paths";
 import { ADVANCED_SETTINGS } from "./advancedSettings";
-import { monitorPath } from "./paths";
 import { MONITORS } from "./queries";
 
 const MONITOR_READ_ONLY: Record<Exclude<keyof MonitorOut, keyof MonitorIn>, true> = {

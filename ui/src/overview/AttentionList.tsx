@@ -6,8 +6,8 @@ import { SilencedBadge, SilenceMark } from "../alerts/Silenced";
 import type { TroubleOut } from "../api/schema";
 import { describeSelection } from "../components/applyToEach";
 import { RelTime, useTicking } from "../components/Time";
-import { jobPath } from "../jobs/title";
 import { serverTime } from "../lib/clock";
+import { lookupPath } from "../lib/paths";
 import { formatPhrase } from "../lib/phrase";
 import { useZone } from "../lib/prefs";
 import { count } from "../lib/text";
@@ -114,7 +114,7 @@ function Consequences({ item }: { item: TroubleOut }) {
           {waiting.map((name, index) => (
             <span key={name}>
               {index > 0 && ", "}
-              <Link className="link" to={jobPath({ name })}>
+              <Link className="link" to={lookupPath("job", name)}>
                 {name}
               </Link>
             </span>

@@ -4,6 +4,7 @@ import { jobPageQuery } from "../api/queries";
 import type { JobOut, NextFire } from "../api/schema";
 import { Panel, SkeletonLines } from "../components/Panel";
 import { useNow } from "../components/Time";
+import { jobPath } from "../lib/paths";
 import { formatDuration } from "../lib/time";
 
 const MAX_RUNS = 6;
@@ -33,7 +34,7 @@ export function NextRuns({ fires, limited }: { fires: NextFire[] | undefined; li
         <ul className="rows">
           {runs.slice(0, MAX_RUNS).map((run) => (
             <li key={run.job_id}>
-              <Link className="name wrap" to={`/jobs/${encodeURIComponent(run.job_name)}`}>
+              <Link className="name wrap" to={jobPath({ id: run.job_id })}>
                 {run.job_name}
               </Link>
               <span className="end">

@@ -3,7 +3,7 @@ import { Link } from "react-router";
 import { api, unwrap } from "../api/client";
 import { lastError, NextAttempt } from "../components/NextAttempt";
 import { Panel } from "../components/Panel";
-import { jobPath } from "../jobs/title";
+import { jobPath } from "../lib/paths";
 
 const MAX_RUNS = 3;
 const COUNTED_RUNS = 100;
@@ -25,7 +25,7 @@ export function Retries() {
         {runs.slice(0, MAX_RUNS).map((run) => (
           <li key={run.id} className="entry">
             <div className="entry-text wrap">
-              <Link className="name entry-name" to={jobPath({ name: run.job_name })}>
+              <Link className="name entry-name" to={jobPath({ id: run.job_id })}>
                 {run.job_name}
               </Link>
               <div className="dim">

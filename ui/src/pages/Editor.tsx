@@ -43,6 +43,7 @@ import {
 import { useDeclaration } from "../job/useDeclaration";
 import { jsonEqual } from "../lib/definition";
 import { type JobForm, NEW_JOB, newChildForm, scheduleFrom } from "../lib/form";
+import { jobPath } from "../lib/paths";
 import { describeRetention } from "../lib/retention";
 import { NumberFields } from "../numbers/NumberFields";
 import { JobRehearsal } from "../rehearsal/JobRehearsal";
@@ -97,7 +98,7 @@ function JobEditor({ editor, title }: { editor: Editor<JobForm, JobOut>; title?:
           <h1>{stored.name} is defined in code</h1>
         </div>
         <p>{declared} You can still pause and run it.</p>
-        <LinkButton to={`/jobs/${stored.name}`}>Open the job</LinkButton>
+        <LinkButton to={jobPath(stored)}>Open the job</LinkButton>
       </>
     );
   }

@@ -23,6 +23,7 @@ import { RunLinks } from "../execution/RunLinks";
 import { Statistics } from "../execution/Statistics";
 import { WorkActions, WorkNote } from "../execution/WorkActions";
 import { shownState, stateDisplay } from "../lib/labels";
+import { jobPath } from "../lib/paths";
 import { useZone } from "../lib/prefs";
 import { formatParams, periodOf } from "../lib/runs";
 import { capitalize, count } from "../lib/text";
@@ -58,7 +59,7 @@ function ExecutionView({ execution }: { execution: ExecutionOut }) {
       <div className="page-head">
         <div className="grow" style={{ minWidth: 240 }}>
           <h1 style={{ display: "flex", gap: 10, alignItems: "center", flexWrap: "wrap" }}>
-            <Link className="name" to={`/jobs/${encodeURIComponent(execution.job_name)}`}>
+            <Link className="name" to={jobPath({ id: execution.job_id })}>
               {execution.job_name}
             </Link>
             <span style={{ fontSize: "0.875rem" }} role="status">
@@ -177,7 +178,7 @@ function ExecutionView({ execution }: { execution: ExecutionOut }) {
                 <dd className="mono">{execution.id}</dd>
                 <dt>Job</dt>
                 <dd>
-                  <Link className="link" to={`/jobs/${encodeURIComponent(execution.job_name)}`}>
+                  <Link className="link" to={jobPath({ id: execution.job_id })}>
                     {execution.job_name}
                   </Link>{" "}
                   <span className="dim">version {execution.job_version}</span>
@@ -325,7 +326,7 @@ function Actions({ execution }: { execution: ExecutionOut }) {
       <Button
         variant="default"
         component={Link}
-        to={`/jobs/${encodeURIComponent(execution.job_name)}?tab=history`}
+        to={`${jobPath({ id: execution.job_id })}?tab=history`}
         leftSection={<IconArrowBack size={15} aria-hidden="true" />}
       >
         History

@@ -4,6 +4,7 @@ import type { MonitorOut, RecentResultsOut } from "../api/schema";
 import { LinkButton } from "../components/LinkButton";
 import { useSelection } from "../components/selection";
 import { RelTime } from "../components/Time";
+import { monitorPath } from "../lib/paths";
 import { useUrlState } from "../lib/useUrlState";
 import { type ListKind, readQuery, usedFilters } from "../lists/kind";
 import { ListHead } from "../lists/ListHead";
@@ -15,7 +16,6 @@ import { FirstMonitor } from "../monitors/FirstMonitor";
 import { describeHealth, HEALTHS, MISSES_UNNOTICED } from "../monitors/labels";
 import { MonitorBulkBar } from "../monitors/MonitorBulkBar";
 import "../monitors/monitors.css";
-import { monitorPath } from "../monitors/paths";
 import {
   type MonitorQuery,
   monitorChunks,
@@ -122,7 +122,7 @@ function combine(blocks: UseQueryResult<RecentResultsOut>[]): Recent[] {
         state: status === "ended" ? "Result unknown" : status,
         fire_time: at,
         duration_ms,
-        path: monitorPath({ name: monitor_id }),
+        path: monitorPath({ id: monitor_id }),
       })),
     }));
 }

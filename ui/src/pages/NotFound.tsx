@@ -2,6 +2,7 @@ import { Button } from "@mantine/core";
 import { useQuery } from "@tanstack/react-query";
 import { type ReactNode, useEffect } from "react";
 import { Link, useLocation, useParams } from "react-router";
+import { executionPageQuery } from "../api/queries";
 import { searchQuery } from "../api/search";
 import { useSession } from "../api/session";
 import { SkeletonLines } from "../components/Panel";
@@ -41,7 +42,19 @@ export function NotFound({ what = "page", why }: { what?: string; why?: string }
           Open in {name}
         </Button>
       ))}
+      {what === "job" && isId && elsewhere.length === 0 && <RunsLink job={ref} />}
     </Unavailable>
+  );
+}
+
+/** The runs of a deleted job are kept, and are found by its id. */
+function RunsLink({ job }: { job: string }) {
+  const { data } = useQuery(executionPageQuery({ job, limit: 1 }));
+  if (!data?.items.length) return null;
+  return (
+    <Button component={Link} to={`/executions?job=${job}`}>
+      View its runs
+    </Button>
   );
 }
 

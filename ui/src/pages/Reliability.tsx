@@ -9,6 +9,7 @@ import { LinkButton } from "../components/LinkButton";
 import { Figure, Panel, SkeletonLines } from "../components/Panel";
 import { Segments } from "../components/Segments";
 import { download } from "../lib/download";
+import { lookupPath } from "../lib/paths";
 import { count } from "../lib/text";
 import { useTitle } from "../lib/useTitle";
 import { oneOf, useUrlState } from "../lib/useUrlState";
@@ -115,7 +116,7 @@ export default function Reliability() {
               <h2>Breakdown</h2>
               <div className="aside">
                 {job || monitor ? (
-                  <Link className="link" to={`/${by}s/${encodeURIComponent(job || monitor || "")}`}>
+                  <Link className="link" to={lookupPath(by, job || monitor || "")}>
                     View {by}
                   </Link>
                 ) : (

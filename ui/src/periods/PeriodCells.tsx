@@ -2,8 +2,8 @@ import { IconActivityHeartbeat, IconPlayerPause, IconPlayerTrackNext } from "@ta
 import { type KeyboardEvent, type MouseEvent, memo, useMemo, useRef } from "react";
 import { useNavigate } from "react-router";
 import type { GridCellOut, GridOut, GridRowOut } from "../api/schema";
-import { parentPage } from "../dependencies/parents";
 import { hrefOf } from "../lib/namespace";
+import { pagePath } from "../lib/paths";
 import { axisOf, columnKey, movePosition, type Position } from "./grid";
 import { formatPeriod, STATUSES, shownStatus } from "./states";
 
@@ -115,7 +115,7 @@ const Row = memo(function Row({ row, index, headers, isCurrent, selected }: RowP
   return (
     <div className="period-row" role="row" data-current={isCurrent || undefined}>
       <span className="period-name" role="rowheader">
-        <a className="name cut" href={hrefOf(parentPage(row))} tabIndex={-1} data-tip={row.name}>
+        <a className="name cut" href={hrefOf(pagePath(row))} tabIndex={-1} data-tip={row.name}>
           {row.name}
         </a>
         {row.kind === "monitor" && (

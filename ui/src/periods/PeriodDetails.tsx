@@ -2,8 +2,8 @@ import { Link } from "react-router";
 import type { GridCellOut, GridRowOut, JobPeriodOut } from "../api/schema";
 import { StateMark } from "../components/State";
 import { RelTime } from "../components/Time";
-import { parentPage } from "../dependencies/parents";
 import { triggerLabel } from "../lib/labels";
+import { pagePath } from "../lib/paths";
 import { formatParams } from "../lib/runs";
 import { count } from "../lib/text";
 import { WorkButton } from "../work/WorkButton";
@@ -28,7 +28,7 @@ export function PeriodDetails({
   zone: string;
 }) {
   const name = (
-    <Link className="name wrap" to={parentPage(row)}>
+    <Link className="name wrap" to={pagePath(row)}>
       {row.name}
     </Link>
   );

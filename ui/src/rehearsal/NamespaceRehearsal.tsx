@@ -4,6 +4,7 @@ import { Link } from "react-router";
 import type { FindingOut } from "../api/schema";
 import { ErrorNote } from "../components/ErrorNote";
 import { Panel, SkeletonLines } from "../components/Panel";
+import { lookupPath } from "../lib/paths";
 import { count } from "../lib/text";
 import { Findings } from "./Findings";
 import { yearQuery } from "./queries";
@@ -22,8 +23,8 @@ export function NamespaceRehearsal({
   const { data, error, isFetching, refetch } = useQuery({ ...yearQuery, enabled: autoRun });
   const renderActions = ({ at, jobs, job_count: number }: FindingOut) => (
     <>
-      {number === 1 && (
-        <Button variant="subtle" size="compact-xs" component={Link} to={`/jobs/${jobs[0]}`}>
+      {number === 1 && jobs[0] && (
+        <Button variant="subtle" size="compact-xs" component={Link} to={lookupPath("job", jobs[0])}>
           View job
         </Button>
       )}

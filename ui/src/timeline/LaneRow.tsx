@@ -1,17 +1,10 @@
 import { useState } from "react";
 import { Link, useNavigate } from "react-router";
 import type { BandOut } from "../api/schema";
+import { pagePath } from "../lib/paths";
 import { useZone } from "../lib/prefs";
 import { exactTime } from "../lib/time";
-import {
-  describeLane,
-  hasTrouble,
-  type Lane,
-  type Mark,
-  marksOf,
-  pageOf,
-  wrapName,
-} from "../lib/timeline";
+import { describeLane, hasTrouble, type Lane, type Mark, marksOf, wrapName } from "../lib/timeline";
 import { bandExtent, HATCHED } from "./bands";
 
 /** A generous estimate of the average character width of a job's name, in pixels. */
@@ -54,7 +47,7 @@ export function LaneRow({
     >
       <Link
         className={`name lane-name${hasTrouble(lane) ? " tone-bad" : ""}`}
-        to={pageOf(lane)}
+        to={pagePath(lane)}
         aria-label={fitsFully ? name : undefined}
         data-tip={fitsFully ? undefined : name}
       >

@@ -60,7 +60,7 @@ function Step({ step, backfill }: { step: RepairStepOut; backfill: BackfillOut |
   return (
     <li>
       <div className="backfill-status">
-        <JobLink name={step.job_name} />
+        <JobLink id={step.job_id} name={step.job_name} />
         {backfill && <BackfillSummary progress={backfill} />}
       </div>
       {backfill && <BackfillBar parts={[backfill]} />}

@@ -3,7 +3,7 @@ import { Link } from "react-router";
 import { abbreviateList } from "../alerts/scope";
 import { executionQuery } from "../api/queries";
 import type { RepairOut } from "../api/schema";
-import { parentPage } from "../dependencies/parents";
+import { jobPath } from "../lib/paths";
 import { formatParams } from "../lib/runs";
 import { count } from "../lib/text";
 import { canRunPeriod, formatPeriodOf } from "../periods/states";
@@ -89,7 +89,7 @@ function ObstacleGroup({ group }: { group: [Obstacle, ...Obstacle[]] }) {
   return (
     <li className="wrap">
       <div>
-        <JobLink name={first.job_name} />{" "}
+        <JobLink id={first.job_id} name={first.job_name} />{" "}
         <span className="dim">
           {abbreviateList(group.map((entry) => formatPeriodOf(entry.period, timezone)))}
         </span>
@@ -119,9 +119,9 @@ function ObstacleGroup({ group }: { group: [Obstacle, ...Obstacle[]] }) {
   );
 }
 
-export function JobLink({ name }: { name: string }) {
+export function JobLink({ id, name }: { id: string; name: string }) {
   return (
-    <Link className="link wrap" to={parentPage({ kind: "job", name })}>
+    <Link className="link wrap" to={jobPath({ id })}>
       {name}
     </Link>
   );

@@ -8,11 +8,11 @@ import { useSession } from "../api/session";
 import { ErrorNote } from "../components/ErrorNote";
 import { SkeletonLines } from "../components/Panel";
 import { ChainProgress } from "../dependencies/ChainProgress";
-import { parentPage } from "../dependencies/parents";
 import { dependenciesQuery } from "../dependencies/query";
 import { TriggerChain } from "../dependencies/TriggerChain";
 import { BackfillForm } from "../job/BackfillForm";
 import type { Job } from "../lib/definition";
+import { jobPath } from "../lib/paths";
 import { lackedItsHost, periodOf } from "../lib/runs";
 import { fetchSummary } from "../periods/queries";
 import { CHECK_HELP, formatPeriod, formatPeriodOf, needsAttention } from "../periods/states";
@@ -106,7 +106,7 @@ function Modes({ job, summary, runners, hasChildren, request, onClose }: ModesPr
   const [chain, setChain] = useState<ChainProgressOut>();
   const showProgress = () => {
     onClose();
-    void navigate(parentPage({ kind: "job", name: job.name }));
+    void navigate(jobPath(job));
   };
   if (chain) return <ChainProgress jobId={job.id} started={chain} onClose={onClose} />;
   // A run on only some of the runners would not make up for one on all of them.

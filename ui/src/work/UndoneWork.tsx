@@ -9,7 +9,7 @@ import { Guarded } from "../components/Guarded";
 import { LoadMore } from "../components/LoadMore";
 import { Panel } from "../components/Panel";
 import { RelTime } from "../components/Time";
-import { parentPage } from "../dependencies/parents";
+import { pagePath } from "../lib/paths";
 import { count } from "../lib/text";
 import { DAY } from "../lib/time";
 import { PERIODS, POLL_INTERVAL_MS } from "../periods/queries";
@@ -109,7 +109,7 @@ function JobEntries({ entries }: { entries: [Entry, ...Entry[]] }) {
     <li className="undone-job" data-undone={job.name}>
       <div className="work-head">
         <span className="grow">
-          <Link className="name entry-name" to={parentPage(job)}>
+          <Link className="name entry-name" to={pagePath(job)}>
             {job.name}
           </Link>
         </span>
