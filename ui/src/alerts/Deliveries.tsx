@@ -1,9 +1,9 @@
-import { Button } from "@mantine/core";
 import { IconCheck, IconX } from "@tabler/icons-react";
 import { useInfiniteQuery } from "@tanstack/react-query";
 import { Link } from "react-router";
 import type { DeliveryOut } from "../api/schema";
 import { ErrorNote } from "../components/ErrorNote";
+import { NextPage } from "../components/LoadMore";
 import { Panel, SkeletonLines } from "../components/Panel";
 import { ClockTime } from "../components/Time";
 import { withoutAdvice } from "../lib/advice";
@@ -29,17 +29,7 @@ export function Deliveries({ channel }: { channel: string }) {
           ))}
         </ul>
       )}
-      {history.hasNextPage && (
-        <div className="blank">
-          <Button
-            variant="default"
-            loading={history.isFetchingNextPage}
-            onClick={() => void history.fetchNextPage()}
-          >
-            Load more
-          </Button>
-        </div>
-      )}
+      <NextPage list={history} />
     </Panel>
   );
 }

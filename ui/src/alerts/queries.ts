@@ -25,6 +25,24 @@ export function incidentsQuery(query: IncidentQuery) {
   });
 }
 
+/** Open incidents, in pages that are large enough to sort by urgency. */
+export function openIncidentPagesQuery(query: IncidentQuery) {
+  return infiniteQueryOptions({
+    queryKey: ["incidents", "open", query],
+    queryFn: ({ pageParam: cursor, signal }) =>
+      unwrap(
+        api.GET("/api/v1/incidents", {
+          params: { query: { ...query, open: true, limit: 200, cursor } },
+          signal,
+        }),
+      ),
+    initialPageParam: null as string | null,
+    getNextPageParam: (page) => page.next_cursor,
+    placeholderData: keepPreviousData,
+    refetchInterval: POLL_INTERVAL_MS,
+  });
+}
+
 /** Closed incidents, loaded page by page. */
 export function closedIncidentsQuery(query: IncidentQuery) {
   return infiniteQueryOptions({

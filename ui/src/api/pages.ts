@@ -36,6 +36,17 @@ export async function readPage<T>(
   }
 }
 
+/** The largest page that the API returns. */
+const MAX_PAGE_SIZE = 1_000;
+
+/** Reads a whole list, for a page that shows or sorts all of it. */
+export async function readAll<T>(
+  read: (page: { limit: number; cursor: string | undefined }) => Promise<Chunk<T>>,
+): Promise<{ items: T[] }> {
+  const all = Number.POSITIVE_INFINITY;
+  return readPage(all, null, ({ cursor }) => read({ limit: MAX_PAGE_SIZE, cursor }), all);
+}
+
 type Pages = { pages: readonly Page<unknown>[] } | undefined;
 
 /** The number of requests that the pages of an infinite query took. */

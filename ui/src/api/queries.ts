@@ -2,7 +2,7 @@ import { keepPreviousData, queryOptions } from "@tanstack/react-query";
 import { randomUuid } from "../lib/uuid";
 import type { ChunkSource } from "./chunks";
 import { api, unwrap, unwrapResponse } from "./client";
-import { readPage, SEARCH_REQUESTS } from "./pages";
+import { readAll, readPage, SEARCH_REQUESTS } from "./pages";
 import { ApiError } from "./problem";
 import type {
   ErrorKind,
@@ -370,7 +370,8 @@ export interface ListOf<T> {
 export const keysQuery = () =>
   queryOptions({
     queryKey: ["keys"],
-    queryFn: () => unwrap(api.GET("/api/v1/keys")),
+    queryFn: ({ signal }) =>
+      readAll((query) => unwrap(api.GET("/api/v1/keys", { params: { query }, signal }))),
   });
 
 export const secretsQuery = () =>

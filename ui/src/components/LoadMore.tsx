@@ -1,4 +1,6 @@
 import { Button } from "@mantine/core";
+import type { UseInfiniteQueryResult } from "@tanstack/react-query";
+import { ErrorNote } from "./ErrorNote";
 
 /** The end of a list that has more to read. */
 export function LoadMore({
@@ -27,6 +29,25 @@ export function LoadMore({
         {stopped ? `Search older ${noun}` : "Load more"}
       </Button>
     </div>
+  );
+}
+
+/** The button for the next page of a list, if it has one. */
+export function NextPage({ list }: { list: UseInfiniteQueryResult<unknown, unknown> }) {
+  if (!list.hasNextPage) return null;
+  return (
+    <>
+      {list.isFetchNextPageError && <ErrorNote error={list.error} />}
+      <div className="blank">
+        <Button
+          variant="default"
+          loading={list.isFetchingNextPage}
+          onClick={() => void list.fetchNextPage()}
+        >
+          Load more
+        </Button>
+      </div>
+    </>
   );
 }
 

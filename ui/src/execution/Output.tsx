@@ -11,7 +11,7 @@ import { useMutation } from "@tanstack/react-query";
 import { memo, useDeferredValue, useLayoutEffect, useMemo, useRef, useState } from "react";
 import { messageOf } from "../api/problem";
 import type { ExecutionOut } from "../api/schema";
-import { Panel } from "../components/Panel";
+import { Panel, SkeletonLines } from "../components/Panel";
 import { copyText } from "../lib/copy";
 import { download } from "../lib/download";
 import { markMatches, type Piece } from "./search";
@@ -28,7 +28,9 @@ export function Output({ execution }: { execution: ExecutionOut }) {
   const status = error ? `Could not refresh: ${messageOf(error)}` : data?.live ? "Live" : undefined;
   return (
     <Panel title="Output" aside={status}>
-      {sections.length === 0 ? (
+      {!(data || error) ? (
+        <SkeletonLines count={2} />
+      ) : sections.length === 0 ? (
         <div className="dim">No output yet.</div>
       ) : (
         <OutputViewer execution={execution} sections={sections} />

@@ -1,7 +1,7 @@
-import { Button } from "@mantine/core";
 import { useInfiniteQuery } from "@tanstack/react-query";
 import type { MonitorOut } from "../api/schema";
 import { HealthBadge } from "../components/HealthBadge";
+import { NextPage } from "../components/LoadMore";
 import { Panel, SkeletonLines } from "../components/Panel";
 import { ClockTime } from "../components/Time";
 import { capitalize } from "../lib/text";
@@ -40,17 +40,7 @@ export function HealthLog({ monitor }: { monitor: MonitorOut }) {
           })}
         </ul>
       )}
-      {log.hasNextPage && (
-        <div className="blank">
-          <Button
-            variant="default"
-            loading={log.isFetchingNextPage}
-            onClick={() => void log.fetchNextPage()}
-          >
-            Load more
-          </Button>
-        </div>
-      )}
+      <NextPage list={log} />
     </Panel>
   );
 }

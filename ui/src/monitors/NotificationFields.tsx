@@ -1,5 +1,7 @@
 import { Select, TagsInput, TextInput } from "@mantine/core";
+import { useDebouncedValue } from "@mantine/hooks";
 import { useQuery } from "@tanstack/react-query";
+import { useState } from "react";
 import { ContactFields } from "../alerts/ContactFields";
 import { channelsQuery } from "../alerts/queries";
 import { withCurrentValue } from "../editor/choices";
@@ -18,7 +20,10 @@ export function NotificationFields({
   errors: readonly { field: string; message: string }[];
 }) {
   const channels = useQuery({ ...channelsQuery(), refetchInterval: false, retry: false });
-  const monitors = useQuery(monitorPageQuery({ limit: 200 }));
+  const [search, setSearch] = useState("");
+  // The input also holds the chosen name, which must not hide the other choices.
+  const [text] = useDebouncedValue(search === form.parent ? "" : search.trim(), 150);
+  const monitors = useQuery(monitorPageQuery({ limit: 200, text: text || undefined }));
   const others = (monitors.data?.items ?? [])
     .map((monitor) => monitor.name)
     .filter((name) => name !== form.name);
@@ -39,6 +44,7 @@ export function NotificationFields({
         description="If both are down and alert the same channels, they share one incident."
         placeholder="None"
         searchable
+        onSearchChange={setSearch}
         clearable
         data={form.parent ? withCurrentValue(others, form.parent) : others}
         value={form.parent || null}

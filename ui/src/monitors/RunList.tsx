@@ -14,7 +14,7 @@ import type { BandOut } from "../api/schema";
 import { BandsAbove, BandsBelow } from "../components/Bands";
 import { Code } from "../components/Code";
 import { ErrorNote } from "../components/ErrorNote";
-import { Panel } from "../components/Panel";
+import { Panel, SkeletonLines } from "../components/Panel";
 import { ClockTime, RelTime } from "../components/Time";
 import { beganBetween, NO_BANDS } from "../lib/bands";
 import { serverTime } from "../lib/clock";
@@ -50,12 +50,14 @@ export function RunList({
   monitor,
   createdAt,
   runs,
+  isLoading,
   shownError,
   more,
 }: {
   monitor: string;
   createdAt: string;
   runs: readonly MonitorRun[];
+  isLoading: boolean;
   /** The error at the top of the page, which the newest run does not repeat. */
   shownError: string | null | undefined;
   /** Loads older runs; `null` if there are none. */
@@ -73,7 +75,9 @@ export function RunList({
   );
   return (
     <Panel title="Recent runs" flush>
-      {runs.length === 0 ? (
+      {isLoading ? (
+        <SkeletonLines />
+      ) : runs.length === 0 ? (
         <div className="blank">No reports yet.</div>
       ) : (
         <ul className="rows runs">

@@ -4,7 +4,6 @@ import {
   type InfiniteData,
   type UseInfiniteQueryResult,
   useInfiniteQuery,
-  useQuery,
   useQueryClient,
 } from "@tanstack/react-query";
 import { useState } from "react";
@@ -12,19 +11,21 @@ import { useNavigate } from "react-router";
 import { DeliveryWarning } from "../alerts/DeliveryWarning";
 import { byUrgency, SEVERITIES } from "../alerts/format";
 import { IncidentRow } from "../alerts/IncidentRow";
-import { closedIncidentsQuery, type IncidentQuery, incidentsQuery } from "../alerts/queries";
+import {
+  closedIncidentsQuery,
+  type IncidentQuery,
+  openIncidentPagesQuery,
+} from "../alerts/queries";
 import { SeverityBadge } from "../alerts/Severity";
 import { canRefetch, type Page } from "../api/pages";
 import type { IncidentOut } from "../api/schema";
 import { ErrorNote } from "../components/ErrorNote";
-import { LoadMore, UpdatesPaused } from "../components/LoadMore";
+import { LoadMore, NextPage, UpdatesPaused } from "../components/LoadMore";
 import { NameFilter } from "../components/NameFilter";
 import { Panel, SkeletonLines } from "../components/Panel";
 import { usePageShortcuts } from "../components/shortcuts";
 import { useTitle } from "../lib/useTitle";
 import { knownValues, useUrlState } from "../lib/useUrlState";
-
-const MAX_OPEN_INCIDENTS = 200;
 
 export default function Incidents() {
   useTitle("Incidents");
@@ -35,16 +36,14 @@ export default function Incidents() {
     ...(subject ? { subject } : {}),
     ...(severity ? { severity } : {}),
   };
-  const open = useQuery(incidentsQuery({ ...filter, open: true, limit: MAX_OPEN_INCIDENTS }));
+  const open = useInfiniteQuery(openIncidentPagesQuery(filter));
+  const openItems = open.data?.pages.flatMap((page) => page.items).toSorted(byUrgency);
   const filtered = Boolean(subject || severity);
   const closed = useInfiniteQuery(closedIncidentsQuery(filter));
   const client = useQueryClient();
   const restart = () =>
     void client.resetQueries({ queryKey: closedIncidentsQuery(filter).queryKey, exact: true });
-  const rows = [
-    ...(open.data?.items.toSorted(byUrgency) ?? []),
-    ...(closed.data?.pages.flatMap((page) => page.items) ?? []),
-  ];
+  const rows = [...(openItems ?? []), ...(closed.data?.pages.flatMap((page) => page.items) ?? [])];
   const current = useKeyboardSelection(rows);
   return (
     <>
@@ -88,18 +87,22 @@ export default function Incidents() {
       </div>
       <div className="grid">
         <DeliveryWarning />
-        <Panel title="Open" flush aside={open.data && `${open.data.items.length}`}>
+        <Panel
+          title="Open"
+          flush
+          aside={openItems && `${openItems.length}${open.hasNextPage ? "+" : ""}`}
+        >
           {open.error && !open.data ? (
             <ErrorNote error={open.error} retry={() => void open.refetch()} />
-          ) : !open.data ? (
+          ) : !openItems || (open.isPlaceholderData && openItems.length === 0) ? (
             <SkeletonLines />
-          ) : open.data.items.length === 0 ? (
+          ) : openItems.length === 0 ? (
             <div className="blank">
               {filtered ? "No open incidents match." : "No open incidents."}
             </div>
           ) : (
             <ul className="entries">
-              {open.data.items.toSorted(byUrgency).map((incident) => (
+              {openItems.map((incident) => (
                 <IncidentRow
                   key={incident.id}
                   incident={incident}
@@ -108,9 +111,7 @@ export default function Incidents() {
               ))}
             </ul>
           )}
-          {open.data?.next_cursor && (
-            <div className="blank">More incidents are open. Filter by severity to see them.</div>
-          )}
+          <NextPage list={open} />
         </Panel>
         <ClosedIncidents closed={closed} restart={restart} current={current} />
       </div>

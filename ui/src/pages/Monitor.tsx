@@ -71,6 +71,7 @@ function MonitorView({ monitor }: { monitor: MonitorOut }) {
                 monitor={monitor.id}
                 createdAt={monitor.created_at}
                 runs={runs}
+                isLoading={reports.isPending}
                 shownError={monitor.health === "down" ? monitor.condition?.error : null}
                 more={
                   reports.hasNextPage

@@ -152,7 +152,8 @@ function Row({
 /** The last row, which describes what happens when no rule matches. */
 function FallbackRow({ hasRules }: { hasRules: boolean }) {
   const channels = useQuery(channelsQuery());
-  const enabled = (channels.data?.items ?? []).filter((channel) => channel.enabled);
+  if (!channels.data) return null;
+  const enabled = channels.data.items.filter((channel) => channel.enabled);
   const defaultChannels = enabled.filter((channel) => channel.default);
   return (
     <li className="entry">
