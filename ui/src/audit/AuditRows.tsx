@@ -91,6 +91,8 @@ function Cells({ entry, subject }: { entry: AuditEntryOut; subject: ReactNode })
         {entry.namespace === "*" ? <span className="dim">all</span> : entry.namespace}
       </td>
       <td data-label="Actor" className="audit-name" title={entry.actor.type}>
+        {/* A key can have any name, also a person's address. */}
+        {entry.actor.type === "key" && <span className="dim">key </span>}
         {entry.actor.name} <span className="dim nowrap">{entry.address}</span>
       </td>
       <td data-label="Action" className="nowrap" data-tip={entry.action}>

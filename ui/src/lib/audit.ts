@@ -100,8 +100,14 @@ export function groupEntries(entries: readonly AuditEntryOut[]): AuditEntryOut[]
   );
 }
 
+const NO_ROLE = { role: "none" };
+
 /** The details of an entry. A retry changes nothing in the execution that it repeats. */
 export function detailLines({ action, before, after }: AuditEntryOut): string[] {
+  if (action === "person.update" || action === "person.remove") {
+    // Each namespace gets an entry, which lacks the side on which the person has no role there.
+    return changeLines(before ?? NO_ROLE, after ?? NO_ROLE);
+  }
   if (action !== "execution.retry") return changeLines(before, after);
   return changeLines(null, after).map((line) => line.replace(/^execution:/, "new run:"));
 }
