@@ -19,7 +19,7 @@ interface Props {
 }
 
 function describe({ finished, done }: ChainProgressOut): string {
-  if (!finished) return "has started. It continues if you close this dialog.";
+  if (!finished) return "was triggered. It continues if you close this dialog.";
   return done ? "has succeeded." : "has left work undone.";
 }
 

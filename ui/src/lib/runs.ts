@@ -14,6 +14,21 @@ export function formatParams({ params }: { params?: Record<string, string> | nul
     .join(", ");
 }
 
+/** What keeps a run from starting, such as `the pool reports`; `null` if nothing is known to. */
+export function obstacleOf(run: ExecutionOut): string | null {
+  if (run.pool_wait) return `the pool ${run.pool_wait.pool}: ${run.pool_wait.description}`;
+  if (run.queued) return "an earlier run to end";
+  return awaitedRunner(run);
+}
+
+/** The runner that has not taken a run yet: by its name, if the run is limited to some. */
+export function awaitedRunner({ latest_attempt, runners, bound_runners }: ExecutionOut) {
+  const any = latest_attempt?.waiting_for ?? null;
+  const names = runners ?? bound_runners;
+  if (!(any && names)) return any;
+  return `the ${names.length > 1 ? "runners" : "runner"} ${names.join(", ")}`;
+}
+
 /** Whether a run has failed before it started on the one host to which its chain bound it. */
 export function lackedItsHost({ state, bound_runners, attempts }: ExecutionOut): boolean {
   const hasStarted = attempts.some((attempt) => attempt.started !== false);

@@ -25,7 +25,7 @@ import { WorkActions, WorkNote } from "../execution/WorkActions";
 import { shownState, stateDisplay } from "../lib/labels";
 import { jobPath } from "../lib/paths";
 import { useZone } from "../lib/prefs";
-import { formatParams, periodOf } from "../lib/runs";
+import { awaitedRunner, formatParams, periodOf } from "../lib/runs";
 import { capitalize, count } from "../lib/text";
 import { exactTime } from "../lib/time";
 import { useTitle } from "../lib/useTitle";
@@ -52,6 +52,7 @@ function ExecutionView({ execution }: { execution: ExecutionOut }) {
   const zone = useZone();
   const sentRequest = useQuery(sentRequestQuery(execution.id, execution.attempts.length));
   const latest = execution.latest_attempt;
+  const runner = awaitedRunner(execution);
   const longest = Math.max(1, ...execution.attempts.map((attempt) => attempt.duration_ms));
   const live = execution.finished_at === null;
   return (
@@ -84,7 +85,7 @@ function ExecutionView({ execution }: { execution: ExecutionOut }) {
             The handler did not start: {execution.handler.reason_text}.
           </div>
         )}
-        {latest?.waiting_for && <div className="note warn">Waiting for {latest.waiting_for}.</div>}
+        {runner && <div className="note warn">Waiting for {runner}.</div>}
         {latest?.warning && <div className="note warn">{capitalize(latest.warning)}</div>}
         <Statistics execution={execution} />
 

@@ -20,9 +20,16 @@ export function matchingRunners(runners: RunnerOut[], labels: string[]): RunnerO
   return runners.filter((runner) => labels.every((label) => labelsOf(runner).includes(label)));
 }
 
-/** The names of the runners that a target selects; none if the list cannot be read. */
-export async function findRunnerNames(client: QueryClient, target: TargetOut): Promise<string[]> {
+/** The runners that a target selects; none if the list cannot be read. */
+export async function findRunners(client: QueryClient, target: TargetOut): Promise<RunnerOut[]> {
   if (!target.runner) return [];
   const list = await client.fetchQuery({ ...runnersQuery, retry: false }).catch(() => null);
-  return matchingRunners(list?.items ?? [], target.runner).map((runner) => runner.name);
+  return matchingRunners(list?.items ?? [], target.runner);
+}
+
+/** A runner's name, and why it takes no run now, if it does not. */
+export function nameWithState({ name, status, drained }: RunnerOut): string {
+  if (status === "new") return `${name} (never connected)`;
+  if (status === "offline") return `${name} (offline)`;
+  return drained ? `${name} (drained)` : name;
 }

@@ -3,7 +3,7 @@ import { useQuery, useQueryClient } from "@tanstack/react-query";
 import { useId, useState } from "react";
 import { useNavigate } from "react-router";
 import { jobQuery } from "../api/jobs";
-import type { ChainProgressOut, WorkSummaryOut } from "../api/schema";
+import type { ChainProgressOut, RunnerOut, WorkSummaryOut } from "../api/schema";
 import { useSession } from "../api/session";
 import { ErrorNote } from "../components/ErrorNote";
 import { SkeletonLines } from "../components/Panel";
@@ -16,7 +16,7 @@ import { jobPath } from "../lib/paths";
 import { lackedItsHost, periodOf } from "../lib/runs";
 import { fetchSummary } from "../periods/queries";
 import { CHECK_HELP, formatPeriod, formatPeriodOf, needsAttention } from "../periods/states";
-import { findRunnerNames } from "../runners/query";
+import { findRunners } from "../runners/query";
 import type { RunRequest } from "./dialog";
 import { EntryText } from "./EntryText";
 import RepairForm from "./RepairForm";
@@ -41,7 +41,7 @@ export default function RunForm({ request, onClose }: Props) {
       const [job, summary] = await Promise.all([client.fetchQuery(jobQuery(id)), fetchSummary(id)]);
       const [{ children }, runners] = await Promise.all([
         client.fetchQuery(dependenciesQuery(job)),
-        findRunnerNames(client, job.target),
+        findRunners(client, job.target),
       ]);
       return { job, summary, runners, hasChildren: children.length > 0 };
     },
@@ -54,7 +54,7 @@ export default function RunForm({ request, onClose }: Props) {
 type ModesProps = Props & {
   job: Job;
   summary: WorkSummaryOut;
-  runners: string[];
+  runners: RunnerOut[];
   hasChildren: boolean;
 };
 

@@ -4,7 +4,7 @@ import { useState } from "react";
 import { Link } from "react-router";
 import { ApiError } from "../api/problem";
 import { jobMutations } from "../api/queries";
-import type { ChainProgressOut, ExecutionOut, JobOut } from "../api/schema";
+import type { ChainProgressOut, ExecutionOut, JobOut, RunnerOut } from "../api/schema";
 import { ErrorNote } from "../components/ErrorNote";
 import { showActionToast } from "../components/showActionToast";
 import { errorsAt } from "../lib/fields";
@@ -12,7 +12,9 @@ import { AT_MOST_ONCE_WARNING } from "../lib/labels";
 import { inputOf, valuesToSend } from "../lib/parameters";
 import { fetchSummary } from "../periods/queries";
 import { formatPeriod, needsAttention } from "../periods/states";
+import { nameWithState } from "../runners/query";
 import { confirmRepeat } from "./confirmRepeat";
+import { describeStart } from "./describeStart";
 import { refreshWork } from "./requests";
 
 interface Props {
@@ -22,7 +24,7 @@ interface Props {
   time: string | undefined;
   zone: string;
   /** The runners from which the user may choose. */
-  runners: string[];
+  runners: RunnerOut[];
   earlier: ExecutionOut | undefined;
   onDone: () => void;
   /** Replaces `onDone` in the mode `chain`. */
@@ -65,7 +67,9 @@ export function SingleRun({
       ]),
     ),
   );
-  const [chosen, setChosen] = useState(runners.filter((name) => earlier?.runners?.includes(name)));
+  const [chosen, setChosen] = useState(
+    runners.map(({ name }) => name).filter((name) => earlier?.runners?.includes(name)),
+  );
   // A run that its chain binds to one host is moved by any choice, even that of all runners.
   const isBound = Boolean(
     repeated?.bound_runners || (follows && job.target.same_runner && !job.target.all_runners),
@@ -94,14 +98,14 @@ export function SingleRun({
     onSuccess: (run) => {
       if (!run) return;
       if ("finished" in run) return onChainStarted(run);
-      const { id, state, reason_text } = run;
       onDone();
-      const result = state === "skipped" ? `was skipped: ${reason_text}` : "started";
-      showActionToast(`${job.name} ${result}`, {}, (close) => (
-        <Link className="link" to={`/executions/${id}`} onClick={close}>
-          View run
-        </Link>
-      ));
+      void describeStart(client, job, run).then((result) =>
+        showActionToast(`${job.name} ${result}`, {}, (close) => (
+          <Link className="link" to={`/executions/${run.id}`} onClick={close}>
+            View run
+          </Link>
+        )),
+      );
     },
     onSettled: () => refreshWork(client),
   });
@@ -152,7 +156,7 @@ export function SingleRun({
           // The list opens upwards, so that it covers neither the description nor the button.
           inputWrapperOrder={["label", "input", "description", "error"]}
           comboboxProps={{ position: "top" }}
-          data={runners}
+          data={runners.map((runner) => ({ value: runner.name, label: nameWithState(runner) }))}
           value={chosen}
           error={errorsAt(errors, "runners")}
           onChange={setChosen}
