@@ -1,13 +1,13 @@
 import { NativeSelect, Switch, TextInput } from "@mantine/core";
 import type { SilenceOut } from "../api/schema";
 import { DayFields } from "../calendars/DayFields";
+import { DateInput, InstantInput } from "../components/DateInput";
 import { Segments } from "../components/Segments";
 import { ZoneSelect } from "../editor/ZoneSelect";
 import { Chips, DurationInput, type Editor, NameInput, Section } from "../forms";
 import { WEEKDAYS } from "../lib/cron";
 import { errorsAt } from "../lib/fields";
 import { useZone } from "../lib/prefs";
-import { fromWallTime, toWallTime } from "../lib/time";
 import { ScopeFields } from "./ScopeFields";
 import { hasDays, type SilenceForm } from "./silenceForm";
 
@@ -86,17 +86,14 @@ function StartEndFields({ form, set, errors, input }: Props) {
   const zone = useZone();
   const once = form.kind === "once";
   const timeInput = (field: "starts_at" | "ends_at", label: string, description: string) => (
-    <TextInput
+    <InstantInput
       style={{ gridColumn: once ? "span 4" : "span 6" }}
-      type="datetime-local"
       label={label}
       description={description}
-      value={form[field] ? toWallTime(Date.parse(form[field]), zone).slice(0, 16) : ""}
+      value={form[field]}
+      zone={zone}
       error={errorsAt(errors, field)}
-      onChange={(event) => {
-        const at = fromWallTime(event.currentTarget.value, zone);
-        set({ [field]: Number.isNaN(at) ? "" : new Date(at).toISOString() });
-      }}
+      onChange={(instant) => set({ [field]: instant })}
     />
   );
   return (
@@ -132,7 +129,7 @@ function QuietHoursFields({ form, set, errors }: Props) {
         onChange={(days) => set({ days })}
       />
       {(["from", "to"] as const).map((field) => (
-        <TextInput
+        <DateInput
           key={field}
           style={{ gridColumn: "span 4" }}
           type="time"

@@ -2,6 +2,7 @@ import { NativeSelect, TextInput } from "@mantine/core";
 import { useQuery } from "@tanstack/react-query";
 import { type ChangeEvent, useId } from "react";
 import { useSession } from "../api/session";
+import { DateInput } from "../components/DateInput";
 import { Advanced } from "../forms/inputs";
 import { serverTime } from "../lib/clock";
 import { errorsAt, type FieldError } from "../lib/fields";
@@ -111,7 +112,7 @@ function Inputs({ path, value, onDates, errors, onChange }: Props) {
             inputMode="numeric"
             {...input("count", 4, "repeat")}
           />
-          <TextInput type="date" label="Counted from" {...input("from", 4)} />
+          <DateInput type="date" label="Counted from" {...input("from", 4)} />
         </>
       )}
     </>

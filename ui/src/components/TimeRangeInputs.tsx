@@ -1,7 +1,6 @@
-import { TextInput } from "@mantine/core";
 import { useZone } from "../lib/prefs";
-import { fromWallTime, toWallTime } from "../lib/time";
 import { useUrlState } from "../lib/useUrlState";
+import { InstantInput } from "./DateInput";
 
 const BOUNDS = [
   { name: "since", label: "From", labelWidth: 44 },
@@ -14,26 +13,20 @@ export function TimeRangeInputs({ subject }: { subject: string }) {
   const zone = useZone();
   return (
     <div className="pair">
-      {BOUNDS.map(({ name, label, labelWidth }) => {
-        const current = Date.parse(params.get(name) ?? "");
-        return (
-          <TextInput
-            key={name}
-            leftSection={<span className="dim">{label}</span>}
-            leftSectionWidth={labelWidth}
-            leftSectionPointerEvents="none"
-            w={172 + labelWidth}
-            size="xs"
-            type="datetime-local"
-            aria-label={`${subject} ${label.toLowerCase()}`}
-            value={Number.isNaN(current) ? "" : toWallTime(current, zone).slice(0, 16)}
-            onChange={(event) => {
-              const at = fromWallTime(event.currentTarget.value, zone);
-              change({ [name]: Number.isNaN(at) ? null : new Date(at).toISOString() });
-            }}
-          />
-        );
-      })}
+      {BOUNDS.map(({ name, label, labelWidth }) => (
+        <InstantInput
+          key={name}
+          leftSection={<span className="dim">{label}</span>}
+          leftSectionWidth={labelWidth}
+          leftSectionPointerEvents="none"
+          w={172 + labelWidth}
+          size="xs"
+          aria-label={`${subject} ${label.toLowerCase()}`}
+          value={params.get(name) ?? ""}
+          zone={zone}
+          onChange={(instant) => change({ [name]: instant })}
+        />
+      ))}
     </div>
   );
 }

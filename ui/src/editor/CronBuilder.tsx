@@ -1,6 +1,7 @@
 import { NativeSelect, NumberInput, TextInput } from "@mantine/core";
 import { useState } from "react";
 import { ANY_DAY, type DaysForm, isMonthly } from "../calendars/days";
+import { DateInput } from "../components/DateInput";
 import { Chips } from "../forms/inputs";
 import { fromCron, type SimpleSchedule, toCron, WEEKDAYS } from "../lib/cron";
 
@@ -149,7 +150,7 @@ export function CronBuilder({
         />
       )}
       {(simple.kind === "daily" || simple.kind === "weekly" || simple.kind === "monthly") && (
-        <TextInput
+        <DateInput
           w={132}
           type="time"
           label="At"

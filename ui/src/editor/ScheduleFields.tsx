@@ -2,11 +2,12 @@ import { Textarea, TextInput } from "@mantine/core";
 import type { ReactNode } from "react";
 import { BusinessDayCalendar } from "../calendars/BusinessDayCalendar";
 import { DayFields } from "../calendars/DayFields";
+import { InstantInput } from "../components/DateInput";
 import { DurationInput } from "../forms/DurationInput";
 import { Advanced } from "../forms/inputs";
 import { fromCron, namesDates } from "../lib/cron";
 import { errorsAt, type JobForm, type ScheduleKind } from "../lib/form";
-import { fromWallTime, toWallTime } from "../lib/time";
+import { withSameWallTime } from "../lib/time";
 import { CronBuilder, cronForDays, isOnBusinessDay } from "./CronBuilder";
 import { KindChoice } from "./KindChoice";
 import { ZoneSelect } from "./ZoneSelect";
@@ -129,8 +130,9 @@ export function ScheduleFields({
           />
         )}
         {value.kind === "at" && (
-          <DateTimeInput
-            span={7}
+          <InstantInput
+            style={{ gridColumn: "span 7" }}
+            withSeconds
             label="At"
             description={help.once}
             value={value.at}
@@ -160,7 +162,7 @@ export function ScheduleFields({
             description="Includes daylight saving time."
             value={value.timezone}
             error={errorsAt(errors, "schedule.timezone")}
-            onChange={(timezone) => onChange({ timezone })}
+            onChange={(timezone) => onChange(inZone(value, timezone))}
           />
         )}
         {["simple", "cron", "oncalendar"].includes(value.kind) && !onBusinessDay && (
@@ -188,8 +190,9 @@ export function ScheduleFields({
               error={errorsAt(errors, "schedule.jitter")}
               onChange={(event) => onChange({ jitter: event.currentTarget.value })}
             />
-            <DateTimeInput
-              span={4}
+            <InstantInput
+              style={{ gridColumn: "span 4" }}
+              withSeconds
               label="Start"
               description={help.starts}
               value={value.starts_at}
@@ -197,8 +200,9 @@ export function ScheduleFields({
               error={errorsAt(errors, "schedule.starts_at")}
               onChange={(starts_at) => onChange({ starts_at })}
             />
-            <DateTimeInput
-              span={4}
+            <InstantInput
+              style={{ gridColumn: "span 4" }}
+              withSeconds
               label="End"
               description={help.ends}
               value={value.ends_at}
@@ -207,8 +211,9 @@ export function ScheduleFields({
               onChange={(ends_at) => onChange({ ends_at })}
             />
             {value.kind === "every" && subject === "job" && (
-              <DateTimeInput
-                span={6}
+              <InstantInput
+                style={{ gridColumn: "span 6" }}
+                withSeconds
                 label="Anchor"
                 description="Intervals count from here. Defaults to the creation time."
                 value={value.anchor}
@@ -229,37 +234,16 @@ export function ScheduleFields({
   );
 }
 
-function DateTimeInput({
-  span,
-  label,
-  description,
-  value,
-  zone,
-  error,
-  onChange,
-}: {
-  span: number;
-  label: string;
-  description: string;
-  value: string;
-  zone: string;
-  error: string | undefined;
-  onChange: (value: string) => void;
-}) {
-  const at = value ? Date.parse(value) : Number.NaN;
-  return (
-    <TextInput
-      style={{ gridColumn: `span ${span}` }}
-      type="datetime-local"
-      step={1}
-      label={label}
-      description={description}
-      value={Number.isNaN(at) ? "" : toWallTime(at, zone)}
-      error={error}
-      onChange={(event) => {
-        const found = fromWallTime(event.currentTarget.value, zone);
-        onChange(Number.isNaN(found) ? "" : new Date(found).toISOString());
-      }}
-    />
-  );
+/** Changes the zone. The times are shown in it, and stay as they were typed. */
+function inZone(schedule: Schedule, timezone: string): Partial<Schedule> {
+  if (timezone === schedule.timezone) return {};
+  const move = (instant: string) => withSameWallTime(instant, schedule.timezone, timezone);
+  const { at, starts_at, ends_at, anchor } = schedule;
+  return {
+    timezone,
+    at: move(at),
+    starts_at: move(starts_at),
+    ends_at: move(ends_at),
+    anchor: move(anchor),
+  };
 }

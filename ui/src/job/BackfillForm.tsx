@@ -4,6 +4,7 @@ import { useState } from "react";
 import { backfillsQuery, previewBackfill, startBackfill } from "../api/backfills";
 import { ApiError } from "../api/problem";
 import type { BackfillIn, BackfillPreviewOut } from "../api/schema";
+import { DateInput } from "../components/DateInput";
 import { ErrorNote } from "../components/ErrorNote";
 import { SkeletonLines } from "../components/Panel";
 import { serverTime } from "../lib/clock";
@@ -117,7 +118,7 @@ function RangeForm({ job, hasChildren, onDone, first }: Props & { first: Backfil
         backfill. Both days are included, in the time zone {zone}.
       </div>
       <Group grow>
-        <TextInput
+        <DateInput
           type="date"
           label="From"
           required
@@ -125,7 +126,7 @@ function RangeForm({ job, hasChildren, onDone, first }: Props & { first: Backfil
           value={request.from}
           onChange={(event) => change({ from: event.currentTarget.value })}
         />
-        <TextInput
+        <DateInput
           type="date"
           label="To"
           value={request.to ?? ""}

@@ -149,7 +149,7 @@ export function parseDuration(text: string): number {
 /** For `<input type="datetime-local">`: the wall time in a zone. */
 export function toWallTime(at: number, zone: string): string {
   const p = dateParts(at, zone);
-  return `${p.year}-${p.month}-${p.day}T${p.hour}:${p.minute}:${p.second}`;
+  return `${p.year?.padStart(4, "0")}-${p.month}-${p.day}T${p.hour}:${p.minute}:${p.second}`;
 }
 
 /** Converts a wall time in a zone to a timestamp; NaN if it is invalid. */
@@ -158,8 +158,15 @@ export function fromWallTime(wall: string, zone: string): number {
   if (Number.isNaN(asUtc)) return Number.NaN;
   // Iterate twice, because the first estimate may be on the other side of a DST transition.
   let at = asUtc;
-  for (let round = 0; round < 2; round += 1) at = asUtc - zoneOffset(at, zone);
+  for (let round = 0; round < 2 && !Number.isNaN(at); round += 1) at = asUtc - zoneOffset(at, zone);
   return at;
+}
+
+/** The instant that has the same wall time in the zone `to` as `instant` has in `from`. */
+export function withSameWallTime(instant: string, from: string, to: string): string {
+  const at = Date.parse(instant);
+  const moved = Number.isNaN(at) ? at : fromWallTime(toWallTime(at, from), to);
+  return Number.isNaN(moved) ? instant : new Date(moved).toISOString();
 }
 
 /** How far a zone's wall time is ahead of UTC, in milliseconds. */

@@ -17,6 +17,7 @@ import {
   rehearseCalendar,
   WEEK,
 } from "../calendars/calendar";
+import { DateInput } from "../components/DateInput";
 import { Panel } from "../components/Panel";
 import { Segments } from "../components/Segments";
 import { Chips, type Editor, EditResource, FormPage, NameInput, Section } from "../forms";
@@ -136,7 +137,7 @@ function CalendarPage({ editor }: Props) {
           {...input("open")}
         />
         <ImportButton editor={editor} />
-        <TextInput
+        <DateInput
           type="date"
           label="Known until"
           description="The last date that your lists cover; by default, the end of their last year. An incident opens 90 days before it."

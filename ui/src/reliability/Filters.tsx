@@ -2,6 +2,7 @@ import { Checkbox, NativeSelect, TextInput } from "@mantine/core";
 import { IconTag, IconX } from "@tabler/icons-react";
 import { useState } from "react";
 import { useSession } from "../api/session";
+import { DateInput } from "../components/DateInput";
 import { serverTime } from "../lib/clock";
 import { useUrlState } from "../lib/useUrlState";
 import { addDays, isoDate, monthName, recentMonths } from "./format";
@@ -41,12 +42,12 @@ export function Filters() {
       />
       {custom &&
         (["from", "to"] as const).map((name) => (
-          <TextInput
+          <DateInput
             key={name}
             size="xs"
             type="date"
             aria-label={name === "from" ? "First day" : "Last day"}
-            defaultValue={params.get(name) ?? ""}
+            value={params.get(name) ?? ""}
             onChange={({ currentTarget: { value } }) => {
               // While a year is being typed, the value is 0002, 0020 and so on.
               if (value.startsWith("2")) change({ [name]: value });
