@@ -1,7 +1,8 @@
-import { PasswordInput, Switch, TextInput } from "@mantine/core";
+import { Switch, TextInput } from "@mantine/core";
 import { api, FOR_DEFINITIONS, RETRY_429, unwrap } from "../api/client";
 import { ApiError } from "../api/problem";
 import type { SecretIn, SecretOut } from "../api/schema";
+import { SecretInput } from "../components/SecretInput";
 import { DurationInput, EditResource, InlineForm, type Resource } from "../forms";
 import { optionalText } from "../lib/fields";
 
@@ -94,13 +95,13 @@ export function SecretForm({ name, onDone }: { name: string | undefined; onDone:
               {...editor.input("source", 12)}
             />
           ) : (
-            <PasswordInput
+            <SecretInput
               label="Value"
               description={editor.stored && "Leave it empty to keep the stored value."}
               required={!editor.stored}
-              autoComplete="off"
               autoFocus={!!editor.stored}
               {...editor.input("value", 12)}
+              onChange={(value) => editor.set({ value })}
             />
           )}
           <Switch

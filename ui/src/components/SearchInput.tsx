@@ -3,7 +3,7 @@ import { useDebouncedValue } from "@mantine/hooks";
 import { IconSearch } from "@tabler/icons-react";
 import { useEffect, useState } from "react";
 
-/** A list's debounced search input. The `/` shortcut focuses it. */
+/** A list's debounced search input, which ignores spaces at the ends. The `/` shortcut focuses it. */
 export function SearchInput({
   label,
   placeholder = "Name, description or target",
@@ -16,12 +16,13 @@ export function SearchInput({
   onChange: (value: string) => void;
 }) {
   const [draft, setDraft] = useState(value);
-  const [debounced] = useDebouncedValue(draft, 150);
+  const [debounced] = useDebouncedValue(draft.trim(), 150);
   // biome-ignore lint/correctness/useExhaustiveDependencies: runs only after the debounce
   useEffect(() => {
     if (debounced !== value) onChange(debounced);
   }, [debounced]);
-  useEffect(() => setDraft(value), [value]);
+  // The space before the next word must stay in the input.
+  useEffect(() => setDraft((typed) => (typed.trim() === value ? typed : value)), [value]);
   return (
     <TextInput
       size="xs"

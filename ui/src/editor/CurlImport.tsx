@@ -1,4 +1,4 @@
-import { Button, Textarea, TextInput } from "@mantine/core";
+import { Button, Textarea } from "@mantine/core";
 import { IconTerminal2 } from "@tabler/icons-react";
 import { useMutation, useQuery, useQueryClient } from "@tanstack/react-query";
 import { type ClipboardEvent, type ReactNode, useState } from "react";
@@ -7,6 +7,7 @@ import { convertCurl } from "../api/jobs";
 import { ApiError, inputMessageOf } from "../api/problem";
 import { secretsQuery } from "../api/queries";
 import type { CurlOut, JobOut, RequiredSecretOut } from "../api/schema";
+import { SecretInput } from "../components/SecretInput";
 import type { Editor } from "../forms";
 import type { JobForm } from "../lib/form";
 import { capitalize } from "../lib/text";
@@ -148,19 +149,13 @@ function SecretInput({ secret: { name, content } }: { secret: RequiredSecretOut 
   }
   return (
     <div className="input-with-button">
-      <TextInput
-        type="password"
+      <SecretInput
         label={`Secret ${name}`}
         description={`Enter ${content.replace(/,$/, "")}. It is stored encrypted.`}
-        autoComplete="off"
         value={value}
         error={store.error && inputMessageOf(store.error)}
-        onChange={(event) => setValue(event.currentTarget.value)}
-        onKeyDown={(event) => {
-          if (event.key !== "Enter") return;
-          event.preventDefault(); // It would submit the job.
-          if (value) store.mutate();
-        }}
+        onChange={setValue}
+        onEnter={() => value && store.mutate()}
       />
       <Button
         size="sm"

@@ -49,7 +49,7 @@ export function OutputViewer({
 }) {
   const spans = useMemo(() => spansOf(sections), [sections]);
   const [searchText, setSearchText] = useState("");
-  const query = useDeferredValue(searchText);
+  const query = useDeferredValue(searchText.trim());
   const { pieces, marked, total } = useMemo(() => markMatches(spans, query), [spans, query]);
   const [selectedMatch, setSelectedMatch] = useState(0);
   const current = Math.min(selectedMatch, marked - 1);

@@ -29,6 +29,8 @@ type Props = { editor: Editor<CalendarForm, BusinessCalendarOut> };
 /** The name under which a calendar that is not stored yet is previewed. */
 const UNSAVED = "unsaved.calendar";
 
+const DEFAULT_WEEKEND = ["sat", "sun"];
+
 const MAX_LEFT_OUT = 10;
 
 const SOURCES = [
@@ -49,6 +51,12 @@ function CalendarPage({ editor }: Props) {
   const { form, set, stored } = editor;
   const [definition] = useDebouncedValue(JSON.stringify(datesFrom(form)), 500);
   const { data, error } = useQuery(calendarChangeQuery(stored?.name ?? UNSAVED, definition));
+  // The weekend follows the country. There is no preview while a field is invalid, so the last stays.
+  const [usualWeekend, setUsualWeekend] = useState<readonly string[]>(
+    stored?.closed_weekdays ?? DEFAULT_WEEKEND,
+  );
+  const previewed = data?.calendar.closed_weekdays;
+  if (previewed && previewed !== usualWeekend) setUsualWeekend(previewed);
   const errors = error instanceof ApiError ? error.fields : editor.errors;
   const input = (field: "country" | "region" | "market" | "closed" | "open" | "until") => ({
     ...editor.input(field, field === "market" ? 12 : 6),
@@ -113,7 +121,7 @@ function CalendarPage({ editor }: Props) {
           <Chips
             label="Weekend"
             options={WEEK.map((day) => [day as string, capitalize(day)] as const)}
-            value={form.weekend ?? data?.calendar.closed_weekdays ?? []}
+            value={form.weekend ?? usualWeekend}
             onChange={(days) => set({ weekend: WEEK.filter((day) => days.includes(day)) })}
           />
           <div className="tone-bad">{errorsAt(errors, "weekend")}</div>
