@@ -3,7 +3,7 @@ import { useMutation } from "@tanstack/react-query";
 import { useState } from "react";
 import { ROLE_HELP } from "../access/roles";
 import { api, unwrap } from "../api/client";
-import { ApiError } from "../api/problem";
+import { ApiError, isMissing } from "../api/problem";
 import type { PersonWithLinkOut } from "../api/schema";
 import { useSession } from "../api/session";
 import { ErrorNote } from "../components/ErrorNote";
@@ -26,6 +26,15 @@ export function InviteForm({ onSaved }: { onSaved: (link: NewLink) => void }) {
       } catch (error) {
         if (!(error instanceof ApiError && error.code === "person_exists")) throw error;
         const params = { path: { ref: email } };
+        // Somebody of another team is not visible here, and gets a membership.
+        const person = await unwrap(api.GET("/api/v1/people/{ref}", { params })).catch((failure) =>
+          isMissing(failure) ? null : Promise.reject(failure),
+        );
+        if (person?.manageable && person.status !== "active") {
+          throw new Error(
+            `${person.name} was invited already, and has not set a password. In their row, choose New link, or Change role.`,
+          );
+        }
         const offer = await unwrap(api.POST("/api/v1/people/{ref}/memberships", { params, body }));
         return { name: email, ...offer };
       }
