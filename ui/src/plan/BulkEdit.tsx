@@ -21,16 +21,19 @@ export function BulkEdit({ kind, names }: { kind: BulkKind; names: readonly stri
   const plan = useMutation({
     mutationFn: async () => {
       const items = await readNamed(kind, names, namespace);
+      const refusalOf = (item: (typeof items)[number]) =>
+        hasEnded(item) ? `This job is ${item.status}.` : edit.refusal?.(item.definition);
       const edited = items
-        .filter((item) => !hasEnded(item))
+        .filter((item) => !refusalOf(item))
         .map((item) => edit.change(item.definition, first, second));
       const proposal = await requestPlan({ [`${kind}s`]: edited }, namespace);
       const planned = new Map(proposal.steps.map((step) => [step.name, step]));
       // Use the versions that were read for the edit, so that later changes cause a conflict.
-      const steps = items.map(({ name, version, status }): StepOut => {
+      const steps = items.map((item): StepOut => {
+        const { name, version } = item;
         const step = planned.get(name);
         if (step) return { ...step, version };
-        return { kind, name, version, action: "refuse", warning: `This job is ${status}.` };
+        return { kind, name, version, action: "refuse", warning: refusalOf(item) ?? null };
       });
       return { ...proposal, steps };
     },

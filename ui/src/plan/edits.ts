@@ -13,14 +13,15 @@ export interface Edit {
     isDuration?: boolean;
   }[];
   change: (job: Definition, first: string, second: string) => Definition;
+  /** Why the change does not apply to a job, or `null` if it does. */
+  refusal?: (job: Definition) => string | null;
 }
 
 const objectAt = (job: Definition, name: string) => (job[name] ?? {}) as Definition;
 const listAt = (item: Definition, name: string) => (item[name] ?? []) as string[];
 
-/** Merges `change` into a nested object. Targets without a URL are left unchanged. */
+/** Merges `change` into a nested object. */
 function mergeInto(job: Definition, name: string, change: Definition): Definition {
-  if (name === "target" && !objectAt(job, name).url) return job;
   return { ...job, [name]: { ...objectAt(job, name), ...change } };
 }
 
@@ -90,8 +91,9 @@ const TAG_EDITS: readonly Edit[] = [
   },
 ];
 
-export const EDITS: readonly [Edit, ...Edit[]] = [
-  durationEdit("Timeout", "target.timeout", "2m"),
+const hasTarget = (job: Definition, kind: string) => kind in objectAt(job, "target");
+
+const HTTP_EDITS: readonly Edit[] = [
   {
     label: "Part of the URL",
     inputs: [
@@ -110,6 +112,17 @@ export const EDITS: readonly [Edit, ...Edit[]] = [
     change: setHeader,
   },
   { label: "Remove a header", inputs: [HEADER], change: (job, name) => setHeader(job, name) },
+];
+
+export const EDITS: readonly [Edit, ...Edit[]] = [
+  {
+    ...durationEdit("Timeout", "target.timeout", "2m"),
+    refusal: (job) => (hasTarget(job, "log") ? "This job's target has no timeout." : null),
+  },
+  ...HTTP_EDITS.map((edit) => ({
+    ...edit,
+    refusal: (job: Definition) => (hasTarget(job, "url") ? null : "This job calls no URL."),
+  })),
   ...SCHEDULE_EDITS,
   durationEdit("Jitter", "schedule.jitter", "5m"),
   fieldEdit("Maximum attempts", "retry.max_attempts", "5"),

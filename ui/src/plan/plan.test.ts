@@ -28,7 +28,7 @@ test.each([
 });
 
 test.each([
-  ["Timeout", "2m", "", { target: { log: "a" } }, { target: { log: "a" } }],
+  ["Timeout", "2m", "", { target: { command: "a" } }, { target: { command: "a", timeout: "2m" } }],
   [
     "Maximum attempts",
     "5",
