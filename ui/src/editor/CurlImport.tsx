@@ -116,7 +116,7 @@ function Result({ converted: { notes, secrets } }: { converted: CurlOut }) {
           ))}
         </div>
         {secrets.map((secret) => (
-          <SecretInput key={secret.name} secret={secret} />
+          <RequiredSecret key={secret.name} secret={secret} />
         ))}
       </div>
     </div>
@@ -124,7 +124,7 @@ function Result({ converted: { notes, secrets } }: { converted: CurlOut }) {
 }
 
 /** Stores a secret that the request refers to, unless it exists. */
-function SecretInput({ secret: { name, content } }: { secret: RequiredSecretOut }) {
+function RequiredSecret({ secret: { name, content } }: { secret: RequiredSecretOut }) {
   const client = useQueryClient();
   const [value, setValue] = useState("");
   const stored = useQuery({ ...secretsQuery(), retry: false });
