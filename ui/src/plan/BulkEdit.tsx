@@ -33,7 +33,7 @@ export function BulkEdit({ kind, names }: { kind: BulkKind; names: readonly stri
         const { name, version } = item;
         const step = planned.get(name);
         if (step) return { ...step, version };
-        return { kind, name, version, action: "refuse", warning: refusalOf(item) ?? null };
+        return { kind, name, version, action: "refuse", warning: refusalOf(item) };
       });
       return { ...proposal, steps };
     },

@@ -13,8 +13,8 @@ export interface Edit {
     isDuration?: boolean;
   }[];
   change: (job: Definition, first: string, second: string) => Definition;
-  /** Why the change does not apply to a job, or `null` if it does. */
-  refusal?: (job: Definition) => string | null;
+  /** Why the change does not apply to a job, if it does not. */
+  refusal?: (job: Definition) => string | undefined;
 }
 
 const objectAt = (job: Definition, name: string) => (job[name] ?? {}) as Definition;
@@ -117,11 +117,11 @@ const HTTP_EDITS: readonly Edit[] = [
 export const EDITS: readonly [Edit, ...Edit[]] = [
   {
     ...durationEdit("Timeout", "target.timeout", "2m"),
-    refusal: (job) => (hasTarget(job, "log") ? "This job's target has no timeout." : null),
+    refusal: (job) => (hasTarget(job, "log") ? "This job's target has no timeout." : undefined),
   },
   ...HTTP_EDITS.map((edit) => ({
     ...edit,
-    refusal: (job: Definition) => (hasTarget(job, "url") ? null : "This job calls no URL."),
+    refusal: (job: Definition) => (hasTarget(job, "url") ? undefined : "This job calls no URL."),
   })),
   ...SCHEDULE_EDITS,
   durationEdit("Jitter", "schedule.jitter", "5m"),
