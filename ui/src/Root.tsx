@@ -23,6 +23,7 @@ export function Root() {
     return (
       <Suspense fallback={null}>
         <SecondFactorPage session={enrolling} />
+        <Toasts />
       </Suspense>
     );
   }
@@ -81,6 +82,7 @@ function NoAccess({ session, namespace }: { session: SessionOut; namespace: stri
           Switch account
         </Button>
       </div>
+      <Toasts />
     </main>
   );
 }

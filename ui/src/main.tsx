@@ -8,6 +8,7 @@ import { QueryClient, QueryClientProvider } from "@tanstack/react-query";
 import { StrictMode } from "react";
 import { createRoot } from "react-dom/client";
 import { createBrowserRouter, RouterProvider } from "react-router";
+import { ignoreSecondClick } from "./api/once";
 import { ApiError } from "./api/problem";
 import { hrefOf, NAMESPACE_RESOLVED } from "./lib/namespace";
 import { routes } from "./routes";
@@ -47,5 +48,6 @@ function render() {
   );
 }
 
+window.addEventListener("click", ignoreSecondClick, true);
 window.addEventListener(NAMESPACE_RESOLVED, render);
 render();

@@ -76,7 +76,8 @@ export const theme = createTheme({
     Modal: {
       defaultProps: {
         centered: true,
-        transitionProps: { duration: 120 },
+        // The buttons of a dialog that fades out could be pressed again.
+        transitionProps: { duration: 120, exitDuration: 0 },
         closeButtonProps: { "aria-label": "Close" },
       },
     },

@@ -164,7 +164,7 @@ async def test_an_update_checks_each_job(api):
 
     body = {
         "jobs": ["call", "same"],
-        "patch": {"target": {"command": "false | cat", "runner": ["db"]}},
+        "patch": {"target": {"command": "#!/bin/sh\nfalse\necho done", "runner": ["db"]}},
     }
     items = (await api.ask("POST", f"{API}/jobs:update", json=body)).json()["items"]
     alone = await api.ask("PATCH", f"{API}/jobs/call", json=body["patch"])

@@ -244,6 +244,13 @@ def test_a_second_pause_says_that_it_removes_the_end_of_the_first(visit, node, k
     for name in ("b", "c"):
         page.get_by_label(f"Select {name}", exact=True).check()
     bar = page.get_by_role("region", name="Bulk actions")
+
+    def add_warnings(route):
+        response = route.fetch().json()
+        route.fulfill(json={"items": [item | {"warnings": ["look"]} for item in response["items"]]})
+
+    page.route(f"**/{kind}s:pause", add_warnings)
     bar.get_by_role("button", name="Pause", exact=True).click()
+    page.get_by_role("dialog").get_by_role("button", name="Pause 2").click()
     for name in ("b", "c"):
-        expect(warning).to_contain_text(f"{name} was to resume", ignore_case=True)
+        expect(warning).to_contain_text(f"{name}: look", ignore_case=True)

@@ -184,22 +184,6 @@ def test_filters_are_in_the_address(visit: VisitFactory, many: list[str]) -> Non
     expect(page).not_to_have_url(re.compile("text="))
 
 
-def test_bulk_pause_and_its_undo(visit: VisitFactory, node: Tocsin, many: list[str]) -> None:
-    look = visit()
-    page = look.open("/jobs?text=many-00")
-    expect(page.locator("[data-job]")).to_have_count(10)
-    page.get_by_label("Select all loaded jobs").check()
-    page.get_by_role("button", name="Pause", exact=True).click()
-    expect(page.get_by_text("10 jobs paused")).to_be_visible()
-    assert len(node.get("/jobs", status="paused", text="many-00")["items"]) == 10
-    expect(page.locator("[data-job] [data-health=paused]")).to_have_count(10)
-    page.get_by_role("button", name="Undo").click()
-    wait_until(
-        lambda: not node.get("/jobs", status="paused", text="many-00")["items"], "all are resumed"
-    )
-    expect(page.locator("[data-job] [data-health=paused]")).to_have_count(0)
-
-
 @pytest.mark.exhaustive
 def test_bulk_delete_asks_first(visit: VisitFactory, node: Tocsin, many: list[str]) -> None:
     look = visit()

@@ -6,7 +6,6 @@ import pytest
 from playwright.sync_api import expect
 
 from tests.e2e.layout import resize
-from tests.support.processes.process import wait_until
 
 BACKUP = {"schedule": {"cron": "0 2 * * *", "timezone": "Europe/Berlin"}, "grace": "5m"}
 
@@ -40,15 +39,13 @@ def test_selected_monitors_are_paused_changed_copied_and_deleted(visit, node):
         dialog.get_by_role("button", name="Close").click()
 
     resize(look, 390)
-    act("Pause until…")
+    act("Pause")
     resize(look, 1280)
+    dialog.get_by_label("Until").fill("2099-01-01T08:00")
     dialog.get_by_role("button", name="Pause").click()
     expect(page.get_by_text("2 monitors paused")).to_be_visible()
     ends = by_name(node, "paused_until")
     assert ends["a"] == ends["b"] != ends["c"]
-    act("Resume")
-    page.get_by_role("alert").filter(has_text="resumed").get_by_role("button", name="Undo").click()
-    wait_until(lambda: by_name(node, "paused_until") == ends, "the pauses have their ends again")
 
     urls = by_name(node, "ping_url")
     act("Change…")

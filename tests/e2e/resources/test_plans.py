@@ -66,7 +66,7 @@ def test_one_thing_is_changed_in_forty_jobs(visit: VisitFactory, node: Tocsin) -
     look = visit()
     page = look.open("/jobs?tag=reports")
     page.get_by_role("link", name="report-00").first.wait_for()
-    page.get_by_label("Select all loaded jobs").check()
+    page.get_by_label("Select all matching jobs").check()
     page.get_by_role("button", name="Change…").click()
     dialog = page.get_by_role("dialog", name="Change 40 jobs")
     dialog.get_by_label("New value").fill("soon")

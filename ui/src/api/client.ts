@@ -8,7 +8,7 @@ import { stringify } from "lossless-json";
 import createClient, { type Middleware } from "openapi-fetch";
 import { SERVER_URL } from "../lib/base";
 import { serverTime } from "../lib/clock";
-import { earlyFetch } from "./early";
+import { fetchOnce } from "./once";
 import { ApiError } from "./problem";
 import type { Problem, paths } from "./schema";
 
@@ -52,7 +52,7 @@ const sessionMiddleware: Middleware = {
 /** The API client, with types generated from the OpenAPI document. */
 export const api = createClient<paths>({
   baseUrl: SERVER_URL,
-  fetch: earlyFetch,
+  fetch: fetchOnce,
   // `JSON.stringify` cannot write the exact numbers that definitions hold.
   bodySerializer: (body) => stringify(body),
 });
@@ -77,7 +77,7 @@ const MAX_RETRY_AFTER_SECONDS = 60;
 
 async function fetchWithinRateLimit(request: Request): Promise<Response> {
   for (;;) {
-    const response = await earlyFetch(request.clone());
+    const response = await fetchOnce(request.clone());
     const seconds = Number(response.headers.get("retry-after")) || 1;
     if (response.status !== 429 || seconds > MAX_RETRY_AFTER_SECONDS) return response;
     await new Promise((resolve) => setTimeout(resolve, seconds * 1_000));

@@ -1,5 +1,6 @@
 import { useQuery, useQueryClient } from "@tanstack/react-query";
 import { createContext, type ReactNode, useContext, useEffect, useMemo } from "react";
+import { showFailure } from "../components/Toasts";
 import { SERVER_URL, SIGN_IN_PATH } from "../lib/base";
 import type { Connection } from "../lib/export";
 import {
@@ -153,9 +154,9 @@ export function SessionProvider({
       allNamespaces: grant.allNamespaces,
       tags: grant.tags,
       refusal: (action, scope) => refusalOf(grant, action, scope),
-      signOut: () => signOut(session).then(() => client.clear()),
+      signOut: () => signOut(session),
     };
-  }, [client, session, namespace, role]);
+  }, [session, namespace, role]);
   return <Context value={value}>{children}</Context>;
 }
 
@@ -174,7 +175,12 @@ export function mayOpen(session: SessionOut, namespace: string): boolean {
 /** Ends the session in all tabs, and loads `next`. */
 export async function signOut(session: SessionOut, next = SIGN_IN_PATH): Promise<void> {
   requestContext.csrf = session.csrf_token ?? null;
-  await unwrap(api.DELETE("/api/v1/session"));
+  try {
+    await unwrap(api.DELETE("/api/v1/session"));
+  } catch (error) {
+    const hasEnded = error instanceof ApiError && error.status === 401;
+    if (!hasEnded) return showFailure("You are still signed in", error);
+  }
   keepPaste(undefined);
   localStorage.setItem(SIGNED_OUT_KEY, new Date().toISOString());
   window.location.assign(next);

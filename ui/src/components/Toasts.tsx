@@ -1,6 +1,7 @@
 import { Notifications, notifications } from "@mantine/notifications";
 import { useEffect } from "react";
 import { requestContext } from "../api/client";
+import { messageOf } from "../api/problem";
 import { formatWarning } from "../lib/text";
 
 /** Distance between the toasts and the edge of the window. */
@@ -32,6 +33,11 @@ function showWarning(text: string): void {
       </>
     ),
   });
+}
+
+/** Says that a request has failed, and why. */
+export function showFailure(title: string, error: unknown): void {
+  notifications.show({ color: "red", autoClose: 12_000, title, message: messageOf(error) });
 }
 
 export function closeWarnings(): void {

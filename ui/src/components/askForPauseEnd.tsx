@@ -1,35 +1,43 @@
-import { Button, TextInput } from "@mantine/core";
+import { Button } from "@mantine/core";
 import { modals } from "@mantine/modals";
 import { useState } from "react";
 import { serverTime } from "../lib/clock";
-import { DAY, fromWallTime, toWallTime } from "../lib/time";
+import { DAY, MINUTE } from "../lib/time";
+import { InstantInput } from "./DateInput";
 
-/** Opens a dialog for the time at which a job's or monitor's pause ends. */
-export function askForPauseEnd(zone: string, onPause: (until: string) => void): void {
-  modals.open({ title: "Pause until", children: <PauseEndForm zone={zone} onPause={onPause} /> });
+interface Props {
+  zone: string;
+  onPause: (until: string) => void;
+  /** The end of the pause that is in effect. */
+  current?: string | null;
 }
 
-function PauseEndForm({ zone, onPause }: { zone: string; onPause: (until: string) => void }) {
-  const [wall, setWall] = useState(() => toWallTime(serverTime.now() + DAY, zone).slice(0, 16));
-  const at = fromWallTime(wall, zone);
-  const past = !Number.isNaN(at) && at <= serverTime.now();
+/** Opens a dialog for the time at which a job's or monitor's pause ends. */
+export function askForPauseEnd(props: Props): void {
+  modals.open({ title: "Pause until", children: <PauseEndForm {...props} /> });
+}
+
+function PauseEndForm({ zone, onPause, current }: Props) {
+  const tomorrow = Math.floor((serverTime.now() + DAY) / MINUTE) * MINUTE;
+  const [until, setUntil] = useState(current ?? new Date(tomorrow).toISOString());
+  const isValid = Date.parse(until) > serverTime.now();
   return (
     <form
       onSubmit={(event) => {
         event.preventDefault();
-        if (Number.isNaN(at) || past) return;
+        if (!isValid) return;
         modals.closeAll();
-        onPause(new Date(at).toISOString());
+        onPause(until);
       }}
     >
-      <TextInput
+      <InstantInput
         data-autofocus
-        type="datetime-local"
         label="Date and time"
         description={zone}
-        value={wall}
-        error={past ? "Choose a time in the future." : undefined}
-        onChange={(event) => setWall(event.currentTarget.value)}
+        value={until}
+        zone={zone}
+        error={!isValid && "Choose a time in the future."}
+        onChange={setUntil}
       />
       <Button type="submit" mt={14}>
         Pause

@@ -2,26 +2,19 @@ import { Text } from "@mantine/core";
 import { modals } from "@mantine/modals";
 import { useQueryClient } from "@tanstack/react-query";
 import { jobMutations, queryKeys } from "../api/queries";
-import type { JobPauseIn } from "../api/schema";
+import type { JobOut, JobPauseIn } from "../api/schema";
 import { useSession } from "../api/session";
 import type { Action } from "../lib/permissions";
-import { capitalize, count } from "../lib/text";
+import { capitalize } from "../lib/text";
 import { openWorkDialog } from "../work/dialog";
-import { findTracked, offerRepair } from "../work/offers";
-import { applyToEach, describeSelection } from "./applyToEach";
+import { isTracked, offerRepair } from "../work/offers";
 import { askForNote } from "./askForNote";
 import { confirmShortcut } from "./confirmShortcut";
 import { showActionToast } from "./showActionToast";
+import { showFailure } from "./Toasts";
 
-export interface JobRef {
-  id: string;
-  name: string;
-  delivery?: string;
-  paused_until?: string | null;
-  next_fire_at?: string | null;
-}
-
-export type JobAction = "trigger" | "pause" | "resume" | "skip" | "unskip" | "remove";
+type Change = "pause" | "resume" | "skip" | "unskip" | "remove";
+export type JobAction = Change | "trigger";
 
 /** The permission that each action requires. */
 export const PERMISSIONS: Record<JobAction, Action> = {
@@ -33,27 +26,12 @@ export const PERMISSIONS: Record<JobAction, Action> = {
   remove: "define",
 };
 
-const PAST_LABELS: Record<JobAction, string> = {
-  trigger: "started",
+const PAST_LABELS: Record<Change, string> = {
   pause: "paused",
   resume: "resumed",
   skip: "set to skip a run",
   unskip: "set to run as scheduled",
   remove: "deleted",
-};
-const PROGRESS_LABELS: Record<JobAction, string> = {
-  trigger: "Starting",
-  pause: "Pausing",
-  resume: "Resuming",
-  skip: "Skipping the next run of",
-  unskip: "Undoing the skip of",
-  remove: "Deleting",
-};
-const UNDO: Partial<Record<JobAction, JobAction>> = {
-  pause: "resume",
-  resume: "pause",
-  skip: "unskip",
-  unskip: "skip",
 };
 
 const SHORTCUT_EFFECTS = {
@@ -61,8 +39,25 @@ const SHORTCUT_EFFECTS = {
   resume: "The job runs on its schedule again.",
 };
 
-/** Actions on one or more jobs. Reversible actions offer an undo instead of a confirmation. */
-export function useJobActions(onDone?: (action: JobAction, done: readonly JobRef[]) => void) {
+/**
+ * Returns the change that restores a job as it was before an action, if there is one. A pause
+ * cancels waiting runs and ends the job's part in an incident. A resumption forgets who had paused
+ * the job, why, and whether its times were owed.
+ */
+function findUndo(action: Change, before: JobOut, fields: JobPauseIn): Change | null {
+  if (action === "skip") return "unskip";
+  if (action === "unskip") return "skip";
+  const isCalm =
+    before.failures_in_a_row === 0 &&
+    ["up", "new", "paused"].includes(before.health?.state ?? "") &&
+    before.last_execution?.finished_at !== null;
+  if (action !== "pause" || !isCalm) return null;
+  if (before.status === "active") return "resume";
+  return fields.times ? null : "pause";
+}
+
+/** Actions on one job. Those that can be undone offer that. */
+export function useJobActions(onDone?: (action: JobAction, job: JobOut) => void) {
   const client = useQueryClient();
   const { refusal } = useSession();
 
@@ -79,95 +74,80 @@ export function useJobActions(onDone?: (action: JobAction, done: readonly JobRef
     );
   }
 
-  /** Applies the action to each job. `quiet` omits the toast that confirms it. */
+  /** Changes the job. `quiet` omits the toast that confirms it. A pause keeps its end by default. */
   async function run(
-    action: JobAction,
-    jobs: readonly JobRef[],
-    { quiet = false, pause }: { quiet?: boolean; pause?: JobPauseIn } = {},
+    action: Change,
+    job: JobOut,
+    { quiet = false, pause = {} }: { quiet?: boolean; pause?: JobPauseIn } = {},
   ): Promise<void> {
-    const labels = { noun: "job", progress: PROGRESS_LABELS[action], past: PAST_LABELS[action] };
-    const changed = await applyToEach(jobs, labels, (job) => {
-      if (action === "trigger") return jobMutations.trigger(job.id, {});
-      if (action !== "pause") return jobMutations[action](job.id);
-      return jobMutations.pause(job.id, { until: job.paused_until ?? null, ...pause });
-    });
-    // A note or an undo repeats the pause, which must keep its end.
-    const done = changed.map((job) => (pause?.until ? { ...job, paused_until: pause.until } : job));
+    const fields = { until: job.paused_until ?? null, ...pause };
+    try {
+      await (action === "pause"
+        ? jobMutations.pause(job.id, fields)
+        : jobMutations[action](job.id));
+    } catch (error) {
+      showFailure(`${job.name} was not ${PAST_LABELS[action]}`, error);
+      return refresh();
+    }
     await refresh();
-    if (done.length === 0) return;
-    onDone?.(action, done);
-    if (!quiet) showSuccessToast(action, done);
-    if (action === "resume" && refusal("retry") === null) await offerRepair(done);
+    onDone?.(action, job);
+    if (!quiet) showSuccessToast(action, job, fields);
+    if (action === "resume" && refusal("retry") === null) await offerRepair([job]);
   }
 
-  /** Pauses jobs. If any would owe a scheduled time in the pause, asks about that first. */
-  async function pause(jobs: readonly JobRef[], until?: string): Promise<void> {
+  /** Pauses the job. If it would owe a scheduled time in the pause, asks about that first. */
+  async function pause(job: JobOut, until?: string): Promise<void> {
     const end = until ? Date.parse(until) : Number.POSITIVE_INFINITY;
-    const due = jobs.filter((job) => job.next_fire_at && Date.parse(job.next_fire_at) < end);
-    const tracked = await findTracked(due);
+    const isDue = job.next_fire_at && Date.parse(job.next_fire_at) < end;
     const fields = until ? { until } : {};
-    if (tracked.length === 0) return run("pause", jobs, { pause: fields });
+    if (!(isDue && (await isTracked(job)))) return run("pause", job, { pause: fields });
     const { askAboutTimes } = await import("../work/owedTimes");
-    askAboutTimes(tracked, (times) => void run("pause", jobs, { pause: { ...fields, times } }));
+    askAboutTimes(job, (times) => void run("pause", job, { pause: { ...fields, times } }));
   }
 
-  function showSuccessToast(action: JobAction, done: readonly JobRef[]) {
-    const subject = describeSelection(done, "job");
-    const undo = UNDO[action];
+  function showSuccessToast(action: Change, before: JobOut, fields: JobPauseIn) {
+    const undo = findUndo(action, before, fields);
     const addNote = () =>
       askForNote({
-        title: `Note on the pause of ${subject}`,
+        title: `Note on the pause of ${before.name}`,
         labels: { confirm: "Save" },
-        onConfirm: (note) => note && void run(action, done, { quiet: true, pause: { note } }),
+        onConfirm: (note) =>
+          note && void run(action, before, { quiet: true, pause: { until: fields.until, note } }),
       });
-    showActionToast(`${subject} ${PAST_LABELS[action]}`, {
+    showActionToast(`${before.name} ${PAST_LABELS[action]}`, {
       "Add note": action === "pause" && addNote,
       Undo:
-        undo &&
+        undo !== null &&
         refusal(PERMISSIONS[undo]) === null &&
-        (() => void run(undo, done, { quiet: true })),
+        (() => void run(undo, before, { quiet: true })),
     });
   }
 
-  /** Runs the action, after a dialog unless it can be undone. */
-  function confirmAndRun(action: JobAction, jobs: readonly JobRef[]): void {
-    const [first] = jobs;
-    if (!first) return;
-    if (UNDO[action]) {
-      void (action === "pause" ? pause(jobs) : run(action, jobs));
-      return;
+  /** Runs the action, after a dialog if it is a run or a deletion. */
+  function confirmAndRun(action: JobAction, job: JobOut): void {
+    if (action === "trigger") openWorkDialog({ action: "run", job });
+    else if (action === "pause") void pause(job);
+    else if (action !== "remove") void run(action, job);
+    else {
+      modals.openConfirmModal({
+        title: `Delete ${job.name}?`,
+        children: (
+          <Text size="sm">
+            Scheduled runs stop and the name can be reused. History is kept until it expires. This
+            cannot be undone.
+          </Text>
+        ),
+        labels: { confirm: "Delete", cancel: "Cancel" },
+        confirmProps: { color: "red.8" },
+        onConfirm: () => void run(action, job),
+      });
     }
-    const subject = describeSelection(jobs, "job");
-    if (action === "trigger" && jobs.length === 1) {
-      openWorkDialog({ action: "run", job: first });
-      return;
-    }
-    const atMostOnceCount = jobs.filter((job) => job.delivery === "at_most_once").length;
-    modals.openConfirmModal({
-      title: action === "remove" ? `Delete ${subject}?` : `Run ${subject} now?`,
-      children: (
-        <Text size="sm">
-          {action === "remove"
-            ? "Scheduled runs stop and the name can be reused. History is kept until it expires. This cannot be undone."
-            : "Each job gets an extra run. To make up for runs that failed, choose Repair instead."}
-          {action === "trigger" &&
-            atMostOnceCount > 0 &&
-            ` ${count(atMostOnceCount, "is", "are")} delivered at most once, so a duplicate call may be harmful.`}
-        </Text>
-      ),
-      labels: {
-        confirm: action === "remove" ? "Delete" : "Run now",
-        cancel: "Cancel",
-      },
-      ...(action === "remove" ? { confirmProps: { color: "red.8" } } : {}),
-      onConfirm: () => void run(action, jobs),
-    });
   }
 
   /** Runs the action of a keyboard shortcut, always after confirmation. */
-  function runFromShortcut(action: keyof typeof SHORTCUT_EFFECTS, job: JobRef): void {
+  function runFromShortcut(action: keyof typeof SHORTCUT_EFFECTS, job: JobOut): void {
     confirmShortcut(capitalize(action), job.name, SHORTCUT_EFFECTS[action], () =>
-      confirmAndRun(action, [job]),
+      confirmAndRun(action, job),
     );
   }
 

@@ -23,7 +23,7 @@ export function JobBlockers({ job }: { job: JobOut }) {
           {refusal("pause") === null && (
             <Button
               variant="default"
-              onClick={() => void run("pause", [job], { quiet: true, pause: { until: null } })}
+              onClick={() => void run("pause", job, { quiet: true, pause: { until: null } })}
             >
               Stay paused
             </Button>
@@ -40,7 +40,7 @@ export function JobBlockers({ job }: { job: JobOut }) {
             <ClockTime at={job.skipped_fire_at} />
           </div>
           {refusal("resume") === null && (
-            <Button variant="default" onClick={() => void run("unskip", [job], { quiet: true })}>
+            <Button variant="default" onClick={() => void run("unskip", job, { quiet: true })}>
               Do not skip
             </Button>
           )}

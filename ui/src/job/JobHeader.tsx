@@ -64,7 +64,7 @@ export function JobHeader({
   const subject = { kind: "job", id: job.id, name: job.name } as const;
   const path = jobPath(job);
   const toggleAction = paused ? "resume" : "pause";
-  const toggle = () => pausable && confirmAndRun(toggleAction, [job]);
+  const toggle = () => pausable && confirmAndRun(toggleAction, job);
   const defineRefusal = refusalToDefine(refusal, job.target);
   const managed = job.managed_by && `Edit it in the file of the runner ${job.managed_by}.`;
   const declared = useDeclaration(job);
@@ -163,14 +163,20 @@ export function JobHeader({
               <Menu.Item
                 leftSection={<IconClockPause size={15} aria-hidden="true" />}
                 disabled={!pausable}
-                onClick={() => askForPauseEnd(zone, (until) => void pause([job], until))}
+                onClick={() =>
+                  askForPauseEnd({
+                    zone,
+                    current: job.paused_until,
+                    onPause: (until) => void pause(job, until),
+                  })
+                }
               >
                 Pause until…
               </Menu.Item>
               <Menu.Item
                 leftSection={<IconPlayerSkipForward size={15} aria-hidden="true" />}
                 disabled={!job.next_fire_at || Boolean(job.skipped_fire_at)}
-                onClick={() => confirmAndRun("skip", [job])}
+                onClick={() => confirmAndRun("skip", job)}
               >
                 Skip next run
               </Menu.Item>
@@ -216,7 +222,7 @@ export function JobHeader({
               <Menu.Item
                 c="var(--bad)"
                 leftSection={<IconTrash size={15} aria-hidden="true" />}
-                onClick={() => confirmAndRun("remove", [job])}
+                onClick={() => confirmAndRun("remove", job)}
               >
                 Delete
               </Menu.Item>

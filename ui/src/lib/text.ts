@@ -3,6 +3,11 @@ export function count(n: number, singular: string, plural = `${singular}s`): str
   return `${n.toLocaleString("en")} ${n === 1 ? singular : plural}`;
 }
 
+/** Names a selection: the name of a single item, or the number of items. */
+export function describeSelection(items: readonly { name: string }[], noun: string): string {
+  return items.length === 1 && items[0] ? items[0].name : count(items.length, noun);
+}
+
 export function capitalize(text: string): string {
   return text.charAt(0).toUpperCase() + text.slice(1);
 }

@@ -3,8 +3,8 @@ import { useRef } from "react";
 import { useNavigate } from "react-router";
 import { useSilences } from "../alerts/useSilences";
 import type { Chunks } from "../api/chunks";
+import { SelectAll, type Selection } from "../bulk/selection";
 import { ErrorNote } from "../components/ErrorNote";
-import { SelectAll, type Selection } from "../components/selection";
 import { useRowKeys } from "../components/useRowKeys";
 import { useWindowRows } from "../components/useWindowRows";
 import { WindowRows } from "../components/WindowRows";
@@ -98,7 +98,7 @@ export function ListTable<T extends Listed>({
       <div role="rowgroup">
         <div className="vhead list-grid" role="row" aria-rowindex={1}>
           <span role="columnheader">
-            <SelectAll selection={selection} label={`Select all loaded ${noun}s`} />
+            <SelectAll selection={selection} label={`Select all matching ${noun}s`} />
           </span>
           {header("Health", "health")}
           {header(capitalize(noun), "name")}

@@ -35,7 +35,7 @@ export function PauseMenu({
             {preset.label}
           </Menu.Item>
         ))}
-        <Menu.Item onClick={() => askForPauseEnd(zone, onPause)}>Custom…</Menu.Item>
+        <Menu.Item onClick={() => askForPauseEnd({ zone, onPause })}>Custom…</Menu.Item>
       </Menu.Dropdown>
     </Menu>
   );

@@ -4,13 +4,12 @@ import { Acknowledge, IncidentCondition, MutedNote } from "../alerts/IncidentRow
 import { SeverityMark } from "../alerts/Severity";
 import { SilencedBadge, SilenceMark } from "../alerts/Silenced";
 import type { TroubleOut } from "../api/schema";
-import { describeSelection } from "../components/applyToEach";
 import { RelTime, useTicking } from "../components/Time";
 import { serverTime } from "../lib/clock";
 import { lookupPath } from "../lib/paths";
 import { formatPhrase } from "../lib/phrase";
 import { useZone } from "../lib/prefs";
-import { count } from "../lib/text";
+import { count, describeSelection } from "../lib/text";
 import { WorkButton } from "../work/WorkButton";
 import { PausedRow } from "./PausedRow";
 

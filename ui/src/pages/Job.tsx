@@ -52,7 +52,7 @@ function JobView({ job }: { job: JobRead }) {
         <PauseNote
           kind="job"
           id={job.id}
-          onNote={(note) => void run("pause", [job], { quiet: true, pause: { note } })}
+          onNote={(note) => void run("pause", job, { quiet: true, pause: { note } })}
         />
       )}
       <JobBlockers job={job} />

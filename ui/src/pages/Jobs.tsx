@@ -11,12 +11,12 @@ import {
   statsQuery,
 } from "../api/queries";
 import type { JobOut, RecentOut } from "../api/schema";
+import { BulkBar } from "../bulk/BulkBar";
+import { useSelection } from "../bulk/selection";
 import { FirstJob } from "../components/FirstJob";
 import { LinkButton } from "../components/LinkButton";
-import { useSelection } from "../components/selection";
 import { useJobActions } from "../components/useJobActions";
 import { isHeldUp } from "../dependencies/parents";
-import { JobBulkBar } from "../jobs/JobBulkBar";
 import { JOB_LIST } from "../jobs/query";
 import { type MenuTarget, RowMenu } from "../jobs/RowMenu";
 import { jobTitle } from "../jobs/title";
@@ -36,12 +36,12 @@ import { PlanDialog, type PlanDialogContent } from "../plan/PlanDialog";
 export default function Jobs() {
   const query = readQuery(useSearchParams()[0], JOB_LIST);
   const filtered = usedFilters(query).length > 0;
-  const list = useChunks(jobChunks(query as JobQuery));
+  const chunks = jobChunks(query as JobQuery);
+  const list = useChunks(chunks);
   const counts = useQuery(jobCountQuery()).data;
   const retired = useQuery(statsQuery("1h", "1m")).data?.jobs.retired ?? 0;
-  const selection = useSelection(list);
-  // Jobs for which an action failed stay selected.
-  const { confirmAndRun } = useJobActions((_, done) => selection.remove(done));
+  const selection = useSelection(list, chunks);
+  const { confirmAndRun } = useJobActions((_, job) => selection.remove([job]));
   const [dialog, setDialog] = useState<PlanDialogContent>();
   const [menu, setMenu] = useState<MenuTarget>();
   const empty = !list.pending && !list.stale && !list.error && list.count === 0;
@@ -79,10 +79,10 @@ export default function Jobs() {
           key={menu.job.id}
           opened={menu}
           onClose={() => setMenu(undefined)}
-          onAction={(action, job) => confirmAndRun(action, [job])}
+          onAction={confirmAndRun}
         />
       )}
-      <JobBulkBar selection={selection} onAction={confirmAndRun} />
+      <BulkBar kind="job" selection={selection} />
       <PlanDialog dialog={dialog} onClose={() => setDialog(undefined)} />
     </>
   );

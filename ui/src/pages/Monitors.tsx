@@ -1,8 +1,9 @@
 import { type UseQueryResult, useQueries, useQuery } from "@tanstack/react-query";
 import { useChunks } from "../api/chunks";
 import type { MonitorOut, RecentResultsOut } from "../api/schema";
+import { BulkBar } from "../bulk/BulkBar";
+import { useSelection } from "../bulk/selection";
 import { LinkButton } from "../components/LinkButton";
-import { useSelection } from "../components/selection";
 import { RelTime } from "../components/Time";
 import { monitorPath } from "../lib/paths";
 import { useUrlState } from "../lib/useUrlState";
@@ -14,7 +15,6 @@ import { ListToolbar } from "../lists/ListToolbar";
 import type { Recent } from "../lists/useRecent";
 import { FirstMonitor } from "../monitors/FirstMonitor";
 import { describeHealth, HEALTHS, MISSES_UNNOTICED } from "../monitors/labels";
-import { MonitorBulkBar } from "../monitors/MonitorBulkBar";
 import "../monitors/monitors.css";
 import {
   type MonitorQuery,
@@ -41,8 +41,9 @@ export default function Monitors() {
   const source = params.get("source") ?? "";
   const query = source ? { ...common, source } : common;
   const filtered = usedFilters(query).length > 0;
-  const list = useChunks(monitorChunks(limitToSource(common as MonitorQuery, source)));
-  const selection = useSelection(list);
+  const chunks = monitorChunks(limitToSource(common as MonitorQuery, source));
+  const list = useChunks(chunks);
+  const selection = useSelection(list, chunks);
   const counts = useQuery(monitorCountQuery()).data;
   const sources = useQuery(sourcesQuery()).data?.items ?? [];
   const empty = !list.pending && !list.stale && !list.error && list.count === 0;
@@ -74,7 +75,7 @@ export default function Monitors() {
           />
         </>
       )}
-      <MonitorBulkBar selection={selection} />
+      <BulkBar kind="monitor" selection={selection} />
     </>
   );
 }

@@ -31,7 +31,7 @@ export default function SecondFactorPage({ session }: { session: SessionOut }) {
   const [exitLabel, exit] = app
     ? ["Start again", () => setApp(undefined)]
     : session.user?.must_enrol
-      ? ["Sign out", () => void signOut(session).catch(leave)]
+      ? ["Sign out", () => void signOut(session)]
       : ["Back", leave];
   return (
     <main className="sign-in">

@@ -2,10 +2,11 @@ import { Button } from "@mantine/core";
 import { useMutation, useQuery, useQueryClient } from "@tanstack/react-query";
 import { api, unwrap } from "../api/client";
 import { queryKeys } from "../api/queries";
-import { applyToEach } from "../components/applyToEach";
+import { changeList, type Outcome } from "../bulk/requests";
 import { Code } from "../components/Code";
 import { Loading } from "../components/Loading";
 import { Panel } from "../components/Panel";
+import { showFailure } from "../components/Toasts";
 import { count } from "../lib/text";
 import { finishCrontab } from "./crontab";
 import type { PastedCrontab } from "./lastPaste";
@@ -60,21 +61,16 @@ export function StartJobs() {
   const { created, continueTo } = useProgress();
   const { waiting = [], started = 0 } = created;
   const start = useMutation({
-    mutationFn: () =>
-      applyToEach(
-        waiting.map((name) => ({ name })),
-        { noun: "job", progress: "Starting", past: "started" },
-        ({ name }) =>
-          unwrap(api.POST("/api/v1/jobs/{ref}/resume", { params: { path: { ref: name } } })),
-      ),
+    mutationFn: () => changeList("job", "resume", waiting, { force: true }),
     onSettled: () => void client.invalidateQueries({ queryKey: [queryKeys.jobs] }),
   });
-  const onSuccess = (done: { name: string }[]) =>
-    continueTo("connect", {
-      ...created,
-      waiting: waiting.filter((name) => !done.some((job) => job.name === name)),
-      started: started + done.length,
-    });
+  function onSuccess(outcomes: Outcome[]) {
+    const failed = outcomes.filter((outcome) => outcome.isRefused);
+    const left = failed.map((outcome) => outcome.ref);
+    if (failed[0]) showFailure(`${count(left.length, "job")} did not start`, failed[0].reason);
+    const done = waiting.length - left.length;
+    continueTo("connect", { ...created, waiting: left, started: started + done });
+  }
   if (waiting.length === 0) {
     return started > 0 && <StepStatus done>Tocsin now runs {count(started, "job")}.</StepStatus>;
   }

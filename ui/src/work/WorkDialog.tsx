@@ -1,8 +1,8 @@
 import { Modal } from "@mantine/core";
 import { lazy, Suspense, useEffect, useRef, useState } from "react";
 import { useLocation } from "react-router";
-import { describeSelection } from "../components/applyToEach";
 import { SkeletonLines } from "../components/Panel";
+import { describeSelection } from "../lib/text";
 import { focusPage, handleWorkRequests, type WorkRequest } from "./dialog";
 
 // The overview offers these actions too, and must stay small.

@@ -1,11 +1,13 @@
+import { readAll } from "../api/pages";
 import { closeWarnings } from "../components/Toasts";
 import { fetchSummary } from "../periods/queries";
 import { openWorkDialog } from "./dialog";
 import type { Entry } from "./entries";
-import { listUndone, MAX_ENTRIES, type Named, previewMark, type Subject } from "./requests";
+import { listUndone, type Named, previewMark, type Subject } from "./requests";
 
 /** Each costs a request. The list of undone work has the others. */
 const MAX_ASKED = 50;
+const NO_ENTRIES: { items: Entry[] } = { items: [] };
 
 /** An offer follows an action that has succeeded, so its own errors are not shown. */
 async function keep<T>(items: readonly T[], test: (item: T) => Promise<boolean>): Promise<T[]> {
@@ -14,19 +16,23 @@ async function keep<T>(items: readonly T[], test: (item: T) => Promise<boolean>)
   return items.filter((_, index) => results[index]);
 }
 
-/** Returns the jobs that would owe the scheduled times in a pause. */
-export function findTracked<T extends Named>(jobs: readonly T[]): Promise<T[]> {
-  return keep(jobs, async ({ id }) => (await fetchSummary(id)).tracks_schedule);
+/** Whether a job would owe the scheduled times in a pause. */
+export function isTracked({ id }: Named): Promise<boolean> {
+  return fetchSummary(id).then(
+    (summary) => summary.tracks_schedule,
+    () => false,
+  );
 }
 
 /** Offers to run or skip what resumed jobs owe, or else opens Repair if they have undone work. */
 export async function offerRepair(resumed: readonly Named[]): Promise<void> {
-  const owed: Entry[] = [];
-  const jobs = await keep(resumed, async ({ id }) => {
-    const { items } = await listUndone({ job: id, limit: MAX_ENTRIES });
-    owed.push(...items.filter(({ period }) => period.owed));
-    return items.length > 0;
-  });
+  const ids = new Set(resumed.map(({ id }) => id));
+  const job = resumed.length === 1 ? resumed[0]?.id : undefined;
+  const { items } = await readAll((page) => listUndone({ job, ...page })).catch(() => NO_ENTRIES);
+  const undone = items.filter((entry) => ids.has(entry.job_id));
+  const owed = undone.filter(({ period }) => period.owed);
+  const withWork = new Set(undone.map((entry) => entry.job_id));
+  const jobs = resumed.filter(({ id }) => withWork.has(id));
   const reason = "Resuming does not start the work that is still undone.";
   if (jobs.length === 0) return;
   closeWarnings(); // They say the same, and would cover the dialog on a phone.

@@ -1,20 +1,17 @@
-import { Button, Radio, Text } from "@mantine/core";
+import { Button, Text } from "@mantine/core";
 import { modals } from "@mantine/modals";
 import { useState } from "react";
-import type { JobPauseIn } from "../api/schema";
-import { describeSelection } from "../components/applyToEach";
-import { count } from "../lib/text";
+import { count, describeSelection } from "../lib/text";
 import { openWorkDialog } from "./dialog";
 import { type Entry, groupEntries, jobOf } from "./entries";
 import type { Named } from "./requests";
+import { type Times, TimesChoice } from "./TimesChoice";
 import "./work.css";
 
-type Times = NonNullable<JobPauseIn["times"]>;
-
-/** Asks whether the scheduled times in the pause of tracked jobs are owed or skipped. */
-export function askAboutTimes(tracked: readonly Named[], onPause: (times: Times) => void): void {
+/** Asks whether the scheduled times in the pause of a tracked job are owed or skipped. */
+export function askAboutTimes(job: Named, onPause: (times: Times) => void): void {
   modals.open({
-    title: `Pause ${describeSelection(tracked, "job")}`,
+    title: `Pause ${job.name}`,
     children: <TimesForm onPause={onPause} />,
   });
 }
@@ -30,20 +27,7 @@ function TimesForm({ onPause }: { onPause: (times: Times) => void }) {
         onPause(times);
       }}
     >
-      <Radio.Group
-        label="Every run matters here. The runs that fall in this pause are"
-        value={times}
-        onChange={(value) => setTimes(value as Times)}
-      >
-        <div className="work-options">
-          <Radio
-            value="owed"
-            label="Owed"
-            description="They are listed as undone work, to run or skip when you resume."
-          />
-          <Radio value="skipped" label="Skipped" description="They are not wanted." />
-        </div>
-      </Radio.Group>
+      <TimesChoice value={times} onChange={setTimes} />
       <Button type="submit" size="md">
         Pause
       </Button>

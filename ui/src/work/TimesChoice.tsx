@@ -1,0 +1,31 @@
+import { Radio } from "@mantine/core";
+import type { JobPauseIn } from "../api/schema";
+import "./work.css";
+
+export type Times = NonNullable<JobPauseIn["times"]>;
+
+/** Whether the scheduled times in a pause are owed or skipped. */
+export function TimesChoice({
+  value,
+  onChange,
+}: {
+  value: Times;
+  onChange: (times: Times) => void;
+}) {
+  return (
+    <Radio.Group
+      label="Every run matters here. The runs that fall in this pause are"
+      value={value}
+      onChange={(times) => onChange(times as Times)}
+    >
+      <div className="work-options">
+        <Radio
+          value="owed"
+          label="Owed"
+          description="They are listed as undone work, to run or skip when you resume."
+        />
+        <Radio value="skipped" label="Skipped" description="They are not wanted." />
+      </div>
+    </Radio.Group>
+  );
+}
