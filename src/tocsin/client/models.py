@@ -86,6 +86,8 @@ class Execution:
     """The values that it took from the runs before it."""
     outputs: Mapping[str, str] = field(default_factory=dict, compare=False)
     """The values that it gave for its job's ``outputs``."""
+    started_by: Mapping[str, str] | None = field(default=None, compare=False)
+    """The ``type`` and ``name`` of the person, key or trigger URL that has requested it."""
     since: datetime | None = None
     """The value of ``{{ since }}``, if the job uses it."""
     warnings: Sequence[str] = field(default=(), compare=False)
@@ -118,6 +120,7 @@ class Execution:
             params=data.get("params", {}),
             inherited=data.get("inherited", {}),
             outputs=data.get("outputs", {}),
+            started_by=data.get("started_by"),
             since=instant(data.get("since")),
             warnings=warnings_of(data),
             data=dict(data),

@@ -38,5 +38,6 @@ def execute(url, statement):
 def rerun_conversions(url):
     """Convert the rows of old shapes that a test has added to a current database."""
     execute(url, "UPDATE tocsin_version SET version_num = '0047'")
-    execute(url, "ALTER TABLE period_marks DROP COLUMN outputs")  # A later migration adds it.
+    execute(url, "ALTER TABLE period_marks DROP COLUMN outputs")  # Later migrations add them.
+    execute(url, "ALTER TABLE access_people DROP COLUMN limited_roles")
     assert databases.migrate(url)

@@ -6,6 +6,7 @@ from tests.support.build import HOUR, NOW
 from tocsin.domain.access.keys import Session
 from tocsin.domain.access.people import OWN_ISSUER, Link, MembershipLink, Person
 from tocsin.domain.access.permissions import Role
+from tocsin.domain.access.roles import Roles
 from tocsin.domain.access.sso_users import Identity
 
 EMAIL = "ops@example.com"
@@ -20,9 +21,15 @@ def identity(issuer=OWN_ISSUER):
 def account():
     link = Link(hash="link", expires_at=NOW + HOUR, issuer_id="admin")
     roles = {"a": Role.EDITOR, "b": Role.VIEWER}
-    offer = MembershipLink(hash="offer", expires_at=NOW, issuer_id=None, roles={"c": Role.ADMIN})
+    offer = MembershipLink(
+        hash="offer", expires_at=NOW, issuer_id=None, roles=Roles.of({"c": Role.ADMIN})
+    )
     return Person(
-        identity=identity(), roles=roles, link=link, membership_links=(offer,), created_at=NOW
+        identity=identity(),
+        roles=Roles.of(roles),
+        link=link,
+        membership_links=(offer,),
+        created_at=NOW,
     )
 
 

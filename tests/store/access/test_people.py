@@ -9,6 +9,7 @@ from tests.store.access.accounts import EMAIL, account, identity, open_session
 from tests.support.build import HOUR, NOW
 from tocsin.domain.access.people import Person
 from tocsin.domain.access.permissions import Role
+from tocsin.domain.access.roles import Roles
 
 
 async def test_an_address_has_one_account_beside_any_users_of_single_sign_on(store):
@@ -57,7 +58,7 @@ async def test_a_new_password_ends_the_links_that_the_account_has_issued(store):
 async def test_a_deletion_needs_the_current_version_and_is_final(store):
     await store.add_account(person := account(), audit=())
     await open_session(store, person, "open")
-    await store.replace_account(replace(person, roles={"a": Role.ADMIN}), audit=())
+    await store.replace_account(replace(person, roles=Roles.of({"a": Role.ADMIN})), audit=())
     assert not await store.delete_person(person, ["open"], audit=())
     assert await store.find_session("open")
     assert await store.delete_person(await store.get_person(person.id), ["open"], audit=())

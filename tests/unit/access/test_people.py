@@ -5,6 +5,7 @@ import pytest
 from tests.support.access.access import build_key
 from tocsin.domain.access.people import OWN_ISSUER, Link, Person, keys_made_by, person_id
 from tocsin.domain.access.permissions import Grant, Role
+from tocsin.domain.access.roles import Roles
 from tocsin.domain.access.sso_users import Identity, User
 
 
@@ -49,7 +50,7 @@ def test_a_person_is_identified_by_issuer_and_subject():
 )
 def test_the_role_in_a_namespace_comes_before_the_global_one(held, named, chosen):
     roles = dict(zip(held.split(), (Role.VIEWER, Role.EDITOR), strict=True))
-    assert User(subject="u1", name="Kim", roles=roles).grant_for(named) == Grant(
+    assert User(subject="u1", name="Kim", roles=Roles.of(roles)).grant_for(named) == Grant(
         role=roles[chosen], namespace=chosen
     )
 

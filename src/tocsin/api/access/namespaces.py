@@ -114,5 +114,6 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     async def summarize_namespaces(request: Request) -> Response:
         caller = get_caller(request)
         names = await accessible_namespaces(context, caller)
-        items = [await summarize(caller.scope_in_namespace(name)) for name in names]
+        scopes = map(caller.scope_in_namespace, names)
+        items = [await summarize(scope) for scope in scopes if scope.sees_all_jobs]
         return json_response(items_json(items, None))

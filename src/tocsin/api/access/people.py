@@ -9,7 +9,7 @@ from typing_extensions import TypedDict
 
 from tocsin.api.access.known_credentials import HeldCredentialsOut, review_json
 from tocsin.api.access.passwords import MAX_BODY
-from tocsin.api.access.schemas import KeyOut, RoleOut, key_json
+from tocsin.api.access.schemas import KeyOut, MembershipRoleOut, RoleOut, key_json, memberships_json
 from tocsin.api.auth.authenticator import check_same_origin, get_caller, scoped_to_caller
 from tocsin.api.auth.route_requirements import public_route, requires, requires_key
 from tocsin.api.context import ApiContext
@@ -19,6 +19,7 @@ from tocsin.api.http.responses import items_json, json_response
 from tocsin.api.http.schemas import Instant, page_schema
 from tocsin.api.http.warnings import quote_names, warn
 from tocsin.domain.access.permissions import ALL_NAMESPACES, DEFAULT_NAMESPACE, Action, rank
+from tocsin.domain.access.roles import Roles
 from tocsin.domain.instant import Millis, format_instant, format_optional
 from tocsin.services.access.credential_review import Review
 from tocsin.services.access.people import PersonView, link_url
@@ -54,6 +55,7 @@ class PersonOut(TypedDict):
     roles: Annotated[
         dict[str, RoleOut], Field(description="In the caller's namespaces; `*`: all others.")
     ]
+    memberships: Annotated[list[MembershipRoleOut], Field(description="`roles` with their limits.")]
     role: Annotated[RoleOut | None, Field(description="The lowest of `roles`.")]
     manageable: Annotated[bool, Field(description="Whether the caller has all of their rights.")]
     invited_by: str | None
@@ -89,6 +91,7 @@ class MembershipOut(TypedDict):
     """The roles that a link gives, by namespace."""
 
     roles: dict[str, RoleOut]
+    memberships: list[MembershipRoleOut]
 
 
 class MembershipLinkOut(MembershipOut):
@@ -218,7 +221,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         await warn_of_empty(request, link.roles)
         url = link_url(context.base_url(request), token, "join")
         expiry = format_instant(link.expires_at)
-        return json_response({"roles": link.roles, "link": url, "link_expires_at": expiry})
+        return json_response({**_roles_json(link.roles), "link": url, "link_expires_at": expiry})
 
     @app.post(
         "/api/v1/session/memberships/link",
@@ -230,7 +233,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     async def check_membership_link(request: Request) -> Response:
         check_same_origin(request)
         roles = await context.services.memberships.check_link(await read_json(request, MAX_BODY))
-        return json_response({"roles": roles})
+        return json_response(_roles_json(roles))
 
     @app.post(
         "/api/v1/session/memberships",
@@ -242,7 +245,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     @requires_key()
     async def accept_membership(request: Request) -> Response:
         roles = await memberships(request).accept(await read_json(request, max_body))
-        return json_response({"roles": roles})
+        return json_response(_roles_json(roles))
 
     @app.post(
         f"{PREFIX}/{{ref}}/reset",
@@ -292,6 +295,13 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         return json_response(rendered)
 
 
+def _roles_json(roles: Roles) -> MembershipOut:
+    return {
+        "roles": {namespace: role.value for namespace, role in roles.items()},
+        "memberships": memberships_json(roles),
+    }
+
+
 def _person_json(view: PersonView, now: Millis) -> PersonOut:
     person = view.person
     return {
@@ -301,7 +311,7 @@ def _person_json(view: PersonView, now: Millis) -> PersonOut:
         "sign_in": "password" if person.is_account else "sso",
         "second_factor": person.second_factor is not None,
         "status": person.status(now),
-        "roles": {namespace: role.value for namespace, role in view.roles.items()},
+        **_roles_json(view.roles),
         "role": min(view.roles.values(), key=rank).value if view.roles else None,
         "manageable": view.manageable,
         "invited_by": person.invited_by,

@@ -11,6 +11,7 @@ from tocsin.api.http.schemas import Instant, page_schema
 from tocsin.domain.access.audit import AuditEntry
 from tocsin.domain.access.keys import ApiKey, KeyStatus
 from tocsin.domain.access.permissions import Action
+from tocsin.domain.access.roles import Roles
 from tocsin.domain.instant import Millis, format_instant, format_optional
 
 RoleOut = Literal["viewer", "operator", "editor", "admin"]
@@ -47,6 +48,15 @@ class KeyCreatedOut(KeyOut):
 KeyPage = page_schema("KeyPage", KeyOut, "A page of keys.")
 
 
+class MembershipRoleOut(TypedDict):
+    """One of a person's roles. They may do what any single one of them allows."""
+
+    role: RoleOut
+    namespace: Annotated[str, Field(description="`*`: all.")]
+    tags: Annotated[list[str] | None, Field(description="null: no tag restriction.")]
+    actions: Annotated[list[str] | None, Field(description="null: all actions of the role.")]
+
+
 class SessionKeyOut(TypedDict):
     """The API key with which a session was opened."""
 
@@ -79,6 +89,12 @@ class SessionOut(TypedDict):
     namespaces: Annotated[list[str], Field(description="Accessible namespaces.")]
     tags: list[str] | None
     actions: list[str]
+    action_tags: NotRequired[
+        Annotated[
+            dict[str, list[str]],
+            Field(description="The tags of those actions that a person may take on fewer jobs."),
+        ]
+    ]
     key: Annotated[
         SessionKeyOut | None, Field(description="null for a user, or if `auth` is `off`.")
     ]
@@ -151,6 +167,19 @@ def key_json(key: ApiKey, now: Millis) -> KeyOut:
     }
 
 
+def memberships_json(roles: Roles) -> list[MembershipRoleOut]:
+    """Render roles with their limits."""
+    return [
+        {
+            "role": grant.role.value,
+            "namespace": grant.namespace,
+            "tags": None if grant.tags is None else sorted(grant.tags),
+            "actions": None if grant.actions is None else _action_names(grant.allowed_actions),
+        }
+        for grant in roles.grants
+    ]
+
+
 def session_json(caller: Caller, auth: str, namespaces: Sequence[str]) -> SessionOut:
     """Render the caller's identity and permissions."""
     grant, key = caller.grant, caller.key
@@ -172,6 +201,11 @@ def session_json(caller: Caller, auth: str, namespaces: Sequence[str]) -> Sessio
             "roles": {namespace: role.value for namespace, role in user.roles.items()},
             "sign_in": "password" if user.is_account else "sso",
         }
+        reaches = user.roles.list_reaches(grant.namespace)
+        rendered["actions"] = _action_names(frozenset(reaches))
+        fewer = {action.value: tags for action, tags in reaches.items() if tags != grant.tags}
+        if fewer:
+            rendered["action_tags"] = {name: sorted(tags or ()) for name, tags in fewer.items()}
         if user.must_enrol:
             rendered["user"]["must_enrol"] = True
             rendered["namespaces"], rendered["actions"] = [], []

@@ -20,6 +20,7 @@ from tocsin.domain.access.permissions import (
     ALL_NAMESPACES,
     DEFAULT_NAMESPACE,
     UNLIMITED,
+    Action,
     Grant,
     is_namespace,
 )
@@ -48,6 +49,7 @@ MAX_ADDRESS = 64
 SAFE_METHODS = frozenset({"GET", "HEAD", "OPTIONS"})
 
 _CALLER = "tocsin.caller"
+_ANY_KEY = RoutePermission()
 _CHALLENGE = {"WWW-Authenticate": 'Bearer realm="tocsin"'}
 
 
@@ -87,6 +89,12 @@ class Caller(Value, frozen=True, kw_only=True):
         if self.sees_all_namespaces:
             return None
         return [self.grant.namespace] if self.user is None else list(self.user.roles)
+
+    def grant_for(self, action: Action) -> Grant:
+        """Return the permissions that a request for another action would have."""
+        return (
+            self.grant if self.user is None else self.user.grant_for(self.scope.namespace, action)
+        )
 
     def scope_in_namespace(self, namespace: str) -> CallerScope:
         """Return the permissions that the caller has in another namespace that it can access."""
@@ -193,9 +201,7 @@ class KeyAuthenticator:
         if isinstance(owner, User) and owner.must_enrol and not permission.before_enrolment:
             message = "this server requires a second factor; add an authenticator app first"
             raise RequestRejected(403, "second_factor_required", message)
-        caller = _build_caller(
-            request, headers, owner, session, csrf, all_namespaces=permission.all_namespaces
-        )
+        caller = _build_caller(request, headers, owner, session, csrf, permission=permission)
         if caller.user is not None and request.method not in SAFE_METHODS:
             # Otherwise a new role at the provider would redirect a program's writes.
             several = len(caller.user.roles) > 1 or caller.sees_all_namespaces
@@ -317,19 +323,23 @@ def anonymous_caller(request: Request) -> Caller:
 def check_permission(caller: Caller, permission: RoutePermission) -> None:
     """Raise ``Forbidden`` if the caller lacks the route's permission."""
     grant = caller.grant
-    if permission.action is not None and not grant.allows(permission.action):
+    for action in (permission.action, permission.also):
+        if action is None or grant.allows(action):
+            continue
+        limited = "" if grant.actions is None else ", limited to some actions"
         if caller.user is not None:
             raise Forbidden(
-                f"requires the {permission.action.value} permission; {caller.user.name} has the "
-                f"role {grant.role.value} in the namespace {grant.namespace}"
+                f"requires the {action.value} permission; {caller.user.name} has the "
+                f"role {grant.role.value} in the namespace {grant.namespace}{limited}"
             )
-        limited = "" if grant.actions is None else ", limited to some actions"
         raise Forbidden(
-            f"requires the {permission.action.value} permission; this key has the role "
+            f"requires the {action.value} permission; this key has the role "
             f"{grant.role.value}{limited}"
         )
     if permission.all_tags and grant.tags is not None:
-        raise Forbidden("requires a key that is not limited by tags")
+        raise Forbidden(
+            f"requires a {'role' if caller.user else 'key'} that is not limited by tags"
+        )
     if permission.all_namespaces and not grant.all_namespaces:
         if caller.user is not None:
             raise Forbidden(f"requires a role in all namespaces; {caller.user.name} has none")
@@ -424,17 +434,17 @@ def _build_caller(
     session: Session | None = None,
     csrf: str | None = None,
     *,
-    all_namespaces: bool = False,
+    permission: RoutePermission = _ANY_KEY,
 ) -> Caller:
     named = _read_namespace(request, headers.namespace)
     key, user = (None, owner) if isinstance(owner, User) else (owner, None)
     actor = ANONYMOUS if owner is None else owner.actor
     if user is None:
         grant = UNLIMITED if key is None else key.grant
-    elif all_namespaces and ALL_NAMESPACES in user.roles:
-        grant = user.grant_for(ALL_NAMESPACES)
     else:
-        grant = user.grant_for(named)
+        is_global = permission.all_namespaces and ALL_NAMESPACES in user.roles
+        where = ALL_NAMESPACES if is_global else named
+        grant = user.grant_for(where, permission.action or Action.READ)
     if named is None:
         namespace = DEFAULT_NAMESPACE if grant.all_namespaces else grant.namespace
     elif not is_namespace(named):

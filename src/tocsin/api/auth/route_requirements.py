@@ -17,6 +17,8 @@ class RoutePermission:
     """Whether the route can be called without a key."""
     action: Action | None = None
     """The action that the key must allow; ``None`` accepts any valid key."""
+    also: Action | None = None
+    """A second action that it must allow."""
     all_tags: bool = False
     """Whether the key must be free of tag restrictions."""
     all_namespaces: bool = False
@@ -37,13 +39,18 @@ class RoutePermission:
 def requires(
     action: Action,
     *,
+    also: Action | None = None,
     all_tags: bool = False,
     all_namespaces: bool = False,
     during_outage: bool = False,
 ) -> RoutePermission:
     """Mark a route as requiring permission for ``action`` in the request's namespace."""
     return RoutePermission(
-        action=action, all_tags=all_tags, all_namespaces=all_namespaces, during_outage=during_outage
+        action=action,
+        also=also,
+        all_tags=all_tags,
+        all_namespaces=all_namespaces,
+        during_outage=during_outage,
     )
 
 

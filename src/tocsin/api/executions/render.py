@@ -88,7 +88,11 @@ def execution_json(execution: Execution, latest: AttemptDescription | None = Non
         rendered["outputs"] = last.outputs
     if execution.original_fire_time is not None:
         rendered["original_fire_time"] = format_instant(execution.original_fire_time)
+    if execution.input is not None:
+        rendered["has_body"] = True
     if (context := execution.context) is not None:
+        if starter := context.started_by:
+            rendered["started_by"] = {"type": starter.type, "name": starter.name}
         if context.params:
             rendered["params"] = context.params
         if context.inherited:

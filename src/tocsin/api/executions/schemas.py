@@ -213,6 +213,13 @@ class HandlerOut(TypedDict):
     reason_text: str | None
 
 
+class StarterOut(TypedDict):
+    """Who has requested a run."""
+
+    type: Annotated[str, Field(description="`user`, `key`, or `hook` for a trigger URL.")]
+    name: str
+
+
 class ExecutionOut(ExecutionSummary):
     """One run of a job, with all its attempts.
 
@@ -222,6 +229,12 @@ class ExecutionOut(ExecutionSummary):
     """
 
     attempts: list[AttemptOut]
+    started_by: NotRequired[
+        Annotated[StarterOut, Field(description="For a retry or repair, who has asked for that.")]
+    ]
+    has_body: NotRequired[
+        Annotated[bool, Field(description="A trigger's body has replaced that of the job.")]
+    ]
     params: NotRequired[dict[str, str]]
     inherited: NotRequired[
         Annotated[dict[str, str], Field(description="The values that it took with `inherit`.")]

@@ -12,7 +12,7 @@ from fastapi.routing import APIRoute
 from pydantic import BaseModel
 from starlette.requests import Request
 
-from tocsin.api.auth.authenticator import Authenticator, set_caller
+from tocsin.api.auth.authenticator import Authenticator, get_caller, set_caller
 from tocsin.api.auth.route_requirements import RoutePermission, get_route_permission
 from tocsin.api.http.error_responses import RequestRejected, handle_exception
 from tocsin.api.http.lenient_body import (
@@ -22,7 +22,14 @@ from tocsin.api.http.lenient_body import (
 )
 from tocsin.api.http.warnings import add_warning_header, warn
 from tocsin.domain.access.permissions import Action
-from tocsin.domain.errors import FieldProblem, InvalidInput, StoreError, TocsinError
+from tocsin.domain.errors import (
+    FieldProblem,
+    Forbidden,
+    InvalidInput,
+    NotFound,
+    StoreError,
+    TocsinError,
+)
 
 _WARNING_ATTRIBUTE = "tocsin_undeclared_parameters"
 
@@ -76,13 +83,28 @@ class Route(APIRoute):
             declare_query_parameters(request, allowed)
             if checks_body:
                 await read_declared(request)
-            response = await handler(request)
+            try:
+                response = await handler(request)
+            except NotFound as error:
+                raise _explain_not_found(request, permission, error) from None
             await warn_of_unread_body(request)
             add_warning_header(request, response)
             return response
 
         self.handler = authorize_and_handle
         return authorize_and_handle
+
+
+def _explain_not_found(request: Request, permission: RoutePermission, error: NotFound) -> Exception:
+    """Somebody who reads more than they may change must not be told that a job does not exist."""
+    if permission.public or (caller := get_caller(request)).user is None:
+        return error
+    if (tags := caller.grant.tags) == caller.grant_for(Action.READ).tags:
+        return error
+    return Forbidden(
+        f"{caller.user.name} has the {permission.action} permission only for the tags "
+        f"{', '.join(sorted(tags or ()))}, and with those {error}"
+    )
 
 
 class LenientRoute(Route):
@@ -106,8 +128,11 @@ def warn_of_unknown_parameters[F: Callable[..., Any]](*undeclared: str) -> Calla
 
 async def reauthorize(request: Request, action: Action) -> Response | None:
     """Check the credentials of an open stream again; return an error response if they fail."""
+    authenticator: Authenticator = request.app.state.authenticator
     try:
-        await request.app.state.authenticator.authorize(request, RoutePermission(action=action))
+        caller = await authenticator.authorize(request, RoutePermission(action=action))
+        if caller.grant.tags != get_caller(request).grant.tags:
+            raise Forbidden("your access has changed since this request began; repeat it")
     except StoreError:
         return None  # They cannot be checked, but the stream needs the same store.
     except (RequestRejected, TocsinError) as error:

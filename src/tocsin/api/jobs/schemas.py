@@ -96,6 +96,7 @@ class ParameterOut(TypedDict, total=False):
 
     default: str
     pattern: str
+    choices: list[str]
     description: str
     path: str
     inherit: bool

@@ -97,18 +97,20 @@ ExtrasQuery: TypeAlias = Annotated[MonitorExtras, Query()]
 FilterQuery: TypeAlias = Annotated[MonitorFilter, Query()]
 
 
-def _find_ping_base(context: ApiContext, request: Request) -> str | None:
-    """Return the base of ping URLs, or ``None`` if the caller may not see these secret URLs."""
-    return context.base_url(request) if get_caller(request).grant.allows(Action.PING) else None
-
-
 async def render_monitors(
     context: ApiContext, request: Request, records: Sequence[MonitorWithState]
 ) -> list[dict[str, Any]]:
-    """Render monitors as the caller may see them."""
-    now, base = context.now(), _find_ping_base(context, request)
+    """Render monitors as the caller may see them; only who may ping one sees its secret URL."""
+    now, base, grant = (
+        context.now(),
+        context.base_url(request),
+        get_caller(request).grant_for(Action.PING),
+    )
     hidden = context.services.hidden_parents.with_scope(get_caller_scope(request))
-    rendered = [monitor_json(record, now, ping_base=base) for record in records]
+    rendered = []
+    for record in records:
+        may_ping = grant.allows(Action.PING) and grant.allows_tags(record.monitor.spec.tags)
+        rendered.append(monitor_json(record, now, ping_base=base if may_ping else None))
     return list(await hidden.conceal_monitors(rendered))
 
 

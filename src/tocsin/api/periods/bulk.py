@@ -125,7 +125,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         responses=done,
         openapi_extra=mark_body,
     )
-    @requires(Action.TRIGGER)
+    @requires(Action.TRIGGER, also=Action.RETRY)
     async def mark_undone_work(request: Request, cursor: _Cursor = None) -> Response:
         return await respond(request, scoped(request).mark, cursor, preview=False)
 

@@ -72,7 +72,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         responses=marked,
         openapi_extra=body,
     )
-    @requires(Action.TRIGGER)
+    @requires(Action.TRIGGER, also=Action.RETRY)
     async def mark_job_periods(ref: JobRef, request: Request) -> Response:
         return await respond(request, (await jobs(request).get_job(ref)).job, preview=False)
 
@@ -93,7 +93,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         responses=marked,
         openapi_extra=body,
     )
-    @requires(Action.TRIGGER)
+    @requires(Action.TRIGGER, also=Action.RETRY)
     async def mark_monitor_periods(ref: MonitorRef, request: Request) -> Response:
         return await respond(request, await monitors(request).get(ref), preview=False)
 

@@ -79,6 +79,8 @@ def whoami(server: Server = DEFAULT_SERVER, as_json: AsJson = False) -> None:
     if session.get("tags") is not None:
         view.add("Tags", ", ".join(session["tags"]))
     view.add("May", ", ".join(session["actions"]))
+    for action, tags in session.get("action_tags", {}).items():
+        view.add("", f"{action} only with the tags {', '.join(tags)}")
     view.print()
 
 

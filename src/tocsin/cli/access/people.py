@@ -31,26 +31,24 @@ from tocsin.cli.display.output import (
     print_json_lines,
     print_note,
 )
-from tocsin.cli.jobs.definition import without_none
+from tocsin.cli.jobs.definition import split_commas, without_none
 from tocsin.cli.remote.api import call_api, connect, resource_path
 from tocsin.cli.remote.completion import complete_namespaces
 from tocsin.domain.access.people import normalize_email
-from tocsin.domain.access.permissions import ALL_NAMESPACES, Role
+from tocsin.domain.access.permissions import ALL_NAMESPACES, ROLE_ACTIONS, Role
 
 app = create_command_group("Invite, list and remove the people who sign in.")
 
 _UNCHANGED = " (nothing was changed: --dry-run)"
 
 Email: TypeAlias = Annotated[str, typer.Argument(metavar="EMAIL", help="The account's address.")]
-RoleOption: TypeAlias = Annotated[
-    str,
-    typer.Option(
-        "--role",
-        metavar="ROLE",
-        help=f"One of {', '.join(Role)}.",
-        autocompletion=complete_choices(*Role),
-    ),
-]
+_ROLE = typer.Option(
+    "--role",
+    metavar="ROLE",
+    help=f"One of {', '.join(Role)}.",
+    autocompletion=complete_choices(*Role),
+)
+RoleOption: TypeAlias = Annotated[str, _ROLE]
 Namespaces: TypeAlias = Annotated[
     list[str] | None,
     typer.Option(
@@ -60,31 +58,77 @@ Namespaces: TypeAlias = Annotated[
         autocompletion=complete_namespaces,
     ),
 ]
+_LIMITS = "Limit a viewer or operator"
+Tags: TypeAlias = Annotated[
+    list[str] | None,
+    typer.Option(
+        "--tag",
+        "-t",
+        metavar="TAG",
+        help="Only jobs and monitors with one of these tags. Can be repeated.",
+        rich_help_panel=_LIMITS,
+    ),
+]
+Actions: TypeAlias = Annotated[
+    list[str] | None,
+    typer.Option(
+        "--action",
+        metavar="ACTION",
+        help="Only these actions, and read. Can be repeated.",
+        autocompletion=complete_choices(*ROLE_ACTIONS[Role.OPERATOR]),
+        rich_help_panel=_LIMITS,
+    ),
+]
+ReadAll: TypeAlias = Annotated[
+    bool | None,
+    typer.Option(
+        "--read-all/--no-read-all",
+        help="Whether they see the jobs without those tags.",
+        show_default="only if they are a viewer now",
+        rich_help_panel=_LIMITS,
+    ),
+]
+
+
+def _limits_body(tags: list[str] | None, actions: list[str] | None, read_all: bool | None) -> Item:
+    return without_none(
+        {"tags": tags or None, "actions": split_commas(actions), "read_all": read_all}
+    )
 
 
 @app.command()
 def invite(
     email: Email,
+    *,
     role: RoleOption,
     namespace: Namespaces = None,
+    tag: Tags = None,
+    action: Actions = None,
+    read_all: ReadAll = None,
     server: Server = DEFAULT_SERVER,
     as_json: AsJson = False,
 ) -> None:
     """Create an account, and print the link that sets its password."""
     body = without_none({"email": email, "role": role, "namespaces": namespace or None})
+    body |= _limits_body(tag, action, read_all)
     _print_link(call_api(server, "POST", "/people", body=body), as_json=as_json)
 
 
 @app.command()
 def add(
     email: Email,
+    *,
     role: RoleOption,
     namespace: Namespaces = None,
+    tag: Tags = None,
+    action: Actions = None,
+    read_all: ReadAll = None,
     server: Server = DEFAULT_SERVER,
     as_json: AsJson = False,
 ) -> None:
     """Print a link with which an account of another team joins yours."""
     body = without_none({"role": role, "namespaces": namespace or None})
+    body |= _limits_body(tag, action, read_all)
     offer = call_api(server, "POST", resource_path("people", email, "memberships"), body=body)
     _print_link({"name": email, **offer}, as_json=as_json)
 
@@ -117,8 +161,15 @@ def list_people(server: Server = DEFAULT_SERVER, as_json: AsJson = False) -> Non
 def update(
     email: Email,
     *,
-    role: RoleOption,
+    role: Annotated[str | None, _ROLE] = None,
     namespace: Namespaces = None,
+    tag: Tags = None,
+    action: Actions = None,
+    read_all: ReadAll = None,
+    no_limits: Annotated[
+        bool,
+        typer.Option("--no-limits", help="Lift the limits not given.", rich_help_panel=_LIMITS),
+    ] = False,
     revoke: Revoke = None,
     dry_run: DryRun = False,
     yes: Yes = False,
@@ -128,11 +179,13 @@ def update(
     """Change an account's role in the namespaces in which you are an admin.
 
     --role viewer@data changes only that membership, and --role none@data ends it.
-    --namespace replaces the list of namespaces.
+    --namespace replaces the list of namespaces. Limits stay unless you change them.
     """
-    name, at, where = role.partition("@")
+    name, at, where = (role or "").partition("@")
     change = {"roles": {where: None if name == "none" else name}} if at else {"role": role}
     body = without_none({**change, "namespaces": namespace or None})
+    body |= {"tags": None, "actions": None} if no_limits else {}
+    body |= _limits_body(tag, action, read_all)
     send = partial(call_api, server, "PATCH", resource_path("people", email), body=body)
     if not dry_run and _may_ask(revoke, yes=yes, as_json=as_json):
         revoke = ask_to_revoke(
@@ -277,7 +330,15 @@ def _format_namespaces(sign_ins: list[Item]) -> str:
 
 
 def _format_roles(person: dict[str, Any]) -> str:
-    return ", ".join(f"{role}@{name}" for name, role in person["roles"].items()) or "none"
+    return ", ".join(map(_format_membership, person["memberships"])) or "none"
+
+
+def _format_membership(membership: Item) -> str:
+    tags, actions = membership["tags"], membership["actions"]
+    text = f"{membership['role']}@{membership['namespace']}" + (
+        f"/{'+'.join(tags)}" if tags else ""
+    )
+    return text + (f" (only {' '.join(actions)})" if actions else "")
 
 
 def _print_link(person: dict[str, Any], *, as_json: bool) -> None:

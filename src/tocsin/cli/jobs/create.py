@@ -388,6 +388,9 @@ def create(
     param_pattern: Annotated[
         list[str] | None, _parameter(help="What a value must match.", metavar="NAME=REGEX")
     ] = None,
+    param_choices: Annotated[
+        list[str] | None, _parameter(help="The only values that it can have.", metavar="NAME=A,B")
+    ] = None,
     param_path: Annotated[
         list[str] | None,
         _parameter(help="Where a webhook's JSON has it, such as data.id.", metavar="NAME=PATH"),

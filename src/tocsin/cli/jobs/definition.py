@@ -315,10 +315,12 @@ def build_parameters(options: Mapping[str, Any]) -> dict[str, dict[str, object]]
         name, has_default, default = text.partition("=")
         params[name] = {"default": default} if has_default else {}
     _warn_about_repeated_names("--param", options["param"] or (), "=")
-    for field in ("pattern", "path"):
+    for field in ("pattern", "choices", "path"):
         pairs = parse_pairs(f"--param-{field}", options[f"param_{field}"], "=")
         for name, value in (pairs or {}).items():
-            params.setdefault(name, {})[field] = value
+            params.setdefault(name, {})[field] = (
+                split_commas([value]) if field == "choices" else value
+            )
     for option, inherits in (("inherit", True), ("no_inherit", False)):
         for name in split_commas(options[option]) or ():
             if params.setdefault(name, {}).setdefault("inherit", inherits) is not inherits:

@@ -172,6 +172,11 @@ def print_execution(execution: Item) -> None:
     failed = execution.get("handles") if trigger_name == "manual" else None
     cause = f"the failed run {failed}" if failed else trigger.get(trigger_name, trigger_name)
     table.add("Triggered by", cause)
+    if starter := execution.get("started_by"):
+        kind = {"key": "the key ", "hook": "its "}.get(starter["type"], "")
+        table.add("Started by", Text(single_line(kind + starter["name"])))
+    if execution.get("has_body"):
+        table.add("Body", "given with the trigger, in place of the job's")
     if runners := execution.get("runners"):
         table.add("Only on", Text(", ".join(runners)))
     if runners := execution.get("bound_runners"):
@@ -298,6 +303,7 @@ def _format_parameter(name: str, declared: Item) -> str:
     if not ("default" in declared or declared.get("inherit")):
         parts[0] += " (required)"
     parts += [f"{field} {declared[field]}" for field in ("pattern", "path") if field in declared]
+    parts += [f"one of {' | '.join(declared['choices'])}"] if "choices" in declared else []
     return single_line(", ".join(filter(None, [*parts, declared.get("description")])))
 
 

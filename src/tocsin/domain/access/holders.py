@@ -14,6 +14,7 @@ from tocsin.domain.access.credentials import Credential, CredentialKind
 from tocsin.domain.access.keys import ApiKey
 from tocsin.domain.access.people import administers, person_id
 from tocsin.domain.access.permissions import ALL_NAMESPACES, ROLE_ACTIONS, Action, Grant, Role
+from tocsin.domain.access.roles import Roles
 from tocsin.domain.access.sso_users import Identity, User
 from tocsin.domain.instant import format_instant
 
@@ -38,7 +39,7 @@ class Departure:
 
     name: str
     identities: Collection[Identity]
-    roles: Mapping[str, Role]
+    roles: Roles
     """The roles that remain."""
     past_roles: Collection[tuple[str, Role]]
     """Every role that the person may have had until now, with its namespace."""

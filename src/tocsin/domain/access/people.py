@@ -9,7 +9,8 @@ from dataclasses import dataclass, field, replace
 from typing import Literal, Self
 
 from tocsin.domain.access.keys import ApiKey, secret_hash
-from tocsin.domain.access.permissions import ALL_NAMESPACES, Action, Grant, Role, without_covered
+from tocsin.domain.access.permissions import Action, Grant, Role
+from tocsin.domain.access.roles import Roles
 from tocsin.domain.access.second_factor import SecondFactor
 from tocsin.domain.access.sso_users import Identity, User
 from tocsin.domain.instant import Millis
@@ -36,7 +37,7 @@ class MembershipLink(Link):
     link proves that it is the person to whom they sent it.
     """
 
-    roles: Mapping[str, Role]
+    roles: Roles
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -47,7 +48,7 @@ class Person:
     created_at: Millis
     invited_by: str | None = None
     signed_in_at: Millis | None = None
-    roles: Mapping[str, Role] = field(default_factory=dict)
+    roles: Roles = field(default_factory=Roles)
     """The memberships: the role in each namespace."""
     password_hash: str | None = field(default=None, repr=False)
     link: Link | None = None
@@ -105,14 +106,13 @@ class Person:
         kept = (link for link in self.membership_links if link.roles.keys().isdisjoint(namespaces))
         return replace(self, membership_links=tuple(kept))
 
-    def with_roles(self, changes: Mapping[str, Role | None]) -> Self:
-        """Return the account with some memberships changed, or ended by ``None``."""
-        roles = {name: role for name, role in {**self.roles, **changes}.items() if role}
+    def with_roles(self, new: Roles, ended: Collection[str] = ()) -> Self:
+        """Return the account with new or changed memberships, and without those in ``ended``."""
         return replace(
             # An earlier offer must not undo a removal or a demotion.
-            self.without_offers_in(changes),
+            self.without_offers_in({*new, *ended}),
             identity=self.identity.having_had(self.roles),
-            roles=without_covered(roles),
+            roles=self.roles.changed(ended, new),
             # An issuer's rights are checked when the link is used. Without one, they cannot be.
             link=self.link if self.link and self.link.issuer_id else None,
         )
@@ -154,24 +154,6 @@ def may_manage(rights: Grant | User, roles: Mapping[str, Role]) -> bool:
         and grant_in(rights, namespace).covers(Grant(role=role, namespace=namespace))
         for namespace, role in roles.items()
     )
-
-
-def includes(roles: Mapping[str, Role], grant: Grant) -> bool:
-    """Whether somebody with these roles has all the rights of a grant."""
-    role = roles.get(grant.namespace, roles.get(ALL_NAMESPACES))
-    return role is not None and Grant(role=role, namespace=grant.namespace).covers(grant)
-
-
-def is_demotion(before: Mapping[str, Role], after: Mapping[str, Role]) -> bool:
-    """Whether a change of roles takes any right away."""
-    return not all(
-        includes(after, Grant(role=role, namespace=name)) for name, role in before.items()
-    )
-
-
-def list_changed(before: Mapping[str, Role], after: Mapping[str, Role]) -> set[str]:
-    """Return the namespaces in which a membership begins, ends or gets another role."""
-    return {namespace for namespace, _ in before.items() ^ after.items()}
 
 
 def keys_made_by(identities: Iterable[Identity], keys: Sequence[ApiKey]) -> list[ApiKey]:

@@ -4,7 +4,7 @@
 """
 
 import re
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable
 from dataclasses import dataclass
 from enum import StrEnum
 
@@ -68,7 +68,7 @@ GRANTABLE_ACTIONS = ROLE_ACTIONS | {Role.EDITOR: _EDITOR | {Action.COMMAND}}
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class Grant:
-    """A key's permissions, namespace and tags."""
+    """The permissions, namespace and tags of a key, or of one of a person's roles."""
 
     role: Role
     namespace: str = DEFAULT_NAMESPACE
@@ -90,6 +90,11 @@ class Grant:
     def all_namespaces(self) -> bool:
         """Whether the grant covers all namespaces."""
         return self.namespace == ALL_NAMESPACES
+
+    @property
+    def is_limited(self) -> bool:
+        """Whether the grant names tags or actions."""
+        return self.tags is not None or self.actions is not None
 
     def allows(self, action: Action) -> bool:
         """Whether the action is permitted."""
@@ -119,16 +124,6 @@ UNLIMITED = Grant(role=Role.ADMIN, namespace=ALL_NAMESPACES)
 def rank(role: Role) -> int:
     """Return a number by which roles sort, the lowest first."""
     return list(Role).index(role)
-
-
-def without_covered(roles: Mapping[str, Role]) -> dict[str, Role]:
-    """Return roles sorted by namespace, without those that the role in all namespaces covers."""
-    floor = rank(roles[ALL_NAMESPACES]) if ALL_NAMESPACES in roles else -1
-    return {
-        namespace: role
-        for namespace, role in sorted(roles.items())
-        if namespace == ALL_NAMESPACES or rank(role) > floor
-    }
 
 
 def is_namespace(text: str) -> bool:

@@ -11,15 +11,15 @@ from typing import Any, TypeAlias
 
 from tocsin.domain.access.permissions import (
     ALL_NAMESPACES,
+    Grant,
     Role,
     is_namespace,
-    rank,
-    without_covered,
 )
+from tocsin.domain.access.roles import LIMITABLE, Roles
 
 Claims: TypeAlias = Mapping[str, Any]
 
-_RULE = re.compile(r"(\w+)@([^:]+):(.+)")
+_RULE = re.compile(r"(\w+)@([^:/]+)(?:/((?:\\:|[^:])+?))?(?<!\\):(.+)")
 _CONDITION = re.compile(r"([^=\s]+?)(~?)=(.+)")
 _AND = " && "
 _SCOPES = ("scope", "scp")
@@ -63,9 +63,18 @@ class RoleRule:
     role: Role
     namespace: str
     conditions: tuple[Condition, ...]
+    tag: str | None = None
+    """Limits the role to the jobs and monitors that have it."""
 
     def __str__(self) -> str:
-        return f"{self.role.value}@{self.namespace}:{self.condition}"
+        limit = "" if self.tag is None else "/" + self.tag.replace(":", "\\:")
+        return f"{self.role.value}@{self.namespace}{limit}:{self.condition}"
+
+    @property
+    def grant(self) -> Grant:
+        """What the rule gives."""
+        tags = None if self.tag is None else frozenset({self.tag})
+        return Grant(role=self.role, namespace=self.namespace, tags=tags)
 
     @property
     def condition(self) -> str:
@@ -117,20 +126,22 @@ def parse_role_rules(text: str) -> tuple[RoleRule, ...]:
 
 def _parse_rule(text: str) -> RoleRule:
     match = _RULE.fullmatch(text)
-    parts = [_CONDITION.fullmatch(part.strip()) for part in match[3].split(_AND)] if match else []
+    parts = [_CONDITION.fullmatch(part.strip()) for part in match[4].split(_AND)] if match else []
     if match is None or None in parts:
         raise ValueError(
             f"{text!r} is not ROLE@NAMESPACE:CLAIM=VALUE, such as editor@shop:groups=shop-team"
         )
-    role, namespace = match[1], match[2]
+    role, namespace, tag = match[1], match[2], match[3] and match[3].replace("\\:", ":")
     if role not in list(Role):
         raise ValueError(f"the role {role!r} is not one of {', '.join(Role)}")
     if namespace != ALL_NAMESPACES and not is_namespace(namespace):
         raise ValueError(f"{namespace!r} is neither a namespace nor *")
+    if tag and role not in LIMITABLE:
+        raise ValueError(f"{text!r} limits an {role} to a tag; choose viewer or operator")
     conditions = (
         Condition(claim=part[1], value=part[3], is_pattern=bool(part[2])) for part in parts if part
     )
-    return RoleRule(role=Role(role), namespace=namespace, conditions=tuple(conditions))
+    return RoleRule(role=Role(role), namespace=namespace, conditions=tuple(conditions), tag=tag)
 
 
 def why_never_matches(rule: RoleRule, issuers: Sequence[str]) -> str | None:
@@ -163,8 +174,6 @@ def admits_every_user(rule: RoleRule) -> bool:
     return all(condition.claim in {"iss", "aud"} for condition in rule.conditions)
 
 
-def roles_for(rules: Iterable[RoleRule], conditions: Collection[str]) -> dict[str, Role]:
-    """Return a user's highest role per namespace, omitting any that their global role covers."""
-    matching = (rule for rule in rules if rule.condition in conditions)
-    ascending = sorted(matching, key=lambda rule: rank(rule.role))
-    return without_covered({rule.namespace: rule.role for rule in ascending})
+def roles_for(rules: Iterable[RoleRule], conditions: Collection[str]) -> Roles:
+    """Return the roles of the rules whose conditions a user has met."""
+    return Roles(rule.grant for rule in rules if rule.condition in conditions)

@@ -7,7 +7,8 @@ from typing import Self
 import msgspec
 
 from tocsin.domain.access.audit import Actor
-from tocsin.domain.access.permissions import ALL_NAMESPACES, DEFAULT_NAMESPACE, Grant, Role
+from tocsin.domain.access.permissions import DEFAULT_NAMESPACE, Action, Grant, Role
+from tocsin.domain.access.roles import Roles
 
 
 class Identity(msgspec.Struct, frozen=True, kw_only=True):
@@ -51,8 +52,8 @@ class User:
 
     subject: str
     name: str
-    roles: Mapping[str, Role]
-    """The user's role in each namespace; never empty."""
+    roles: Roles
+    """Never empty."""
     person_id: str | None = None
     """``None`` for the sender of a JWT."""
     must_enrol: bool = False
@@ -68,8 +69,6 @@ class User:
         """The identity under which the audit log records this user's actions."""
         return Actor(type="user", id=self.subject, name=self.name)
 
-    def grant_for(self, namespace: str | None) -> Grant:
-        """Return the grant that covers a namespace, or else the user's first grant."""
-        candidates = (namespace or DEFAULT_NAMESPACE, ALL_NAMESPACES, *self.roles)
-        chosen = next(name for name in candidates if name in self.roles)
-        return Grant(role=self.roles[chosen], namespace=chosen)
+    def grant_for(self, namespace: str | None, action: Action = Action.READ) -> Grant:
+        """Return the grant for an action in a namespace, or else in the user's first one."""
+        return self.roles.grant_for(namespace or DEFAULT_NAMESPACE, action)

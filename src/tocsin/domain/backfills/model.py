@@ -7,6 +7,7 @@ from msgspec.structs import replace
 
 from tocsin.domain.alerts.incident import Awaited
 from tocsin.domain.executions.model import ErrorKind, Execution, Reason, State
+from tocsin.domain.executions.run_context import Starter
 from tocsin.domain.instant import Millis
 from tocsin.domain.periods.identity import PeriodKey
 from tocsin.domain.periods.reruns import Consent
@@ -108,6 +109,8 @@ class Backfill(Value, frozen=True, kw_only=True, omit_defaults=True):
     """Whether children accept its runs: it was requested with them, or with default parameters."""
     created_at: Millis
     created_by: str
+    started_by: Starter | None = None
+    """Whom its runs name."""
     state: BackfillState = BackfillState.RUNNING
     periods: tuple[Series, ...] = ()
     """The periods that remain, including the running one. Edits of the job do not change them."""

@@ -195,7 +195,9 @@ def _build_run(
     continues = backfill.selected or (backfill.is_trigger and not backfill.upstream)
     repeats_successes = backfill.all and not continues
     done_runners = () if repeats_successes else find_done_runners(period)
-    context = update_context(context, repair=backfill.repair, done_runners=done_runners)
+    context = update_context(
+        context, repair=backfill.repair, done_runners=done_runners, started_by=backfill.started_by
+    )
     return build_rerun(
         job, period, before, trigger=TriggerKind.BACKFILL, context=context, salt=salt, now=now
     )

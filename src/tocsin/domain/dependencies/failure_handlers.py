@@ -123,7 +123,7 @@ def has_doubtful_call(failed: Execution) -> bool:
 
 
 def _describe_failure(failure: Failure, declared: Mapping[str, Parameter]) -> dict[str, str]:
-    """Return the values that fit. One that a pattern refuses leaves the parameter its default."""
+    """Return the values that fit. A parameter that refuses its value keeps its default."""
     failed, end = failure.run, f": {failure.last_line}" if failure.last_line else ""
     error = (failed.attempts[-1].error if failed.attempts else None) or "failed"
     is_command = failure.job is not None and isinstance(failure.job.spec.target, CommandTarget)
@@ -140,7 +140,7 @@ def _describe_failure(failure: Failure, declared: Mapping[str, Parameter]) -> di
     for name, texts in zip(PARAMETERS, candidates, strict=True):
         for text in texts if name in declared else ():
             value = " ".join(UNSAFE.sub(" ", text).split())[:MAX_VALUE]
-            if find_value_problem(value, declared[name].pattern) is None:
+            if find_value_problem(value, declared[name]) is None:
                 values.setdefault(name, value)
     return values
 

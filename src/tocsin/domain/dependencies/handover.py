@@ -185,7 +185,7 @@ def _take(name: str, declared: Parameter, offers: _Offers) -> str | None:
     if len(values) > 1:
         raise _Unusable(f"its parents give different values for the parameter {name}")
     if values:
-        if problem := find_value_problem(value := values.pop(), declared.pattern):
+        if problem := find_value_problem(value := values.pop(), declared):
             raise _Unusable(f"the inherited value of the parameter {name} {problem.message}")
         return value
     if why := offers.unknown.get(name):

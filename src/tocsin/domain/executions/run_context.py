@@ -5,12 +5,26 @@ from typing import Any
 import msgspec
 from msgspec.structs import replace
 
+from tocsin.domain.access.audit import ANONYMOUS, Actor
 from tocsin.domain.dependencies.model import Offer, ParentWait
 from tocsin.domain.instant import Millis
 from tocsin.domain.periods.series import Series
 from tocsin.domain.schedule import Schedule
 from tocsin.domain.schedule.nominal_times import nominal_time
 from tocsin.domain.value import Value
+
+
+class Starter(Value, frozen=True, kw_only=True):
+    """The person, key or trigger URL that has requested a run."""
+
+    type: str
+    """As for an ``Actor``."""
+    name: str
+
+
+def as_starter(actor: Actor) -> Starter | None:
+    """Name who requests a run; without authentication, that is unknown."""
+    return None if actor == ANONYMOUS else Starter(type=actor.type, name=actor.name)
 
 
 class RunContext(Value, frozen=True, kw_only=True, omit_defaults=True):
@@ -77,6 +91,8 @@ class RunContext(Value, frozen=True, kw_only=True, omit_defaults=True):
     """The number of the last attempt that a trigger has started before its retry was due."""
     retry_at: Millis = 0
     """When that retry was due."""
+    started_by: Starter | None = None
+    """Who has requested the run. A retry or repair names whoever asked for that."""
 
 
 NO_CONTEXT = RunContext()

@@ -4,7 +4,7 @@ from collections.abc import Mapping, Sequence
 from hashlib import blake2b
 
 from tocsin.domain.executions.model import Execution, State, TriggerKind, execution_id
-from tocsin.domain.executions.run_context import update_context
+from tocsin.domain.executions.run_context import Starter, update_context
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.model import Job
 from tocsin.domain.periods.identity import params_variant
@@ -21,6 +21,7 @@ def manual_execution(
     params: Mapping[str, str] | None = None,
     runners: Sequence[str] = (),
     is_plain: bool = False,
+    started_by: Starter | None = None,
 ) -> Execution:
     """Build an execution that is due now. ``is_plain`` means that it has no date or delivery."""
     variant = params_variant(job.spec, params) if params else ""
@@ -50,6 +51,7 @@ def manual_execution(
             variant=variant,
             runners=runners,
             narrowed=is_narrowed,
+            started_by=started_by,
             extra=None if job.spec.schedule.is_on_demand else is_extra,
         ),
     )

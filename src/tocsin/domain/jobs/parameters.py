@@ -4,10 +4,13 @@ import re
 from collections.abc import Mapping
 from typing import Any, Final, NamedTuple
 
+import msgspec
+
 from tocsin.domain.jobs.parameter_patterns import matches
 from tocsin.domain.value import Value
 
 MAX_VALUE: Final = 1_000
+NAMED_CHOICES: Final = 20
 
 UNSAFE = re.compile(r"[\x00-\x1f\x7f-\x9f\u2028\u2029\ud800-\udfff]")
 """The characters that no value may have."""
@@ -23,6 +26,8 @@ class Parameter(Value, frozen=True, kw_only=True):
     """``None`` if each trigger must give a value."""
     pattern: str | None = None
     """A regular expression that must match the whole value."""
+    choices: tuple[str, ...] | None = None
+    """The only values that it can have."""
     description: str | None = None
     path: str | None = None
     """Where a webhook's JSON body has the value, such as ``data.id``; by default its name."""
@@ -37,7 +42,10 @@ class ValueProblem(NamedTuple):
     code: str = "invalid"
 
 
-def find_value_problem(text: str, pattern: str | None = None) -> ValueProblem | None:
+ANY_TEXT = Parameter()
+
+
+def find_value_problem(text: str, declared: Parameter = ANY_TEXT) -> ValueProblem | None:
     """Check a parameter's value or an output, wherever it comes from."""
     if len(text) > MAX_VALUE:
         return ValueProblem(f"must be at most {MAX_VALUE:,} characters", "too_long")
@@ -45,16 +53,19 @@ def find_value_problem(text: str, pattern: str | None = None) -> ValueProblem | 
         return ValueProblem("must not contain a line break or control character")
     if text in _PATH_STEPS:
         return ValueProblem(f"must not be {text!r}, which would change a URL's path")
-    if pattern is not None and not matches(pattern, text):
-        return ValueProblem(f"must match the pattern {pattern}", "pattern")
+    if declared.pattern is not None and not matches(declared.pattern, text):
+        return ValueProblem(f"must match the pattern {declared.pattern}", "pattern")
+    if (choices := declared.choices) is not None and text not in choices:
+        listed = ", ".join(choices[:NAMED_CHOICES]) + (", …" if choices[NAMED_CHOICES:] else "")
+        return ValueProblem(f"must be one of {listed}", "not_one_of")
     return None
 
 
-def parameters_to_json(params: Mapping[str, Parameter]) -> dict[str, dict[str, str | bool]]:
+def parameters_to_json(params: Mapping[str, Parameter]) -> dict[str, dict[str, Any]]:
     """Encode declarations, without their unset fields."""
     return {
         name: {
-            field: value
+            field: list(value) if isinstance(value, tuple) else value
             for field in parameter.__struct_fields__
             if (value := getattr(parameter, field)) is not None
         }
@@ -64,10 +75,7 @@ def parameters_to_json(params: Mapping[str, Parameter]) -> dict[str, dict[str, s
 
 def parameters_from_json(data: Mapping[str, Mapping[str, Any]]) -> Mapping[str, Parameter]:
     """Decode declarations, without validation."""
-    return {
-        name: Parameter(**{field: stored.get(field) for field in Parameter.__struct_fields__})
-        for name, stored in data.items()
-    }
+    return {name: msgspec.convert(stored, Parameter) for name, stored in data.items()}
 
 
 def list_inherited(params: Mapping[str, Parameter]) -> list[str]:

@@ -167,6 +167,7 @@ def repeat_context(job: Job, before: Execution, period: Period) -> RunContext | 
         handler_skipped=None,
         rolled_back=False,
         at_most_once=None,
+        started_by=None,
         variant=key.variant if before.input is None else "",
         trigger_id=key.trigger_id,
         origin=period.origin,

@@ -7,14 +7,18 @@ import msgspec
 from tocsin.domain.access.audit import AuditEntry, AuditSubject
 from tocsin.domain.access.keys import secret_hash
 from tocsin.domain.access.people import Link, Person, grant_in, may_manage
-from tocsin.domain.access.permissions import ALL_NAMESPACES, Grant, Role, without_covered
+from tocsin.domain.access.permissions import ALL_NAMESPACES, Grant, Role
+from tocsin.domain.access.roles import Roles
 from tocsin.domain.access.sso_users import User
 from tocsin.domain.errors import Conflict, Forbidden
 from tocsin.domain.instant import DAY, Millis
+from tocsin.domain.jobs.model import Json
 from tocsin.services.access.directory import Directory, DirectoryStore
 from tocsin.services.access.people_schemas import MembershipIn
 from tocsin.services.access.random_secrets import new_token
+from tocsin.services.access.role_limits import describe_limits, read_memberships
 from tocsin.services.common.scope import AuditedService, CallerScope
+from tocsin.services.common.upgrade_guard import require_format
 
 INVITATION_LIFETIME: Millis = 7 * DAY
 
@@ -35,9 +39,15 @@ class AccountChanges(AuditedService[DirectoryStore]):
     def _scope_in(self, namespace: str) -> CallerScope:
         return msgspec.structs.replace(self._scope, grant=grant_in(self._rights, namespace))
 
-    def _read_roles(self, fields: MembershipIn) -> dict[str, Role]:
+    def _read_roles(self, fields: MembershipIn, old: Roles) -> Roles:
         namespaces = fields.get("namespaces", [self._scope.namespace])
-        return without_covered(dict.fromkeys(namespaces, Role(fields["role"])))
+        roles = dict.fromkeys(namespaces, Role(fields["role"]))
+        return read_memberships(roles, dict.fromkeys(namespaces, fields), old)
+
+    async def _require_format(self, roles: Roles) -> None:
+        """Refuse limits while a node that does not know them would grant the whole role."""
+        for namespace in roles:
+            await require_format(self._store, "person", describe_limits(roles.only({namespace})))
 
     def _require_may_grant(self, roles: Mapping[str, Role]) -> None:
         if not may_manage(self._rights, roles):
@@ -67,7 +77,7 @@ class AccountChanges(AuditedService[DirectoryStore]):
             raise contention_error(account)
 
     def _audit(
-        self, action: str, person: Person, before: Mapping[str, Role], after: Mapping[str, Role]
+        self, action: str, person: Person, before: Roles, after: Roles
     ) -> Sequence[AuditEntry]:
         """Build an entry for each namespace in which the person had or gets a role."""
         return [
@@ -76,12 +86,17 @@ class AccountChanges(AuditedService[DirectoryStore]):
                 AuditSubject(type="person", id=person.id, name=person.name),
                 at=self._now(),
                 entry_id=self._new_id(),
-                before={"role": before[name].value} if name in before else None,
-                after={"role": after[name].value} if name in after else None,
+                before=_describe(before, name),
+                after=_describe(after, name),
                 namespace=name,
             )
             for name in sorted({*before, *after} or {ALL_NAMESPACES})
         ]
+
+
+def _describe(roles: Roles, namespace: str) -> Json:
+    own = roles.only({namespace})
+    return {"role": own[namespace].value, **describe_limits(own)} if own else None
 
 
 def contention_error(person: Person) -> Conflict:

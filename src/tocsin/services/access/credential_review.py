@@ -9,7 +9,7 @@ from tocsin.domain.access import holders
 from tocsin.domain.access.credentials import Credential, CredentialKind
 from tocsin.domain.access.holders import Departure
 from tocsin.domain.access.keys import ApiKey
-from tocsin.domain.access.people import Link, Person, administers, includes, keys_made_by
+from tocsin.domain.access.people import Link, Person, administers, keys_made_by
 from tocsin.domain.access.permissions import Action
 from tocsin.services.access.account_changes import AccountChanges
 from tocsin.services.access.directory import departure_of
@@ -63,7 +63,7 @@ class CredentialReviewService(AccountChanges):
             key = keys.get(credential.id) if credential.kind is CredentialKind.KEY else None
             traced = {value: holders.trace_holders(value, records) for value in credential.hashes}
             seen = tuple(value for value, found in traced.items() if found & own)
-            if includes(departure.roles, holders.find_rights(credential, key)):
+            if departure.roles.includes(holders.find_rights(credential, key)):
                 review.justified.update(seen)
                 continue
             narrowed = credential._replace(hashes=seen or credential.hashes)

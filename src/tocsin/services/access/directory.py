@@ -18,6 +18,7 @@ from tocsin.domain.access.people import (
     person_id,
 )
 from tocsin.domain.access.permissions import ALL_NAMESPACES, Grant, Role
+from tocsin.domain.access.roles import Roles
 from tocsin.domain.access.sso_users import Identity, User
 from tocsin.domain.instant import Millis
 from tocsin.services.access.left_credentials import NoticeStore
@@ -40,7 +41,7 @@ class DirectoryEntry:
     """A person, with their current roles and sessions."""
 
     person: Person
-    roles: Mapping[str, Role]
+    roles: Roles
     sessions: list[Session] = field(default_factory=list)
 
     @property
@@ -58,7 +59,7 @@ class DirectoryEntry:
         )
 
 
-def departure_of(entries: Sequence[DirectoryEntry], remaining: Mapping[str, Role]) -> Departure:
+def departure_of(entries: Sequence[DirectoryEntry], remaining: Roles) -> Departure:
     """Describe a removal or a demotion of somebody who has one entry for each way to sign in."""
     past_roles: set[tuple[str, Role]] = set()
     for entry in entries:
@@ -85,10 +86,10 @@ class Directory:
             return person.user
         return self.sso_user(person.identity) if self.sso_user else None
 
-    def roles_of(self, identity: Identity) -> Mapping[str, Role]:
+    def roles_of(self, identity: Identity) -> Roles:
         """Return the roles that an identity from single sign-on gives now."""
         user = self.sso_user(identity) if self.sso_user else None
-        return user.roles if user else {}
+        return user.roles if user else Roles()
 
     def without_roles_in(self, identity: Identity, namespaces: Iterable[str]) -> Identity:
         """Return an identity from single sign-on that gives no role in these namespaces."""
@@ -120,7 +121,7 @@ class Directory:
     def entry_of(self, person: Person) -> DirectoryEntry:
         """Describe a person, without sessions."""
         user = self.user_of(person)
-        return DirectoryEntry(person=person, roles=user.roles if user else {})
+        return DirectoryEntry(person=person, roles=user.roles if user else Roles())
 
     async def find_valid_links(self, people: Sequence[Person], now: Millis) -> set[str]:
         """Return the ids of those whose password link works."""
@@ -131,9 +132,7 @@ class Directory:
         """Whether a membership link works."""
         return bool(await self.find_valid({link.hash: (link, link.roles)}, now))
 
-    async def find_valid(
-        self, links: Mapping[str, tuple[Link, Mapping[str, Role]]], now: Millis
-    ) -> set[str]:
+    async def find_valid(self, links: Mapping[str, tuple[Link, Roles]], now: Millis) -> set[str]:
         """Given links with the roles to which they lead, return the keys of those that work.
 
         The issuer has seen the link, so it works only while they could issue it again.

@@ -1,7 +1,7 @@
 """Validation of requests for new keys."""
 
 import unicodedata
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 
 from tocsin.domain.access.audit import Actor
 from tocsin.domain.access.keys import ApiKey, secret_hash
@@ -28,24 +28,13 @@ def build_key(
     name = fields["name"]
     check_name(name, problems)
     expires_at = _read_expiry(fields, now, problems)
-    tags, actions = fields.get("tags"), fields.get("actions")
-    for index, tag in enumerate(tags or ()):
-        if not tag.isprintable() or not unicodedata.is_normalized("NFC", tag):
-            add_problem(problems, f"tags.{index}", "must be a valid tag", "pattern")
-    grant = Grant(
-        role=Role(fields["role"]),
-        namespace=fields.get("namespace") or namespace,
-        tags=None if tags is None else frozenset(tags),
-        actions=None if actions is None else frozenset(map(Action, actions)),
+    grant = read_grant(
+        Role(fields["role"]),
+        fields.get("namespace") or namespace,
+        fields.get("tags"),
+        fields.get("actions"),
+        problems,
     )
-    beyond = sorted((grant.actions or frozenset()) - grant.allowed_actions)
-    if beyond:
-        add_problem(
-            problems,
-            "actions",
-            f"{', '.join(beyond)} is not allowed for the role {grant.role}",
-            "conflict",
-        )
     if problems:
         raise InvalidInput(problems)
     secret, prefix = new_key_secret()
@@ -62,6 +51,29 @@ def build_key(
         expires_at=expires_at,
     )
     return key, secret
+
+
+def read_grant(
+    role: Role,
+    namespace: str,
+    tags: Sequence[str] | None,
+    actions: Sequence[str] | None,
+    problems: list[FieldProblem],
+) -> Grant:
+    """Validate the limits of a key or a membership, appending any error to ``problems``."""
+    for index, tag in enumerate(tags or ()):
+        if not tag.isprintable() or not unicodedata.is_normalized("NFC", tag):
+            add_problem(problems, f"tags.{index}", "must be a valid tag", "pattern")
+    grant = Grant(
+        role=role,
+        namespace=namespace,
+        tags=None if tags is None else frozenset(tags),
+        actions=None if actions is None else frozenset(map(Action, actions)),
+    )
+    if beyond := sorted((grant.actions or frozenset()) - grant.allowed_actions):
+        message = f"{', '.join(beyond)} is not allowed for the role {role}"
+        add_problem(problems, "actions", message, "conflict")
+    return grant
 
 
 def check_name(name: str, problems: list[FieldProblem]) -> None:

@@ -1,13 +1,12 @@
 """Adding an existing account to another team, through a link that its owner opens."""
 
-from collections.abc import Mapping
 from dataclasses import asdict, replace
 
 import msgspec
 
 from tocsin.domain.access.keys import secret_hash
-from tocsin.domain.access.people import MembershipLink, Person, list_changed, normalize_email
-from tocsin.domain.access.permissions import Role
+from tocsin.domain.access.people import MembershipLink, Person, normalize_email
+from tocsin.domain.access.roles import Roles, list_changed
 from tocsin.domain.errors import Conflict, NotFound
 from tocsin.services.access.account_changes import INVITATION_LIFETIME
 from tocsin.services.access.credential_review import CredentialReviewService
@@ -23,20 +22,22 @@ class MembershipService(CredentialReviewService):
 
     async def offer(self, ref: str, data: object) -> tuple[MembershipLink, str]:
         """Create a link for an account of any team; return the link and its token."""
-        roles = self._read_roles(validate_input(MembershipIn, data))
-        self._require_may_grant(roles)
+        fields = validate_input(MembershipIn, data)
+        self._require_may_grant(self._read_roles(fields, Roles()))
         store = self._store
         account = await store.find_account(normalize_email(ref)) or await store.get_person(ref)
         if account is None or not account.is_account:
             raise NotFound(f"there is no account {ref!r}; `tocsin people invite` creates one")
+        roles = self._read_roles(fields, account.roles)
+        await self._require_format(roles)
         plain, token = self._new_link(INVITATION_LIFETIME)
         link = MembershipLink(**asdict(plain), roles=roles)
         links = (*account.without_offers_in(roles).membership_links, link)[-MAX_LINKS:]
-        audit = self._audit("person.offer", account, {}, roles)
+        audit = self._audit("person.offer", account, Roles(), roles)
         await self._save(replace(account, membership_links=links), audit)
         return link, token
 
-    async def check_link(self, data: object) -> Mapping[str, Role]:
+    async def check_link(self, data: object) -> Roles:
         """Return the roles of a link without using it up; raises ``NotFound``."""
         hashed = secret_hash(validate_input(MembershipLinkIn, data)["token"])
         for account in await self._store.list_people():
@@ -44,7 +45,7 @@ class MembershipService(CredentialReviewService):
                 return link.roles
         raise NotFound("this link was used or is no longer valid; ask its sender for a new one")
 
-    async def accept(self, data: object) -> Mapping[str, Role]:
+    async def accept(self, data: object) -> Roles:
         """Give the caller's own account the roles of a link, and return those."""
         hashed = secret_hash(validate_input(MembershipLinkIn, data)["token"])
         user = self._scope.user
@@ -58,8 +59,7 @@ class MembershipService(CredentialReviewService):
                 "for a new one"
             )
         account = old.with_roles(link.roles)
-        changed = list_changed(old.roles, account.roles)
-        before = {name: role for name, role in old.roles.items() if name in changed}
+        before = old.roles.only(list_changed(old.roles, account.roles))
         member = self.with_scope(msgspec.structs.replace(self._scope, user=account.user))
         await self._save(account, member._audit("person.join", account, before, link.roles))
         await self.withdraw_warnings(account)

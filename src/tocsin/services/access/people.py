@@ -12,12 +12,12 @@ from tocsin.domain.access.people import (
     OWN_ISSUER,
     Person,
     administers,
-    is_demotion,
     keys_made_by,
     may_manage,
     normalize_email,
 )
-from tocsin.domain.access.permissions import ALL_NAMESPACES, Role, rank, without_covered
+from tocsin.domain.access.permissions import ALL_NAMESPACES, Role
+from tocsin.domain.access.roles import Roles, is_demotion
 from tocsin.domain.access.sso_users import Identity
 from tocsin.domain.errors import CapacityExceeded, Conflict, Forbidden, InvalidInput
 from tocsin.domain.instant import DAY, Millis
@@ -31,8 +31,8 @@ from tocsin.services.access.directory import Directory, DirectoryEntry, departur
 from tocsin.services.access.keys import KeyService
 from tocsin.services.access.left_credentials import find_warned_namespaces
 from tocsin.services.access.people_lookup import find_entries, find_other_sign_in, find_person
-from tocsin.services.access.people_schemas import InvitationIn, RoleIn
-from tocsin.services.common.upgrade_guard import require_format
+from tocsin.services.access.people_schemas import InvitationIn, LimitsIn, RoleIn
+from tocsin.services.access.role_limits import read_memberships
 from tocsin.services.common.validation import validate_input
 
 MAX_ACCOUNTS = 2_000
@@ -50,7 +50,7 @@ class PersonView:
 
     person: Person
     """Without a link that no longer works."""
-    roles: Mapping[str, Role]
+    roles: Roles
     """Only those in the admin's namespaces."""
     manageable: bool
 
@@ -129,15 +129,15 @@ class PeopleService(AccountChanges):
                 conditions=frozenset(),
                 past_roles=frozenset(),
             ),
-            roles=self._read_roles(fields),
+            roles=self._read_roles(fields, Roles()),
             link=link,
             created_at=self._now(),
             invited_by=self._scope.actor.name,
         )
         self._require_may_grant(account.roles)
-        await require_format(self._store, "person", fields)
+        await self._require_format(account.roles)
         await self._require_room_for(email)
-        audit = self._audit("person.invite", account, {}, account.roles)
+        audit = self._audit("person.invite", account, Roles(), account.roles)
         if not await self._store.add_account(account, audit=audit):
             raise Conflict(
                 f"{email} already has an account; add it to your namespace with `tocsin people "
@@ -156,7 +156,14 @@ class PeopleService(AccountChanges):
         changes = _read_changes(fields, own)
         self._require_manageable(old, own)
         self._require_may_grant({name: role or Role.VIEWER for name, role in changes.items()})
-        account = old.with_roles(changes)
+        given = {name: role for name, role in changes.items() if role}
+        limits: dict[str, LimitsIn] = {**dict.fromkeys(given, fields), **fields.get("limits", {})}
+        if unknown := sorted(limits.keys() - given.keys()):
+            message = "is for a namespace in which this request gives no role; add it to roles"
+            raise InvalidInput.of(f"limits.{unknown[0]}", message, "conflict")
+        new = read_memberships(given, limits, own, moves="roles" not in fields)
+        await self._require_format(new)
+        account = old.with_roles(new, changes)
         if not account.roles:
             raise InvalidInput.of("roles", "would end every membership; remove the person instead")
         # An admin of all the person's teams could also reset the account, and so needs no proof.
@@ -227,14 +234,13 @@ class PeopleService(AccountChanges):
         )
 
     def _plan_removal(self, entries: Sequence[DirectoryEntry]) -> Departure:
-        remaining = (pair for entry in entries for pair in self._foreign(entry.roles).items())
-        ascending = sorted(remaining, key=lambda pair: rank(pair[1]))
-        return departure_of(entries, without_covered(dict(ascending)))
+        remaining = (grant for entry in entries for grant in self._foreign(entry.roles).grants)
+        return departure_of(entries, Roles(remaining))
 
     async def _end_memberships(self, entry: DirectoryEntry) -> int:
         """Remove somebody from the caller's namespaces; return how many sessions ended."""
         person, ended = entry.person, self._own(entry.roles)
-        audit = self._audit("person.remove", person, ended, {})
+        audit = self._audit("person.remove", person, ended, Roles())
         if self._is_only_ours(entry):
             hashes = [session.hash for session in entry.sessions]
             if not await self._store.delete_person(person, hashes, audit=audit):
@@ -242,8 +248,8 @@ class PeopleService(AccountChanges):
             return len(hashes)
         if person.is_account:
             offered = (name for link in person.membership_links for name in self._own(link.roles))
-            if changes := dict.fromkeys([*ended, *offered]):
-                await self._save(person.with_roles(changes), audit)
+            if namespaces := {*ended, *offered}:
+                await self._save(person.with_roles(Roles(), namespaces), audit)
             return 0
 
         def restrict(identity: Identity) -> Identity:
@@ -291,7 +297,7 @@ class PeopleService(AccountChanges):
             and administers(self._rights, key.grant.namespace)
         ]
 
-    def _require_manageable(self, person: Person, roles: Mapping[str, Role]) -> None:
+    def _require_manageable(self, person: Person, roles: Roles) -> None:
         if not may_manage(self._rights, roles):
             raise Forbidden(
                 f"{person.name} has rights that you lack; ask an admin who has them all"
@@ -307,9 +313,7 @@ class PeopleService(AccountChanges):
             message = f"there are {MAX_ACCOUNTS:,} accounts, which is the limit; remove some"
             raise CapacityExceeded(message, limit="accounts")
 
-    async def _require_another_admin(
-        self, old: Person, changed: Mapping[str, Mapping[str, Role]]
-    ) -> None:
+    async def _require_another_admin(self, old: Person, changed: Mapping[str, Roles]) -> None:
         """Keep the last admin of a namespace from giving up their own role.
 
         ``changed`` has the new roles of everybody whom the request changes, by id.
@@ -335,13 +339,13 @@ class PeopleService(AccountChanges):
         [view] = await self._views([self._directory.entry_of(account)])
         return view
 
-    def _own(self, roles: Mapping[str, Role]) -> dict[str, Role]:
+    def _own(self, roles: Roles) -> Roles:
         """Return the memberships in the caller's namespaces."""
-        return {name: role for name, role in roles.items() if administers(self._rights, name)}
+        return roles.only([name for name in roles if administers(self._rights, name)])
 
-    def _foreign(self, roles: Mapping[str, Role]) -> dict[str, Role]:
+    def _foreign(self, roles: Roles) -> Roles:
         """Return the memberships that the caller cannot change."""
-        return {name: role for name, role in roles.items() if not administers(self._rights, name)}
+        return roles.only([name for name in roles if not administers(self._rights, name)])
 
     def _is_only_ours(self, entry: DirectoryEntry) -> bool:
         """Whether a removal deletes a person. One without a role may concern any team."""
@@ -353,11 +357,15 @@ def link_url(base: str, token: str, kind: Literal["link", "join"] = "link") -> s
     return f"{base}/sign-in#{kind}={token}"
 
 
-def _read_changes(fields: RoleIn, own: Mapping[str, Role]) -> Mapping[str, Role | None]:
+def _read_changes(fields: RoleIn, own: Roles) -> Mapping[str, Role | None]:
     if "roles" in fields:
-        if len(fields) > 1:
+        if "role" in fields or "namespaces" in fields:
             raise InvalidInput.of("roles", "cannot be combined with role or namespaces", "conflict")
         return {name: Role(role) if role else None for name, role in fields["roles"].items()}
     if "role" not in fields:
-        raise InvalidInput.of("role", "is required, unless you give roles", "required")
+        if "namespaces" in fields or not fields:
+            message = "is required, unless you give roles or only limits"
+            raise InvalidInput.of("role", message, "required")
+        limited = fields["limits"].keys() if fields.keys() == {"limits"} else own.keys()
+        return {name: role for name, role in own.items() if name in limited}
     return dict.fromkeys(own) | dict.fromkeys(fields.get("namespaces", own), Role(fields["role"]))

@@ -5,7 +5,8 @@ from typing import Annotated, Final, NotRequired, TypeAlias
 from pydantic import Field, with_config
 from typing_extensions import TypedDict
 
-from tocsin.services.access.key_schemas import MAX_SECRET, NAMESPACE_PATTERN, RoleName
+from tocsin.services.access.key_schemas import MAX_SECRET, NAMESPACE_PATTERN, ActionName, RoleName
+from tocsin.services.common.schemas import Tag
 from tocsin.services.common.validation import STRICT
 
 MIN_PASSWORD: Final = 12
@@ -27,8 +28,28 @@ _Namespaces: TypeAlias = Annotated[list[_Namespace], Field(min_length=1, max_len
 
 
 @with_config(STRICT)
-class RoleIn(TypedDict, total=False):
-    """A change of memberships: either `role` or `roles`. Those of other admins' teams stay."""
+class LimitsIn(TypedDict, total=False):
+    """The limits of a viewer or operator. One that is left out stays, and null lifts it."""
+
+    tags: Annotated[
+        list[Tag] | None,
+        Field(min_length=1, max_length=20, description="Only jobs and monitors with one of these."),
+    ]
+    actions: Annotated[
+        list[ActionName] | None,
+        Field(min_length=1, max_length=11, description="Only these actions, and always `read`."),
+    ]
+    read_all: Annotated[
+        bool,
+        Field(
+            description="Whether an operator with `tags` is a viewer of everything else. By "
+            "default, if they are such a viewer now."
+        ),
+    ]
+
+
+class RoleIn(LimitsIn, total=False):
+    """A change of memberships: `role` or `roles`, or only limits. Those of other teams stay."""
 
     role: RoleName
     namespaces: Annotated[
@@ -46,10 +67,13 @@ class RoleIn(TypedDict, total=False):
             description="Changes only these namespaces. Null ends a membership.",
         ),
     ]
+    limits: Annotated[
+        dict[_Namespace, LimitsIn],
+        Field(max_length=50, description="For namespaces whose limits differ from the others'."),
+    ]
 
 
-@with_config(STRICT)
-class MembershipIn(TypedDict):
+class MembershipIn(LimitsIn):
     """A role, and where it applies."""
 
     role: RoleName

@@ -4,8 +4,9 @@ from dataclasses import replace
 
 import msgspec
 
-from tocsin.domain.access.people import is_demotion, list_changed, person_id
+from tocsin.domain.access.people import person_id
 from tocsin.domain.access.permissions import Grant, Role
+from tocsin.domain.access.roles import is_demotion, list_changed
 from tocsin.domain.access.sso_users import Identity
 from tocsin.services.access.credential_review import CredentialReviewService
 from tocsin.services.access.directory import DirectoryEntry, departure_of
@@ -53,9 +54,5 @@ class SsoRoleChanges(CredentialReviewService):
             return msgspec.structs.replace(earlier, conditions=conditions)
 
         changed = list_changed(old.roles, roles)
-        before, after = (
-            {name: role for name, role in granted.items() if name in changed}
-            for granted in (old.roles, roles)
-        )
-        audit = self._audit("person.update", person, before, after)
+        audit = self._audit("person.update", person, old.roles.only(changed), roles.only(changed))
         await self._directory.demote_user(person, old.sessions, restrict, audit)

@@ -253,8 +253,8 @@ class IncidentService(AuditedService[_Store]):
                 raise Conflict(f"incident {state.number} is already closed")
             if self._scope.any_tags is not None and state.down > found.state.down:
                 raise Forbidden(
-                    f"incident {state.number} includes jobs or monitors outside this key's tags; "
-                    "use a key that covers all of them"
+                    f"incident {state.number} includes jobs or monitors outside your tags; "
+                    "it needs a key or role that covers all of them"
                 )
             return change(state, now)
 

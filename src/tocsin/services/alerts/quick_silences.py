@@ -97,7 +97,7 @@ class QuickSilenceService(SilenceService[_Store]):
             if not any(visible):
                 raise NotFound(f"there is no silence {name[:100]!r}")
             if not all(visible):
-                raise Forbidden(f"silence {name!r} covers jobs or monitors outside this key's tags")
+                raise Forbidden(f"silence {name!r} covers jobs or monitors outside your tags")
         if not silence.is_quick_silence:
             raise Conflict(f"{name!r} is not a quick silence; an editor can change or delete it")
         now = self._now()

@@ -125,7 +125,7 @@ class ChainTriggerService(ScopedService):
         progress = await self._store.read_periods(read, now=self._now())
         can_see = self._scope.can_see
         if not all(step.handles or can_see(step.job) for step in progress.steps):
-            raise Forbidden("this key is limited by tags, and cannot see all jobs of the chain")
+            raise Forbidden("you are limited by tags, and cannot see all jobs of the chain")
         return progress._replace(
             steps=[step for step in progress.steps if can_see(step.job)],
             not_awaited=list(filter(can_see, progress.not_awaited)),

@@ -23,6 +23,8 @@ def describe_trigger(execution: Execution) -> Json:
     details: dict[str, Json] = {"execution": execution.id}
     if execution.original_fire_time is not None:
         details["fire_time"] = format_instant(execution.original_fire_time)
+    if execution.input is not None:
+        details["has_body"] = True
     if execution.context is not None and execution.context.params:
         details["params"] = mask_sensitive(execution.context.params)
     if execution.context is not None and execution.context.runners:

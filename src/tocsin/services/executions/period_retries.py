@@ -12,7 +12,7 @@ from tocsin.domain.executions.model import (
     Execution,
     TriggerKind,
 )
-from tocsin.domain.executions.run_context import update_context
+from tocsin.domain.executions.run_context import as_starter, update_context
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.model import Job, Json
 from tocsin.domain.periods.parents import needs_parents
@@ -118,6 +118,7 @@ class PeriodRetries(RunRequestService):
         now = self._now()
         slot = slot or RetryTiming(fire_time=now, due=now)
         context = retry_context(Repeat(before, period), job)
+        context = update_context(context, started_by=as_starter(self._scope.actor))
         if runners:
             context = update_context(context, runners=tuple(sorted(set(runners))))
         execution = build_rerun(
@@ -144,5 +145,6 @@ class PeriodRetries(RunRequestService):
         subject = AuditSubject(type="execution", id=before.id, name=before.job_name)
         details: dict[str, Json] = {"execution": execution.id}
         details |= {"runners": list(runners)} if runners else {}
+        details |= {} if execution.input is None else {"has_body": True}
         entry = self._new_audit_entry("execution.retry", subject, {"state": before.state}, details)
         return await self._store_execution(job, execution, keyed, now, entry, period=check)

@@ -9,13 +9,15 @@ from msgspec import structs
 
 from tocsin.cluster.bus import JobsChanged
 from tocsin.domain.access.audit import AuditSubject
+from tocsin.domain.access.permissions import Action
 from tocsin.domain.backfills.selection import MAX_DOWNSTREAM
-from tocsin.domain.errors import InvalidInput
+from tocsin.domain.calls.placeholders import PARAM
+from tocsin.domain.errors import Forbidden, InvalidInput
 from tocsin.domain.executions.model import (
     Execution,
     TriggerKind,
 )
-from tocsin.domain.executions.run_context import update_context
+from tocsin.domain.executions.run_context import as_starter, update_context
 from tocsin.domain.executions.triggered_runs import manual_execution
 from tocsin.domain.jobs.model import Job, Json
 from tocsin.domain.json_text import json_text
@@ -30,6 +32,7 @@ from tocsin.domain.secrets.credential_patterns import MASK
 from tocsin.domain.secrets.typed_credentials import restore_credentials
 from tocsin.domain.targets.base import Target
 from tocsin.services.common.idempotency import IdempotencyKey
+from tocsin.services.common.scope import CallerScope
 from tocsin.services.common.validation import validate_input
 from tocsin.services.executions.manual_runs import describe_trigger, require_own_runners
 from tocsin.services.executions.requests import RequestedExecution, RunRequestService
@@ -39,6 +42,8 @@ from tocsin.services.jobs.schemas import TriggerIn
 from tocsin.services.jobs.targets.base import Problems
 from tocsin.services.jobs.targets.http import check_json_body
 from tocsin.store.port.executions import NamedPeriod
+
+_BODIES = ("target.body", "target.body_text")
 
 
 class TriggerService(RunRequestService):
@@ -56,11 +61,14 @@ class TriggerService(RunRequestService):
         """Run a job now, even if paused or completed; ``key`` is an idempotency key.
 
         Raises ``InvalidInput`` unless ``data`` is a valid ``TriggerIn``, ``NotFound`` for
-        an unknown job, and ``Conflict`` for a cancelled job or a refused repeat.
+        an unknown job, ``Forbidden`` for a body that the caller may not send, and ``Conflict`` for
+        a cancelled job or a refused repeat.
         """
         view = await self._executions.with_scope(self._scope).get_job(ref)
         job, request, now = view.job, validate_input(TriggerIn, data), self._now()
         body = _read_body(request.get("body"), job.spec.target)
+        if body is not None:
+            _require_may_send_body(self._scope, job.spec.target)
         text, named = request.get("fire_time"), None
         inherits = text is not None and bool(job.spec.after)
         params = read_values(job.spec.params, request.get("params") or {}, inherits=inherits)
@@ -79,6 +87,7 @@ class TriggerService(RunRequestService):
             params=params,
             runners=runners,
             is_plain=text is None,
+            started_by=as_starter(self._scope.actor),
         )
         if job.spec.schedule.is_on_demand:  # A batch with followers may not be stored completely.
             await self._store.finish_batch(job.namespace)
@@ -144,6 +153,19 @@ def _place_trigger(
             covered |= {child.id} if own.runs and not own.awaits_parents else set()
     warnings = warn_of_trigger(reader, job, run, on_repeat=OnRepeat.RUN)
     return _Placed(run, warnings, children, covered)
+
+
+def _require_may_send_body(scope: CallerScope, target: Target) -> None:
+    """Who may only run a job cannot change what it does."""
+    if scope.grant.allows(Action.DEFINE):
+        return
+    if any(field in _BODIES and name.startswith(PARAM) for field, name in target.placeholders()):
+        raise Forbidden(
+            "body: would replace the body in which the job sends its parameters, so it needs the "
+            "permission define; send params instead"
+        )
+    if scope.user is not None and scope.grant.is_limited:
+        raise Forbidden("body: a person with a limited role cannot send one; leave it out")
 
 
 def _read_body(body: Json, target: Target) -> str | None:

@@ -17,7 +17,7 @@ from tocsin.domain.claims.misfire_and_overlap import (
 from tocsin.domain.claims.queue_limits import admit_trigger
 from tocsin.domain.errors import Forbidden, NotFound, QueueFull, StoreError
 from tocsin.domain.executions.model import Execution, Reason, State, TriggerKind, execution_id
-from tocsin.domain.executions.run_context import update_context
+from tocsin.domain.executions.run_context import as_starter, update_context
 from tocsin.domain.executions.triggered_runs import manual_execution
 from tocsin.domain.hooks.model import DELIVERY, Hook, hash_text, new_token
 from tocsin.domain.hooks.refusals import Refusal, RefusalReason
@@ -122,7 +122,8 @@ class HookService(AuditedService[_Store]):
         """
         now, caller = self._now(), self.with_scope(scope)
         due = manual_execution(job, TriggerKind.MANUAL, "", now, None, params=delivery.params)
-        due = replace(due, context=update_context(due.context, delivered=True))
+        context = update_context(due.context, delivered=True, started_by=as_starter(scope.actor))
+        due = replace(due, context=context)
         salt, review = self._new_id(), partial(IndirectChanges.of(caller).review_run, job, due)
         indirect = await self._retries.run(f"review {job.id}", review)
 

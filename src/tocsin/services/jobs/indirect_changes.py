@@ -57,8 +57,8 @@ def require_reach(scope: CallerScope, job: Job, *, edit: bool = False) -> None:
     """
     if not scope.can_see(job):
         raise Forbidden(
-            "this would also affect a job that has none of the tags that this key is limited to; "
-            "use a key that covers both"
+            "this would also affect a job that has none of the tags that you are limited to; "
+            "it needs a key or role that covers both"
         )
     if scope.runner is not None and not may_maintain(scope.runner, job):
         raise Forbidden(

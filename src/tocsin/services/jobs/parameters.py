@@ -11,6 +11,7 @@ from tocsin.domain.calls.placeholders import PARAM, PARAM_NAME
 from tocsin.domain.errors import InvalidInput
 from tocsin.domain.jobs.parameter_patterns import pattern_problem
 from tocsin.domain.jobs.parameters import (
+    ANY_TEXT,
     Parameter,
     find_value_problem,
     with_defaults,
@@ -21,6 +22,7 @@ from tocsin.services.common.validation import STRICT, add_problem
 from tocsin.services.jobs.targets.base import Problems
 
 MAX_PARAMS: Final = 20
+MAX_CHOICES: Final = 500
 
 ParamValue: TypeAlias = Annotated[
     Any, Field(description="Text; a number or boolean becomes its JSON text.")
@@ -36,6 +38,15 @@ class ParameterIn(TypedDict, total=False):
         str | None,
         Field(
             min_length=1, max_length=200, description="A regular expression for the whole value."
+        ),
+    ]
+    choices: Annotated[
+        list[ParamValue] | None,
+        Field(
+            min_length=1,
+            max_length=MAX_CHOICES,
+            description="The only values that it can have, instead of a `pattern`.",
+            examples=[["damaged", "late"]],
         ),
     ]
     description: Annotated[str | None, Field(max_length=200)]
@@ -90,19 +101,36 @@ def read_parameters(
         if pattern is not None and (problem := pattern_problem(pattern)):
             add_problem(problems, f"{field}.pattern", problem)
             pattern = None
+        choices = _read_choices(declared, field, problems)
         if default is not None:
-            default = _read_value(default, pattern, f"{field}.default", problems)
+            default = _read_value(
+                default, Parameter(pattern=pattern, choices=choices), f"{field}.default", problems
+            )
         elif unattended and not (has_parents and declared.get("inherit")):
             message = "is required, because the job also runs without a trigger"
             add_problem(problems, f"{field}.default", message, "required")
         params[name] = Parameter(
             default=default,
             pattern=pattern,
+            choices=choices,
             description=declared.get("description") or None,
             path=declared.get("path"),
             inherit=declared.get("inherit"),
         )
     return params
+
+
+def _read_choices(declared: ParameterIn, field: str, problems: Problems) -> tuple[str, ...] | None:
+    if (given := declared.get("choices")) is None:
+        return None
+    if declared.get("pattern") is not None:
+        message = "cannot be combined with pattern; remove one of them"
+        add_problem(problems, f"{field}.choices", message, "conflict")
+    texts = [
+        _read_value(value, ANY_TEXT, f"{field}.choices.{index}", problems)
+        for index, value in enumerate(given)
+    ]
+    return tuple(dict.fromkeys(texts))
 
 
 def read_output_names(
@@ -125,7 +153,7 @@ def read_output_values(names: Sequence[str], given: Mapping[str, object]) -> dic
     for name, value in given.items():
         field = f"outputs.{name[:64]}"
         if name in names:
-            values[name] = _read_value(value, None, field, problems)
+            values[name] = _read_value(value, ANY_TEXT, field, problems)
         else:
             message = f"is not an output of this job, which has {', '.join(names) or 'none'}"
             add_problem(problems, field, message, "unknown_field")
@@ -158,7 +186,7 @@ def read_values(
         if name not in params:
             add_problem(problems, field, _unknown_message(name, params), "unknown_field")
         elif value is not None:
-            values[name] = _read_value(value, params[name].pattern, field, problems)
+            values[name] = _read_value(value, params[name], field, problems)
         elif params[name].default:  # A default such as "all" is no stand-in for "none".
             add_problem(problems, field, "must not be null; leave it out for the default", "type")
     values = with_defaults(params, values)
@@ -177,11 +205,11 @@ def _unknown_message(name: str, params: Mapping[str, Parameter]) -> str:
     return f"is not a parameter of this job, which has {', '.join(params) or 'none'}"
 
 
-def _read_value(value: object, pattern: str | None, field: str, problems: Problems) -> str:
+def _read_value(value: object, declared: Parameter, field: str, problems: Problems) -> str:
     if not isinstance(value, str | int | float):
         add_problem(problems, field, "must be text, a number or a boolean", "type")
         return ""
     text = str(value).lower() if isinstance(value, bool) else str(value)
-    if problem := find_value_problem(text, pattern):
+    if problem := find_value_problem(text, declared):
         add_problem(problems, field, *problem)
     return text

@@ -6,6 +6,7 @@ from tests.support.access.access import build_key, build_session
 from tests.support.build import NOW
 from tocsin.domain.access.people import OWN_ISSUER, Link, Person
 from tocsin.domain.access.permissions import UNLIMITED, Grant, Role
+from tocsin.domain.access.roles import Roles
 from tocsin.domain.access.sso_users import Identity
 from tocsin.services.access.directory import Directory
 
@@ -36,7 +37,7 @@ async def test_a_link_works_while_its_own_key_is_an_active_admin(store, fields, 
             Person(
                 identity=identity(key.name, OWN_ISSUER),
                 created_at=NOW,
-                roles=dict.fromkeys(("billing", "shop"), Role.VIEWER),
+                roles=Roles.of(dict.fromkeys(("billing", "shop"), Role.VIEWER)),
                 link=link,
             )
         )

@@ -10,6 +10,7 @@ from tests.support.build import (
 )
 from tocsin.domain.access.people import OWN_ISSUER, Link, Person
 from tocsin.domain.access.permissions import Role
+from tocsin.domain.access.roles import Roles
 from tocsin.domain.access.sso_users import Identity
 from tocsin.services.common.ids import Uuid7
 
@@ -23,7 +24,9 @@ async def add_account(store, name, **fields):
         email=email,
         conditions=frozenset(),
     )
-    person = Person(identity=identity, roles={"default": Role.EDITOR}, created_at=NOW, **fields)
+    person = Person(
+        identity=identity, roles=Roles.of({"default": Role.EDITOR}), created_at=NOW, **fields
+    )
     await store.add_account(person, audit=())
     return person
 
@@ -41,7 +44,7 @@ async def test_a_sign_in_and_an_edit_do_not_undo_each_other(store):
     ann, bob = await add_account(store, "ann"), await add_account(store, "bob")
 
     await store.record_sign_in(replace(ann, signed_in_at=NOW))
-    await store.replace_account(replace(ann, roles={"default": Role.VIEWER}), audit=())
+    await store.replace_account(replace(ann, roles=Roles.of({"default": Role.VIEWER})), audit=())
     assert (await store.get_person(ann.id)).signed_in_at == NOW
     await store.record_sign_in(replace(ann, signed_in_at=NOW + 1))
     assert (await store.get_person(ann.id)).roles == {"default": Role.VIEWER}

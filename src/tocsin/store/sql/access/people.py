@@ -2,16 +2,18 @@
 
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import replace
-from typing import Any, override
+from typing import Any, Self, override
 
 import msgspec
 from sqlalchemy import ColumnElement, Connection, Row, delete, select, update
 
 from tocsin.domain.access.audit import AuditEntry
-from tocsin.domain.access.people import Link, MembershipLink, Person, list_changed, may_manage
-from tocsin.domain.access.permissions import Role, rank
+from tocsin.domain.access.people import Link, MembershipLink, Person, may_manage
+from tocsin.domain.access.permissions import Grant, Role, rank
+from tocsin.domain.access.roles import Roles, list_changed
 from tocsin.domain.access.second_factor import SecondFactor
 from tocsin.domain.access.sso_users import Identity, User
+from tocsin.domain.instant import Millis
 from tocsin.store.port.people import PeopleStore
 from tocsin.store.sql.access.audit import write_audit
 from tocsin.store.sql.access.tables import credential_holders, people, sessions
@@ -182,6 +184,36 @@ def _find(conn: Connection, condition: ColumnElement[bool]) -> Person | None:
     return None if row is None else _from_row(row)
 
 
+class _StoredOffer(msgspec.Struct, kw_only=True, omit_defaults=True):
+    """A membership link as the column ``membership_links`` has it."""
+
+    hash: str
+    expires_at: Millis
+    issuer_id: str | None
+    roles: dict[str, Role]
+    limited_roles: tuple[Grant, ...] = ()
+
+    @classmethod
+    def of(cls, link: MembershipLink) -> Self:
+        return cls(
+            hash=link.hash,
+            expires_at=link.expires_at,
+            issuer_id=link.issuer_id,
+            roles=dict(link.roles),
+            limited_roles=link.roles.grants if link.roles.is_limited else (),
+        )
+
+    def to_link(self) -> MembershipLink:
+        roles = Roles(self.limited_roles) or Roles.of(self.roles)
+        return MembershipLink(
+            hash=self.hash, expires_at=self.expires_at, issuer_id=self.issuer_id, roles=roles
+        )
+
+
+def _encode(value: object) -> str:
+    return msgspec.json.encode(value).decode()
+
+
 def _to_row(person: Person) -> dict[str, Any]:
     link, offers, factor = person.link, person.membership_links, person.second_factor
     return {
@@ -191,9 +223,12 @@ def _to_row(person: Person) -> dict[str, Any]:
         "role": min(person.roles.values(), key=rank).value if person.roles else None,
         "namespaces": dump_json(list(person.roles)),
         "mixed_roles": dump_json(dict(person.roles)) if person.has_mixed_roles else None,
-        "membership_links": msgspec.json.encode(offers).decode() if offers else None,
+        "membership_links": _encode([_StoredOffer.of(offer) for offer in offers])
+        if offers
+        else None,
+        "limited_roles": _encode(person.roles.grants) if person.roles.is_limited else None,
         "password_hash": person.password_hash,
-        "second_factor": msgspec.json.encode(factor).decode() if factor else None,
+        "second_factor": _encode(factor) if factor else None,
         "link_hash": link and link.hash,
         "link_expires_at": link and link.expires_at,
         "link_issuer_id": link and link.issuer_id,
@@ -209,12 +244,12 @@ def _from_row(row: Row[Any]) -> Person:
         hash=row.link_hash, expires_at=row.link_expires_at, issuer_id=row.link_issuer_id
     )
     mixed = load_json(row.mixed_roles or "{}")
+    offers = msgspec.json.decode(row.membership_links or "[]", type=list[_StoredOffer])
     return Person(
         identity=Identity.decode(row.identity),
-        roles={name: Role(mixed.get(name, row.role)) for name in load_json(row.namespaces)},
-        membership_links=msgspec.json.decode(
-            row.membership_links or "[]", type=tuple[MembershipLink, ...]
-        ),
+        roles=Roles(msgspec.json.decode(row.limited_roles or "[]", type=list[Grant]))
+        or Roles.of({name: Role(mixed.get(name, row.role)) for name in load_json(row.namespaces)}),
+        membership_links=tuple(offer.to_link() for offer in offers),
         password_hash=row.password_hash,
         second_factor=row.second_factor
         and msgspec.json.decode(row.second_factor, type=SecondFactor),

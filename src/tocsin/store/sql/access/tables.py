@@ -62,6 +62,8 @@ people = Table(
     Column("mixed_roles", Text),
     Column("membership_links", Text),
     Column("second_factor", Text),
+    # All grants of the account, if any of them is limited to tags or actions.
+    Column("limited_roles", Text),
     sqlite_with_rowid=False,
 )
 Index("access_people_email", people.c.account_email, unique=True)
