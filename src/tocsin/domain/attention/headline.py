@@ -12,6 +12,8 @@ from tocsin.domain.wording.phrases import count_noun, join_names, list_names
 from tocsin.domain.wording.reasons import UNLISTED_WORDS
 from tocsin.domain.wording.subjects import add_host
 
+_RETRIES_NAMED = 3
+
 
 class Level(StrEnum):
     """How a namespace is doing."""
@@ -42,6 +44,8 @@ class Overview:
     jobs: Mapping[str, int]
     monitors: Mapping[str, int]
     """How many have each health."""
+    retrying: Sequence[str] = ()
+    """The names of the jobs whose unfinished run has failed an attempt, newest first."""
     is_limited: bool = False
     """Whether the key sees only some tags."""
 
@@ -125,6 +129,12 @@ def _describe_acknowledgements(troubles: Sequence[AttentionItem]) -> str:
     return f"{acknowledged:,} of {len(troubles):,} acknowledged."
 
 
+def _describe_retries(names: Sequence[str]) -> str:
+    # Only the newest runs are read, so the others cannot be counted.
+    named = [*names[:_RETRIES_NAMED], "more"] if names[_RETRIES_NAMED:] else names
+    return f"Retrying {list_names(named)}."
+
+
 def _describe_healthy(overview: Overview) -> Headline:
     kinds = {"job": overview.jobs, "monitor": overview.monitors}
     active = [
@@ -137,7 +147,9 @@ def _describe_healthy(overview: Overview) -> Headline:
         for noun, counts in kinds.items()
         if (count := counts.get("paused", 0))
     ]
-    sentences = [f"{' and '.join(active)}."] if active else []
+    sentences = [_describe_retries(overview.retrying)] if overview.retrying else []
+    if active:
+        sentences.append(f"{' and '.join(active)}.")
     if paused:
         sentences.append(f"{' and '.join(paused)} paused.")
     if silenced := sum(item.is_excused and item.silenced for item in overview.items):
@@ -146,7 +158,8 @@ def _describe_healthy(overview: Overview) -> Headline:
         sentences.append("This key sees only jobs and monitors with its tags.")
     detail = " ".join(sentences)
     if active:
-        title = "Nothing is down" if overview.is_limited else "All systems operational"
+        is_all_well = not (overview.is_limited or overview.retrying)
+        title = "All systems operational" if is_all_well else "Nothing is down"
         return Headline(Level.OK, title, detail)
     if detail or overview.jobs.get("ended"):
         return Headline(Level.QUIET, "Nothing is active", detail or "All jobs have ended.")

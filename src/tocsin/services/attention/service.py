@@ -12,15 +12,17 @@ from tocsin.domain.attention.headline import Overview
 from tocsin.domain.attention.items import AttentionList, Named
 from tocsin.domain.attention.pauses import SILENCE, Pause
 from tocsin.domain.errors import InvalidInput
+from tocsin.domain.executions.model import State
 from tocsin.domain.wording.reasons import OpenWarning
 from tocsin.services.common.scope import AuditedService
 from tocsin.services.common.validation import STRICT, validate_input
-from tocsin.store.port import AttentionStore, AuditStore
+from tocsin.store.port import AttentionStore, AuditStore, ExecutionQuery, ExecutionStore
 
 MAX_IDS = 1_000
+_RETRIES_READ = 20
 
 
-class _Store(AttentionStore, AuditStore, Protocol): ...
+class _Store(AttentionStore, AuditStore, ExecutionStore, Protocol): ...
 
 
 @with_config(STRICT)
@@ -43,16 +45,26 @@ class AttentionService(AuditedService[_Store]):
     async def get_overview(self, limit: int) -> Overview:
         """Return one item for each trouble, of which the first ``limit`` are complete."""
         namespace, tags, now = self._scope.namespace, self._scope.any_tags, self._now()
-        # The counts do not affect what is reported as wrong, so they need not share its snapshot.
-        troubles, counts = await asyncio.gather(
+        retries = ExecutionQuery(
+            namespace=namespace,
+            any_tags=tags,
+            states=(State.PENDING, State.CLAIMED),
+            attempted=True,
+            limit=_RETRIES_READ,
+            bounded=True,
+        )
+        # The others do not affect what is reported as wrong, so they need not share its snapshot.
+        troubles, counts, retrying = await asyncio.gather(
             self._store.list_troubles(namespace, now=now, any_tags=tags, limit=limit),
             self._store.count_subjects(namespace, now=now, any_tags=tags),
+            self._store.list_executions(retries),
         )
         return Overview(
             items=troubles.items,
             unlisted=troubles.unlisted,
             jobs=counts.jobs,
             monitors=counts.monitors,
+            retrying=list(dict.fromkeys(run.job_name for run in retrying.items)),
             is_limited=tags is not None,
         )
 
