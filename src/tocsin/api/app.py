@@ -205,6 +205,7 @@ def create_api(context: ApiContext) -> FastAPI:
     app.state.authenticator = context.authenticator
     app.state.workers = context.services.workers
     app.state.public_url = context.public_url
+    app.state.public_status = context.public_status
     app.add_middleware(DirectRouteMiddleware, routes=lambda: direct_routes(app))
     app.add_middleware(HeadMiddleware)
     if context.rates is not None:

@@ -1,6 +1,7 @@
 import { Fragment, type ReactNode } from "react";
 import { Link } from "react-router";
 import type { MonitorOut } from "../api/schema";
+import { features } from "../api/session";
 import { Panel } from "../components/Panel";
 import { ClockTime } from "../components/Time";
 import { isUnseen } from "../dependencies/parents";
@@ -8,6 +9,7 @@ import { lookupPath } from "../lib/paths";
 import { count } from "../lib/text";
 import { formatDuration } from "../lib/time";
 import { ADVANCED_FIELDS, ADVANCED_SETTINGS } from "./advancedSettings";
+import { PublicLinks } from "./PublicLinks";
 import { KEYWORDS, UNMATCHED } from "./successCriteria";
 
 /** A summary of a monitor's settings. */
@@ -67,6 +69,7 @@ export function MonitorSettings({ monitor }: { monitor: MonitorOut }) {
             </dd>
           </>
         )}
+        {features.has("status") && <PublicLinks name={monitor.name} />}
         <dt>Created</dt>
         <dd>
           <ClockTime at={monitor.created_at} />

@@ -177,8 +177,12 @@ def _list_api_features(app: FastAPI) -> str:
     """List the optional resources that this API provides, for the web UI."""
     paths = {getattr(route, "path", "") for route in app.routes}
     names = [name for name in FEATURES if f"/api/v1/{name}" in paths]
-    ways_in = {"sso": app.state.browser_sso, "passwords": app.state.passwords}
-    return " ".join([*names, *(name for name, enabled in ways_in.items() if enabled)])
+    switches = {
+        "sso": app.state.browser_sso,
+        "passwords": app.state.passwords,
+        "status": bool(app.state.public_status),
+    }
+    return " ".join([*names, *(name for name, enabled in switches.items() if enabled)])
 
 
 @lru_cache(maxsize=256)
