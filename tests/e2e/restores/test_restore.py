@@ -30,6 +30,7 @@ def test_the_printed_link_leads_to_the_release(visit, node):
     expect(dialog).to_contain_text("Trigger URLs: payroll")
     expect(dialog).to_contain_text("skips and marks since the backup are lost")
     expect(dialog).to_contain_text(re.compile(r"next 24 hours.*cancelled\s*payroll"))
+    expect(dialog).to_contain_text("These runs of protected and one-off jobs are due")
     dialog.get_by_role("button", name="Release", exact=True).click()
     expect(banner).to_have_count(0)
     assert node.get("/undone")["total"] > 0

@@ -112,7 +112,10 @@ function Preview({ preview }: { preview: ReleaseOut }) {
 function Upcoming({ jobs }: { jobs: ReleaseOut["upcoming"] }) {
   return (
     <div>
-      <b>These runs are due in the next 24 hours. Stop any that you had cancelled</b>
+      <b>
+        These runs of protected and one-off jobs are due in the next 24 hours. Stop any that you had
+        cancelled
+      </b>
       {jobs.slice(0, MAX_UPCOMING).map((job) => (
         <div key={nameOf(job)} className="wrap">
           {nameOf(job)}{" "}

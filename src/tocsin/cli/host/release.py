@@ -123,7 +123,10 @@ def _print_preview(preview: Item) -> None:
 def _print_upcoming(jobs: Sequence[Item], now: int) -> None:
     if not jobs:
         return
-    console().print("\nThese runs are due in the next 24 hours. Stop any that you had cancelled:")
+    console().print(
+        "\nThese runs of protected and one-off jobs are due in the next 24 hours. "
+        "Stop any that you had cancelled:"
+    )
     table = DetailView()
     for job in jobs[:MAX_UPCOMING]:
         later = f", and {job['runs'] - 1:,} more" if job["runs"] > 1 else ""
