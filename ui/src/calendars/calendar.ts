@@ -97,7 +97,7 @@ export function describeSource({ country, region, market, closed, open }: Calend
   const count = closed.length + open.length;
   const place = region ? `${country} (${region})` : (country ?? market);
   const entries = count && `${count} ${count === 1 ? "entry" : "entries"}`;
-  return [place, entries].filter(Boolean).join(", ") || "No holidays";
+  return [place?.toUpperCase(), entries].filter(Boolean).join(", ") || "No holidays";
 }
 
 /** Formats `2027-01-04` as `Mon 4 Jan 2027`. */

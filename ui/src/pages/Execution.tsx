@@ -109,7 +109,9 @@ function ExecutionView({ execution }: { execution: ExecutionOut }) {
                     : "Ended"}
                 : {execution.reason_text}.
               </strong>{" "}
-              <span className="dim mono">{execution.reason}</span>
+              {!execution.reason_text?.includes(execution.reason) && (
+                <span className="dim mono">{execution.reason}</span>
+              )}
               {execution.skipped_count !== null &&
                 execution.skipped_count > 1 &&
                 execution.skipped_until && (

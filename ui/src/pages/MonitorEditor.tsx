@@ -38,6 +38,8 @@ export default function MonitorEditorPage({
 function MonitorForm({ editor, title }: { editor: MonitorEditor; title?: string }) {
   const { form, set } = editor;
   const preview = useSchedulePreview(scheduleFrom(form));
+  // Only the API can set an empty list, and the form keeps it.
+  const isMuted = editor.stored?.channels?.length === 0;
   const defaultGrace = preview.data?.monitor_grace;
   return (
     <FormPage
@@ -120,7 +122,10 @@ function MonitorForm({ editor, title }: { editor: MonitorEditor; title?: string 
         <AlertConditionFields editor={editor} />
         <Advanced
           title="Notifications"
-          summary={form.channels.join(", ") || "Rules and default channels"}
+          summary={
+            form.channels.join(", ") ||
+            (isMuted ? "Nobody is alerted" : "Rules and default channels")
+          }
           open={Boolean(
             form.channels.length || form.parent || form.mention || form.owner || form.links.length,
           )}

@@ -125,7 +125,8 @@ export default function Secrets() {
                                 title: `Delete ${secret.name}?`,
                                 children: (
                                   <Text size="sm">
-                                    Jobs that use this secret will fail. This cannot be undone.
+                                    A secret can be deleted only if nothing uses it. This cannot be
+                                    undone.
                                   </Text>
                                 ),
                                 labels: { confirm: "Delete", cancel: "Cancel" },
