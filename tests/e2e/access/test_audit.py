@@ -65,3 +65,14 @@ def test_a_filter_keeps_an_earlier_one_that_is_not_rendered_yet(visit):
         page.keyboard.press("Enter")
         expect(page).to_have_url(re.compile(f"{label.lower()}={value}"))
     assert page.url.endswith("/audit?actor=admin&action=job")
+
+
+def test_an_ended_role_differs_from_a_granted_one_and_a_key_from_a_person(visit, node):
+    node.post("/people", {"email": "ana@example.com", "role": "operator", "namespaces": ["shop"]})
+    roles = {"roles": {"shop": None, "payments": "viewer"}}
+    call(node, "default", "PATCH", "/people/ana@example.com", roles)
+    look = visit()
+    for namespace, change in {"shop": "operator → none", "payments": "none → viewer"}.items():
+        row = look.open(f"/ns/{namespace}/audit").locator("tbody tr").first
+        expect(row).to_contain_text(f"role: {change}")
+        expect(row.locator("[data-label=Actor]")).to_have_text(re.compile("^key "))
