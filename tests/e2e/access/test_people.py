@@ -136,3 +136,27 @@ def test_a_password_and_a_role_are_changed_and_a_leavers_key_is_revoked(visit, n
     click(admin.get_by_role("dialog"), "Remove")
     expect(admin.get_by_text("Nobody has an account yet")).to_be_visible()
     assert node.get("/keys")["items"][-1]["status"] == "revoked"
+
+
+def test_inviting_an_invited_address_again_points_to_a_new_link(visit, node):
+    node.post("/people", {"email": ON_CALL, "role": "operator"})
+    page = visit(at=node).open("/people")
+    click(page, "Invite")
+    page.get_by_role("dialog").get_by_label("Email").fill(ON_CALL)
+    click(page, "Create link")
+    expect(page.get_by_role("dialog")).to_contain_text("choose New link")
+
+
+def test_an_open_page_says_that_its_readers_membership_has_ended(visit, node):
+    invitation = {"email": ON_CALL, "role": "viewer", "namespaces": ["default", "shop"]}
+    link = node.post("/people", invitation)["link"]
+    look = visit(at=node, key=None)
+    page = look.open(link[link.index("/sign-in") :])
+    set_password(page, ON_CALL)
+    # Without its polls, only the end of the event stream can tell the page.
+    look.stop_time()
+    with page.expect_response(re.compile("/api/v1/events")):
+        look.open("/ns/default/jobs")
+    ended = node.client.patch(f"/api/v1/people/{ON_CALL}", json={"roles": {"default": None}})
+    ended.raise_for_status()
+    expect(page.locator("h1")).to_have_text("No access to default")
