@@ -1,5 +1,7 @@
 """A run on some of its job's runners, and the memory in a command job's history."""
 
+import re
+
 import pytest
 from playwright.sync_api import expect
 
@@ -64,7 +66,9 @@ def test_a_run_is_narrowed_to_some_of_the_jobs_runners(visit, node):
     page = look.open("/jobs/vacuum")
     dialog = open_run(page)
     runners_input(dialog).click()
-    expect(page.get_by_role("option")).to_have_text(["db-1", "db-2", "db-3"])
+    expect(page.get_by_role("option")).to_have_text(
+        [re.compile("^db-1"), re.compile("^db-2"), "db-3 (never connected)"]
+    )
     choose(dialog, "db-1", "db-3")
     expect(dialog).to_contain_text(NO_PERIOD)
     wait_for_transitions(page)
@@ -129,3 +133,25 @@ def test_only_a_command_jobs_history_shows_memory(visit, node, runners):
     look.navigate("/jobs/logs?tab=history")
     expect(page.get_by_role("columnheader", name="Duration")).to_be_visible()
     expect(column).to_have_count(0)
+
+
+def test_a_run_that_waits_for_its_runner_is_not_called_started(visit, node):
+    create(node, "analyze", ["db"], everywhere=False)
+    page = visit().open("/jobs/analyze")
+    choose(open_run(page), "db-3")
+    start(page)
+    toast = page.get_by_role("alert").filter(has_text="analyze")
+    expect(toast).to_contain_text("analyze is waiting for the runner db-3")
+    toast.get_by_role("link", name="View run").click()
+    expect(page.get_by_role("main")).to_contain_text("Waiting for the runner db-3")
+
+
+def test_a_run_in_a_paused_pool_is_not_called_started(visit, node):
+    node.post("/pools", {"name": "slow", "concurrency": 1})
+    node.post("/pools/slow/pause", expect=200)
+    job = {"schedule": {"on_demand": True}, "target": {"log": "x"}, "pool": "slow"}
+    node.post("/jobs", {"name": "pooled", **job})
+    page = visit().open("/jobs/pooled")
+    open_run(page)
+    start(page)
+    expect(page.get_by_text("pooled is waiting for the pool slow")).to_be_visible()
