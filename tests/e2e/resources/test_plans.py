@@ -164,3 +164,19 @@ def test_a_plan_shows_the_lines_of_a_script_and_what_a_status_does(visit, node, 
     plan(dialog, "1 to update")
     expect(dialog).to_contain_text("-find /srv -mtime +7 -delete\n+find /srv -mtime +0 -delete")
     expect(dialog).to_contain_text("applies only on creation")
+
+
+def test_a_bulk_edit_sets_a_scripts_timeout_and_says_which_job_has_none(visit, node):
+    targets = {"timed-script": {"command": "backup", "runner": ["db"]}, "timed-log": {"log": "x"}}
+    for name, target in targets.items():
+        node.post("/jobs", {"name": name, "schedule": {"on_demand": True}, "target": target})
+    page = visit().open("/jobs?text=timed-")
+    page.get_by_role("link", name="timed-script").first.wait_for()
+    page.get_by_label("Select all").check()
+    page.get_by_role("button", name="Change…").click()
+    dialog = page.get_by_role("dialog", name="Change 2 jobs")
+    dialog.get_by_label("New value").fill("2m")
+    plan(dialog, "1 refused, 1 to update")
+    expect(dialog).to_contain_text("This job's target has no timeout.")
+    apply(dialog, "1 refused, 1 updated")
+    assert node.get("/jobs/timed-script")["target"]["timeout"] == "2m"
