@@ -162,9 +162,7 @@ class BoardUpdater:
         while True:
             page = await self._store.list_monitors(query)
             for current in page.items:
-                url = page_url(
-                    self._public_url, board.namespace, f"/monitors/{current.monitor.name}"
-                )
+                url = page_url(self._public_url, board.namespace, f"/monitors/{current.monitor.id}")
                 rows.append(
                     build_board_row(current.monitor, current.state, window=window, now=now, url=url)
                 )

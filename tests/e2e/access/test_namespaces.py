@@ -55,7 +55,7 @@ def test_a_tab_acts_on_the_namespace_that_it_shows(visit: VisitFactory, node: To
     first.bring_to_front()
     first.get_by_role("navigation", name="Pages").get_by_role("link", name="Jobs").click()
     link = first.locator("[data-job=report]").get_by_role("link", name="report")
-    expect(link).to_have_attribute("href", "/ns/default/jobs/report")
+    expect(link).to_have_attribute("href", f"/ns/default/jobs/{node.get('/jobs/report')['id']}")
     link.click()
     first.get_by_role("button", name="Pause", exact=True).click()
     expect(first.get_by_text("report paused")).to_be_visible()

@@ -47,14 +47,14 @@ def times_said(within, text):
 @pytest.mark.exhaustive
 def test_a_job_behind_a_failed_parent_waits_for_it_on_every_page(look, morning):
     places = {
-        "/jobs": "[data-job={}]",
-        "/jobs/transform": ".chain a[href$='/{}']",
-        morning.incident: "[data-subject={}]",
+        "/jobs": "[data-job={name}]",
+        "/jobs/transform": ".chain a[href$='/{id}']",
+        morning.incident: "[data-subject={name}]",
     }
     for path, selector in places.items():
         page = look.navigate(path)
         for name, words in WAITS.items():
-            place = page.locator(selector.format(name))
+            place = page.locator(selector.format_map(morning.node.get(f"/jobs/{name}")))
             expect(place).to_contain_text(words)
             expect(place).not_to_contain_text(OTHER_NAMES)
             assert times_said(place, words) == 1, path

@@ -6,6 +6,7 @@ from datetime import UTC, datetime
 from playwright.sync_api import expect
 
 from tests.e2e.layout import assert_all_usable, light_or_all
+from tests.e2e.routes import expect_page_of
 
 YEAR = datetime.now(UTC).year + 1
 
@@ -37,7 +38,7 @@ def test_a_calendar_is_created_used_edited_and_refreshed(visit, node, subtests, 
     page.get_by_label("Closed days").select_option("monthly")
     expect(page.get_by_test_id("words")).to_contain_text("on the last business day")
     page.get_by_role("button", name="Save changes").click()
-    expect(page).to_have_url(re.compile("/jobs/pay$"))
+    expect_page_of(page, node, "/jobs/pay")
     assert node.get("/jobs/pay")["schedule"]["business_day"] == -1
 
     page = look.open("/calendars/office")

@@ -4,6 +4,7 @@ import httpx
 import pytest
 from playwright.sync_api import expect
 
+from tests.e2e.routes import expect_page_of
 from tests.support.delivery.listener import listening
 from tests.support.processes.process import wait_until
 
@@ -52,5 +53,5 @@ def test_the_editor_turns_deferral_on_and_off(visit, node):
         page.get_by_text("Timeout and response handling").click()
         page.get_by_role("switch", name="Treat 202 as running").click()
         page.get_by_role("button", name="Save changes").click()
-        page.wait_for_url("**/jobs/edited")
+        expect_page_of(page, node, "/jobs/edited")
         assert node.get("/jobs/edited")["target"].get("deferred") == deferred

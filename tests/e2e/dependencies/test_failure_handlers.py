@@ -5,6 +5,7 @@ import re
 import pytest
 from playwright.sync_api import expect
 
+from tests.e2e.routes import expect_page_of
 from tests.support.processes.process import wait_until
 
 HANDLER = {"schedule": {"on_demand": True}, "target": {"log": "x"}}
@@ -22,7 +23,7 @@ def handler_input(page):
 
 def save(page, name):
     page.get_by_role("button", name="Save changes").click()
-    expect(page).to_have_url(re.compile(f"/jobs/{name}$"))
+    expect_page_of(page, node, f"/jobs/{name}")
 
 
 def test_a_handler_is_picked_linked_and_removed(visit, node):

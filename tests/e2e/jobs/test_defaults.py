@@ -7,6 +7,7 @@ import pytest
 from playwright.sync_api import Page, expect
 
 from tests.e2e.conftest import VisitFactory
+from tests.e2e.routes import expect_page_of
 from tests.support.processes.process import Tocsin
 
 URL = "http://127.0.0.1:1/"
@@ -21,7 +22,7 @@ def node(shared_node: Tocsin) -> Tocsin:
 
 def save(page: Page, node: Tocsin, name: str) -> Any:
     page.get_by_role("button", name=re.compile("Create job|Save changes")).click()
-    expect(page).to_have_url(re.compile(f"/jobs/{name}$"))
+    expect_page_of(page, node, f"/jobs/{name}")
     return node.get(f"/jobs/{name}")
 
 

@@ -15,6 +15,7 @@ from playwright.sync_api import Page, Route, expect
 
 from tests.e2e.conftest import VisitFactory
 from tests.e2e.jobs.job_fields import BIG, COMMON, JOBS, Fields, definition, jobs, text_of
+from tests.e2e.routes import expect_page_of
 from tests.support.processes.process import (
     KEY,
     WAIT_TIMEOUT,
@@ -50,7 +51,7 @@ def test_a_duplicate_has_the_same_definition(
 ) -> None:
     page = visit().open(f"/jobs/new?from={name}")
     page.get_by_role("button", name="Create job").click()
-    expect(page).to_have_url(re.compile(f"/jobs/{name}-copy$"))
+    expect_page_of(page, node, f"/jobs/{name}-copy")
     copy = node.get(f"/jobs/{name}-copy")
     assert text_of(definition(copy)) == text_of(jobs[name] | {"name": f"{name}-copy"})
 
@@ -89,7 +90,7 @@ def test_a_queue_target_is_entered_in_the_editor(visit, node, jobs, name, kind, 
     for label, text in inputs.items():
         page.get_by_label(re.compile(f"^{label}")).fill(text)
     page.get_by_role("button", name="Save changes").click()
-    expect(page).to_have_url(re.compile(f"/jobs/{job['name']}$"))
+    expect_page_of(page, node, f"/jobs/{job['name']}")
     assert node.get(f"/jobs/{job['name']}")["target"] == jobs[name]["target"]
 
 
@@ -190,7 +191,7 @@ def test_a_body_is_replaced_by_what_was_typed(
         # Of another field, so that it is no reason to refuse the change, nor lost by it.
         node.client.patch("/api/v1/jobs/typed", json={"tags": [f"t{number}"]}).raise_for_status()
         page.get_by_role("button", name="Save changes").click()
-        expect(page).to_have_url(re.compile("/jobs/typed$"))
+        expect_page_of(page, node, "/jobs/typed")
         job = node.get("/jobs/typed")
         assert text_of(job["target"]["body"]) == text_of(body)
         assert job["tags"] == [f"t{number}"]
@@ -209,7 +210,7 @@ def test_a_draft_keeps_what_others_changed_meanwhile(
     page.reload()
     expect(page.get_by_label("Description", exact=True)).to_have_value("mine")
     page.get_by_role("button", name="Save changes").click()
-    expect(page).to_have_url(re.compile("/jobs/drafted$"))
+    expect_page_of(page, node, "/jobs/drafted")
     job = node.get("/jobs/drafted")
     assert (job["description"], job["tags"]) == ("mine", ["theirs"])
 
@@ -242,7 +243,7 @@ def test_an_unknown_target_kind_is_displayed_and_preserved(
 
     def save() -> Fields:
         page.get_by_role("button", name="Save changes").click()
-        expect(page).to_have_url(re.compile("/jobs/newer$"))
+        expect_page_of(page, node, "/jobs/newer")
         return node.get("/jobs/newer")
 
     describe(browser.open("/jobs/newer/edit"), "after")

@@ -7,6 +7,7 @@ from playwright.sync_api import expect
 
 from tests.e2e.conftest import VisitFactory
 from tests.e2e.periods.work_dialogs import open_run
+from tests.e2e.routes import expect_page_of
 from tests.support.processes.process import Receiver, Tocsin, wait_until
 
 LOG = {"schedule": {"every": "30d"}, "target": {"log": "x"}}
@@ -60,7 +61,7 @@ def test_the_copy_of_what_is_paused_is_paused(visit: VisitFactory, node: Tocsin,
         expect(page.get_by_role("main")).to_contain_text(error)
     name.fill("held-too")
     page.get_by_role("button", name=f"Create paused {kind}").click()
-    expect(page).to_have_url(re.compile(f"/{kind}s/held-too"))
+    expect_page_of(page, node, f"/{kind}s/held-too")
     assert node.get(f"/{kind}s/held-too")["status"] == "paused"
 
 
@@ -104,7 +105,7 @@ def test_payday_is_found_under_monthly_without_a_calendar(
     page.get_by_role("button", name="Create calendar").click()
     expect(page.get_by_test_id("words")).to_contain_text("on the last business day")
     page.get_by_role("button", name="Create job").click()
-    expect(page).to_have_url(re.compile("/jobs/payday$"))
+    expect_page_of(page, node, "/jobs/payday")
     schedule = node.get("/jobs/payday")["schedule"]
     assert (schedule["cron"], schedule["business_day"]) == ("0 9 * * *", -1)
 

@@ -7,6 +7,7 @@ from playwright.sync_api import expect
 
 from tests.e2e.conftest import VisitFactory
 from tests.e2e.periods.work_dialogs import finish_repair, run_now
+from tests.e2e.routes import expect_page_of
 from tests.support.processes.process import Receiver, Tocsin, wait_until
 
 
@@ -18,7 +19,7 @@ def test_the_first_step_is_shown_and_taken(visit: VisitFactory, node: Tocsin) ->
     page.get_by_role("link", name="Jobs", exact=True).click()
     expect(page.get_by_text("curl -X PUT")).to_be_visible()
     page.get_by_role("button", name="Create sample job").click()
-    expect(page).to_have_url(re.compile(r"/jobs/hello$"))
+    expect_page_of(page, node, "/jobs/hello")
     expect(page.get_by_role("heading", name="hello")).to_be_visible()
     assert node.get("/jobs/hello")["schedule"]["every"] == "10s"
 
@@ -47,7 +48,7 @@ def test_create_with_a_wrong_cron_at_first(
     page.get_by_label("Cron expression").fill("0 2 * * *")
     expect(page.get_by_test_id("words")).to_contain_text("At 02:00 every day")
     page.get_by_role("button", name="Create job").click()
-    expect(page).to_have_url(re.compile(r"/jobs/report$"))
+    expect_page_of(page, node, "/jobs/report")
     job = node.get("/jobs/report")
     assert job["schedule"]["cron"] == "0 2 * * *"
     assert job["schedule"]["timezone"] == "Europe/Berlin"
@@ -232,5 +233,5 @@ def test_duplicate_and_copy(visit: VisitFactory, node: Tocsin, many: list[str]) 
     page.get_by_role("menuitem", name="Duplicate").click()
     expect(page.get_by_role("textbox", name="Name", exact=True)).to_have_value("many-001-copy")
     page.get_by_role("button", name="Create job").click()
-    expect(page).to_have_url(re.compile(r"/jobs/many-001-copy$"))
+    expect_page_of(page, node, "/jobs/many-001-copy")
     assert node.get("/jobs/many-001-copy")["tags"] == ["odd", "many"]

@@ -1,11 +1,10 @@
 """Actions on several monitors at once, and duplicates of a monitor."""
 
-import re
-
 import pytest
 from playwright.sync_api import expect
 
 from tests.e2e.layout import resize
+from tests.e2e.routes import expect_page_of
 
 BACKUP = {"schedule": {"cron": "0 2 * * *", "timezone": "Europe/Berlin"}, "grace": "5m"}
 
@@ -76,7 +75,7 @@ def test_a_duplicate_has_the_same_settings_and_its_own_pings(visit, node):
     page.get_by_role("menuitem", name="Duplicate").click()
     page.get_by_role("textbox", name="Name").fill("d")
     page.get_by_role("button", name="Create monitor").click()
-    expect(page).to_have_url(re.compile("/monitors/d$"))
+    expect_page_of(page, node, "/monitors/d")
     original, duplicate = node.get("/monitors/a"), node.get("/monitors/d")
     different = {name for name in original if original[name] != duplicate[name]}
     times = {"created_at", "updated_at", "since"}

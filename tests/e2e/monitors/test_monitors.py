@@ -12,6 +12,7 @@ from playwright.sync_api import Page, expect
 from tests.e2e.conftest import VisitFactory
 from tests.e2e.layout import assert_all_usable, light_or_all
 from tests.e2e.periods.work_dialogs import finish_repair
+from tests.e2e.routes import expect_page_of
 from tests.support.processes.process import (
     WAIT_TIMEOUT,
     Receiver,
@@ -103,7 +104,9 @@ def test_what_came_with_a_report_is_shown_as_text(visit: VisitFactory, watched: 
 
 
 @pytest.mark.exhaustive
-def test_the_list_is_narrowed_by_health_and_text(visit: VisitFactory, watched: None) -> None:
+def test_the_list_is_narrowed_by_health_and_text(
+    visit: VisitFactory, node: Tocsin, watched: None
+) -> None:
     page = visit().open("/monitors")
     rows = page.locator("[data-monitor]")
     expect(rows.first).to_have_attribute("data-monitor", "fails")
@@ -118,7 +121,7 @@ def test_the_list_is_narrowed_by_health_and_text(visit: VisitFactory, watched: N
     page.locator("h1").click()
     page.keyboard.press("j")
     page.keyboard.press("Enter")
-    expect(page).to_have_url(re.compile("/monitors/waits$"))
+    expect_page_of(page, node, "/monitors/waits")
 
 
 def test_a_monitor_is_created_paused_changed_and_deleted(visit: VisitFactory, node: Tocsin) -> None:

@@ -13,6 +13,7 @@ from playwright.sync_api import expect
 from tests.e2e.conftest import running
 from tests.e2e.layout import CUT_OFF, resize, wait_for_transitions
 from tests.e2e.periods.work_dialogs import finish_repair, open_run, submit
+from tests.e2e.routes import expect_page_of
 from tests.e2e.stage import create_in_the_past
 from tests.support.channels.service import Answer, answering
 from tests.support.processes.process import Tocsin, wait_until
@@ -301,7 +302,7 @@ def test_the_editor_decides_about_a_repeat_that_would_be_held_back(look, node, d
     expect(page.get_by_role("dialog")).to_contain_text("so it will not run at")
     assert_plain_dialog(look)
     submit(page, "Save")
-    page.wait_for_url(f"**/jobs/{job}")
+    expect_page_of(page, node, f"/jobs/{job}")
     assert bool(node.get(f"/jobs/{job}").get("skipped_fire_at")) is skips
     expect(page.get_by_test_id("skipped-run")).to_have_count(int(skips))
     # Once it is marked as skipped, the run will not be listed.

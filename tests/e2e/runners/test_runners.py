@@ -1,11 +1,11 @@
 """The Runners page, and a command from the editor to its result."""
 
-import re
 from contextlib import closing
 
 import pytest
 from playwright.sync_api import expect
 
+from tests.e2e.routes import expect_page_of
 from tests.support.processes.process import wait_until
 from tests.support.standalone.runner_host import Host
 
@@ -44,7 +44,7 @@ def test_a_runner_is_added_and_runs_a_command_from_the_editor(visit, node, tmp_p
         expect(page.get_by_text("Can run now on db-1.")).to_be_visible()
         assert browser.violations() == []
         page.get_by_role("button", name="Create job").click()
-        expect(page).to_have_url(re.compile("/jobs/backup$"))
+        expect_page_of(page, node, "/jobs/backup")
         page.get_by_role("tab", name="Definition").click()
         expect(page.get_by_text("A failed command is not retried")).to_be_visible()
 

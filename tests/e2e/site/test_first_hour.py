@@ -9,6 +9,7 @@ from playwright.sync_api import expect
 
 from tests.e2e.importers.pasting import paste
 from tests.e2e.layout import CUT_OFF
+from tests.e2e.routes import expect_page_of
 from tests.support.processes.process import WAIT_TIMEOUT, clean_environment, wait_until
 
 PHONE = {"viewport": {"width": 390, "height": 844}}
@@ -32,7 +33,7 @@ def new_job(look, name, url):
 
 def save(page, node, name):
     click(page, re.compile("Create job|Save changes"))
-    expect(page).to_have_url(re.compile(f"/jobs/{name}$"))
+    expect_page_of(page, node, f"/jobs/{name}")
     return node.get(f"/jobs/{name}")
 
 

@@ -9,6 +9,7 @@ from playwright.sync_api import Page, expect
 
 from tests.cli.importers.cronicle_samples import API_KEY, CRONICLE
 from tests.e2e.layout import CUT_OFF
+from tests.e2e.routes import expect_page_of
 from tests.support.processes.process import WAIT_TIMEOUT, Receiver, clean_environment, wait_until
 from tests.support.scale import sampled
 
@@ -155,7 +156,7 @@ def test_running_a_job_ends_with_a_delivered_alert(visit, node, receiver, screen
     expect(page.get_by_test_id("step-status")).to_contain_text("Test alert delivered to webhook")
     assert alerts_at(receiver, before) == 1
     page.get_by_role("link", name="Open report").click()
-    expect(page).to_have_url(re.compile("/jobs/report$"))
+    expect_page_of(page, node, "/jobs/report")
 
 
 @screens("phone")

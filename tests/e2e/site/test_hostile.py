@@ -14,6 +14,7 @@ from tests.e2e.access.accounts import choose_in_account_menu
 from tests.e2e.conftest import NodeFactory, VisitFactory
 from tests.e2e.contexts import STATIC
 from tests.e2e.layout import FIRST_PAGE
+from tests.e2e.routes import expect_page_of
 from tests.support.processes.process import KEY, Receiver, Tocsin, now_ms, rfc3339, wait_until
 from tests.support.scale import sampled
 from tocsin.domain.instant import HOUR, MINUTE
@@ -150,7 +151,7 @@ def test_a_session_that_ends_while_somebody_types_loses_nothing(
     expect(page.get_by_role("textbox", name="Name", exact=True)).to_have_value("typed-before")
     expect(page.get_by_label("Description")).to_have_value("a long text")
     page.get_by_role("button", name="Create job").click()
-    expect(page).to_have_url(re.compile("/jobs/typed-before$"))
+    expect_page_of(page, node, "/jobs/typed-before")
     assert node.get("/jobs/typed-before")["target"]["log"] == "said"
 
 
@@ -195,8 +196,9 @@ def test_back_and_forward_find_what_was_chosen(visit: VisitFactory, node: Tocsin
     page.get_by_role("tab", name="History").click()
     expect(page).to_have_url(re.compile("tab=history"))
     page.go_back()
-    page.wait_for_url(re.compile(r"/jobs\?text=kept-1$|/jobs/kept-1$"))
-    if "/jobs/kept-1" in page.url:
+    path = f"/jobs/{node.get('/jobs/kept-1')['id']}"
+    page.wait_for_url(re.compile(rf"/jobs\?text=kept-1$|{path}$"))
+    if path in page.url:
         page.go_back()
     expect(page).to_have_url(re.compile(r"/jobs\?text=kept-1$"))
     expect(page.get_by_label("Search jobs")).to_have_value("kept-1")
@@ -398,6 +400,6 @@ def test_a_schedule_below_the_minimum_interval_is_rejected_while_it_is_typed(
     every.fill("1m")
     expect(refused).to_have_count(0)
     page.get_by_role("button", name="Create job").click()
-    expect(page).to_have_url(re.compile("/jobs/seldom$"))
+    expect_page_of(page, own, "/jobs/seldom")
     # A job that has such a schedule from before keeps it.
     assert own.get("/jobs/seldom")["schedule"]["every"] == "1m"

@@ -9,6 +9,7 @@ from playwright.sync_api import Locator, Page, expect
 from tests.e2e.conftest import Visit, VisitFactory
 from tests.e2e.layout import resize
 from tests.e2e.newcomer import run_to_its_end
+from tests.e2e.routes import expect_page_of
 from tests.support.processes.process import Receiver, Tocsin, wait_until
 from tests.support.scale import sampled
 
@@ -151,7 +152,7 @@ def test_from_a_new_job_to_its_repair_by_keys_alone(
     keys.type("1")
     go(page, page.get_by_role("button", name="Create job"))
     keys.press("Enter")
-    expect(page).to_have_url(re.compile("/jobs/walked$"))
+    expect_page_of(page, node, "/jobs/walked")
     assert node.get("/jobs/walked")["schedule"]["every"] == "1d"
     for name in ("Run…", "Run now"):
         go(page, page.get_by_role("button", name=name, disabled=False))

@@ -8,6 +8,7 @@ from playwright.sync_api import expect
 
 from tests.e2e.conftest import NodeFactory, VisitFactory, press_at_once
 from tests.e2e.layout import assert_all_usable, light_or_all
+from tests.e2e.routes import expect_page_of
 from tests.support.processes.process import Receiver, Tocsin, free_port, wait_until
 
 PAGES = {
@@ -197,7 +198,7 @@ def test_the_palette_finds_pages_and_jobs(visit: VisitFactory, alive: dict[str, 
     expect(page.get_by_role("option", name="ticks")).to_be_visible()
     assert look.violations() == []
     page.keyboard.press("Enter")
-    expect(page).to_have_url(re.compile("/jobs/ticks$"))
+    expect_page_of(page, node, "/jobs/ticks")
     page.keyboard.press("Control+k")
     expect(page.get_by_label("Search resources and commands")).to_be_focused()
     page.keyboard.press("Escape")
@@ -229,7 +230,7 @@ def test_everything_by_keys(visit: VisitFactory, alive: dict[str, Any]) -> None:
     expect(page.get_by_role("dialog")).to_have_count(0)
     page.keyboard.press("j")
     page.keyboard.press("Enter")
-    expect(page).to_have_url(re.compile("/jobs/breaks$"))
+    expect_page_of(page, node, "/jobs/breaks")
 
 
 @pytest.mark.exhaustive

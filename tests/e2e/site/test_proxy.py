@@ -100,7 +100,7 @@ def test_the_example_of_the_manual(visit, start_node, tmp_path):
         assert outside.post(f"{ping_url}/fail").status_code == 200
         assert node.get("/monitors/backup")["health"] == "down"
         row.get_by_role("link", name="backup").click()
-        expect(page).to_have_url(f"{base}/ns/default/monitors/backup")
+        expect(page).to_have_url(f"{base}/ns/default/monitors/{node.get('/monitors/backup')['id']}")
 
         assert outside.get(f"{base}/tocsin.pyz").status_code == 200
         host.define(hello={"script": "echo through the proxy"})

@@ -27,7 +27,23 @@ export function NotFound({ what = "page", why }: { what?: string; why?: string }
   useEffect(() => {
     if (target) window.location.replace(target);
   }, [target]);
-  if (hits.isLoading || target) return <SkeletonLines />;
+  // The runs of a deleted job are kept, and are found by its id.
+  const runs = useQuery({
+    ...executionPageQuery({ job: ref, limit: 1 }),
+    enabled: what === "job" && isId,
+    placeholderData: undefined,
+  });
+  if (hits.isLoading || runs.isLoading || target) return <SkeletonLines />;
+  const [run] = runs.data?.items ?? [];
+  if (run) {
+    return (
+      <Unavailable title="This job was deleted" why={`The runs of ${run.job_name} are still kept.`}>
+        <Button component={Link} to={`/executions?job=${ref}`}>
+          View its runs
+        </Button>
+      </Unavailable>
+    );
+  }
   return (
     <Unavailable
       title={`${capitalize(what)} not found`}
@@ -42,19 +58,7 @@ export function NotFound({ what = "page", why }: { what?: string; why?: string }
           Open in {name}
         </Button>
       ))}
-      {what === "job" && isId && elsewhere.length === 0 && <RunsLink job={ref} />}
     </Unavailable>
-  );
-}
-
-/** The runs of a deleted job are kept, and are found by its id. */
-function RunsLink({ job }: { job: string }) {
-  const { data } = useQuery(executionPageQuery({ job, limit: 1 }));
-  if (!data?.items.length) return null;
-  return (
-    <Button component={Link} to={`/executions?job=${job}`}>
-      View its runs
-    </Button>
   );
 }
 
