@@ -1,3 +1,4 @@
+import type { MembershipRoleOut } from "../api/schema";
 import type { Role } from "../lib/permissions";
 
 export const ROLE_HELP: Record<Role, string> = {
@@ -7,9 +8,16 @@ export const ROLE_HELP: Record<Role, string> = {
   admin: "Can also manage people and keys, and read the audit log.",
 };
 
-/** Returns a text such as "admin in pay, viewer in all namespaces". */
-export function describeRoles(roles: Record<string, string>): string {
-  return Object.entries(roles)
-    .map(([namespace, role]) => `${role} in ${namespace === "*" ? "all namespaces" : namespace}`)
+/** Returns a text such as "operator in pay (tag refunds; only trigger), viewer in all namespaces". */
+export function describeRoles(memberships: readonly MembershipRoleOut[]): string {
+  return memberships
+    .map(({ role, namespace, tags, actions }) => {
+      const limits = [
+        tags && `tag ${tags.join(" or ")}`,
+        actions && `only ${actions.join(", ")}`,
+      ].filter(Boolean);
+      const where = namespace === "*" ? "all namespaces" : namespace;
+      return `${role} in ${where}${limits.length > 0 ? ` (${limits.join("; ")})` : ""}`;
+    })
     .join(", ");
 }

@@ -4,6 +4,7 @@ import { messageOf } from "../api/problem";
 import type { IncidentOut } from "../api/schema";
 import { useSession } from "../api/session";
 import { askForNote } from "../components/askForNote";
+import { MARK } from "../lib/permissions";
 import { offerMark } from "../work/offers";
 import { subjectsToMark } from "./format";
 import { incidentMutations, incidentQuery } from "./queries";
@@ -53,7 +54,7 @@ export function useIncident(incident: IncidentOut) {
         onConfirm: (note) =>
           close.mutate(note, {
             onSuccess: () =>
-              refusal("trigger") === null && void offerMark(subjectsToMark(incident.subjects)),
+              refusal(...MARK) === null && void offerMark(subjectsToMark(incident.subjects)),
           }),
       }),
   };

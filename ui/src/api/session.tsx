@@ -6,9 +6,13 @@ import type { Connection } from "../lib/export";
 import {
   type Action,
   type Grant,
+  highestRole,
+  listLimited,
   type RequiredScope,
+  type Rights,
   type Role,
   refusalOf,
+  uniteTags,
 } from "../lib/permissions";
 import { keepPaste } from "../start/lastPaste";
 import { api, requestContext, unwrap } from "./client";
@@ -26,6 +30,7 @@ export interface SessionOut {
   user?: {
     name: string;
     roles: Record<string, Role>;
+    memberships: (Grant & { namespace: string })[];
     sign_in?: "password" | "sso";
     must_enrol?: boolean;
   };
@@ -44,8 +49,10 @@ export interface Session {
   namespaces: readonly string[];
   /** Whether the key or user may read every namespace. */
   allNamespaces: boolean;
-  /** The tags that the key is limited to; `null` if it is not. */
+  /** The tags that reading is limited to; `null` if it is not. */
   tags: readonly string[] | null;
+  /** The roles of a person that are limited to tags or actions. */
+  limitedRoles: readonly Grant[];
   /** Returns `null` if the user may perform the action, or else a message that says why not. */
   refusal: (action: Action, scope?: RequiredScope) => string | null;
   signOut: () => Promise<void>;
@@ -132,31 +139,47 @@ export function SessionProvider({
   const method = session.user?.sign_in ?? "key";
   useEffect(() => localStorage.setItem(SIGN_IN_METHOD_KEY, method), [method]);
 
-  // A user's role depends on the namespace.
-  const roles = new Map(Object.entries(session.user?.roles ?? {}));
-  const role = roles.get(namespace) ?? roles.get("*") ?? session.role;
-
   const value = useMemo<Session>(() => {
-    const grant: Grant = {
-      role,
-      actions: session.user ? null : (session.actions ?? null),
-      tags: session.tags ?? null,
+    // A user's roles depend on the namespace.
+    const grants: Grant[] = session.user
+      ? session.user.memberships.filter((own) => [namespace, "*"].includes(own.namespace))
+      : [{ role: session.role, actions: session.actions ?? null, tags: session.tags ?? null }];
+    const rights: Rights = {
+      grants,
       allNamespaces: session.user ? "*" in session.user.roles : session.namespace === "*",
+      isKey: !session.user,
     };
     return {
       auth: session.auth,
-      role,
+      role: highestRole(grants),
       keyName: (session.user ?? session.key)?.name ?? null,
       keyId: session.key?.id,
       account: session.user?.sign_in === "password" ? session.user.name : undefined,
       namespace,
       namespaces: [...new Set([namespace, ...(session.namespaces ?? [])])].sort(),
-      allNamespaces: grant.allNamespaces,
-      tags: grant.tags,
-      refusal: (action, scope) => refusalOf(grant, action, scope),
+      allNamespaces: rights.allNamespaces,
+      tags: uniteTags(grants),
+      limitedRoles: session.user ? listLimited(grants) : [],
+      refusal: (action, scope) => refusalOf(rights, action, scope),
       signOut: () => signOut(session),
     };
-  }, [session, namespace, role]);
+  }, [session, namespace]);
+  return <Context value={value}>{children}</Context>;
+}
+
+/** Makes `refusal` judge the actions on a job or monitor that has these tags. */
+export function WithTags({
+  tags,
+  children,
+}: {
+  tags: readonly string[] | undefined;
+  children: ReactNode;
+}) {
+  const session = useSession();
+  const value = useMemo<Session>(
+    () => ({ ...session, refusal: (action, scope) => session.refusal(action, { tags, ...scope }) }),
+    [session, tags],
+  );
   return <Context value={value}>{children}</Context>;
 }
 

@@ -1,4 +1,4 @@
-import { Button, Checkbox, NativeSelect, TextInput } from "@mantine/core";
+import { Button, Checkbox, NativeSelect, TagsInput, TextInput } from "@mantine/core";
 import { IconPlus, IconX } from "@tabler/icons-react";
 import { errorsAt, type FieldError, type Flag } from "../lib/fields";
 import { type ParameterRow, parameterRow } from "../lib/parameters";
@@ -79,6 +79,23 @@ export function ParameterFields({
                 // A new row has an empty default, which would hide that a value is missing.
                 change({ inherit, required: row.required || (inherit === "true" && !row.default) });
               }}
+            />
+            <TagsInput
+              style={{ gridColumn: "span 12" }}
+              label="Choices"
+              placeholder={
+                row.choices.length > 0 ? "" : "Any value, or a list instead of a pattern"
+              }
+              acceptValueOnBlur
+              value={row.choices}
+              error={errorsAt(errors, `${field}.choices`)}
+              onChange={(choices) =>
+                // A new row has an empty default, which is none of the choices.
+                change({
+                  choices,
+                  required: row.required || !(row.default || choices.length === 0),
+                })
+              }
             />
             <TextInput label="Help text" {...input("description")} />
             <TextInput

@@ -8,6 +8,7 @@ import type { JobIn, JobOut } from "../api/schema";
 import { closeWarnings } from "../components/Toasts";
 import type { Review } from "../forms/resource";
 import type { Definition } from "../lib/definition";
+import { MARK } from "../lib/permissions";
 import { capitalize, formatWarning } from "../lib/text";
 import { formatPeriod } from "../periods/states";
 import { saveMark } from "../work/requests";
@@ -35,7 +36,7 @@ export const reviewEdit: Review<JobOut> = async (job, body, { refusal }) => {
   const { warnings, repeated_time: time } = effects;
   const zone = (body.schedule as { timezone?: string } | undefined)?.timezone;
   const name = time ? formatPeriod(time, zone ?? job.schedule.timezone) : "";
-  const refused = refusal("trigger");
+  const refused = refusal(...MARK);
   let skips = refused === null;
   return new Promise((resolve) => {
     modals.openConfirmModal({

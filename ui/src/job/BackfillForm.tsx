@@ -1,4 +1,4 @@
-import { Button, Checkbox, Group, TextInput } from "@mantine/core";
+import { Button, Checkbox, Group } from "@mantine/core";
 import { useMutation, useQuery, useQueryClient } from "@tanstack/react-query";
 import { useState } from "react";
 import { backfillsQuery, previewBackfill, startBackfill } from "../api/backfills";
@@ -15,6 +15,7 @@ import { DAY, toWallTime } from "../lib/time";
 import { randomUuid } from "../lib/uuid";
 import { formatPeriod } from "../periods/states";
 import { confirmRepeat } from "../work/confirmRepeat";
+import { ParameterInput } from "../work/ParameterInput";
 import { Blockades, listDownstream } from "./Blockades";
 import "./backfill.css";
 
@@ -134,16 +135,13 @@ function RangeForm({ job, hasChildren, onDone, first }: Props & { first: Backfil
         />
       </Group>
       {Object.entries(job.params ?? {}).map(([name, param]) => (
-        <TextInput
+        <ParameterInput
           key={name}
-          label={name}
-          description={param.description}
-          placeholder={inputOf(param, Boolean(job.after)).placeholder}
+          {...{ name, param }}
+          follows={Boolean(job.after)}
           value={String(request.params?.[name] ?? inputOf(param, Boolean(job.after)).initial)}
-          onChange={({ currentTarget }) =>
-            change({
-              params: valuesToSend(job, { ...request.params, [name]: currentTarget.value }),
-            })
+          onChange={(value) =>
+            change({ params: valuesToSend(job, { ...request.params, [name]: value }) })
           }
         />
       ))}

@@ -109,7 +109,9 @@ export function JobDefinition({ job }: { job: Job }) {
                   {Object.entries(job.params).map(([name, param]) => (
                     <div key={name}>
                       {describeParameter(name, param)}{" "}
-                      <span className="dim mono">{param.pattern}</span>
+                      <span className="dim mono">
+                        {param.choices?.join(" | ") ?? param.pattern}
+                      </span>
                     </div>
                   ))}
                 </dd>

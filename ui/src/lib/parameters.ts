@@ -17,6 +17,7 @@ export interface ParameterRow {
   required: boolean;
   default: string;
   pattern: string;
+  choices: string[];
   path: string;
   description: string;
   inherit: Flag;
@@ -29,6 +30,7 @@ export function parameterRow(name = "", saved: ParameterOut = { default: "" }): 
     required: saved.default === undefined,
     default: saved.default ?? "",
     pattern: saved.pattern ?? "",
+    choices: saved.choices ?? [],
     path: saved.path ?? "",
     description: saved.description ?? "",
     inherit: toFlag(saved.inherit),
@@ -55,14 +57,22 @@ export function parametersOf(rows: readonly ParameterRow[], errors: FieldError[]
   const params = new Map<string, unknown>();
   for (const row of rows) {
     const name = row.name.trim();
-    if (!(name || row.default || row.pattern || row.path || row.description || row.inherit))
-      continue;
+    const given = [
+      row.default,
+      row.pattern,
+      ...row.choices,
+      row.path,
+      row.description,
+      row.inherit,
+    ];
+    if (!(name || given.some(Boolean))) continue;
     if (params.has(name)) errors.push({ field: `params.${name}`, message: "is declared twice" });
     params.set(
       name,
       omitUndefined({
         default: row.required ? undefined : row.default,
         pattern: row.pattern || undefined,
+        choices: row.choices.length > 0 ? row.choices : undefined,
         description: row.description || undefined,
         path: optionalText(row.path),
         inherit: optionalFlag(row.inherit),

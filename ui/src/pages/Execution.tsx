@@ -3,10 +3,11 @@ import { notifications } from "@mantine/notifications";
 import { IconArrowBack, IconBan, IconNote } from "@tabler/icons-react";
 import { useMutation, useQuery, useQueryClient } from "@tanstack/react-query";
 import { Link, useParams } from "react-router";
+import { jobQuery } from "../api/jobs";
 import { messageOf } from "../api/problem";
 import { executionQuery, jobMutations, queryKeys, sentRequestQuery } from "../api/queries";
 import type { ExecutionOut } from "../api/schema";
-import { useSession } from "../api/session";
+import { useSession, WithTags } from "../api/session";
 import { AttemptView, RequestView } from "../components/AttemptView";
 import { askForNote } from "../components/askForNote";
 import { Guarded } from "../components/Guarded";
@@ -34,6 +35,7 @@ import "../execution/execution.css";
 
 /** An attempt is stored only when it ends, so a call in progress has no details to show. */
 const IN_PROGRESS_TEXT = "A call is in progress. It appears here when it finishes.";
+const STARTER_KINDS: Record<string, string> = { key: "The key ", hook: "Its " };
 
 export default function Execution() {
   const { ref = "" } = useParams();
@@ -45,7 +47,14 @@ export default function Execution() {
   useTitle(
     execution ? `${execution.job_name} · ${stateDisplay(shownState(execution)).label}` : "Run",
   );
-  return execution ? <ExecutionView execution={execution} /> : fallback;
+  const isLimited = useSession().limitedRoles.length > 0;
+  const job = useQuery({ ...jobQuery(execution?.job_id ?? ""), enabled: isLimited && !!execution });
+  if (!execution) return fallback;
+  return (
+    <WithTags tags={job.data?.tags}>
+      <ExecutionView execution={execution} />
+    </WithTags>
+  );
 }
 
 function ExecutionView({ execution }: { execution: ExecutionOut }) {
@@ -187,6 +196,21 @@ function ExecutionView({ execution }: { execution: ExecutionOut }) {
                   <span className="dim">version {execution.job_version}</span>
                 </dd>
                 <RunLinks execution={execution} />
+                {execution.started_by && (
+                  <>
+                    <dt>Started by</dt>
+                    <dd className="wrap">
+                      {STARTER_KINDS[execution.started_by.type]}
+                      {execution.started_by.name}
+                    </dd>
+                  </>
+                )}
+                {execution.has_body && (
+                  <>
+                    <dt>Body</dt>
+                    <dd>Given with the trigger, in place of the job's</dd>
+                  </>
+                )}
                 {execution.runners && (
                   <>
                     <dt>Only on</dt>

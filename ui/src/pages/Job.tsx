@@ -3,6 +3,7 @@ import { useQuery } from "@tanstack/react-query";
 import { useParams } from "react-router";
 import { SubjectSilences } from "../alerts/Silenced";
 import { jobQuery } from "../api/jobs";
+import { WithTags } from "../api/session";
 import { History } from "../components/History";
 import { PauseNote } from "../components/PauseNote";
 import { useDetail } from "../components/useDetail";
@@ -33,7 +34,13 @@ export default function Job() {
   const query = { ...jobQuery(ref), refetchInterval: POLL_INTERVAL_MS };
   const { data: job, fallback } = useDetail("job", query);
   useTitle(job ? jobTitle(job) : "Job");
-  return job ? <JobView key={job.id} job={job} /> : fallback;
+  return job ? (
+    <WithTags tags={job.tags}>
+      <JobView key={job.id} job={job} />
+    </WithTags>
+  ) : (
+    fallback
+  );
 }
 
 function JobView({ job }: { job: JobRead }) {

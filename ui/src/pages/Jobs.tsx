@@ -11,6 +11,7 @@ import {
   statsQuery,
 } from "../api/queries";
 import type { JobOut, RecentOut } from "../api/schema";
+import { WithTags } from "../api/session";
 import { BulkBar } from "../bulk/BulkBar";
 import { useSelection } from "../bulk/selection";
 import { FirstJob } from "../components/FirstJob";
@@ -75,12 +76,14 @@ export default function Jobs() {
         </>
       )}
       {menu && (
-        <RowMenu
-          key={menu.job.id}
-          opened={menu}
-          onClose={() => setMenu(undefined)}
-          onAction={confirmAndRun}
-        />
+        <WithTags tags={menu.job.tags}>
+          <RowMenu
+            key={menu.job.id}
+            opened={menu}
+            onClose={() => setMenu(undefined)}
+            onAction={confirmAndRun}
+          />
+        </WithTags>
       )}
       <BulkBar kind="job" selection={selection} />
       <PlanDialog dialog={dialog} onClose={() => setDialog(undefined)} />

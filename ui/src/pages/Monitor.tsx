@@ -5,6 +5,7 @@ import { DeliveryWarning } from "../alerts/DeliveryWarning";
 import { SubjectSilences } from "../alerts/Silenced";
 import { bandsQuery } from "../api/queries";
 import type { MonitorOut } from "../api/schema";
+import { WithTags } from "../api/session";
 import { ErrorNote } from "../components/ErrorNote";
 import { useDetail } from "../components/useDetail";
 import { Chain } from "../dependencies/Chain";
@@ -27,7 +28,13 @@ export default function Monitor() {
   const { ref = "" } = useParams();
   const { data: monitor, fallback } = useDetail("monitor", monitorQuery(ref));
   useTitle(monitor?.title || monitor?.name || "Monitor");
-  return monitor ? <MonitorView key={monitor.id} monitor={monitor} /> : fallback;
+  return monitor ? (
+    <WithTags tags={monitor.tags}>
+      <MonitorView key={monitor.id} monitor={monitor} />
+    </WithTags>
+  ) : (
+    fallback
+  );
 }
 
 function MonitorView({ monitor }: { monitor: MonitorOut }) {

@@ -6,12 +6,14 @@ import { ApiError, isDenied, messageOf } from "../api/problem";
 import { clusterQuery, healthQuery, readyQuery, statsQuery } from "../api/queries";
 import { useSession } from "../api/session";
 import { ClusterProblems } from "../components/Nodes";
+import { uniteTags } from "../lib/permissions";
 import { useTitle } from "../lib/useTitle";
 import { AttentionList } from "../overview/AttentionList";
 import { countAll, Health } from "../overview/Health";
 import { NextRuns } from "../overview/NextRuns";
 import { NextSteps } from "../overview/NextSteps";
 import { OtherNamespaces } from "../overview/OtherNamespaces";
+import { OwnJobs } from "../overview/OwnJobs";
 import { attentionQuery, FIRST_ROWS, undoneTotalsQuery } from "../overview/queries";
 import { Retries } from "../overview/Retries";
 import { ShowMore } from "../overview/ShowMore";
@@ -35,7 +37,8 @@ export default function Overview() {
   const undone = useQuery(undoneTotalsQuery());
   const summary = attention.data;
   // Statistics cover the namespace, so the server denies them to a key that is limited to tags.
-  const limited = useSession().tags !== null;
+  const { tags, limitedRoles } = useSession();
+  const limited = tags !== null;
   const failure = [attention, undone, stats, cluster, alerting]
     .map(({ error }) => error)
     .find((error) => error && !isDenied(error));
@@ -77,6 +80,7 @@ export default function Overview() {
         {summary && <ShowMore list={summary} limit={limit} onChange={setLimit} />}
         {undone.data && <UndoneLink list={undone.data} counted={counted} />}
       </section>
+      {limitedRoles.length > 0 && <OwnJobs tags={uniteTags(limitedRoles)} />}
       {!headline.isAboutCluster && <ClusterProblems problems={replication?.problems} />}
       <Retries />
       <OtherNamespaces isEmpty={Boolean(empty)} />

@@ -203,7 +203,7 @@ function PersonCells({ person }: { person: PersonOut }) {
             : person.email !== person.name && person.email}
         </div>
       </td>
-      <td data-label="Role">{describeRoles(person.roles) || "None"}</td>
+      <td data-label="Role">{describeRoles(person.memberships) || "None"}</td>
       <td data-label="Sign-in">
         {person.sign_in === "sso" ? (
           "Single sign-on"

@@ -9,6 +9,7 @@ import { useSession } from "../api/session";
 import { ErrorNote } from "../components/ErrorNote";
 import { errorsAt } from "../lib/fields";
 import type { Role } from "../lib/permissions";
+import { LimitFields, limitsToSend, NO_LIMITS } from "./LimitFields";
 
 export type NewLink = Pick<PersonWithLinkOut, "name" | "link" | "link_expires_at">;
 
@@ -18,9 +19,10 @@ export function InviteForm({ onSaved }: { onSaved: (link: NewLink) => void }) {
   const [email, setEmail] = useState("");
   const [role, setRole] = useState<Role>("operator");
   const [namespaces, setNamespaces] = useState([session.namespace]);
+  const [limits, setLimits] = useState(NO_LIMITS);
   const save = useMutation({
     mutationFn: async (): Promise<NewLink> => {
-      const body = { role, namespaces };
+      const body = { role, namespaces, ...limitsToSend(role, limits) };
       try {
         return await unwrap(api.POST("/api/v1/people", { body: { email, ...body } }));
       } catch (error) {
@@ -35,7 +37,11 @@ export function InviteForm({ onSaved }: { onSaved: (link: NewLink) => void }) {
             `${person.name} was invited already, and has not set a password. In their row, choose New link, or Change role.`,
           );
         }
-        const offer = await unwrap(api.POST("/api/v1/people/{ref}/memberships", { params, body }));
+        // A viewer who is given some jobs goes on reading the others.
+        const offered = { ...body, read_all: body.read_all || undefined };
+        const offer = await unwrap(
+          api.POST("/api/v1/people/{ref}/memberships", { params, body: offered }),
+        );
         return { name: email, ...offer };
       }
     },
@@ -78,6 +84,7 @@ export function InviteForm({ onSaved }: { onSaved: (link: NewLink) => void }) {
           error={namespaceError}
           onChange={setNamespaces}
         />
+        <LimitFields role={role} value={limits} onChange={setLimits} />
         {save.error && !emailError && !namespaceError && <ErrorNote error={save.error} />}
         <Button type="submit" size="sm" loading={save.isPending}>
           Create link

@@ -8,24 +8,30 @@ import { useSession } from "../api/session";
 import { ErrorNote } from "../components/ErrorNote";
 import type { Role } from "../lib/permissions";
 import { HeldCredentials } from "./HeldCredentials";
+import { LimitFields, type Limits, limitsIn, limitsToSend } from "./LimitFields";
 
 /** Changes an account's role in each of the admin's namespaces. */
 export function RolesForm({ account, onSaved }: { account: PersonOut; onSaved: () => void }) {
   const session = useSession();
   const [held, setHeld] = useState<Record<string, Role>>(account.roles);
   const [revoke, setRevoke] = useState(false);
+  const [edited, setEdited] = useState<Record<string, Limits>>({});
+  const limitsOf = (name: string) => edited[name] ?? limitsIn(account.memberships, name);
   const changes = Object.keys({ ...account.roles, ...held })
-    .filter((name) => held[name] !== account.roles[name])
+    .filter((name) => held[name] !== account.roles[name] || name in edited)
     .map((name) => [name, held[name] ?? null] as const);
+  const limits = changes.flatMap(([name, role]) =>
+    role ? [[name, limitsToSend(role, limitsOf(name))] as const] : [],
+  );
   const send = (query: { dry_run?: boolean; revoke?: boolean }) =>
     unwrap(
       api.PATCH("/api/v1/people/{ref}", {
         params: { path: { ref: account.id }, query },
-        body: { roles: Object.fromEntries(changes) },
+        body: { roles: Object.fromEntries(changes), limits: Object.fromEntries(limits) },
       }),
     );
   const preview = useQuery({
-    queryKey: ["person", account.id, changes],
+    queryKey: ["person", account.id, changes, limits],
     queryFn: () => send({ dry_run: true }),
     enabled: changes.length > 0,
     gcTime: 0,
@@ -45,14 +51,20 @@ export function RolesForm({ account, onSaved }: { account: PersonOut; onSaved: (
         }
       />
       {Object.entries(held).map(([name, role]) => (
-        <NativeSelect
-          key={name}
-          label={`Role in ${name === "*" ? "all namespaces" : name}`}
-          description={ROLE_HELP[role]}
-          data={Object.keys(ROLE_HELP)}
-          value={role}
-          onChange={(event) => setHeld({ ...held, [name]: event.currentTarget.value as Role })}
-        />
+        <Stack key={name} gap={12} role="group" aria-label={`Membership in ${name}`}>
+          <NativeSelect
+            label={`Role in ${name === "*" ? "all namespaces" : name}`}
+            description={ROLE_HELP[role]}
+            data={Object.keys(ROLE_HELP)}
+            value={role}
+            onChange={(event) => setHeld({ ...held, [name]: event.currentTarget.value as Role })}
+          />
+          <LimitFields
+            role={role}
+            value={limitsOf(name)}
+            onChange={(value) => setEdited({ ...edited, [name]: value })}
+          />
+        </Stack>
       ))}
       {preview.data?.credentials && (
         <HeldCredentials

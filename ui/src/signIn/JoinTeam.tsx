@@ -30,7 +30,7 @@ export function JoinTeam({ token }: { token: string }) {
   return (
     <Stack gap={12}>
       <Text size="sm" className="wrap">
-        This link adds your account to a team, as <b>{describeRoles(link.data.roles)}</b>.
+        This link adds your account to a team, as <b>{describeRoles(link.data.memberships)}</b>.
       </Text>
       {join.error && <ErrorNote error={join.error} />}
       {session?.user?.sign_in === "password" ? (

@@ -15,6 +15,7 @@ import { formatPeriod, needsAttention } from "../periods/states";
 import { nameWithState } from "../runners/query";
 import { confirmRepeat } from "./confirmRepeat";
 import { describeStart } from "./describeStart";
+import { ParameterInput } from "./ParameterInput";
 import { refreshWork } from "./requests";
 
 interface Props {
@@ -132,15 +133,12 @@ export function SingleRun({
         />
       )}
       {declared.map(([name, param]) => (
-        <TextInput
+        <ParameterInput
           key={name}
-          label={name}
-          description={param.description}
-          required={inputOf(param, follows).required}
-          placeholder={inputOf(param, follows).placeholder}
-          value={params[name]}
+          {...{ name, param, follows }}
+          value={params[name] ?? ""}
           error={errorsAt(errors, `params.${name}`)}
-          onChange={(event) => setParams({ ...params, [name]: event.currentTarget.value })}
+          onChange={(value) => setParams({ ...params, [name]: value })}
         />
       ))}
       {runners.length > (repeated ? 0 : 1) && (

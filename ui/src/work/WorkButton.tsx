@@ -2,13 +2,17 @@ import { Button } from "@mantine/core";
 import { IconChecklist, IconPlayerTrackNext, IconTool } from "@tabler/icons-react";
 import { useSession } from "../api/session";
 import { Guarded } from "../components/Guarded";
+import { type Action, MARK, type RequiredScope } from "../lib/permissions";
 import { focusPage, openWorkDialog, type WorkRequest } from "./dialog";
 
-const ACTIONS = {
-  run: { text: "Run…", Icon: IconPlayerTrackNext, permission: "trigger" },
-  repair: { text: "Repair…", Icon: IconTool, permission: "retry" },
-  mark: { text: "Mark…", Icon: IconChecklist, permission: "trigger" },
-} as const;
+const ACTIONS: Record<
+  WorkRequest["action"],
+  { text: string; Icon: typeof IconTool; needs: [Action, RequiredScope?] }
+> = {
+  run: { text: "Run…", Icon: IconPlayerTrackNext, needs: ["trigger"] },
+  repair: { text: "Repair…", Icon: IconTool, needs: ["retry"] },
+  mark: { text: "Mark…", Icon: IconChecklist, needs: MARK },
+};
 
 const passFocusOnRemoval = (button: HTMLButtonElement | null) => () => {
   if (document.activeElement === button) focusPage();
@@ -25,9 +29,9 @@ type Props = WorkRequest & {
 /** Opens the dialog of Run, Repair or Mark. */
 export function WorkButton({ label, of, primary, disabled, ...request }: Props) {
   const { refusal } = useSession();
-  const { text, Icon, permission } = ACTIONS[request.action];
+  const { text, Icon, needs } = ACTIONS[request.action];
   return (
-    <Guarded reason={refusal(permission)}>
+    <Guarded reason={refusal(needs[0], needs[1])}>
       {(refused) => (
         <Button
           ref={passFocusOnRemoval}

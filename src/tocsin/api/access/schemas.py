@@ -71,6 +71,7 @@ class SessionUserOut(TypedDict):
     subject: str
     name: str
     roles: Annotated[dict[str, RoleOut], Field(description="By namespace; `*`: all others.")]
+    memberships: Annotated[list[MembershipRoleOut], Field(description="`roles` with their limits.")]
     sign_in: Literal["password", "sso"]
     must_enrol: NotRequired[
         Annotated[bool, Field(description="Present while a required second factor is missing.")]
@@ -89,12 +90,6 @@ class SessionOut(TypedDict):
     namespaces: Annotated[list[str], Field(description="Accessible namespaces.")]
     tags: list[str] | None
     actions: list[str]
-    action_tags: NotRequired[
-        Annotated[
-            dict[str, list[str]],
-            Field(description="The tags of those actions that a person may take on fewer jobs."),
-        ]
-    ]
     key: Annotated[
         SessionKeyOut | None, Field(description="null for a user, or if `auth` is `off`.")
     ]
@@ -199,13 +194,10 @@ def session_json(caller: Caller, auth: str, namespaces: Sequence[str]) -> Sessio
             "subject": user.subject,
             "name": user.name,
             "roles": {namespace: role.value for namespace, role in user.roles.items()},
+            "memberships": memberships_json(user.roles),
             "sign_in": "password" if user.is_account else "sso",
         }
-        reaches = user.roles.list_reaches(grant.namespace)
-        rendered["actions"] = _action_names(frozenset(reaches))
-        fewer = {action.value: tags for action, tags in reaches.items() if tags != grant.tags}
-        if fewer:
-            rendered["action_tags"] = {name: sorted(tags or ()) for name, tags in fewer.items()}
+        rendered["actions"] = _action_names(frozenset(user.roles.list_reaches(grant.namespace)))
         if user.must_enrol:
             rendered["user"]["must_enrol"] = True
             rendered["namespaces"], rendered["actions"] = [], []

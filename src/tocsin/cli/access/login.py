@@ -6,6 +6,7 @@ from typing import Annotated, Any
 
 import typer
 
+from tocsin.cli.access.people import format_roles
 from tocsin.cli.common.failure import CommandFailed, ExitCode
 from tocsin.cli.common.identity import KEY_VARIABLE, set_identity_options
 from tocsin.cli.common.parameters import DEFAULT_SERVER, AsJson, Server
@@ -74,13 +75,11 @@ def whoami(server: Server = DEFAULT_SERVER, as_json: AsJson = False) -> None:
     view.add("User" if session.get("user") else "Key", _describe_identity(session))
     if client.keys:
         view.add("From", client.keys[0].source)
-    view.add("Role", session["role"])
+    view.add("Role", format_roles(session["user"]) if "user" in session else session["role"])
     view.add("Namespace", "all" if session["namespace"] == "*" else session["namespace"])
     if session.get("tags") is not None:
         view.add("Tags", ", ".join(session["tags"]))
     view.add("May", ", ".join(session["actions"]))
-    for action, tags in session.get("action_tags", {}).items():
-        view.add("", f"{action} only with the tags {', '.join(tags)}")
     view.print()
 
 

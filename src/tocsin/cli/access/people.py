@@ -149,7 +149,7 @@ def list_people(server: Server = DEFAULT_SERVER, as_json: AsJson = False) -> Non
         name, email = person["name"], person["email"]
         table.add(
             name if email in {None, name} else f"{name} ({email})",
-            _format_roles(person),
+            format_roles(person),
             person["sign_in"] + ("+app" if person.get("second_factor") else ""),
             format_state(person["status"]),
             format_relative_time(person["signed_in_at"], now_ms()) or "never",
@@ -198,7 +198,7 @@ def update(
         print_json(person)
         return
     verb, note = ("would be", _UNCHANGED) if dry_run else ("is now", "")
-    print_note(f"{person['name']} {verb} {_format_roles(person)}{note}")
+    print_note(f"{person['name']} {verb} {format_roles(person)}{note}")
     print_credentials(person.get("credentials"), dry_run=dry_run)
 
 
@@ -329,7 +329,8 @@ def _format_namespaces(sign_ins: list[Item]) -> str:
     return "all namespaces" if ALL_NAMESPACES in names else ", ".join(names)
 
 
-def _format_roles(person: dict[str, Any]) -> str:
+def format_roles(person: Item) -> str:
+    """List a person's roles with their limits, such as ``operator@shop/support``."""
     return ", ".join(map(_format_membership, person["memberships"])) or "none"
 
 
@@ -347,6 +348,6 @@ def _print_link(person: dict[str, Any], *, as_json: bool) -> None:
         print_json(person)
         return
     expiry = format_relative_time(person["link_expires_at"], now_ms())
-    print_note(f"send this link to {person['name']} ({_format_roles(person)})")
+    print_note(f"send this link to {person['name']} ({format_roles(person)})")
     print_note(f"it works once, and expires {expiry}:")
     print(person["link"])

@@ -3,8 +3,7 @@
 from dataclasses import replace
 
 from tocsin.domain.instant import Millis
-from tocsin.domain.jobs.model import Json
-from tocsin.domain.value import Value
+from tocsin.domain.value import Json, Value
 
 
 class JsonText(str):
