@@ -120,7 +120,7 @@ class Explorer:
               && (control.ariaLabel ?? control.innerText.trim()) === label)""",
             label,
         )
-        assert found >= 0, label
+        assert found >= 0, (self.page.url, label)
         self.press(controls.nth(found))
 
     def press(self, control: Locator) -> None:
@@ -157,7 +157,8 @@ class Explorer:
     def use(self, control: Control) -> RoutePermission | None:
         """Click a control, and submit the form or dialog that it opens."""
         path, button, *item = control
-        self.open(path)
+        # The previous control may still navigate.
+        wait_until(lambda: button in self.open(path).locator(CONTROLS).evaluate_all(LABELS), button)
         self.required.clear()
         self._click(self.page.locator(CONTROLS), button)
         if item:

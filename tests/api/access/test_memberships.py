@@ -169,7 +169,8 @@ async def test_a_link_names_its_team_and_role_before_a_sign_in_and_only_while_it
         return await site.browser().post(f"{SESSION}/memberships/link", json=link)
 
     replaced, link = await offer(team.data), await offer(team.data, "editor")
-    assert (await check(link)).json() == {"roles": {"data": "editor"}}
+    membership = {"role": "editor", "namespace": "data", "tags": None, "actions": None}
+    assert (await check(link)).json() == {"roles": {"data": "editor"}, "memberships": [membership]}
     assert (await check(replaced)).status_code == 404
     assert await accept(team.person, link) == 200
     assert (await check(link)).status_code == 404

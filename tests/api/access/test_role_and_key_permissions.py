@@ -331,6 +331,7 @@ async def test_a_key_that_is_limited_to_an_action_does_nothing_else(
     for method, path, need in GUARDED:
         answer = await call(client, method, path, job)
         refused = need.action is not None and need.action is not action
+        refused |= need.also is not None
         refused |= path.endswith("/chain/trigger")  # For a scheduled job, it also needs `retry`.
         assert (answer.status_code == 403) is refused, f"{method} {path}: {answer.text}"
 

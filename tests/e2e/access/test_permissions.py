@@ -37,7 +37,10 @@ def test_controls_follow_the_permissions_of_their_routes(visit, node, receiver):
         paths = dict.fromkeys(control[0] for control in required)
         available = {control for path in paths for control in limited.available(path)}
         for control, permission in required.items():
-            allowed = permission.action in limits.get("actions", ACTIONS)
+            allowed = {permission.action, permission.also} <= {
+                None,
+                *limits.get("actions", ACTIONS),
+            }
             if permission.all_tags and "tags" in limits:
                 allowed = False
             if allowed != (control in available):

@@ -94,6 +94,10 @@ EXAMPLES = {
     ("job", "target.success_keywords"): {"target": JOB["target"] | {"success_keywords": ["done"]}},
     ("job", "on_failure"): {"on_failure": "load"},
     ("job", "outputs"): {"outputs": ["file"]},
+    ("person", "actions"): {"role": "operator", "actions": ["trigger"]},
+    ("person", "read_all"): {"role": "operator", "tags": ["support"], "read_all": True},
+    ("person", "tags"): {"tags": ["support"]},
+    ("job", "params.*.choices"): {"params": {"why": {"choices": ["a"], "default": "a"}}},
     ("job", "params.*.inherit"): {
         "schedule": {"on_demand": True},
         "params": {"file": {"inherit": True}},
