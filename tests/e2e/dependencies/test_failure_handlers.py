@@ -21,7 +21,7 @@ def handler_input(page):
     return page.get_by_label("On failure").and_(page.locator("input"))
 
 
-def save(page, name):
+def save(page, node, name):
     page.get_by_role("button", name="Save changes").click()
     expect_page_of(page, node, f"/jobs/{name}")
 
@@ -36,7 +36,7 @@ def test_a_handler_is_picked_linked_and_removed(visit, node):
     handler_input(page).fill("clean")
     expect(page.get_by_role("option", name="clean")).to_have_text(["cleanup"])
     page.get_by_role("option", name="cleanup").click()
-    save(page, "clean-import")
+    save(page, node, "clean-import")
     page.get_by_role("tab", name="Definition").click()
     page.get_by_role("region", name="Summary").get_by_role("link", name="cleanup").click()
     expect(page.locator("h1")).to_contain_text("cleanup")
@@ -47,7 +47,7 @@ def test_a_handler_is_picked_linked_and_removed(visit, node):
     expect(handler_input(page)).to_have_accessible_description(re.compile("no job 'nothing'"))
     handler_input(page).fill("")
     handler_input(page).blur()
-    save(page, "clean-import")
+    save(page, node, "clean-import")
     assert "on_failure" not in node.get("/jobs/clean-import")
 
 
@@ -59,7 +59,7 @@ def test_a_key_that_cannot_see_the_handler_keeps_it(visit, node):
     page = visit(key=key).open("/jobs/call/edit")
     expect(handler_input(page)).to_have_value(hidden["id"])
     page.get_by_label("Description", exact=True).fill("after")
-    save(page, "call")
+    save(page, node, "call")
     job = node.get("/jobs/call")
     assert (job["description"], job["on_failure"]) == ("after", "hidden")
     page.get_by_role("tab", name="Definition").click()

@@ -190,7 +190,9 @@ def test_the_page_recovers_after_a_server_restart(
 
 
 @pytest.mark.exhaustive
-def test_the_palette_finds_pages_and_jobs(visit: VisitFactory, alive: dict[str, Any]) -> None:
+def test_the_palette_finds_pages_and_jobs(
+    visit: VisitFactory, node: Tocsin, alive: dict[str, Any]
+) -> None:
     look = visit()
     page = look.open("/")
     page.keyboard.press("Control+k")
@@ -209,7 +211,7 @@ def test_the_palette_finds_pages_and_jobs(visit: VisitFactory, alive: dict[str, 
     expect(page).to_have_url(re.compile(r"/executions\?state=failed$"))
 
 
-def test_everything_by_keys(visit: VisitFactory, alive: dict[str, Any]) -> None:
+def test_everything_by_keys(visit: VisitFactory, node: Tocsin, alive: dict[str, Any]) -> None:
     look = visit()
     page = look.open("/")
     press_at_once(page, "gj")

@@ -1,4 +1,5 @@
 import { useLocation, useNavigate, useParams } from "react-router";
+import { lookupPath } from "../lib/paths";
 import { count } from "../lib/text";
 
 /** The three ways to begin. The first step is at `/start/NAME`, and the others are below it. */
@@ -52,8 +53,8 @@ export function useProgress() {
 /** The page that shows what was created. */
 export function destinationOf({ jobs = [], monitors = [], source }: Created) {
   if (jobs.length + monitors.length === 1) {
-    const [name] = [...jobs, ...monitors];
-    return { to: `/${jobs.length ? "jobs" : "monitors"}/${name}`, label: `Open ${name}` };
+    const [name = ""] = [...jobs, ...monitors];
+    return { to: lookupPath(jobs.length ? "job" : "monitor", name), label: `Open ${name}` };
   }
   if (jobs.length && !monitors.length) return { to: "/jobs", label: "Open jobs" };
   if (source || (monitors.length && !jobs.length))
