@@ -96,6 +96,10 @@ class CapacityExceeded(TocsinError):
         self.limit = limit
 
 
+REFUSALS = (InvalidInput, NotFound, Forbidden, Conflict, CapacityExceeded)
+"""The errors that concern one item of a request, and must not affect the others."""
+
+
 class RateLimitExceeded(TocsinError):
     """A rate limit was exceeded; ``wait`` is in seconds."""
 

@@ -24,6 +24,7 @@ READS = frozenset(
         "list_operations",
         "find_request",
         "get_jobs",
+        "get_job_states",
         "list_jobs",
         "count_generations_below",
         "list_children",

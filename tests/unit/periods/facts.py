@@ -188,6 +188,12 @@ class Facts(PeriodReader):
         key = key if isinstance(key, PeriodKey) else PeriodKey(key)
         return self.load_periods(self.job, [key])[key]
 
+    def preload(self, job_ids):
+        pass
+
+    def has_unfinished_runs(self, job):
+        return any(run.live for run in self._records[job.id].runs)
+
     def load_periods(self, job, keys, *, for_children=False):
         return add_doubts(self, job, self.derive_periods(job, keys, for_children=for_children))
 

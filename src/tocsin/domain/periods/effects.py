@@ -98,6 +98,12 @@ def find_effect(reader: PeriodReader, old: Job, new: Job) -> Effect:
     return effect._replace(skipped=skipped, forgotten=None if skipped else skip, entries=entries)
 
 
+def find_effects(reader: PeriodReader, edits: Sequence[tuple[Job, Job]]) -> list[Effect]:
+    """Apply ``find_effect`` to the old and the new version of each of some jobs."""
+    reader.preload([old.id for old, new in edits if may_have_effect(old, new)])
+    return [find_effect(reader, old, new) for old, new in edits]
+
+
 def apply_skip(job: Job, effect: Effect) -> Job:
     """Make an edited job skip the run that a skip has followed, or else the first prevented one."""
     skipped = (
@@ -130,6 +136,8 @@ def find_repeated_time(reader: PeriodReader, job: Job) -> Millis | None:
 
 def predict_ended(reader: PeriodReader, old: Job, new: Job) -> list[Execution]:
     """Return the waiting runs that an edit or a deletion would end, for a plan or a preview."""
+    if not reader.has_unfinished_runs(old):
+        return []
     periods, _ = find_unsettled(reader, old, 0, reader.now, MAX_ENTRIES)
     runs = [run for period in periods for run in period.runs]
     waiting = [run for run in runs if run.live and run.owner is None]
@@ -137,6 +145,14 @@ def predict_ended(reader: PeriodReader, old: Job, new: Job) -> list[Execution]:
         return waiting
     changed, _ = revise_waiting(plan_revision(old.spec, new, None), new, waiting, reader.now)
     return [run for run in changed if not run.live]
+
+
+def predict_all_ended(
+    reader: PeriodReader, edits: Sequence[tuple[Job, Job]]
+) -> dict[str, list[Execution]]:
+    """Apply ``predict_ended`` to the old and the new version of each of some jobs, by id."""
+    reader.preload([old.id for old, _ in edits])
+    return {old.id: predict_ended(reader, old, new) for old, new in edits}
 
 
 def _meets_entries(old: Job, new: Job) -> bool:

@@ -41,6 +41,12 @@ class PeriodReader(Protocol):
 
     now: Millis
 
+    def preload(self, job_ids: Collection[str]) -> None:
+        """Prepare for questions about many jobs, which then need fewer queries."""
+
+    def has_unfinished_runs(self, job: Job) -> bool:
+        """Whether a job has a pending or a claimed execution."""
+
     def load_periods(
         self, job: Job, keys: Collection[PeriodKey], *, for_children: bool = False
     ) -> dict[PeriodKey, Period]:

@@ -1,6 +1,6 @@
 """The list of undone work: which jobs it tracks, and which periods a run or a pause puts on it."""
 
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Sequence
 from typing import NamedTuple
 
 from tocsin.domain.calls.placeholders import DATE_NAMES
@@ -68,8 +68,9 @@ def tracks_schedule(reader: PeriodReader, job: Job) -> bool:
     return may_have_entries(reader, job) and _find_track(reader, job, has_url) is Track.EVERY
 
 
-def count_entries(reader: PeriodReader, jobs: Iterable[Job]) -> dict[str, int]:
+def count_entries(reader: PeriodReader, jobs: Sequence[Job]) -> dict[str, int]:
     """Return by name how many periods are on the list, for the jobs that have any."""
+    reader.preload([job.id for job in jobs])
     return {job.name: len(keys) for job in jobs if (keys := reader.list_entries(job))}
 
 

@@ -159,11 +159,11 @@ class JobLookup[StoreT: LookupStore](AuditedService[StoreT]):
         if ids:
             by_id = await self._store.get_jobs(list(ids.values()))
             found |= {ref: by_id[job_id] for ref, job_id in ids.items() if job_id in by_id}
-        return {
-            ref: job
-            for ref, job in found.items()
-            if self._scope.can_see(job) and job.status is not JobStatus.DELETED
-        }
+        return {ref: job for ref, job in found.items() if self.is_available(job)}
+
+    def is_available(self, job: Job) -> bool:
+        """Whether the caller can see a job, and it is not deleted."""
+        return self._scope.can_see(job) and job.status is not JobStatus.DELETED
 
     async def measure(self, refs: Sequence[str]) -> dict[str, int]:
         """Return the bytes that ``find_by_refs`` would load for each name or lowercase id."""

@@ -2,7 +2,7 @@
 
 from collections.abc import Awaitable, Callable, Collection, Sequence
 from functools import partial
-from typing import Protocol, Self, TypeAlias
+from typing import Self, TypeAlias
 
 from msgspec import structs
 
@@ -11,7 +11,7 @@ from tocsin.domain.access.audit import AuditEntry
 from tocsin.domain.alerts.policy.rule_pauses import pausing_rule
 from tocsin.domain.errors import Conflict, FieldProblem, InvalidInput
 from tocsin.domain.executions.model import Reason
-from tocsin.domain.instant import MINUTE, Millis
+from tocsin.domain.instant import Millis
 from tocsin.domain.jobs import lifecycle
 from tocsin.domain.jobs.lifecycle import JobChange, JobDefinition
 from tocsin.domain.jobs.model import Job, JobSpec, JobStatus, asks_same_work, same_spec
@@ -39,21 +39,19 @@ from tocsin.services.jobs.dependencies import ParentFinder
 from tocsin.services.jobs.edit_validation import EditValidator
 from tocsin.services.jobs.failure_handlers import HandlerFinder
 from tocsin.services.jobs.indirect_changes import require_reach
-from tocsin.services.jobs.lookup import JobLookup, LookupStore, job_not_found_error
+from tocsin.services.jobs.lookup import JobLookup, job_not_found_error
 from tocsin.services.jobs.namespace_limits import LimitCache
+from tocsin.services.jobs.preloading import MAX_PLAN_AHEAD, PreloadedStore
 from tocsin.services.jobs.runner_managed import require_maintainer
 from tocsin.services.jobs.stated_fields import find_patch_base
 from tocsin.services.jobs.stream import JobStream
-from tocsin.services.jobs.writer import JobWriter, WriterStore
+from tocsin.services.jobs.writer import JobWriter
+from tocsin.services.resources.store import ResourceStore
 from tocsin.services.secrets.cache import Vault
-from tocsin.store.port import CancellationStore, JobAlertStore, JobView, NodeReader, StorageLimits
+from tocsin.store.port import JobView, StorageLimits
 
 TRIES = 20
 """Maximum attempts during concurrent edits."""
-
-MAX_PLAN_AHEAD: Millis = MINUTE
-"""How far ahead of their time fires are planned at most. A later one was planned by a clock that
-was ahead, and must not keep an edited job waiting."""
 
 MAX_PATCH_DEPTH = 72
 """The maximum nesting of a patch: that of a request body, plus the objects around it."""
@@ -64,16 +62,13 @@ _EDIT_ACTIONS = {"paused": "job.pause", "resumed": "job.resume"}
 Decider: TypeAlias = Callable[[JobView, Millis], Awaitable[JobChange | None]]
 
 
-class _Store(CancellationStore, JobAlertStore, LookupStore, NodeReader, WriterStore, Protocol): ...
-
-
-class JobService(JobLookup[_Store]):
+class JobService(JobLookup[ResourceStore]):
     """Creates, finds and changes jobs, validating their JSON definitions."""
 
     def __init__(
         self,
         *,
-        store: _Store,
+        store: ResourceStore,
         bus: Bus,
         now: Callable[[], Millis],
         new_id: Callable[[], str],
@@ -139,6 +134,15 @@ class JobService(JobLookup[_Store]):
         bound._validator = self._validator.with_scope(scope)
         bound._writer = self._writer.with_scope(scope)
         return bound
+
+    def for_batch(self) -> tuple[Self, JobWriter, PreloadedStore]:
+        """Return copies of the service and its writer, and the store that reads ahead for them."""
+        bound, store = (
+            self.with_scope(self._scope),
+            PreloadedStore(self._store, self._scope.namespace, self._now),
+        )
+        bound._store = bound._validator._store = bound._writer._store = store
+        return bound, bound._writer, store
 
     # --- creating
 

@@ -2,7 +2,7 @@
 
 from collections.abc import AsyncIterator, Callable, Sequence
 from contextlib import suppress
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from functools import partial
 from typing import Any, Protocol
 
@@ -10,7 +10,7 @@ from msgspec import structs
 
 from tocsin.cluster.bus import Bus, ExecutionsChanged, JobsChanged
 from tocsin.domain.access.audit import AuditEntry, AuditSubject
-from tocsin.domain.errors import StoreError
+from tocsin.domain.errors import REFUSALS, StoreError, TocsinError
 from tocsin.domain.executions.model import Execution
 from tocsin.domain.instant import Millis, format_optional
 from tocsin.domain.jobs import lifecycle
@@ -21,22 +21,59 @@ from tocsin.domain.jobs.model import Job, JobStatus, Json
 from tocsin.domain.periods.effects import (
     Effect,
     apply_skip,
-    find_effect,
+    find_effects,
     may_have_effect,
     predict_ended,
 )
 from tocsin.domain.periods.refusals import as_tracked
 from tocsin.domain.periods.warnings import find_dropped, refuse_repeating_change, warn_of_change
+from tocsin.pacing import cooperatively
 from tocsin.services.common.masking import masked_definition, masked_diff
 from tocsin.services.common.scope import AuditedService
 from tocsin.services.jobs.indirect_changes import IndirectChanges, IndirectChangeStore
 from tocsin.services.jobs.namespace_limits import LimitCache
 from tocsin.store.port import JobView, RunnerDeletionStore, StorageLimits
+from tocsin.store.port.jobs import JobState, JobWrite
 from tocsin.store.port.periods import PeriodReaderStore
+from tocsin.store.port.write_cost import MAX_WRITE_COST, change_cost, divide_by_cost
 
 
 class WriterStore(IndirectChangeStore, PeriodReaderStore, RunnerDeletionStore, Protocol):
     """What changing jobs needs from the store."""
+
+
+@dataclass(kw_only=True, slots=True)
+class _ReviewedChange:
+    """A change that may be stored."""
+
+    view: JobView
+    change: JobChange
+    stored: JobChange | None
+    """The change, or what the store has made of it because the job has fired meanwhile."""
+    effect: Effect
+    now: Millis
+    audit: Sequence[AuditEntry]
+
+    def build_write(self) -> JobWrite:
+        change = self.change
+        return JobWrite(
+            job=change.job,
+            if_version=self.view.job.version,
+            if_fire_at=self.view.next_fire_at,
+            rebase=self._rebase,
+            timer=change.timer,
+            cancel_waiting=change.cancel_waiting,
+            closing=change.closing,
+            owed=change.owed,
+            now=self.now,
+            audit=self.audit,
+        )
+
+    def _rebase(self, fire_at: Millis, last_planned: Millis | None) -> JobChange | None:
+        self.stored = lifecycle.rebase_change(
+            self.view, self.change, fire_at=fire_at, last_planned=last_planned, now=self.now
+        )
+        return self.stored
 
 
 class JobWriter(AuditedService[WriterStore]):
@@ -65,53 +102,105 @@ class JobWriter(AuditedService[WriterStore]):
             await self._record_note(action, _audit_subject(view.job))
             await self._finish_change(view.job.id)  # The same request may have been interrupted.
             return view
+        effect = await self._find_effect(view.job, change.job)
+        reviewed = await self._review(view, change, action, effect, refuse_repeat=refuse_repeat)
+        write = reviewed.build_write()
+        ended = await self._store.change_job(
+            write.job,
+            if_version=write.if_version,
+            if_fire_at=write.if_fire_at,
+            rebase=write.rebase,
+            timer=write.timer,
+            limits=self._limits,
+            cancel_waiting=write.cancel_waiting,
+            closing=write.closing,
+            owed=write.owed,
+            now=write.now,
+            audit=write.audit,
+        )
+        return await self._complete(reviewed, ended)
+
+    async def save_many(
+        self,
+        changes: Sequence[tuple[JobState, JobChange]],
+        action: Callable[[JobChange], str],
+        *,
+        refuse_repeat: bool = False,
+    ) -> dict[str, JobView | TocsinError | None]:
+        """Like ``save``, in few transactions; return the result or the refusal by job id.
+
+        See ``JobStore.change_jobs`` for the changes that may come together.
+        """
+        outcomes: dict[str, JobView | TocsinError | None] = {}
+        for part in divide_by_cost(
+            changes, lambda own: change_cost(own[0], own[1].job), MAX_WRITE_COST
+        ):
+            effects = await self._find_effects(
+                [(state.view.job, change.job) for state, change in part]
+            )
+            accepted: list[_ReviewedChange] = []
+            async for (state, change), effect in cooperatively(zip(part, effects, strict=True)):
+                try:
+                    accepted.append(
+                        await self._review(
+                            state.view, change, action(change), effect, refuse_repeat=refuse_repeat
+                        )
+                    )
+                except REFUSALS as error:
+                    outcomes[change.job.id] = error.without_frames()
+            writes = [reviewed.build_write() for reviewed in accepted]
+            stored = await self._store.change_jobs(writes, limits=self._limits) if writes else ()
+            for reviewed, ended in zip(accepted, stored, strict=True):
+                outcomes[reviewed.view.job.id] = (
+                    ended.without_frames()
+                    if isinstance(ended, TocsinError)
+                    else await self._complete(reviewed, ended)
+                )
+        return outcomes
+
+    async def _review(
+        self, view: JobView, change: JobChange, action: str, effect: Effect, *, refuse_repeat: bool
+    ) -> _ReviewedChange:
         reviewer = IndirectChanges.of(self)
         indirect = await reviewer.review_edit(view.job, change.job, self._namespace_limits)
         if change.job.status is JobStatus.CANCELLED:
             indirect += await reviewer.review_end_of_backfill(view.job)
-        effect, now = await self._find_effect(view.job, change.job), self._now()
+        now = self._now()
         if refuse_repeat:
             is_judged = change.job.spec.is_tracked_once or not change.job.spec.schedule.is_once
             risk = (
                 effect if is_judged else await self._find_effect(view.job, as_tracked(change.job))
             )
             refuse_repeating_change(change.job, risk)
-        stored: JobChange | None = change
-
-        def rebase(fire_at: Millis, last_planned: Millis | None) -> JobChange | None:
-            nonlocal stored
-            stored = lifecycle.rebase_change(
-                view, change, fire_at=fire_at, last_planned=last_planned, now=now
-            )
-            return stored
-
         entry = self._audit_entry(view.job, change.job, action)
         if change.owed is not None:
             times = "owed" if change.owed else "skipped"
             fields = entry.after if isinstance(entry.after, dict) else {}
             entry = structs.replace(entry, after={**fields, "times": times})
-        ended = await self._store.change_job(
-            change.job,
-            if_version=view.job.version,
-            if_fire_at=view.next_fire_at,
-            rebase=rebase,
-            timer=change.timer,
-            limits=self._limits,
-            cancel_waiting=change.cancel_waiting,
-            closing=change.closing,
-            owed=change.owed,
+        return _ReviewedChange(
+            view=view,
+            change=change,
+            stored=change,
+            effect=effect,
             now=now,
             audit=[entry, *indirect],
         )
+
+    async def _complete(
+        self, reviewed: _ReviewedChange, ended: Sequence[Execution] | None
+    ) -> JobView | None:
+        """Publish a change that the store has accepted, and return the job with its warnings."""
+        view, stored, effect, now = reviewed.view, reviewed.stored, reviewed.effect, reviewed.now
         if ended is None or stored is None:
             return None
-        stored = replace(stored, job=apply_skip(stored.job, effect))  # As the store has.
+        if (job := apply_skip(stored.job, effect)) is not stored.job:  # As the store has.
+            stored = replace(stored, job=job)
         self._publish_change(stored, ended)
         after = lifecycle.view_after_change(view, stored, ended)
         dropped = find_dropped(ended, now)
-        async for ended in self._continue_change(view.job.id):
-            after = lifecycle.view_after_change(after, stored, ended)
-            dropped |= find_dropped(ended, now)
+        async for more in self._continue_change(view.job.id):
+            after = lifecycle.view_after_change(after, stored, more)
+            dropped |= find_dropped(more, now)
         return structs.replace(after, warnings=warn_of_change(view, after.job, effect, dropped))
 
     async def preview(self, view: JobView, change: JobChange | None) -> tuple[Effect, list[str]]:
@@ -124,10 +213,12 @@ class JobWriter(AuditedService[WriterStore]):
         return effect, warn_of_change(view, change.job, effect, find_dropped(ended, now))
 
     async def _find_effect(self, old: Job, new: Job) -> Effect:
-        if not may_have_effect(old, new):
-            return Effect()
-        read = partial(find_effect, old=old, new=new)
-        return await self._store.read_periods(read, now=self._now())
+        return (await self._find_effects([(old, new)]))[0]
+
+    async def _find_effects(self, edits: Sequence[tuple[Job, Job]]) -> list[Effect]:
+        if not any(may_have_effect(old, new) for old, new in edits):
+            return [Effect()] * len(edits)
+        return await self._store.read_periods(partial(find_effects, edits=edits), now=self._now())
 
     async def delete_with_runner(
         self, runner: str, views: Sequence[JobView], changes: Sequence[JobChange], entry: AuditEntry

@@ -19,13 +19,13 @@ from tocsin.domain.dependencies.links import (
     list_links,
     parent_link,
 )
-from tocsin.domain.errors import CapacityExceeded, InvalidInput
+from tocsin.domain.errors import REFUSALS, CapacityExceeded, InvalidInput
 from tocsin.domain.executions.model import Execution
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.codec import spec_text
 from tocsin.domain.jobs.model import Job, JobStatus
 from tocsin.domain.monitors.model import Monitor
-from tocsin.domain.periods.effects import may_have_effect, predict_ended
+from tocsin.domain.periods.effects import may_have_effect, predict_all_ended
 from tocsin.domain.resources.kinds import JOB, MONITOR, DocumentKind
 from tocsin.domain.resources.references import job_references
 from tocsin.services.resources.store import ResourceStore, StoreCall, StoreProxy
@@ -39,7 +39,7 @@ from tocsin.store.port import (
 )
 from tocsin.store.port.dependencies import FollowerCursor
 from tocsin.store.port.documents import Document, ResourceUser
-from tocsin.store.port.jobs import name_taken_problem
+from tocsin.store.port.jobs import ChangeOutcome, JobState, JobWrite, name_taken_problem
 from tocsin.store.port.monitors import (
     MonitorEditor,
     MonitorWithState,
@@ -209,6 +209,22 @@ class DraftStore(StoreProxy):
         """Find stored jobs by id."""
         return await self._store.get_job_views(ids, now=now)
 
+    async def get_job_states(
+        self, namespace: str, ids: Sequence[str], *, now: Millis, planned_until: Millis
+    ) -> dict[str, JobState]:
+        """Find stored jobs by id. The jobs that the draft has written may name them too."""
+        found = await self._store.get_job_states(
+            namespace, ids, now=now, planned_until=planned_until
+        )
+        for job_id, state in found.items():
+            self._read_jobs[job_id] = job = state.view.job
+            if (
+                parent_link(JOB, job.name) in self._linking
+                or handler_link(job.name) in self._linking
+            ):
+                found[job_id] = structs.replace(state, is_named=True)
+        return found
+
     async def find_jobs(self, namespace: str, names: Sequence[str]) -> dict[str, Job]:
         """Find jobs by name, as the draft has written them."""
         unwritten = [name for name in names if name not in self._written_jobs]
@@ -297,6 +313,25 @@ class DraftStore(StoreProxy):
         self, job: Job, *, limits: StorageLimits, **_: object
     ) -> Sequence[Execution] | None:
         """Replace or delete a job; return the runs that this would end."""
+        await self._replace_job(job, limits)
+        return (await self._predict_ended([job])).get(job.id, ())
+
+    async def change_jobs(
+        self, writes: Sequence[JobWrite], *, limits: StorageLimits
+    ) -> Sequence[ChangeOutcome]:
+        """Apply ``change_job`` to several jobs."""
+        outcomes: dict[str, ChangeOutcome] = {}
+        for write in writes:
+            try:
+                await self._replace_job(write.job, limits)
+            except REFUSALS as error:
+                outcomes[write.job.id] = error
+        outcomes |= await self._predict_ended(
+            [write.job for write in writes if write.job.id not in outcomes]
+        )
+        return [outcomes.get(write.job.id, ()) for write in writes]
+
+    async def _replace_job(self, job: Job, limits: StorageLimits) -> None:
         before = self._read_jobs[job.id]
         if job.name != before.name and await self._store.find_jobs(job.namespace, [job.name]):
             raise InvalidInput([name_taken_problem(job, "name")])
@@ -308,9 +343,12 @@ class DraftStore(StoreProxy):
         # The former name of a renamed job is free.
         self._write_job(structs.replace(before, status=JobStatus.DELETED))
         self._write_job(job)
-        if not may_have_effect(before, job):
-            return ()
-        return await self.read_periods(partial(predict_ended, old=before, new=job), now=self._now())
+
+    async def _predict_ended(self, jobs: Sequence[Job]) -> Mapping[str, Sequence[Execution]]:
+        edits = [(self._read_jobs[job.id], job) for job in jobs]
+        if not (edits := [edit for edit in edits if may_have_effect(*edit)]):
+            return {}
+        return await self.read_periods(partial(predict_all_ended, edits=edits), now=self._now())
 
     async def set_job_aside(self, job_id: str, *, now: Millis) -> None:
         """Do nothing, because a draft has no incidents."""

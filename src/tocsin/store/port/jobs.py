@@ -8,7 +8,7 @@ from typing import Literal, Protocol, TypeAlias
 from tocsin.domain.access.audit import AuditEntry
 from tocsin.domain.claims.clock_rewind import RewindPlan
 from tocsin.domain.claims.misfire_and_overlap import Timer
-from tocsin.domain.errors import CapacityExceeded, FieldProblem
+from tocsin.domain.errors import CapacityExceeded, FieldProblem, TocsinError
 from tocsin.domain.executions.model import Execution, Reason, State
 from tocsin.domain.instant import MAX_INSTANT, Millis
 from tocsin.domain.jobs.health import JobCondition, JobHealth
@@ -166,6 +166,37 @@ Rebase = Callable[[Millis, Millis | None], JobChange | None]
 """Takes a timer's fire time and the last planned one before it; returns the change to store."""
 
 
+class JobWrite(Value, frozen=True, kw_only=True):
+    """The change of one job. ``JobStore.change_job`` explains the fields."""
+
+    job: Job
+    if_version: int
+    if_fire_at: Millis | Literal["any"] | None = "any"
+    rebase: Rebase | None = None
+    timer: Timer | None
+    cancel_waiting: Reason | None = None
+    closing: Sequence[Execution] = ()
+    owed: bool | None = None
+    now: Millis
+    audit: Sequence[AuditEntry] = ()
+
+
+ChangeOutcome: TypeAlias = Sequence[Execution] | TocsinError | None
+"""The executions that a change has ended, its refusal, or ``None`` if a condition failed."""
+
+
+class JobState(Value, frozen=True, kw_only=True):
+    """What planning a change reads about a job."""
+
+    view: JobView
+    last_planned: Millis | None
+    """The result of ``last_planned_fire``."""
+    is_named: bool
+    """Whether any job names it in ``after`` or ``on_failure``."""
+    has_work: bool
+    """Whether it has unfinished executions, or periods on the list of undone work."""
+
+
 def name_taken_problem(job: Job, field: str) -> FieldProblem:
     """Build the validation error for a duplicate job name."""
     return FieldProblem(
@@ -221,6 +252,14 @@ class JobStore(Protocol):
 
     async def get_job_views(self, ids: Sequence[str], *, now: Millis) -> dict[str, JobView]:
         """Like ``get_jobs`` for a page of ids, with each job's next fire and last execution."""
+
+    async def get_job_states(
+        self, namespace: str, ids: Sequence[str], *, now: Millis, planned_until: Millis
+    ) -> dict[str, JobState]:
+        """Like ``get_job_views``, for those of a namespace's jobs that are about to be changed.
+
+        A committed batch is finished first, so that the links of its jobs count.
+        """
 
     async def find_jobs(self, namespace: str, names: Sequence[str]) -> dict[str, Job]:
         """Return jobs keyed by name; unknown names are omitted."""
@@ -290,6 +329,17 @@ class JobStore(Protocol):
         Returns the ended executions, or ``None`` if a condition failed. Raises ``InvalidInput`` if
         the name is taken (field ``name``, code ``name_taken``), and ``CapacityExceeded`` if the
         ``bytes`` limit would be exceeded.
+        """
+
+    async def change_jobs(
+        self, writes: Sequence[JobWrite], *, limits: StorageLimits
+    ) -> Sequence[ChangeOutcome]:
+        """Change several different jobs, normally in one transaction.
+
+        Each outcome is what ``change_job`` would return or raise; a refusal of one does not affect
+        the others. A ``StoreError`` is raised, and some changes may be stored by then. A change
+        that gives a job other parents must come alone, because links follow at the end of a
+        transaction.
         """
 
     async def continue_change(self, job_id: str, *, now: Millis) -> Sequence[Execution] | None:

@@ -2,7 +2,10 @@
 
 from collections.abc import Callable, Iterator, Sequence
 
+from tocsin.domain.jobs.codec import spec_text
 from tocsin.domain.jobs.lifecycle import NewJob
+from tocsin.domain.jobs.model import Job
+from tocsin.store.port.jobs import JobState
 
 MAX_WRITE_COST = 2_000
 """The ``write_cost`` of one transaction: about 50 ms."""
@@ -20,6 +23,16 @@ def write_cost(new: NewJob) -> int:
     spec = new.job.spec
     cost = 1 + len(new.text) // 1_500 + len(spec.tags) // 2
     return cost + 8 + 6 * len(spec.after) if spec.after else cost
+
+
+def change_cost(state: JobState, new: Job) -> int:
+    """Like ``write_cost``, for the change of a job."""
+    old = state.view.job
+    cost = 10 + len(spec_text(new.spec)) // 500 + len(new.spec.tags) // 2 + 12 * len(new.spec.after)
+    if new.spec.schedule != old.spec.schedule:
+        cost += 40  # Its periods are compared.
+    # Each run that ends, and each child that follows, costs as much as a change of its own.
+    return cost + 100 * state.has_work + 100 * state.is_named
 
 
 def divide_by_cost[T](

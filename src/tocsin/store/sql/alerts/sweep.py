@@ -53,6 +53,7 @@ from tocsin.store.sql.deferred.tables import OPEN_ATTEMPT, deferred_attempts
 from tocsin.store.sql.dependencies.tables import parent_waits
 from tocsin.store.sql.executions.tables import LIVE, PAST_PARENTS, executions
 from tocsin.store.sql.jobs.deadlines import clear_deadlines, request_checks, update_deadline
+from tocsin.store.sql.jobs.related_rows import find_jobs_with, has_row
 from tocsin.store.sql.jobs.tables import FAILING, health, jobs, timers
 from tocsin.store.sql.monitors.listing import IS_ALERTING
 from tocsin.store.sql.monitors.outages import has_caught_up_after_outage
@@ -145,10 +146,10 @@ _silent_attempts = (
     .correlate(executions)
     .scalar_subquery()
 )
-_IS_FAILING = select(
-    exists().where(health.c.job_id == bindparam("of"), text(FAILING))
-    | exists().where(job_deadlines.c.job_id == bindparam("of"))
-    | exists().where(executions.c.job_id == bindparam("of"), text(LIVE), _silent_attempts > 0)
+_IS_FAILING = (
+    has_row(health.c.job_id, text(FAILING))
+    | has_row(job_deadlines.c.job_id)
+    | has_row(executions.c.job_id, text(LIVE), _silent_attempts > 0)
 )
 _DOWN_MONITORS = select(watches.c.monitor_id).where(
     text(NOT_UP),
@@ -157,9 +158,9 @@ _DOWN_MONITORS = select(watches.c.monitor_id).where(
 )
 
 
-def is_job_failing(conn: Connection, job_id: str) -> bool:
-    """Whether a job has failed, must succeed by a deadline, or has an unresponsive worker."""
-    return bool(conn.scalar(_IS_FAILING, {"of": job_id}))
+def select_failing_jobs(conn: Connection, job_ids: Sequence[str]) -> set[str]:
+    """Keep those that have failed, must succeed by a deadline, or have an unresponsive worker."""
+    return find_jobs_with(conn, _IS_FAILING, job_ids)
 
 
 def find_stalled_jobs(conn: Connection, now: Millis, cache: PolicyCache) -> Sequence[str]:

@@ -4,7 +4,7 @@ from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 from collections.abc import Set as AbstractSet
 
-from sqlalchemy import Connection, bindparam, delete, select
+from sqlalchemy import Connection, delete, select
 
 from tocsin.domain.errors import CapacityExceeded, FieldProblem, InvalidInput
 from tocsin.domain.jobs.model import Job, JobStatus
@@ -12,6 +12,7 @@ from tocsin.domain.targets.registry import UnknownTarget
 from tocsin.store.port import NewJob, StorageLimits
 from tocsin.store.port.jobs import name_taken_problem
 from tocsin.store.sql.calendars.stale_copies import require_current_calendars
+from tocsin.store.sql.common.id_lists import in_ids
 from tocsin.store.sql.common.ids import sorted_chunks
 from tocsin.store.sql.common.rows import Row, storable_job_tags, timer_row
 from tocsin.store.sql.common.statements import Statements
@@ -24,7 +25,7 @@ from tocsin.store.sql.jobs.names import HAS_NAME
 from tocsin.store.sql.jobs.tables import job_capabilities, jobs
 from tocsin.store.sql.stats import counters
 
-_DELETE_CAPABILITY = delete(job_capabilities).filter_by(job_id=bindparam("job_id"))
+_DELETE_CAPABILITIES = delete(job_capabilities).where(in_ids(job_capabilities.c.job_id))
 _NAMES = select(jobs.c.name).where(HAS_NAME)
 
 SIZE = JOB_COLUMNS.index("size")
@@ -72,12 +73,17 @@ def add_required_capabilities(conn: Connection, new: Sequence[Job]) -> None:
     upsert_rows(conn, job_capabilities, rows)
 
 
-def update_required_capability(conn: Connection, job: Job) -> None:
-    """Update the node capability that a changed job requires, unless its target kind is unknown."""
-    if job.status is JobStatus.DELETED or job.spec.target.required_capability is None:
-        conn.execute(_DELETE_CAPABILITY, {"job_id": job.id})
-    elif not isinstance(job.spec.target, UnknownTarget):
-        add_required_capabilities(conn, [job])
+def update_required_capabilities(conn: Connection, changed: Sequence[Job]) -> None:
+    """Update the node capability that each changed job requires, unless its target is unknown."""
+    without, requiring = [], []
+    for job in changed:
+        if job.status is JobStatus.DELETED or job.spec.target.required_capability is None:
+            without.append(job.id)
+        elif not isinstance(job.spec.target, UnknownTarget):
+            requiring.append(job)
+    if without:
+        conn.execute(_DELETE_CAPABILITIES, {"ids": without})
+    add_required_capabilities(conn, requiring)
 
 
 def reject_taken_names(conn: Connection, new: Sequence[NewJob]) -> None:

@@ -5,6 +5,8 @@ Any number of them can wait, so the transaction of the change reaches only the f
 they have, claims leave the job alone.
 """
 
+from collections.abc import Mapping
+
 import msgspec
 import structlog
 from msgspec.structs import replace
@@ -28,6 +30,7 @@ from tocsin.store.sql.executions.unfinished import (
     write_execution_states,
 )
 from tocsin.store.sql.executions.waiting import HAS_STARTED, lock_waiting_executions, omit_started
+from tocsin.store.sql.jobs.related_rows import HAS_UNFINISHED_RUNS, find_jobs_with
 from tocsin.store.sql.jobs.tables import jobs
 from tocsin.store.sql.operations.rows import (
     find_operation,
@@ -58,13 +61,18 @@ _WITHDRAW = delete(deferred_attempts).where(
 )
 
 
-def begin_revision(tx: Transaction, job: Job, revision: Revision, now: Millis) -> list[Execution]:
-    """Apply the change of a locked job to its first executions; return those that it ended."""
-    if not revision.has_effect:
-        return []
+def lock_revised_jobs(tx: Transaction, revisions: Mapping[str, Revision]) -> set[str]:
+    """Lock the executions that changes of locked jobs can affect; return the ids of their jobs."""
+    if not (ids := [job_id for job_id, revision in revisions.items() if revision.has_effect]):
+        return set()
     # Otherwise a concurrent hand-over could start a command after this change, and a failure that
     # is being recorded could open an incident for a deleted job.
-    tx.statements.lock_unfinished(tx.conn, [job.id])
+    tx.statements.lock_unfinished(tx.conn, ids)
+    return find_jobs_with(tx.conn, HAS_UNFINISHED_RUNS, ids)
+
+
+def begin_revision(tx: Transaction, job: Job, revision: Revision, now: Millis) -> list[Execution]:
+    """After ``lock_revised_jobs``, revise a job's first executions; return those that ended."""
     locked = _lock_next(tx, job.id, None)
     if not locked.size:
         return []

@@ -45,7 +45,8 @@ from tocsin.store.sql.dependencies.parent_links import (
 from tocsin.store.sql.dependencies.parent_results import load_earlier_results, save_results
 from tocsin.store.sql.dependencies.tables import job_parents
 from tocsin.store.sql.dependencies.work import (
-    has_children,
+    find_first_parent,
+    find_parents,
     lock_dependencies,
 )
 from tocsin.store.sql.executions.descriptions import load_jobs_by_id
@@ -210,11 +211,10 @@ class SqlDependencies(SqlLargeWrites, DependencyStore):
         if work.children:
             linked = links.save(work.children.values(), now)
             work.results += load_earlier_results(conn, linked)
-        for parent_id, name in work.deleted.items():
-            if has_children(conn, parent_id):
-                raise used_parent_error(name)
-        for before in work.edited.values():
-            changes.more |= links.mark_edited(before, followed, now)
+        if used := find_first_parent(conn, work.deleted):
+            raise used_parent_error(work.deleted[used])
+        for parent_id in sorted(find_parents(conn, work.edited)):
+            changes.more |= links.mark_edited(work.edited[parent_id], followed, now)
         for monitor, due_at in work.postponed:
             links.mark_postponed(monitor, due_at, now)
         if tried:
@@ -244,7 +244,7 @@ class SqlDependencies(SqlLargeWrites, DependencyStore):
     ) -> dict[str, bool]:
         """Update the descendants of edited parents; return by id whether each succeeded."""
         tried: dict[str, bool] = {}
-        seen: set[str] = set()
+        seen = work.edited.keys() - find_parents(tx.conn, work.edited)
         children = list(dict.fromkeys(reversed(work.stale)))
         room = MAX_FOLLOW_COST
         while len(tried) < EDITS_PER_TRANSACTION and room > 0:

@@ -4,10 +4,10 @@ A transaction that touches no parent or child notes nothing, so that step takes 
 statement.
 """
 
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 
 from msgspec.structs import replace
-from sqlalchemy import Connection, bindparam, exists, select
+from sqlalchemy import Connection, bindparam, exists, select, union_all
 
 from tocsin.domain.alerts.incident import SubjectKind
 from tocsin.domain.dependencies.graph import affects_children
@@ -32,18 +32,27 @@ from tocsin.store.sql.common.metadata_keys import lock_metadata
 from tocsin.store.sql.common.transaction import DependencyWork, Inheritance, Transaction
 from tocsin.store.sql.dependencies.handler_links import link_handlers, update_handler_links
 from tocsin.store.sql.dependencies.tables import job_parents
+from tocsin.store.sql.jobs.related_rows import HAS_CHILDREN, has_row
 from tocsin.store.sql.jobs.tables import jobs
+from tocsin.store.sql.monitors.tables import monitors
 
-_PARENTS = select(jobs.c.id, jobs.c.kind).where(
-    in_ids(jobs.c.id),
-    select(job_parents.c.job_id)
-    .where(job_parents.c.parent_id == jobs.c.id)
-    .limit(1)
-    .scalar_subquery()
-    .is_not(None),
-)
+_PARENTS = select(jobs.c.id, jobs.c.kind).where(in_ids(jobs.c.id), HAS_CHILDREN)
 _MONITOR_PARENTS = select(job_parents.c.parent_id).where(
     in_ids(job_parents.c.job_id), job_parents.c.kind == SubjectKind.MONITOR.value
+)
+_WITH_CHILDREN = union_all(
+    *(
+        select(table.c.id).where(
+            in_ids(table.c.id), has_row(job_parents.c.parent_id, equal_to=table.c.id)
+        )
+        for table in (jobs, monitors)
+    )
+)
+_FIRST_PARENT = (
+    select(job_parents.c.parent_id)
+    .where(in_ids(job_parents.c.parent_id))
+    .order_by(job_parents.c.parent_id)
+    .limit(1)
 )
 _HAS_CHILDREN = select(exists().where(job_parents.c.parent_id == bindparam("of")))
 
@@ -61,6 +70,17 @@ def lock_dependencies(conn: Connection) -> None:
 def has_children(conn: Connection, parent_id: str) -> bool:
     """Whether any job names a job or monitor in ``after``."""
     return bool(conn.scalar(_HAS_CHILDREN, {"of": parent_id}))
+
+
+def find_parents(conn: Connection, ids: Collection[str]) -> set[str]:
+    """Return those of some stored jobs and monitors that have children."""
+    parts = (conn.scalars(_WITH_CHILDREN, {"ids": part}) for part in sorted_chunks(ids))
+    return {parent_id for found in parts for parent_id in found}
+
+
+def find_first_parent(conn: Connection, ids: Collection[str]) -> str | None:
+    """Return one of the ids that has children, even if its monitor has just been deleted."""
+    return conn.scalar(_FIRST_PARENT, {"ids": sorted(ids)}) if ids else None
 
 
 def note_waiting_run(tx: Transaction, execution: Execution, now: Millis) -> None:

@@ -7,7 +7,7 @@ from sqlalchemy import Connection, bindparam, select, text
 
 from tocsin.domain.access.audit import AuditEntry
 from tocsin.domain.claims.misfire_and_overlap import Timer
-from tocsin.domain.errors import Conflict, StoreError
+from tocsin.domain.errors import Conflict, StoreError, TocsinError
 from tocsin.domain.executions.model import Execution
 from tocsin.domain.instant import MINUTE, Millis
 from tocsin.domain.jobs.model import Job
@@ -27,6 +27,7 @@ from tocsin.store.port import (
     ScheduledJobList,
     StorageLimits,
 )
+from tocsin.store.port.jobs import ChangeOutcome, JobState, JobWrite
 from tocsin.store.port.write_cost import MIN_BULK_COST, write_cost
 from tocsin.store.sql.access.audit import write_audit
 from tocsin.store.sql.alerts.job_conditions import load_conditions
@@ -46,6 +47,7 @@ from tocsin.store.sql.changes.job_changes import (
 from tocsin.store.sql.changes.jobs import (
     NO_STORAGE_LIMITS,
     change_job,
+    change_jobs,
 )
 from tocsin.store.sql.changes.large_writes import SqlLargeWrites
 from tocsin.store.sql.claims.clock_rewind import (
@@ -75,9 +77,9 @@ from tocsin.store.sql.jobs.columns import READ_JOB
 from tocsin.store.sql.jobs.health_counts import count_by_health
 from tocsin.store.sql.jobs.listing import list_jobs, list_scheduled_jobs
 from tocsin.store.sql.jobs.names import HAS_NAME, IN_NAMESPACE
-from tocsin.store.sql.jobs.streaming import resolve_jobs
+from tocsin.store.sql.jobs.streaming import load_jobs, resolve_jobs
 from tocsin.store.sql.jobs.tables import NOT_DELETED, TIMED_PAUSE, jobs
-from tocsin.store.sql.jobs.views import last_planned_fire, load_job_views
+from tocsin.store.sql.jobs.views import last_planned_fire, load_job_states, load_job_views
 from tocsin.store.sql.maintenance.expired_jobs import find_finished_jobs
 from tocsin.store.sql.results.finished_runs import record_outcomes
 from tocsin.store.sql.stats import counters
@@ -197,6 +199,18 @@ class SqlJobs(SqlLargeWrites, JobStore):
         return {view.job.id: view for view in load_job_views(conn, list(found.values()), now)}
 
     @override
+    async def get_job_states(
+        self, namespace: str, ids: Sequence[str], *, now: Millis, planned_until: Millis
+    ) -> dict[str, JobState]:
+        def read(conn: Connection) -> dict[str, JobState]:
+            found = load_jobs(conn, self._cache, ids).values()
+            own = [job for job in found if job.namespace == namespace]
+            return load_job_states(conn, own, now, planned_until)
+
+        await self.finish_batch(namespace)
+        return await self._db.read(read)
+
+    @override
     @read_transaction
     def find_jobs(self, conn: Connection, namespace: str, names: Sequence[str]) -> dict[str, Job]:
         found: dict[str, Job] = {}
@@ -236,6 +250,24 @@ class SqlJobs(SqlLargeWrites, JobStore):
     get_job_conditions = read_method(load_conditions)
     count_jobs_by_health = read_method(count_by_health)
     change_job = write_method(change_job)
+
+    @override
+    async def change_jobs(
+        self, writes: Sequence[JobWrite], *, limits: StorageLimits
+    ) -> Sequence[ChangeOutcome]:
+        kind: WriteKind = "bulk" if len(writes) > 1 else "user"
+        try:
+            return await self._write(lambda tx: change_jobs(tx, writes, limits=limits), kind)
+        except TocsinError as error:
+            if isinstance(error, StoreError):
+                raise
+            if len(writes) == 1:
+                return [error]
+        # The transaction has changed nothing, and does not say which write is refused.
+        halves = writes[: len(writes) // 2], writes[len(writes) // 2 :]
+        return [
+            outcome for half in halves for outcome in await self.change_jobs(half, limits=limits)
+        ]
 
     @override
     async def continue_change(self, job_id: str, *, now: Millis) -> Sequence[Execution] | None:

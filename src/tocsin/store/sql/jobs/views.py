@@ -8,10 +8,18 @@ from tocsin.domain.executions.model import Execution, TriggerKind
 from tocsin.domain.instant import MAX_INSTANT, Millis
 from tocsin.domain.jobs.model import Job, JobStatus
 from tocsin.store.port import JobView
+from tocsin.store.port.jobs import JobState
 from tocsin.store.sql.backfills.tables import NO_BACKFILL
+from tocsin.store.sql.common.id_lists import in_ids
 from tocsin.store.sql.common.ids import is_id, min_id_at_time
 from tocsin.store.sql.common.rows import execution_from_row
 from tocsin.store.sql.executions.tables import LIVE, executions
+from tocsin.store.sql.jobs.related_rows import (
+    HAS_CHILDREN,
+    HAS_ENTRIES,
+    HAS_UNFINISHED_RUNS,
+    IS_HANDLER,
+)
 from tocsin.store.sql.jobs.tables import FAILING, health, jobs, timers
 
 _IDLE = (JobStatus.COMPLETED, JobStatus.PAUSED)
@@ -48,16 +56,21 @@ _UNFINISHED = (
     .distinct()
 )
 
-_LAST_PLANNED = (
+_NEWEST_PLANNED = (
     select(func.coalesce(executions.c.skipped_until, executions.c.fire_time))
     .where(
-        executions.c.job_id == bindparam("job_id"),
-        executions.c.id < bindparam("before"),
-        executions.c.trigger == TriggerKind.SCHEDULE.value,
+        executions.c.id < bindparam("before"), executions.c.trigger == TriggerKind.SCHEDULE.value
     )
     .order_by(executions.c.id.desc())
     .limit(1)
 )
+_LAST_PLANNED = _NEWEST_PLANNED.where(executions.c.job_id == bindparam("job_id"))
+_STATES = select(
+    jobs.c.id,
+    _NEWEST_PLANNED.where(executions.c.job_id == jobs.c.id).scalar_subquery(),
+    HAS_CHILDREN | IS_HANDLER,
+    HAS_UNFINISHED_RUNS | HAS_ENTRIES,
+).where(in_ids(jobs.c.id))
 
 
 def load_job_views(conn: Connection, found: Sequence[Job], now: Millis) -> list[JobView]:
@@ -88,6 +101,23 @@ def load_job_views(conn: Connection, found: Sequence[Job], now: Millis) -> list[
         )
         for job in found
     ]
+
+
+def load_job_states(
+    conn: Connection, found: Sequence[Job], now: Millis, planned_until: Millis
+) -> dict[str, JobState]:
+    """Load what planning a change reads about each job, by id."""
+    views = {view.job.id: view for view in load_job_views(conn, found, now)}
+    rows = conn.execute(_STATES, {"ids": list(views), "before": min_id_at_time(planned_until + 1)})
+    return {
+        job_id: JobState(
+            view=views[job_id],
+            last_planned=None if planned is None else min(planned, planned_until),
+            is_named=bool(is_named),
+            has_work=bool(has_work),
+        )
+        for job_id, planned, is_named, has_work in rows
+    }
 
 
 def _skip_older_periods(conn: Connection, newest: Execution, now: Millis) -> Execution:

@@ -27,6 +27,7 @@ from tocsin.store.sql.common.id_lists import in_ids
 from tocsin.store.sql.common.ids import FIRST_ID, sorted_chunks
 from tocsin.store.sql.common.rows import sanitize_text
 from tocsin.store.sql.common.upsert import insert_new_rows
+from tocsin.store.sql.jobs.related_rows import HAS_ENTRIES, find_jobs_with
 from tocsin.store.sql.jobs.tables import jobs
 from tocsin.store.sql.jobs.tag_filters import tag_conditions
 from tocsin.store.sql.periods.marks import key_columns
@@ -36,10 +37,6 @@ entry, _retained = undone_periods.c, retained_periods.c
 _KEY = entry.fire_time, entry.trigger_id, entry.variant
 _OF_JOB = entry.job_id == bindparam("of")
 _KEYS = select(*_KEY).where(_OF_JOB).order_by(*_KEY)
-_WITH_ENTRIES = select(jobs.c.id).where(
-    in_ids(jobs.c.id),
-    select(entry.job_id).where(entry.job_id == jobs.c.id).limit(1).scalar_subquery().is_not(None),
-)
 _NEWEST = select().where(entry.job_id == jobs.c.id).order_by(*(part.desc() for part in _KEY))
 _LAST_ENTRIES = select(
     jobs.c.id,
@@ -50,6 +47,10 @@ _RELEASE = delete(retained_periods).where(
     _retained.entry_job_id == bindparam("of"),
     _retained.entry_time == bindparam("fire_time"),
     ~exists().where(_OF_JOB, entry.fire_time == bindparam("fire_time")),
+)
+_FORGET_EXPIRED = delete(expired_undone_periods).where(
+    expired_undone_periods.c.namespace == bindparam("space"),
+    in_ids(expired_undone_periods.c.job_id),
 )
 _SET_RANGE = update(undone_periods).where(
     _OF_JOB, entry.fire_time == bindparam("time"), entry.trigger_id == "", entry.variant == ""
@@ -90,9 +91,7 @@ def list_recent_keys(conn: Connection, job_id: str, since: Millis) -> list[Perio
 
 def find_jobs_with_entries(conn: Connection, ids: Iterable[str]) -> set[str]:
     """Return those of the job ids that have periods on the list."""
-    return {
-        id_ for part in sorted_chunks(ids) for id_ in conn.scalars(_WITH_ENTRIES, {"ids": part})
-    }
+    return find_jobs_with(conn, HAS_ENTRIES, ids)
 
 
 def add_entries(
@@ -138,6 +137,14 @@ def remove_entries(conn: Connection, job_id: str, keys: Collection[PeriodKey]) -
     if rows := [{"of": job_id, **key_columns(key)} for key in keys]:
         conn.execute(_DELETE, rows)
         conn.execute(_RELEASE, rows)
+
+
+def forget_jobs(conn: Connection, namespace: str, job_ids: Collection[str]) -> None:
+    """Remove the entries of deleted jobs, and their counts of expired entries."""
+    for job_id in sorted(find_jobs_with_entries(conn, job_ids)):
+        remove_entries(conn, job_id, list_entry_keys(conn, job_id))
+    for part in sorted_chunks(job_ids):
+        conn.execute(_FORGET_EXPIRED, {"space": namespace, "ids": part})
 
 
 def expire_entries(

@@ -40,6 +40,7 @@ from tocsin.store.sql.executions.tables import job_windows
 from tocsin.store.sql.jobs.tables import timers
 from tocsin.store.sql.periods.marks import load_marks, load_pauses
 from tocsin.store.sql.periods.past_schedules import load_past_schedules
+from tocsin.store.sql.periods.summaries import UNKNOWN, JobSummary
 
 UNPLANNED_RECHECK: Millis = 15 * SECOND
 """How often a due period is checked while its run has not been created.
@@ -69,6 +70,7 @@ def load_periods(
     list_unstarted: Callable[[Job], Collection[PeriodKey]],
     upgraded_at: Callable[[], Millis],
     now: Millis,
+    summary: JobSummary = UNKNOWN,
 ) -> dict[PeriodKey, Period]:
     """Derive a job's periods from their ``runs``, reading more only where those do not decide.
 
@@ -83,10 +85,14 @@ def load_periods(
     undecided = sorted(key for key, period in periods.items() if period.state not in _DECIDED)
     if not undecided:
         return periods
-    marks = load_marks(conn, job.id, undecided[0].time, undecided[-1].time)
+    marks = (
+        load_marks(conn, job.id, undecided[0].time, undecided[-1].time) if summary.has_marks else {}
+    )
     for key in undecided:
         evidence[key] = replace(evidence[key], mark=marks.get(key), upgraded_at=upgraded_at())
-    if job.spec.target.uses_since or conn.scalar(_HAD_WINDOWS, {"of": job.id}):
+    if job.spec.target.uses_since or (
+        summary.has_windows and conn.scalar(_HAD_WINDOWS, {"of": job.id})
+    ):
         _add_windows(conn, job, evidence, [key for key in undecided if periods[key].is_usual])
     if job.spec.schedule.is_once:
         _omit_records_of_pauses(conn, job, evidence, undecided)

@@ -55,6 +55,7 @@ from tocsin.store.sql.executions.period_runs import (
 from tocsin.store.sql.executions.tables import executions
 from tocsin.store.sql.executions.trigger_bodies import read_body
 from tocsin.store.sql.hooks.tables import job_hooks
+from tocsin.store.sql.jobs.related_rows import HAS_UNFINISHED_RUNS, find_jobs_with
 from tocsin.store.sql.jobs.tables import DELETED, jobs
 from tocsin.store.sql.monitors.outages import has_caught_up_after_outage, load_outages
 from tocsin.store.sql.nodes.formats import load_format, load_upgrade_time
@@ -62,6 +63,7 @@ from tocsin.store.sql.periods.entries import list_entry_keys
 from tocsin.store.sql.periods.evidence import load_first_unplanned, load_periods
 from tocsin.store.sql.periods.marks import load_marks, load_pauses
 from tocsin.store.sql.periods.past_schedules import load_past_schedules
+from tocsin.store.sql.periods.summaries import UNKNOWN, JobSummary, load_summaries
 from tocsin.store.sql.runners.rows import load_namespace_runners
 from tocsin.store.sql.sources.rows import SourceLookup
 
@@ -102,6 +104,21 @@ class SqlPeriodReader(PeriodReader):
         self._runners: dict[str, Sequence[Runner]] = {}
         self._hooks: dict[str, bool] = {}
         self._monitors: dict[tuple[str, Schedule | None], MonitorResults] = {}
+        self._summaries: dict[str, JobSummary] = {}
+
+    @override
+    def preload(self, job_ids: Collection[str]) -> None:
+        if len(job_ids) > 1:  # For one job, the summary would cost more than it saves.
+            self._summaries |= load_summaries(self._conn, job_ids)
+
+    def _summarize(self, job_id: str) -> JobSummary:
+        return self._summaries.get(job_id, UNKNOWN)
+
+    @override
+    def has_unfinished_runs(self, job: Job) -> bool:
+        if job.id in self._summaries:
+            return self._summaries[job.id].has_unfinished_runs
+        return bool(find_jobs_with(self._conn, HAS_UNFINISHED_RUNS, [job.id]))
 
     @override
     def load_periods(
@@ -130,6 +147,7 @@ class SqlPeriodReader(PeriodReader):
             list_unstarted=self._list_unstarted,
             upgraded_at=self.upgraded_at,
             now=self.now,
+            summary=self._summarize(job.id),
         )
         for key, period in periods.items():
             # Only a period from before an edit can have another zone, which saves most queries.
@@ -189,6 +207,8 @@ class SqlPeriodReader(PeriodReader):
 
     @override
     def load_marks(self, subject_id: str, first: Millis, last: Millis) -> Mapping[PeriodKey, Mark]:
+        if not self._summarize(subject_id).has_marks:
+            return {}
         return load_marks(self._conn, subject_id, first, last)
 
     @override
@@ -197,9 +217,9 @@ class SqlPeriodReader(PeriodReader):
 
     @override
     def list_entries(self, job: Job) -> Sequence[PeriodKey]:
-        if job.id not in self._entries:
+        if job.id not in self._entries and self._summarize(job.id).has_entries:
             self._entries[job.id] = list_entry_keys(self._conn, job.id)
-        return self._entries[job.id]
+        return self._entries.get(job.id, [])
 
     def preload_trigger_urls(self, job_ids: Iterable[str]) -> None:
         """Look up the trigger URLs of many jobs at once."""
@@ -209,9 +229,9 @@ class SqlPeriodReader(PeriodReader):
 
     @override
     def has_trigger_url(self, job: Job) -> bool:
-        if job.id not in self._hooks:
+        if job.id not in self._hooks and self._summarize(job.id).has_trigger_url:
             self.preload_trigger_urls([job.id])
-        return self._hooks[job.id]
+        return self._hooks.get(job.id, False)
 
     @override
     def has_deleted_namesake(self, job: Job) -> bool:
@@ -230,9 +250,9 @@ class SqlPeriodReader(PeriodReader):
 
     @override
     def list_past_schedules(self, job: Job | Monitor) -> Sequence[PastSchedule]:
-        if job.id not in self._schedules:
+        if job.id not in self._schedules and self._summarize(job.id).has_past_schedules:
             self._schedules[job.id] = load_past_schedules(self._conn, job.id)
-        return self._schedules[job.id]
+        return self._schedules.get(job.id, [])
 
     @override
     def list_later_windows(self, job: Job, time: Millis) -> Sequence[Execution]:
@@ -279,11 +299,11 @@ class SqlPeriodReader(PeriodReader):
 
     @override
     def list_children(self, parent_id: str, limit: int) -> Sequence[Job]:
-        if (parent_id, limit) not in self._children:
+        if (parent_id, limit) not in self._children and self._summarize(parent_id).has_children:
             ids = list_child_ids(self._conn, parent_id, limit)
             found = self._links.load_jobs(ids)
             self._children[parent_id, limit] = [found[key] for key in ids if key in found]
-        return self._children[parent_id, limit]
+        return self._children.get((parent_id, limit), [])
 
     @override
     def has_result(self, parent: LinkedParent, need: Need) -> bool:
