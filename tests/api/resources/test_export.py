@@ -64,8 +64,9 @@ async def test_children_of_an_ended_job_lose_that_parent_only_in_a_paused_copy(a
 
 async def test_a_file_that_takes_several_batches_is_applied_and_exported_whole(api, monkeypatch):
     for limit in (
-        "job_and_monitor_handlers.BATCH",
-        "job_and_monitor_handlers.MAX_LOOKUPS",
+        "job_handler.BATCH",
+        "monitor_handler.BATCH",
+        "monitor_handler.MAX_LOOKUPS",
         "saving.PART_STEPS",
     ):
         monkeypatch.setattr(f"tocsin.services.resources.{limit}", 2)

@@ -13,7 +13,8 @@ from tocsin.services.resources.configuration_handlers import (
     PoolHandler,
     SecretHandler,
 )
-from tocsin.services.resources.job_and_monitor_handlers import JobHandler, MonitorHandler
+from tocsin.services.resources.job_handler import JobHandler
+from tocsin.services.resources.monitor_handler import MonitorHandler
 from tocsin.services.resources.steps import Handler
 
 Handlers: TypeAlias = Mapping[str, Handler[Any]]

@@ -15,7 +15,7 @@ from tocsin.domain.resources.kinds import JOB
 from tocsin.services.common.scope import CallerScope
 from tocsin.services.resource_services import ResourceServices
 from tocsin.services.resources.handlers import make_handlers
-from tocsin.services.resources.job_and_monitor_handlers import JobHandler
+from tocsin.services.resources.job_handler import JobHandler
 from tocsin.services.resources.steps import Handler, Resource, Step
 from tocsin.services.workers.workspace import Workspace
 
