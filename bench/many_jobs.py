@@ -3,6 +3,7 @@
 The figures are the CPU time of the node, its workers and the database.
 """
 
+import time
 from collections import Counter
 from collections.abc import Callable, Sequence
 from contextlib import suppress
@@ -43,7 +44,7 @@ def run_changes(bench: Bench, *, postgres: bool = False) -> list[Figure]:
         for number, noted in enumerate([Figures("warm-up"), *[figures] * bench.runs]):
             _change_file(cluster, noted, _jobs(FILE_JOBS // scale, f"file-{number}"))
             _change_batch(cluster, noted, _jobs(BATCH_JOBS // scale, f"batch-{number}"))
-            _keep_files(cluster, noted, FILE_JOBS // scale, number)
+            _keep_files(cluster, noted, FILE_JOBS // scale)
     return figures.all()
 
 
@@ -70,10 +71,9 @@ def _change_batch(cluster: Cluster, figures: Figures, jobs: list[Definition]) ->
     add(f"put_many: new schedule for {len(jobs):,}", value=put(_reschedule(jobs), "updated"))
 
 
-def _keep_files(cluster: Cluster, figures: Figures, count: int, number: int) -> None:
+def _keep_files(cluster: Cluster, figures: Figures, count: int) -> None:
     def keep(owner: str, resources: dict[str, list[Definition]]) -> float:
-        if number == 0:
-            _apply(cluster, owner, resources, {"create": count})
+        _send(cluster, "POST", "/apply", {"owner": owner, "resources": resources})
         return _apply(cluster, owner, resources, {"keep": count})
 
     family = _jobs(count, "family")
@@ -97,7 +97,7 @@ def run_outage(bench: Bench, *, postgres: bool = False) -> list[Figure]:
         for noted in (Figures("warm-up"), *[figures] * bench.runs):
             _preview_recovery(cluster, noted, count)
     small, large = SMALL_INCIDENT // scale, LARGE_INCIDENT // scale
-    # A ratio of 1 is linear growth, and one of 4 quadratic. One run takes minutes in that case.
+    # A ratio of 1 is linear growth, and one of 4 quadratic.
     figures.add(
         f"pausing an incident of {large:,} jobs",
         "ms a job",
@@ -164,7 +164,12 @@ def _fail(bench: Bench, cluster: Cluster, count: int) -> list[str]:
 
 
 def _jobs(count: int, prefix: str) -> list[Definition]:
-    return definitions(count, prefix, kind="cron")
+    """Daily jobs, which are due in half a day."""
+    hour = (time.gmtime().tm_hour + 12) % 24
+    return [
+        job | {"schedule": {"cron": f"{number % 60} {hour} * * *", "timezone": "UTC"}}
+        for number, job in enumerate(definitions(count, prefix))
+    ]
 
 
 def _move(jobs: Sequence[Definition]) -> list[Definition]:
@@ -172,7 +177,7 @@ def _move(jobs: Sequence[Definition]) -> list[Definition]:
 
 
 def _reschedule(jobs: Sequence[Definition]) -> list[Definition]:
-    return [job | {"schedule": job["schedule"] | {"timezone": "Europe/London"}} for job in jobs]
+    return [job | {"schedule": job["schedule"] | {"timezone": "Europe/Berlin"}} for job in jobs]
 
 
 def _apply(
