@@ -4,7 +4,8 @@ The checks of a change are written for one job. They run unchanged on this store
 has the same rules as a single request.
 """
 
-from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
+from collections import Counter
+from collections.abc import Awaitable, Callable, Collection, Mapping, Sequence
 from typing import Any, override
 
 from tocsin.domain.dependencies.graph import Follower
@@ -19,6 +20,7 @@ from tocsin.store.port.dependencies import FollowerCursor
 from tocsin.store.port.documents import Document
 from tocsin.store.port.jobs import JobState
 from tocsin.store.port.monitors import MonitorWithState
+from tocsin.store.port.write_cost import BYTES_PER_READ, JOBS_PER_READ, divide_by_cost
 
 MAX_PLAN_AHEAD: Millis = MINUTE
 """How far ahead of their time fires are planned at most. A later one was planned by a clock that
@@ -37,7 +39,7 @@ class PreloadedStore(StoreProxy):
         self._namespace = namespace
         self.now = now
         self._states: dict[str, JobState] = {}
-        self._named: dict[str, Job | None] = {}
+        self._parents: Mapping[str, Job] = {}
         self._results: dict[object, Any] = {}
 
     async def load_states(self, ids: Sequence[str]) -> Mapping[str, JobState]:
@@ -49,9 +51,12 @@ class PreloadedStore(StoreProxy):
             )
         return self._states
 
-    async def load_named(self, refs: Iterable[str]) -> None:
-        """Load the parents and handlers that definitions name."""
-        await self.resolve_jobs(self._namespace, sorted(refs))
+    async def load_parents(self, names: Collection[str]) -> None:
+        """Load the jobs that definitions name as parents, as many as fit into one read."""
+        if names := sorted(names)[:JOBS_PER_READ]:
+            sizes = Counter(await self._store.measure_jobs(self._namespace, names))
+            part = next(divide_by_cost(names, sizes.__getitem__, BYTES_PER_READ))
+            self._parents = await self._store.resolve_jobs(self._namespace, part)
 
     @override
     async def read[T](self, call: StoreCall[T]) -> T:
@@ -62,12 +67,10 @@ class PreloadedStore(StoreProxy):
         return await call(self._store)
 
     async def resolve_jobs(self, namespace: str, refs: Sequence[str]) -> dict[str, Job]:
-        """Read each job once."""
-        if missing := [ref for ref in refs if ref not in self._named]:
-            self._named |= dict.fromkeys(missing) | await self._store.resolve_jobs(
-                namespace, missing
-            )
-        return {ref: job for ref in refs if (job := self._named[ref])}
+        """Read nothing for the parents that were loaded."""
+        if all(ref in self._parents for ref in refs):
+            return {ref: self._parents[ref] for ref in refs}
+        return await self._store.resolve_jobs(namespace, refs)
 
     async def last_planned_fire(self, job_id: str, *, until: Millis = MAX_INSTANT) -> Millis | None:
         """Return the time that was loaded together with the job's timer."""

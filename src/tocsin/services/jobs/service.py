@@ -208,7 +208,7 @@ class JobService(JobLookup[ResourceStore]):
                 raise Conflict(f"a job {ref!r} already exists", code="already_exists")
             _require_version(view, match)
             change = await self._plan_replacement(view, ref, data, wake)
-            action = _EDIT_ACTIONS.get(change.event if change else "", "job.update")
+            action = name_edit_action(change)
             after = await self._writer.save(view, change, action, refuse_repeat=refuse_repeat)
             if after is not None:
                 return SavedJob(view=after, created=False)
@@ -232,8 +232,12 @@ class JobService(JobLookup[ResourceStore]):
         self, view: JobView, ref: str, data: object, wake: bool | None = None
     ) -> JobChange | None:
         definition = await self.validate_replacement(view.job, ref, data)
-        if definition is None:
-            return None
+        return None if definition is None else await self.plan_definition(view, definition, wake)
+
+    async def plan_definition(
+        self, view: JobView, definition: JobDefinition, wake: bool | None = None
+    ) -> JobChange | None:
+        """Plan the change to a definition from ``validate_replacement``, as ``put`` does."""
         if wake is None:
             is_retired = view.job.status is JobStatus.RETIRED
             wake = is_retired or not asks_same_work(view.job.spec, definition.spec)
@@ -442,6 +446,11 @@ class JobService(JobLookup[ResourceStore]):
             raise InvalidInput.of(
                 "name", f"the name {name!r} is already used by another job", "name_taken"
             )
+
+
+def name_edit_action(change: JobChange | None) -> str:
+    """Return the audit action for the replacement of a definition."""
+    return _EDIT_ACTIONS.get(change.event if change else "", "job.update")
 
 
 def _require_version(view: JobView, match: VersionCondition | None) -> None:

@@ -4,35 +4,36 @@ import asyncio
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from enum import StrEnum
-from operator import itemgetter
-from typing import Annotated, Any, Required, TypeAlias
+from itertools import batched
+from typing import Annotated, Any, NamedTuple, Required, TypeAlias
 
 from pydantic import Field, with_config
 from typing_extensions import TypedDict
 
 from tocsin.domain.claims.misfire_and_overlap import build_timer
-from tocsin.domain.errors import CapacityExceeded, Conflict, Forbidden, InvalidInput, NotFound
+from tocsin.domain.errors import REFUSALS, InvalidInput
 from tocsin.domain.jobs.model import Job, JobStatus, same_json
+from tocsin.pacing import cooperatively
 from tocsin.services.common.creation import Creation
 from tocsin.services.common.ids import looks_like_uuid
 from tocsin.services.common.if_match import VersionCondition
 from tocsin.services.common.validation import STRICT, require_object
 from tocsin.services.jobs.creation_validation import BATCH_SLICE
 from tocsin.services.jobs.dependencies import sort_parents_first
+from tocsin.services.jobs.replacements import Replacement, divide_unrelated, replace_jobs
 from tocsin.services.jobs.schemas import JobIn
 from tocsin.services.jobs.service import JobService
 from tocsin.services.jobs.stream import StreamLine
 from tocsin.services.jobs.writer import job_fields
-from tocsin.store.port import NewJob
+from tocsin.store.port import JobView, NewJob
 from tocsin.store.port.write_cost import divide_by_cost
 
 CONCURRENCY = 16
-"""Jobs that are compared, and changed where they differ, at the same time."""
+"""Of the jobs that need a transaction of their own, how many are saved at the same time."""
 
 LOADED_BYTES = 1_048_576
 """The stored definitions that are in memory at once. They can take 20 times as much."""
 
-_ITEM_ERRORS = (InvalidInput, Forbidden, NotFound, Conflict, CapacityExceeded)
 _OPAQUE_FIELDS = frozenset({"target.body", "target.headers", "metadata"})
 """Fields that are compared as a whole."""
 
@@ -75,6 +76,13 @@ class UpsertedJob:
 
 Outcome: TypeAlias = UpsertedJob | Exception
 """The result or error for one definition."""
+
+
+class _Put(NamedTuple):
+    name: str
+    data: dict[str, Any]
+    before: Job | None
+    version: int | None
 
 
 class JobUpserter:
@@ -125,45 +133,73 @@ class JobUpserter:
         )
         outcomes: dict[int, Outcome] = {}
         new: list[tuple[int, dict[str, Any]]] = []
-        starting = asyncio.Lock()
-
-        async def take(index: int, item: object) -> UpsertedJob | None:
-            """Process one definition; ``None`` if it is new."""
-            name, data, version = _read_item(item, conditions=conditions)
-            if name in seen:
-                raise InvalidInput.of("name", f"{name[:100]!r} is given twice", "duplicate")
+        single: dict[int, _Put] = {}
+        replacing: dict[str, tuple[int, _Put]] = {}
+        for index, item in enumerate(items):
+            try:
+                name, data, version = _read_item(item, conditions=conditions)
+                if name in seen:
+                    raise InvalidInput.of("name", f"{name[:100]!r} is given twice", "duplicate")
+            except InvalidInput as error:
+                outcomes[index] = error.without_frames()
+                continue
             seen.add(name)
-            before = existing.get(name)
+            put = _Put(name, data, before := existing.get(name), version)
             if before is None and version is None and not looks_like_uuid(name):
                 new.append((index, data))
-                return None
-            async with starting:  # One validation per iteration of the event loop.
-                await asyncio.sleep(0)
-            return await self._put_one(name, data, before, version)
-
-        for start in range(0, len(items), CONCURRENCY):
-            part = list(enumerate(items[start : start + CONCURRENCY], start))
-            found = await asyncio.gather(
-                *(take(index, item) for index, item in part), return_exceptions=True
-            )
-            for (index, _), outcome in zip(part, found, strict=True):
-                if isinstance(outcome, UpsertedJob):
-                    outcomes[index] = outcome
-                elif isinstance(outcome, _ITEM_ERRORS):
-                    outcomes[index] = outcome.without_frames()
-                elif outcome is not None:
-                    raise outcome
-        outcomes |= await self._create_new_jobs(sorted(new, key=itemgetter(0)), creations)
+            elif before is not None and before.name == name and version in {None, before.version}:
+                replacing[name] = index, put
+            else:
+                single[index] = put
+        wanted = [Replacement(existing[name], put.data) for name, (_, put) in replacing.items()]
+        for part in divide_unrelated(wanted):
+            outcomes |= await self._replace_part(part, replacing)
+        outcomes |= await self._put_singly(single)
+        outcomes |= await self._create_new_jobs(new, creations)
         return [outcomes[index] for index in range(len(items))]
 
-    async def _is_unchanged(self, job: Job, name: str, data: dict[str, Any]) -> bool:
-        return await self._jobs.validate_replacement(job, name, data) is None
+    async def _replace_part(
+        self, part: Sequence[Replacement], puts: Mapping[str, tuple[int, _Put]]
+    ) -> dict[int, Outcome]:
+        saved = await replace_jobs(self._jobs, part, refuse_repeat=self._refuse_repeat)
+        outcomes: dict[int, Outcome] = {}
+        single: dict[int, _Put] = {}
+        async for job, _ in cooperatively(part):
+            index, put = puts[job.name]
+            match saved.get(job.id):
+                case None:
+                    single[index] = put
+                case JobView() as view:
+                    outcomes[index] = _replacement_result(job, view.job, view.warnings)
+                case Job():
+                    outcomes[index] = UpsertedJob(result=Result.UNCHANGED, job=job)
+                case error:
+                    outcomes[index] = error
+        return outcomes | await self._put_singly(single)
+
+    async def _put_singly(self, puts: Mapping[int, _Put]) -> dict[int, Outcome]:
+        starting = asyncio.Lock()
+
+        async def take(put: _Put) -> UpsertedJob:
+            async with starting:  # One validation per iteration of the event loop.
+                await asyncio.sleep(0)
+            return await self._put_one(*put)
+
+        outcomes: dict[int, Outcome] = {}
+        for part in batched(puts, CONCURRENCY, strict=False):
+            found = await asyncio.gather(*(take(puts[at]) for at in part), return_exceptions=True)
+            for index, outcome in zip(part, found, strict=True):
+                if isinstance(outcome, UpsertedJob):
+                    outcomes[index] = outcome
+                elif isinstance(outcome, REFUSALS):
+                    outcomes[index] = outcome.without_frames()
+                else:
+                    raise outcome
+        return outcomes
 
     async def _put_one(
         self, name: str, data: dict[str, Any], before: Job | None, version: int | None
     ) -> UpsertedJob:
-        if version is None and before is not None and await self._is_unchanged(before, name, data):
-            return UpsertedJob(result=Result.UNCHANGED, job=before)
         match = VersionCondition(versions=frozenset({version})) if version else None
         saved = await self._jobs.put(
             name, data, match=match, only_new=version == 0, refuse_repeat=self._refuse_repeat
@@ -189,9 +225,9 @@ class JobUpserter:
             elif isinstance(outcome, InvalidInput) and outcome.is_name_taken:
                 try:
                     outcomes[index] = await self._put_one(data["name"], data, None, None)
-                except _ITEM_ERRORS as error:
+                except REFUSALS as error:
                     outcomes[index] = error
-            elif isinstance(outcome, _ITEM_ERRORS):
+            elif isinstance(outcome, REFUSALS):
                 outcomes[index] = outcome
             else:
                 assert isinstance(outcome, Exception)  # noqa: S101  # no key, so no replay
