@@ -23,7 +23,7 @@ from tocsin.services.workers import pool
 from tocsin.services.workers.pool import MIB, WorkerLimits, WorkerPool
 from tocsin.services.workers.process import WorkerProcess
 
-MANY = {"jobs": [job(f"a{number}") for number in range(300)]}
+MANY = {"jobs": [job(f"a{number}") for number in range(1_000)]}
 FILE = orjson.dumps({"resources": {"jobs": [job("a")]}})
 
 

@@ -28,9 +28,12 @@ MIB = 1_048_576
 MAX_WORKERS = 2
 """A namespace uses one at a time, apart from urgent work, so it makes no other wait for long."""
 
-SMALL_INPUT = 16_384
+SMALL_INPUT = 65_536
+"""A request with so few bytes begins in a thread. That is a file of a hundred jobs or more, whose
+plan takes a tenth of the time that starting a process does."""
+
 SMALL_WORK = MIB
-"""A request with so few bytes runs in a thread, unless it reads more than this before it saves."""
+"""It starts again in a process if it reads more than this before it saves."""
 
 URGENT_WAIT = 2.0
 """Seconds; well below a webhook sender's timeout, and the time that requests get at shutdown."""
