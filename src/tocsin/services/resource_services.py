@@ -1,6 +1,6 @@
 """Construction of the services that save resources: for the store, a draft or a worker."""
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
 
 from tocsin.cluster.bus import Bus
@@ -31,6 +31,7 @@ from tocsin.services.secrets.master_key_encryption import Cipher
 from tocsin.services.secrets.service import SecretService
 from tocsin.services.workers.pool import Offload
 from tocsin.store.port import DocumentStore, StorageLimits
+from tocsin.store.port.monitors import MonitorWithState
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -85,9 +86,16 @@ class ResourceFactory:
     offload: Offload
     send_test: SendTest = _refuse_test
 
-    def draft(self, scope: CallerScope) -> ResourceServices:
-        """Build services whose writes to a caller's namespace stay in memory."""
+    def draft(
+        self, scope: CallerScope, monitors: Iterable[MonitorWithState] = ()
+    ) -> ResourceServices:
+        """Build services whose writes to a caller's namespace stay in memory.
+
+        They do not read the ``monitors`` again, which the caller has just read.
+        """
         store = DraftStore(self.store, scope.namespace, self.now)
+        for stored in monitors:
+            store.remember_monitor(stored)
         vault = DraftVault(
             self.vault,
             store,

@@ -386,13 +386,17 @@ class DraftStore(StoreProxy):
 
     # --- monitors
 
+    def remember_monitor(self, stored: MonitorWithState, ref: str | None = None) -> None:
+        """Keep a monitor that was read by its name, or by ``ref``."""
+        self._monitor_ids[ref or stored.monitor.name] = stored.monitor.id
+        self._monitors.setdefault(stored.monitor.id, stored)
+
     async def find_monitor(self, namespace: str, ref: str) -> MonitorWithState | None:
         """Find a monitor by id or name."""
         if ref not in self._monitor_ids and ref not in self._monitors:
             if (stored := await self._store.find_monitor(namespace, ref)) is None:
                 return None
-            self._monitor_ids[ref] = stored.monitor.id
-            self._monitors.setdefault(stored.monitor.id, stored)
+            self.remember_monitor(stored, ref)
         found = self._monitors[self._monitor_ids.get(ref, ref)]
         # The former name of a renamed monitor is free.
         return found if found and ref in {found.monitor.id, found.monitor.name} else None

@@ -23,6 +23,7 @@ from tocsin.domain.schedule.when_closed_and_repeat import WhenClosed
 from tocsin.services.common.if_match import VersionCondition
 from tocsin.services.common.masking import masked_definition
 from tocsin.services.jobs import schemas as job_schemas
+from tocsin.services.jobs.deletions import delete_jobs
 from tocsin.services.jobs.dependencies import parents_first, sort_by_links, warn_of_order
 from tocsin.services.jobs.hidden_failures import describe_hidden_failures
 from tocsin.services.jobs.service import JobService
@@ -159,8 +160,17 @@ class JobHandler(Handler[Job]):
         return {name: job.version for name, job in planned.items()}
 
     @override
-    async def delete(self, name: str, besides: Collection[str] = ()) -> str | None:
-        return "; ".join((await self._jobs.delete(name, besides=besides)).warnings) or None
+    async def delete(self, name: str) -> str | None:
+        return "; ".join((await self._jobs.delete(name)).warnings) or None
+
+    async def delete_many(self, steps: Sequence[Step[Job]], besides: Collection[str]) -> None:
+        """Delete jobs that only those with the ids ``besides`` may still name as their handler."""
+        outcomes = await delete_jobs(self._jobs, [step.name for step in steps], besides=besides)
+        for step in steps:
+            if isinstance(outcome := outcomes[step.name], TocsinError):
+                step.fail(outcome)
+            else:
+                step.warn(*outcome.warnings)
 
     async def retire(self, name: str, besides: Collection[str]) -> None:
         """Retire a job that only the jobs with the ids ``besides`` need."""

@@ -27,10 +27,11 @@ from tocsin.services.resources.renames import (
 )
 from tocsin.services.resources.retirements import keep_undone_work, plan_retirements
 from tocsin.services.resources.saving import (
+    divide_removals,
     find_removed_users,
-    remove_resource,
-    remove_step,
+    remove_steps,
     save_pauses,
+    save_removals,
     save_steps,
 )
 from tocsin.services.resources.schemas import ApplyIn
@@ -95,19 +96,26 @@ class Planner:
         await save_pauses(
             self._workspace, [step for step in changes if step.definition], self._owner
         )
-        # A resource that failed may be the renamed version of one to delete.
-        failed, users = any(step.error for step in plan.steps), find_removed_users(plan.steps)
-        for step in (step for step in changes if step.is_removal):
-            with step.catching():
-                if failed:
-                    raise _prune_error(step)
-                if step.pauses_or_resumes:
-                    await save_pauses(self._workspace, [step], self._owner)
-                else:
-                    await self._workspace.save(remove_resource, self._scope, step, users[step.name])
-            failed = step.error is not None  # It may refer to later deletions.
+        await self._save_removals(plan.steps, [step for step in changes if step.is_removal])
         await self._save_owners(ownership.find_changes(plan.steps))
         return plan
+
+    async def _save_removals(
+        self, steps: Sequence[Step[Any]], removals: Sequence[Step[Any]]
+    ) -> None:
+        # A resource that failed may be the renamed version of one to delete.
+        failed, users = any(step.error for step in steps), find_removed_users(steps)
+        for part in divide_removals(removals):
+            untried: Sequence[Step[Any]] = ()
+            if failed:
+                untried = part
+            elif part[0].pauses_or_resumes:
+                await save_pauses(self._workspace, part, self._owner)
+            else:
+                untried = await save_removals(self._workspace, part, users)
+            for step in untried:
+                step.fail(_prune_error(step))
+            failed = any(step.error for step in part)  # It may refer to later deletions.
 
     async def _save_owners(self, records: Mapping[str, object]) -> None:
         for name, record in records.items():
@@ -127,9 +135,10 @@ class Planner:
             await keep_undone_work(obsolete, self._handlers, self._services.jobs)
             wanted, obsolete = [*wanted, *obsolete], []
         writer = self._scope.for_draft()
+        monitors = [step.before.stored for step in wanted if step.kind == MONITOR and step.before]
         while True:
             steps = [replace(step) for step in wanted]
-            draft = self._workspace.draft(self._scope)
+            draft = self._workspace.draft(self._scope, monitors)
             drafted = make_handlers(draft, writer)
             for kind, handler in drafted.items():
                 await handler.save([step for step in steps if step.kind == kind])
@@ -317,9 +326,9 @@ def _refuse(
 async def _draft_deletions(steps: Sequence[Step[Any]], drafted: Handlers) -> None:
     """Make the deletions in the draft, and mark every step with an error as refused."""
     users = find_removed_users(steps)
-    for step in (s for s in steps if s.is_removal and not (s.error or s.pauses_or_resumes)):
-        with step.catching():
-            step.warn(await remove_step(drafted[step.kind], step, users[step.name]) or "")
+    removals = (s for s in steps if s.is_removal and not (s.error or s.pauses_or_resumes))
+    for part in divide_removals(removals):
+        await remove_steps(drafted[part[0].kind], part, users)
     for step in (step for step in steps if step.error):
         step.action, step.differences, step.warning = StepAction.REFUSE, (), None
 

@@ -1,16 +1,17 @@
 """The changes of an applied file, which the worker has the node make in small parts."""
 
 from collections import defaultdict
-from collections.abc import Collection, Iterator, Sequence
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
-from itertools import batched
+from itertools import batched, groupby, takewhile
 from typing import Any
 
 import orjson
 
 from tocsin.domain.dependencies.links import list_links
-from tocsin.domain.errors import Conflict
-from tocsin.domain.jobs.model import JobStatus
+from tocsin.domain.errors import Conflict, TocsinError
+from tocsin.domain.jobs.codec import spec_text
+from tocsin.domain.jobs.model import Job, JobStatus
 from tocsin.domain.resources.kinds import JOB
 from tocsin.services.common.scope import CallerScope
 from tocsin.services.resource_services import ResourceServices
@@ -18,6 +19,7 @@ from tocsin.services.resources.handlers import make_handlers
 from tocsin.services.resources.job_handler import JobHandler
 from tocsin.services.resources.steps import Handler, Resource, Step
 from tocsin.services.workers.workspace import Workspace
+from tocsin.store.port.write_cost import divide_by_cost
 
 PART_STEPS = 250
 PART_BYTES = 131_072
@@ -84,25 +86,67 @@ async def _pause_part(
     return steps
 
 
-async def remove_resource(
-    services: ResourceServices, scope: CallerScope, step: Step[Any], users: Collection[str]
+def divide_removals(steps: Iterable[Step[Any]]) -> Iterator[Sequence[Step[Any]]]:
+    """Yield removals in their order: the deletions of jobs in parts, and the others alone."""
+
+    def measure(step: Step[Job]) -> int:
+        size = len(spec_text(step.before.stored.spec)) if step.before else 0
+        return max(size, PART_BYTES // PART_STEPS)
+
+    for are_jobs, group in groupby(steps, _deletes_job):
+        if are_jobs:
+            yield from divide_by_cost(list(group), measure, PART_BYTES)
+        else:
+            yield from ([step] for step in group)
+
+
+def _deletes_job(step: Step[Any]) -> bool:
+    return step.kind == JOB and step.after is None
+
+
+async def save_removals(
+    workspace: Workspace, part: Sequence[Step[Any]], users: Mapping[str, Collection[str]]
+) -> Sequence[Step[Any]]:
+    """Like ``remove_steps``, on the node. Return the steps that were not tried after a refusal."""
+    own_users = {step.name: users[step.name] for step in part}
+    errors = await workspace.save(_remove_part, workspace.scope, part, own_users)
+    for step, error in zip(part, errors, strict=False):
+        step.error = error
+    return part[len(errors) :]
+
+
+async def _remove_part(
+    services: ResourceServices,
+    scope: CallerScope,
+    steps: Sequence[Step[Any]],
+    users: Mapping[str, Collection[str]],
+) -> list[TocsinError | None]:
+    """Remove resources up to the first job whose work has failed since the plan."""
+    jobs = [step.before.stored for step in steps if step.before and _deletes_job(step)]
+    undone = await services.jobs.count_undone(jobs)
+    removed = list(takewhile(lambda step: step.name not in undone, steps))
+    if removed:
+        await remove_steps(make_handlers(services, scope)[steps[0].kind], removed, users)
+    errors = [step.error for step in removed]
+    message = "has undone work since the plan, and still runs; apply again to retire it"
+    return [*errors, Conflict(message, code="version_mismatch")] if undone else errors
+
+
+async def remove_steps(
+    handler: Handler[Any], part: Sequence[Step[Any]], users: Mapping[str, Collection[str]]
 ) -> None:
-    """Like ``remove_step``, on the node. Work may have failed since the plan."""
-    jobs = [step.before.stored] if step.kind == JOB and step.before and not step.after else []
-    if await services.jobs.count_undone(jobs):
-        message = "has undone work since the plan, and still runs; apply again to retire it"
-        raise Conflict(message, code="version_mismatch")
-    await remove_step(make_handlers(services, scope)[step.kind], step, users)
+    """Delete or retire a part from ``divide_removals``, and note the errors and warnings.
 
-
-async def remove_step(handler: Handler[Any], step: Step[Any], users: Collection[str]) -> str | None:
-    """Delete or retire a resource; return a warning. ``users`` are from ``find_removed_users``."""
-    if not isinstance(handler, JobHandler):
-        return await handler.delete(step.name)
-    if step.new_status is JobStatus.RETIRED:
-        await handler.retire(step.name, users)
-        return None
-    return await handler.delete(step.name, users)
+    ``users`` are from ``find_removed_users``.
+    """
+    first = part[0]
+    with first.catching():
+        if not isinstance(handler, JobHandler):
+            first.warn(await handler.delete(first.name) or "")
+        elif first.new_status is JobStatus.RETIRED:
+            await handler.retire(first.name, users[first.name])
+        else:
+            await handler.delete_many(part, {key for step in part for key in users[step.name]})
 
 
 def find_removed_users(steps: Sequence[Step[Any]]) -> defaultdict[str, list[str]]:
