@@ -191,6 +191,15 @@ class Facts(PeriodReader):
     def preload(self, job_ids):
         pass
 
+    def preload_periods(self, periods):
+        pass
+
+    def preload_entries(self, job_ids, limit):
+        pass
+
+    def may_have_later_work(self, job, time):
+        return True
+
     def has_unfinished_runs(self, job):
         return any(run.live for run in self._records[job.id].runs)
 

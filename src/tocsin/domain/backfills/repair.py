@@ -104,10 +104,12 @@ def plan_repair(
     span: tuple[Millis, Millis],
     accepts_input: AcceptsInput,
     selected: Sequence[Entry] | None = None,
+    *,
+    with_choices: bool = True,
 ) -> RepairPlan:
     """Plan the repair of ``selected`` periods, or else of the open ones in a span of time.
 
-    Raises ``InvalidInput`` for too many jobs.
+    The choices are for a person who selects periods. Raises ``InvalidInput`` for too many jobs.
     """
     if (found := find_descendants(reader, job, MAX_SEARCHED)) is None:
         raise _too_many_jobs_error(job, f"has more than {MAX_SEARCHED:,} descendants")
@@ -122,11 +124,12 @@ def plan_repair(
         raise _too_many_jobs_error(
             job, f"needs the repair of more than {MAX_DOWNSTREAM} other jobs"
         )
+    left = [Entry(item.job, item.period) for item in leftovers]
     return RepairPlan(
         steps=steps,
         leftovers=leftovers,
         more=more,
-        choices=list_choices(reader, chain, [Entry(left.job, left.period) for left in leftovers]),
+        choices=list_choices(reader, chain, left) if with_choices else [],
         is_selected=selected is not None,
     )
 

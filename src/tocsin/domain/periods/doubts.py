@@ -86,7 +86,7 @@ class _History:
         first = min(map(self.find_start_of_search, self._periods))
         last = max(map(self.find_end_of_search, self._periods))
         by_inputs: dict[object, list[Execution]] = {}
-        for run in self.reader.list_triggered_runs(self.job, first, last):
+        for run in self.reader.list_triggered_runs(self.job, first + 1, last):
             if run.live or can_have_worked(run):
                 by_inputs.setdefault(_identify_inputs(self.job, run), []).append(run)
         return by_inputs

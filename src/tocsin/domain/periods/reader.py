@@ -1,6 +1,6 @@
 """What decisions about periods may read. The store implements this within one transaction."""
 
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from typing import NamedTuple, Protocol
 
 from tocsin.domain.backfills.model import Backfill
@@ -43,6 +43,15 @@ class PeriodReader(Protocol):
 
     def preload(self, job_ids: Collection[str]) -> None:
         """Prepare for questions about many jobs, which then need fewer queries."""
+
+    def preload_periods(self, periods: Iterable[tuple[str, PeriodKey]]) -> None:
+        """Load the runs of many jobs' periods at once, except for periods over a day old."""
+
+    def preload_entries(self, job_ids: Collection[str], limit: int) -> None:
+        """Like ``preload``, and load the first ``limit`` entries with their jobs and runs."""
+
+    def may_have_later_work(self, job: Job, time: Millis) -> bool:
+        """Return ``False`` if ``preload`` has found no run or mark that can be for a later time."""
 
     def has_unfinished_runs(self, job: Job) -> bool:
         """Whether a job has a pending or a claimed execution."""

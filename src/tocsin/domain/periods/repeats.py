@@ -53,18 +53,23 @@ def find_repeats(
     by_job = defaultdict(list)
     for run in sorted(finished, key=lambda run: run.finished_at or 0):
         by_job[run.job_id].append(run)
-    found = []
+    newest: dict[str, dict[PeriodKey, Execution]] = {}
     for job_id, runs in by_job.items():
         job = jobs[job_id]
         keys = reader.find_periods_of(job, runs)
-        newest = {
+        newest[job_id] = {
             key: run
             for run in runs
             for key in (_skipped_keys(run, job) if run.skipped_count else [keys[run.id]])
         }
-        found += [
-            Repeat(newest[key], period) for key, period in reader.load_periods(job, newest).items()
-        ]
+    if len(newest) > 1:
+        reader.preload(newest)
+        reader.preload_periods((job_id, key) for job_id, own in newest.items() for key in own)
+    found = [
+        Repeat(own[key], period)
+        for job_id, own in newest.items()
+        for key, period in reader.load_periods(jobs[job_id], own).items()
+    ]
     return sorted(found, key=lambda repeat: (repeat.period.key, repeat.execution.job_id))
 
 

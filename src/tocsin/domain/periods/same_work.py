@@ -84,6 +84,8 @@ def find_repeated(
 
 def is_done_by_later_run(reader: PeriodReader, job: Job, period: Period) -> bool:
     """Whether a trigger or a moved run of a tracked job has done a period's work since its time."""
+    if not reader.may_have_later_work(job, period.key.time):
+        return False
     is_strict = may_hold_repeats(job) or find_track(reader, job) is Track.EVERY
     if not (is_strict and period.is_usual) or job.spec.target.uses_since:
         return False

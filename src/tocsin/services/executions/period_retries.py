@@ -68,11 +68,21 @@ class PeriodRetries(RunRequestService):
         """Leave out the undone periods whose work a later run has done."""
 
         def read(reader: PeriodReader) -> list[Repeat]:
+            reader.preload([run.job_id for run, _ in repeats])
             return [
                 Repeat(run, period)
                 for run, period in repeats
                 if not (period.is_undone and is_done_by_later_run(reader, jobs[run.job_id], period))
             ]
+
+        return await self._store.read_periods(read, now=self._now())
+
+    async def find_busy(self, jobs: Sequence[Job]) -> set[str]:
+        """Return the ids of those jobs that have an unfinished run."""
+
+        def read(reader: PeriodReader) -> set[str]:
+            reader.preload([job.id for job in jobs])
+            return {job.id for job in jobs if reader.has_unfinished_runs(job)}
 
         return await self._store.read_periods(read, now=self._now())
 

@@ -187,7 +187,9 @@ class RetryScheduler(ScopedService):
         self, found: Sequence[Repeat], jobs: Mapping[str, Job]
     ) -> list[Repeat]:
         """Drop the retries for which a job that runs one execution at a time has no queue space."""
-        unfinished: dict[str, LiveCounts] = {}
+        ids = {repeat.execution.job_id for repeat in found}
+        busy = await self._periods.find_busy([jobs[job_id] for job_id in ids])
+        unfinished = dict.fromkeys(ids - busy, LiveCounts())
         fitting = []
         for repeat in found:
             job = jobs[repeat.execution.job_id]

@@ -36,6 +36,7 @@ from tocsin.services.periods.selection import (
 )
 from tocsin.store.port import JobStore, PeriodStore
 from tocsin.store.port.periods import UndoneQuery
+from tocsin.store.port.shared_reads import gather_reads
 
 JOBS_PER_BATCH = 250
 """With this many, 10,000 jobs need fewer writes than a key may make in a minute by default."""
@@ -133,7 +134,8 @@ class BulkWorkService(ScopedService):
         wanted = [MarkedPeriods(job, [period.key for period in own]) for job, own in selected]
         try:
             reviewed = wanted if mark.kind is MarkKind.DONE else []
-            started = [entry for own in reviewed for entry in await marks.review_starts(*own)]
+            reviews = await gather_reads(marks.review_starts(*own) for own in reviewed)
+            started = [entry for review in reviews for entry in review]
             if not preview:
                 await marks.save(wanted, mark, started)
         except _REFUSALS as error:
@@ -170,7 +172,9 @@ class BulkWorkService(ScopedService):
                 if not entries:
                     continue
                 try:
-                    found = plan_repair(reader, job, (0, now), accepts_params, entries)
+                    found = plan_repair(
+                        reader, job, (0, now), accepts_params, entries, with_choices=False
+                    )
                 except _REFUSALS as error:
                     batch.left_out.update((member.name, str(error)) for member, _ in entries)
                     continue
@@ -246,6 +250,7 @@ class BulkWorkService(ScopedService):
         return selection, ids[:JOBS_PER_BATCH], Batch(as_of=selection.as_of, last_id=last_id)
 
     def _load_jobs(self, reader: PeriodReader, ids: Sequence[str]) -> Iterator[Job]:
+        reader.preload_entries(ids, PERIODS_PER_BATCH)
         for job in filter(None, map(reader.load_job, ids)):
             if self._scope.can_see(job) and job.status is not JobStatus.DELETED:
                 yield job

@@ -250,11 +250,7 @@ class SqlAlerts(StoreBase, AlertStore):
     def list_unsuccessful(
         self, conn: Connection, periods: Mapping[str, tuple[Millis, Millis]]
     ) -> Sequence[Execution]:
-        return [
-            execution
-            for job_id, period in periods.items()
-            for execution in load_unsuccessful(conn, job_id, *period)
-        ]
+        return load_unsuccessful(conn, periods)
 
     @override
     @read_transaction

@@ -37,6 +37,12 @@ entry, _retained = undone_periods.c, retained_periods.c
 _KEY = entry.fire_time, entry.trigger_id, entry.variant
 _OF_JOB = entry.job_id == bindparam("of")
 _KEYS = select(*_KEY).where(_OF_JOB).order_by(*_KEY)
+_KEYS_OF_JOBS = (
+    select(entry.job_id, *_KEY)
+    .where(in_ids(entry.job_id))
+    .order_by(entry.job_id, *_KEY)
+    .limit(bindparam("limit"))
+)
 _NEWEST = select().where(entry.job_id == jobs.c.id).order_by(*(part.desc() for part in _KEY))
 _LAST_ENTRIES = select(
     jobs.c.id,
@@ -80,6 +86,19 @@ def has_period_in(table: Table, runs: FromClause) -> ColumnElement[bool]:
 def list_entry_keys(conn: Connection, job_id: str) -> list[PeriodKey]:
     """Return a job's periods that are on the list of undone work, oldest first."""
     return [PeriodKey(*row) for row in conn.execute(_KEYS, {"of": job_id})]
+
+
+def list_keys_of_jobs(
+    conn: Connection, job_ids: Collection[str], limit: int
+) -> dict[str, list[PeriodKey]]:
+    """Apply ``list_entry_keys`` to the jobs with the lowest ids, as far as ``limit`` rows reach."""
+    found: dict[str, list[PeriodKey]] = {}
+    rows = conn.execute(_KEYS_OF_JOBS, {"ids": sorted(job_ids), "limit": limit}).all()
+    for job_id, *key in rows:
+        found.setdefault(job_id, []).append(PeriodKey(*key))
+    if len(rows) == limit:
+        found.popitem()  # That job may have more.
+    return found
 
 
 def list_recent_keys(conn: Connection, job_id: str, since: Millis) -> list[PeriodKey]:

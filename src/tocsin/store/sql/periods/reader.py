@@ -55,11 +55,10 @@ from tocsin.store.sql.executions.period_runs import (
 from tocsin.store.sql.executions.tables import executions
 from tocsin.store.sql.executions.trigger_bodies import read_body
 from tocsin.store.sql.hooks.tables import job_hooks
-from tocsin.store.sql.jobs.related_rows import HAS_UNFINISHED_RUNS, find_jobs_with
 from tocsin.store.sql.jobs.tables import DELETED, jobs
 from tocsin.store.sql.monitors.outages import has_caught_up_after_outage, load_outages
 from tocsin.store.sql.nodes.formats import load_format, load_upgrade_time
-from tocsin.store.sql.periods.entries import list_entry_keys
+from tocsin.store.sql.periods.entries import list_entry_keys, list_keys_of_jobs
 from tocsin.store.sql.periods.evidence import load_first_unplanned, load_periods
 from tocsin.store.sql.periods.marks import load_marks, load_pauses
 from tocsin.store.sql.periods.past_schedules import load_past_schedules
@@ -105,20 +104,25 @@ class SqlPeriodReader(PeriodReader):
         self._hooks: dict[str, bool] = {}
         self._monitors: dict[tuple[str, Schedule | None], MonitorResults] = {}
         self._summaries: dict[str, JobSummary] = {}
+        self._jobs: dict[str, Job] = {}
 
     @override
     def preload(self, job_ids: Collection[str]) -> None:
-        if len(job_ids) > 1:  # For one job, the summary would cost more than it saves.
-            self._summaries |= load_summaries(self._conn, job_ids)
+        self._summaries |= load_summaries(self._conn, set(job_ids) - self._summaries.keys())
 
     def _summarize(self, job_id: str) -> JobSummary:
         return self._summaries.get(job_id, UNKNOWN)
 
     @override
     def has_unfinished_runs(self, job: Job) -> bool:
-        if job.id in self._summaries:
-            return self._summaries[job.id].has_unfinished_runs
-        return bool(find_jobs_with(self._conn, HAS_UNFINISHED_RUNS, [job.id]))
+        if job.id not in self._summaries:
+            self.preload([job.id])
+        return self._summarize(job.id).has_unfinished_runs
+
+    @override
+    def may_have_later_work(self, job: Job, time: Millis) -> bool:
+        summary = self._summarize(job.id)
+        return summary.has_marks or summary.latest_run > time
 
     @override
     def load_periods(
@@ -203,7 +207,7 @@ class SqlPeriodReader(PeriodReader):
 
     @override
     def load_job(self, job_id: str) -> Job | None:
-        return self._links.load_jobs([job_id]).get(job_id)
+        return self._jobs.get(job_id) or self._links.load_jobs([job_id]).get(job_id)
 
     @override
     def load_marks(self, subject_id: str, first: Millis, last: Millis) -> Mapping[PeriodKey, Mark]:
@@ -220,6 +224,14 @@ class SqlPeriodReader(PeriodReader):
         if job.id not in self._entries and self._summarize(job.id).has_entries:
             self._entries[job.id] = list_entry_keys(self._conn, job.id)
         return self._entries.get(job.id, [])
+
+    @override
+    def preload_entries(self, job_ids: Collection[str], limit: int) -> None:
+        listed = list_keys_of_jobs(self._conn, job_ids, limit)
+        self._entries |= listed
+        self._jobs |= self._links.load_jobs(listed)
+        self.preload(job_ids)
+        self.preload_periods((job_id, key) for job_id, keys in listed.items() for key in keys)
 
     def preload_trigger_urls(self, job_ids: Iterable[str]) -> None:
         """Look up the trigger URLs of many jobs at once."""
@@ -264,6 +276,8 @@ class SqlPeriodReader(PeriodReader):
 
     @override
     def list_triggered_runs(self, job: Job, first: Millis, last: Millis) -> Sequence[Execution]:
+        if self._summarize(job.id).latest_run < first:
+            return []
         return load_triggered_runs(self._conn, job.id, first, last)
 
     @override
@@ -280,8 +294,8 @@ class SqlPeriodReader(PeriodReader):
         ids = set(job_ids) - self._parents.keys()
         self._parents |= {**dict.fromkeys(ids, ()), **self._links.load(ids)}
 
+    @override
     def preload_periods(self, periods: Iterable[tuple[str, PeriodKey]]) -> None:
-        """Load the runs of many jobs' periods at once, except for periods over a day old."""
         keys = defaultdict(set)
         for job_id, key in periods:
             if key.time > self.now - DAY:
