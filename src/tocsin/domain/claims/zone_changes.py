@@ -5,6 +5,7 @@ from functools import lru_cache
 from tocsin.domain.claims.misfire_and_overlap import Timer, build_timer
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.model import Job
+from tocsin.domain.periods.spans import list_span_times
 from tocsin.domain.schedule.cron_next_fire_and_dst import cron_times
 from tocsin.domain.schedule.description_hours import clock_changes
 from tocsin.domain.schedule.filtered_times import filtered_times
@@ -22,6 +23,7 @@ def activate_zone_rules(rules: ZoneRules) -> None:
     filtered_times.cache_clear()
     clock_changes.cache_clear()
     newest_at_or_before.cache_clear()
+    list_span_times.cache_clear()
 
 
 class TimerReplanner:

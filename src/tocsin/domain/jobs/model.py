@@ -243,7 +243,9 @@ def same_json(first: object, other: object) -> bool:
     """Whether two values are equal as JSON, in which 1, 1.0 and true all differ."""
     if first != other or type(first) is not type(other):
         return False
-    return not first or json.dumps(first, sort_keys=True) == json.dumps(other, sort_keys=True)
+    if not first or isinstance(first, str):
+        return True
+    return json.dumps(first, sort_keys=True) == json.dumps(other, sort_keys=True)
 
 
 class Job(Value, frozen=True, kw_only=True, gc=False):

@@ -3,6 +3,7 @@
 from calendar import monthrange
 from collections.abc import Iterator, Sequence
 from datetime import UTC, date, datetime, timedelta
+from functools import lru_cache
 from typing import NamedTuple
 
 from tocsin.domain.calls.placeholders import DATE_NAMES
@@ -41,8 +42,14 @@ class Span(NamedTuple):
 
     def list_times(self, schedule: Schedule) -> list[Millis]:
         """List a schedule's times in it, up to one more than ``MAX_RUNS``."""
-        times = schedule.preview(self.find_start(schedule.timezone) - 1, MAX_RUNS + 1)
-        return [time for time in times if self.includes(time, schedule.timezone)]
+        return list(list_span_times(self, schedule))
+
+
+@lru_cache(maxsize=256)  # Judging one edit asks for the same times seven times.
+def list_span_times(span: Span, schedule: Schedule) -> tuple[Millis, ...]:
+    """Implement ``Span.list_times``."""
+    times = schedule.preview(span.find_start(schedule.timezone) - 1, MAX_RUNS + 1)
+    return tuple(time for time in times if span.includes(time, schedule.timezone))
 
 
 def find_span(day: date, gap: Millis) -> Span:

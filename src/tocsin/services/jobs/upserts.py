@@ -278,7 +278,13 @@ def _replacement_result(old: Job, new: Job, warnings: Sequence[str]) -> Upserted
 
 
 def _changed_fields(old: Job, new: Job) -> tuple[str, ...]:
-    before, after = dict(_flatten_fields(job_fields(old))), dict(_flatten_fields(job_fields(new)))
+    before, after = job_fields(old), job_fields(new)
+    # Most fields are equal as a whole, which is quicker to see than that each member is.
+    same = {name for name in before if same_json(before[name], after.get(name))}
+    before, after = (
+        dict(_flatten_fields({name: fields[name] for name in fields.keys() - same}))
+        for fields in (before, after)
+    )
     return tuple(
         name
         for name in sorted(before.keys() | after.keys())

@@ -28,7 +28,7 @@ def write_cost(new: NewJob) -> int:
 def change_cost(state: JobState, new: Job) -> int:
     """Like ``write_cost``, for the change of a job."""
     old = state.view.job
-    cost = 10 + len(spec_text(new.spec)) // 500 + len(new.spec.tags) // 2 + 12 * len(new.spec.after)
+    cost = 8 + len(spec_text(new.spec)) // 500 + len(new.spec.tags) // 2 + 12 * len(new.spec.after)
     if new.spec.schedule != old.spec.schedule:
         cost += 40  # Its periods are compared.
     # Each run that ends, and each child that follows, costs as much as a change of its own.

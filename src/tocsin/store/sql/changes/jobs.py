@@ -21,7 +21,7 @@ from tocsin.domain.executions.model import Execution, Reason
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.codec import spec_from_json
 from tocsin.domain.jobs.model import DeliveryMode, Job, JobSpec, JobStatus
-from tocsin.domain.periods.effects import Effect, apply_skip
+from tocsin.domain.periods.effects import Effect, apply_skip, is_moved
 from tocsin.domain.schedule.kinds import OnDemand
 from tocsin.store.port import StorageLimits
 from tocsin.store.port.jobs import JobWrite, Rebase, name_taken_problem
@@ -58,7 +58,9 @@ from tocsin.store.sql.jobs.columns import JOB_COLUMNS, PAUSE_COLUMNS
 from tocsin.store.sql.jobs.deadlines import clear_deadlines, request_checks
 from tocsin.store.sql.jobs.tables import job_tags, jobs, timers
 from tocsin.store.sql.jobs.views import last_planned_fire
+from tocsin.store.sql.periods.past_schedules import add_past_schedules
 from tocsin.store.sql.periods.since_windows import revise_windows
+from tocsin.store.sql.periods.summaries import load_summaries
 from tocsin.store.sql.results.finished_runs import record_outcomes
 from tocsin.store.sql.results.paused_times import begin_pause, continue_pause, finish_pause
 from tocsin.store.sql.stats import counters
@@ -152,8 +154,7 @@ def change_jobs(
     update_required_capabilities(tx.conn, changed)
     _replace_timers(tx, edits)
     ended = _revise_executions(tx, edits)
-    for edit in edits:
-        _revise_periods(tx, edit)
+    _revise_periods(tx, edits)
     _update_alerts(tx, edits)
     for edit in edits:
         note_job_change(tx, edit.job, edit.old.name, edit.old_spec, edit.write.now)
@@ -304,12 +305,24 @@ def _revise_executions(tx: Transaction, edits: Sequence[_Edit]) -> dict[str, lis
     return ended
 
 
-def _revise_periods(tx: Transaction, edit: _Edit) -> None:
+def _revise_periods(tx: Transaction, edits: Sequence[_Edit]) -> None:
+    # `before` has the new definition if the old one is unreadable, and then nothing is recorded.
+    add_past_schedules(
+        tx.conn, [(edit.job, edit.before.spec.schedule, edit.write.now) for edit in edits]
+    )
+    for edit in edits:
+        revise_windows(tx.conn, edit.job, edit.before.spec, edit.write.now)
+    summaries = load_summaries(
+        tx.conn, [edit.job.id for edit in edits if is_moved(edit.before, edit.job)]
+    )
+    for edit in edits:
+        note_lost_times(tx, edit.before, edit.job, edit.write.now, summaries)
+        hold_times(tx, edit.before, edit.job, edit.effect, edit.write.now)
+        _record_status(tx, edit)
+
+
+def _record_status(tx: Transaction, edit: _Edit) -> None:
     job, before, write, now = edit.job, edit.before, edit.write, edit.write.now
-    if edit.old_spec is not None:
-        revise_windows(tx.conn, job, edit.old_spec, now)
-    note_lost_times(tx, before, job, now)
-    hold_times(tx, before, job, edit.effect, now)
     if job.status is JobStatus.PAUSED and before.status is JobStatus.PAUSED:
         continue_pause(tx, job, now, owed=write.owed)
     elif job.status is JobStatus.PAUSED:

@@ -1,5 +1,7 @@
 """The runs that an edit of a schedule moves into the past, or would make a job repeat."""
 
+from collections.abc import Mapping
+
 from tocsin.domain.claims.misfire_and_overlap import skipped_execution
 from tocsin.domain.executions.model import Reason
 from tocsin.domain.instant import Millis
@@ -11,7 +13,8 @@ from tocsin.domain.periods.same_work import holds_moved_run
 from tocsin.domain.periods.switches import build_switch_mark, may_be_switch
 from tocsin.store.sql.common.transaction import Transaction
 from tocsin.store.sql.periods.marks import delete_mark, save_marks
-from tocsin.store.sql.periods.reader import read_periods_in
+from tocsin.store.sql.periods.reader import SqlPeriodReader, read_periods_in
+from tocsin.store.sql.periods.summaries import JobSummary
 
 
 def find_skipped_times(tx: Transaction, old: Job, new: Job, now: Millis) -> Effect:
@@ -44,14 +47,16 @@ def hold_times(tx: Transaction, old: Job, new: Job, effect: Effect, now: Millis)
         tx.periods.note(new.id, map(PeriodKey, further), now)
 
 
-def note_lost_times(tx: Transaction, old: Job, new: Job, now: Millis) -> None:
+def note_lost_times(
+    tx: Transaction, old: Job, new: Job, now: Millis, summaries: Mapping[str, JobSummary]
+) -> None:
     """Give the status Check to the runs that an edit of the schedule has moved into the past.
 
     A job with ``{{ since }}`` needs no check, because its next window includes their time.
     """
     if not is_moved(old, new) or new.spec.target.uses_since:
         return
-    effect = find_effect(read_periods_in(tx, now), old, new)
+    effect = find_effect(SqlPeriodReader(tx.conn, tx.cache, now, summaries=summaries), old, new)
     lost = [time for time in effect.lost if time > new.created_at]
     moved_again = Mark(kind=MarkKind.SKIPPED, at=now, by="Tocsin", note="An edit moved the run.")
     for times, mark in ((lost, Mark(kind=MarkKind.MOVED, at=now)), (effect.restored, moved_again)):

@@ -83,7 +83,13 @@ class SqlPeriodReader(PeriodReader):
     """A ``PeriodReader`` that caches what it reads. Take a new one after a write or a lock wait."""
 
     def __init__(
-        self, conn: Connection, cache: JobCache, now: Millis, *, unstarted: bool = True
+        self,
+        conn: Connection,
+        cache: JobCache,
+        now: Millis,
+        *,
+        unstarted: bool = True,
+        summaries: Mapping[str, JobSummary] = {},
     ) -> None:
         """With ``unstarted``, a period is in progress if a parent's success will create its run."""
         self.now = now
@@ -103,7 +109,7 @@ class SqlPeriodReader(PeriodReader):
         self._runners: dict[str, Sequence[Runner]] = {}
         self._hooks: dict[str, bool] = {}
         self._monitors: dict[tuple[str, Schedule | None], MonitorResults] = {}
-        self._summaries: dict[str, JobSummary] = {}
+        self._summaries = dict(summaries)
         self._jobs: dict[str, Job] = {}
 
     @override

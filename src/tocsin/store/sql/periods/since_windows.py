@@ -39,7 +39,6 @@ from tocsin.store.sql.executions.unfinished import write_cancellations
 from tocsin.store.sql.jobs.streaming import load_jobs
 from tocsin.store.sql.jobs.tables import health
 from tocsin.store.sql.periods.evidence import load_periods
-from tocsin.store.sql.periods.past_schedules import add_past_schedule
 from tocsin.store.sql.periods.reader import read_periods_in
 
 _covered, _run = job_windows.c.covered_until, executions.c
@@ -137,8 +136,7 @@ def begin_windows(tx: Transaction, job_ids: Sequence[str], now: Millis) -> None:
 
 
 def revise_windows(conn: Connection, job: Job, old: JobSpec, now: Millis) -> None:
-    """Apply an edit: store a replaced schedule, and reset windows if ``{{ since }}`` is added."""
-    add_past_schedule(conn, job, old.schedule, now)
+    """Apply an edit: reset the windows if ``{{ since }}`` is added."""
     if job.spec.target.uses_since and not old.target.uses_since:
         conn.execute(delete(job_windows).where(job_windows.c.job_id == job.id))
     elif old.target.uses_since and not job.spec.target.uses_since:
