@@ -39,7 +39,7 @@ class PreloadedStore(StoreProxy):
         self._namespace = namespace
         self.now = now
         self._states: dict[str, JobState] = {}
-        self._parents: Mapping[str, Job] = {}
+        self._named: Mapping[str, Job] = {}
         self._results: dict[object, Any] = {}
 
     async def load_states(self, ids: Sequence[str]) -> Mapping[str, JobState]:
@@ -51,12 +51,12 @@ class PreloadedStore(StoreProxy):
             )
         return self._states
 
-    async def load_parents(self, names: Collection[str]) -> None:
-        """Load the jobs that definitions name as parents, as many as fit into one read."""
+    async def load_named(self, names: Collection[str]) -> None:
+        """Load the jobs that definitions name, as many as fit into one read."""
         if names := sorted(names)[:JOBS_PER_READ]:
             sizes = Counter(await self._store.measure_jobs(self._namespace, names))
             part = next(divide_by_cost(names, sizes.__getitem__, BYTES_PER_READ))
-            self._parents = await self._store.resolve_jobs(self._namespace, part)
+            self._named = await self._store.resolve_jobs(self._namespace, part)
 
     @override
     async def read[T](self, call: StoreCall[T]) -> T:
@@ -67,9 +67,9 @@ class PreloadedStore(StoreProxy):
         return await call(self._store)
 
     async def resolve_jobs(self, namespace: str, refs: Sequence[str]) -> dict[str, Job]:
-        """Read nothing for the parents that were loaded."""
-        if all(ref in self._parents for ref in refs):
-            return {ref: self._parents[ref] for ref in refs}
+        """Read nothing for the parents and handlers that were loaded."""
+        if all(ref in self._named for ref in refs):
+            return {ref: self._named[ref] for ref in refs}
         return await self._store.resolve_jobs(namespace, refs)
 
     async def last_planned_fire(self, job_id: str, *, until: Millis = MAX_INSTANT) -> Millis | None:

@@ -13,6 +13,7 @@ from tocsin.domain.jobs.lifecycle import JobDefinition
 from tocsin.domain.jobs.model import Job
 from tocsin.domain.resources.kinds import JOB
 from tocsin.pacing import cooperatively
+from tocsin.services.common.ids import is_name
 from tocsin.services.jobs.dependencies import named_parents
 from tocsin.services.jobs.service import JobService, name_edit_action
 from tocsin.store.port import JobView
@@ -55,7 +56,11 @@ async def replace_jobs(
     that has none needs ``JobService.put``, because it gets other parents or has changed meanwhile.
     """
     preloaded, writer, store = jobs.for_batch()
-    await store.load_parents(named_parents(data for _, data in part))
+    handlers = (data.get("on_failure") for _, data in part)
+    await store.load_named(
+        named_parents(data for _, data in part)
+        | {name for name in handlers if isinstance(name, str) and is_name(name)}
+    )
     outcomes: dict[str, JobView | Job | TocsinError | None] = {}
     edits: list[tuple[Job, JobDefinition]] = []
     async for job, data in cooperatively(part):

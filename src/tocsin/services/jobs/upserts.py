@@ -135,7 +135,7 @@ class JobUpserter:
         new: list[tuple[int, dict[str, Any]]] = []
         single: dict[int, _Put] = {}
         replacing: dict[str, tuple[int, _Put]] = {}
-        for index, item in enumerate(items):
+        async for index, item in cooperatively(enumerate(items)):
             try:
                 name, data, version = _read_item(item, conditions=conditions)
                 if name in seen:
