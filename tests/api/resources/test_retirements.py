@@ -107,3 +107,19 @@ async def test_work_that_fails_after_the_plan_is_kept_too(api):
     confirmed = {"if_versions": {"job/bill": step["version"]}}
     await send(api.client, "apply", **PRUNE, options=confirmed)
     assert (await statuses(api), await count_undone(api)) == ({"bill": "retired"}, 1)
+
+
+async def test_work_that_fails_after_the_plan_keeps_its_job_and_those_after_it(api, monkeypatch):
+    await send(api.client, "apply", **PRUNE, jobs=[job("a"), BILL, job("c")])
+    count_undone = api.context.services.jobs.count_undone
+
+    async def fail_first(jobs):
+        await fail(api)
+        return await count_undone(jobs)
+
+    # The plan has services of its own.
+    monkeypatch.setattr(api.context.services.jobs, "count_undone", fail_first)
+    refused = errors(await send(api.client, "apply", **PRUNE))
+    assert "has undone work since the plan" in refused["job/bill"]
+    assert "nothing is deleted" in refused["job/c"]
+    assert await statuses(api) == {"bill": "active", "c": "active"}

@@ -74,6 +74,14 @@ async def test_small_requests_need_neither_a_process_nor_spare_memory(store, no_
         assert '"name":"a"' in (await api.ask("GET", f"{API}/export")).text
 
 
+async def test_the_plans_of_a_hundred_jobs_start_no_process(store, no_python):
+    call = {"url": "https://example.com/hook", "body": {"text": "x" * 300}}
+    async with serving(store, workers=WorkerPool(AMPLE)) as api:
+        for route, tag in (("plan", "new"), ("apply", "new"), ("plan", "changed")):
+            jobs = [job(f"a{number}", target=call, tags=[tag]) for number in range(100)]
+            assert (await send(api.client, route, owner="shop", jobs=jobs))["changes"]
+
+
 async def test_a_small_request_that_reads_much_starts_again_in_a_process(api, monkeypatch):
     await api.create(name="a", target={"url": "https://example.com/", "body": "x" * 200_000})
     monkeypatch.setattr(pool, "SMALL_WORK", 150_000)

@@ -19,6 +19,9 @@ class Cost:
     """The most tables and partitions that one transaction has locked."""
     fetched: int = 0
     """On SQLite, the rows returned to Python. Each waits for the GIL."""
+    transactions: int = 0
+    statements: int = 0
+    """Counted on SQLite only."""
 
 
 class Meter:
@@ -45,6 +48,7 @@ class Meter:
         cost, driver = self._cost, conn.connection.driver_connection
         if cost is None:
             return work(conn)
+        cost.transactions += 1
         if conn.dialect.name == "postgresql":
             (before,) = driver.execute(_ROWS).fetchone()
             result = work(conn)
@@ -60,10 +64,15 @@ class Meter:
             cost.fetched += 1
             return row
 
+        def trace(_statement):
+            cost.statements += 1
+
         driver.row_factory = fetch
+        driver.set_trace_callback(trace)
         driver.set_progress_handler(count, _STEPS_PER_ROW)
         try:
             return work(conn)
         finally:
             driver.row_factory = None
+            driver.set_trace_callback(None)
             driver.set_progress_handler(None, 0)

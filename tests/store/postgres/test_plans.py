@@ -38,10 +38,13 @@ from tocsin.store.port import ClaimScope, ExecutionQuery, JobQuery, JobSort
 from tocsin.store.postgres import database
 from tocsin.store.postgres.database import make_engine, transaction
 from tocsin.store.postgres.statements import PostgresStatements, raw_connection
+from tocsin.store.sql.alerts.incident_failures import load_unsuccessful
 from tocsin.store.sql.common.job_cache import JobCache
 from tocsin.store.sql.common.statements import ClaimExclusions, ExecutionUpdate
 from tocsin.store.sql.executions import unfinished
+from tocsin.store.sql.jobs.views import load_job_states
 from tocsin.store.sql.maintenance import retention
+from tocsin.store.sql.periods.summaries import load_summaries
 from tocsin.store.sql.stats import counters
 
 pytestmark = [pytest.mark.needs("postgres"), pytest.mark.slow]
@@ -387,6 +390,15 @@ def test_jobs_are_found_by_name_and_id_in_a_namespace_that_the_statistics_lack(
 
     found = [scan for scan in scans(plans.of(work, read=True)) if scan["Relation Name"] == "jobs"]
     assert all("ROW(" in scan["Index Cond"] or "(id =" in scan["Index Cond"] for scan in found)
+
+
+def test_the_facts_of_many_jobs_are_read_by_key(plans: Plans) -> None:
+    def look(conn: Connection) -> None:
+        load_job_states(conn, [OLD_JOB], NOW, NOW)
+        load_summaries(conn, [OLD_JOB.id])
+        load_unsuccessful(conn, {OLD_JOB.id: (0, NOW)})
+
+    uses(without_full_reads(plans.of(look, read=True)), "jobs_pkey", "job_id_id")
 
 
 def test_jobs_are_created_read_changed_and_triggered_by_key(plans: Plans) -> None:
