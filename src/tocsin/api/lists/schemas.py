@@ -77,7 +77,7 @@ class _EntryOut(TypedDict, total=False):
 class ListedJobOut(_EntryOut, total=False):
     """The result for one job of a list."""
 
-    job: Annotated[JobOut, Field(description="After a deletion or a dry run, as it was before.")]
+    job: Annotated[JobOut, Field(description="After a dry run, as it was before.")]
     owes_times: Annotated[
         bool, Field(description="The pause includes scheduled times that become undone work.")
     ]

@@ -29,12 +29,12 @@ class _Outline(NamedTuple):
 
 
 async def delete_jobs(
-    jobs: JobService, refs: Sequence[str], *, besides: Collection[str] = ()
+    jobs: JobService, refs: Sequence[str], *, besides: Collection[str] = (), dry_run: bool = False
 ) -> dict[str, JobView | TocsinError]:
     """Apply ``JobService.delete`` to each name or id, and return its result or its refusal.
 
     Jobs are deleted before the parents and handlers that they name, in whatever order they come.
-    A ``StoreError`` ends the request, which is safe to repeat.
+    A ``StoreError`` ends the request, which is safe to repeat. A ``dry_run`` only makes the checks.
     """
     ids: dict[str, str] = {}
     outlines: dict[str, _Outline] = {}
@@ -46,13 +46,27 @@ async def delete_jobs(
                 job.id, job.name, sizes.get(ref.lower(), 0), list_links(job.spec)
             )
     outcomes: dict[str, JobView | TocsinError] = {}
-    going = set(besides)
+    going, delete_part = set(besides), _check_part if dry_run else _delete_part
     for group in _sort_for_deletion(list(outlines.values())):
         for outlined in _divide_by_size(group, attrgetter("size")):
-            deleted = await _delete_part(jobs, [outline.id for outline in outlined], going)
+            deleted = await delete_part(jobs, [outline.id for outline in outlined], going)
             going -= {key for key, outcome in deleted.items() if isinstance(outcome, TocsinError)}
             outcomes |= deleted
     return {ref: outcomes[ids[ref]] if ref in ids else job_not_found_error(ref) for ref in refs}
+
+
+async def _check_part(
+    jobs: JobService, ids: Sequence[str], besides: Collection[str]
+) -> dict[str, JobView | TocsinError]:
+    preloaded, _, store = jobs.for_batch()
+    outcomes: dict[str, JobView | TocsinError] = {key: job_not_found_error(key) for key in ids}
+    async for key, state in cooperatively((await store.load_states(ids)).items()):
+        try:
+            await preloaded.require_removable(state.view.job, children=besides, handled=besides)
+            outcomes[key] = state.view
+        except REFUSALS as error:
+            outcomes[key] = error.without_frames()
+    return outcomes
 
 
 async def _delete_part(

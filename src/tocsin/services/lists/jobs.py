@@ -4,13 +4,12 @@ from collections.abc import Callable, Collection, Sequence
 from dataclasses import dataclass
 
 from tocsin.domain.alerts.policy.rule_pauses import pausing_rule
-from tocsin.domain.dependencies.links import list_links
 from tocsin.domain.errors import TocsinError
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs import lifecycle
 from tocsin.domain.jobs.model import Job, JobStatus
 from tocsin.domain.wording.phrases import count_noun
-from tocsin.services.jobs.dependencies import sort_by_links
+from tocsin.services.jobs.deletions import delete_jobs
 from tocsin.services.jobs.service import JobService
 from tocsin.services.lists.outcomes import (
     CREATED_PAUSED,
@@ -93,29 +92,21 @@ class JobList:
         return await try_each(self.refs, update_job)
 
     async def delete(self) -> Outcomes[JobView]:
-        """Delete the jobs, each before those that it needs."""
-        found = await try_each(self.refs, self.jobs.get)
-        views = {view.job.id: view for view in found.values() if isinstance(view, JobView)}
-        jobs = [view.job for view in views.values()]
-        undone = {} if self.force else await self.jobs.count_undone(jobs)
-        leaving = {job.id for job in jobs if job.name not in undone}
+        """Delete the jobs."""
+        found = await self.jobs.find_by_refs(self.refs)
+        undone = {} if self.force else await self.jobs.count_undone(list(found.values()))
+        counts = {ref: undone[job.name] for ref, job in found.items() if job.name in undone}
+        refs = [ref for ref in self.refs if ref not in counts]
+        leaving = {found[ref].id for ref in refs if ref in found}
+        deleted = await delete_jobs(self.jobs, refs, besides=leaving, dry_run=self.dry_run)
 
-        async def delete_job(job_id: str) -> Changed[JobView]:
-            view = views[job_id]
-            if count := undone.get(view.job.name):
-                raise needs_force(f"has {count_noun(count, 'undone period')}, which would be lost")
-            if self.dry_run:
-                await self.jobs.require_removable(view.job, children=leaving, handled=leaving)
-                return Changed(subject=view)
-            deleted = await self.jobs.delete(job_id, besides=leaving)
-            return Changed(subject=view, warnings=deleted.warnings)
+        def describe(ref: str) -> Changed[JobView] | TocsinError:
+            if ref in counts:
+                work = count_noun(counts[ref], "undone period")
+                return needs_force(f"has {work}, which would be lost")
+            view = deleted[ref]
+            return (
+                Changed(subject=view, warnings=view.warnings) if isinstance(view, JobView) else view
+            )
 
-        links = {index: list_links(job.spec) for index, job in enumerate(jobs)}
-        by_id: Outcomes[JobView] = {}
-        for group in reversed(sort_by_links([job.name for job in jobs], links)[0]):
-            by_id |= await try_each((jobs[index].id for index in group), delete_job)
-            leaving -= {key for key, outcome in by_id.items() if isinstance(outcome, TocsinError)}
-        return {
-            ref: by_id[view.job.id] if isinstance(view, JobView) else view
-            for ref, view in found.items()
-        }
+        return {ref: describe(ref) for ref in self.refs}

@@ -5,18 +5,9 @@ from collections.abc import Awaitable, Callable, Iterable, Sequence
 from dataclasses import dataclass
 from itertools import batched
 
-from tocsin.domain.errors import (
-    CapacityExceeded,
-    Conflict,
-    Forbidden,
-    InvalidInput,
-    NotFound,
-    TocsinError,
-)
+from tocsin.domain.errors import REFUSALS, Conflict, TocsinError
 
 CONCURRENCY = 16
-
-_ENTRY_ERRORS = (InvalidInput, Forbidden, NotFound, Conflict, CapacityExceeded)
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -42,7 +33,7 @@ async def try_each[T](
     for part in batched(dict.fromkeys(refs), CONCURRENCY, strict=False):
         found = await asyncio.gather(*map(act, part), return_exceptions=True)
         for ref, outcome in zip(part, found, strict=True):
-            if isinstance(outcome, _ENTRY_ERRORS):
+            if isinstance(outcome, REFUSALS):
                 outcomes[ref] = outcome.without_frames()
             elif isinstance(outcome, BaseException):
                 raise outcome

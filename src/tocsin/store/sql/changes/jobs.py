@@ -360,7 +360,7 @@ def _update_alerts(tx: Transaction, edits: Sequence[_Edit]) -> None:
     failing = select_failing_jobs(tx.conn, [edit.job.id for edit in edited])
     for edit in edited:
         job, now = edit.job, edit.write.now
-        is_down = job.id in alerting and request_subject_review(tx, job.id)
+        is_down = job.id in alerting and request_subject_review(tx, job.id, now)
         resumed = is_down and edit.before.status is JobStatus.PAUSED and not job.is_paused
         if resumed:
             request_checks(tx.conn, [job.id], now)  # It may have succeeded during the pause.
