@@ -17,6 +17,7 @@ from bench.context import Bench
 from bench.create import definitions
 from bench.nodes import Cluster
 from bench.report import Figure, Figures
+from tocsin.client._sync.saving import BATCH
 
 type Definition = dict[str, Any]
 
@@ -69,6 +70,10 @@ def _change_batch(cluster: Cluster, figures: Figures, jobs: list[Definition]) ->
     add = partial(figures.add, unit="ms", baseline_name="creation", baseline=put(jobs, "created"))
     add(f"put_many: new URL for {len(jobs):,} jobs", value=put(jobs := _move(jobs), "updated"))
     add(f"put_many: new schedule for {len(jobs):,}", value=put(_reschedule(jobs), "updated"))
+    for action in ("pause", "resume", "update", "delete"):
+        fields = {"patch": {"target": {"timeout": "2m"}}} if action == "update" else {}
+        change = partial(_change_list, cluster, action, [job["name"] for job in jobs], **fields)
+        add(f"list: {action} {len(jobs):,} jobs", value=_measure(cluster, change)[0])
 
 
 def _keep_files(cluster: Cluster, figures: Figures, count: int) -> None:
@@ -138,12 +143,15 @@ def _preview_recovery(cluster: Cluster, figures: Figures, count: int) -> None:
 def _pause_incident(bench: Bench, count: int, *, postgres: bool) -> float:
     with bench.cluster(postgres=postgres, env=_ENV) as cluster:
         names = _fail(bench, cluster, count)
-        return _measure(cluster, partial(_pause, cluster, names))[0] / count
+        return _measure(cluster, partial(_change_list, cluster, "pause", names))[0] / count
 
 
-def _pause(cluster: Cluster, names: Sequence[str]) -> None:
-    for name in names:
-        _send(cluster, "POST", f"/jobs/{name}/pause", {})
+def _change_list(cluster: Cluster, action: str, names: Sequence[str], **fields: object) -> None:
+    """Send the batches of the command line."""
+    for start in range(0, len(names), BATCH):
+        body = {"jobs": names[start : start + BATCH], **fields}
+        items = _send(cluster, "POST", f"/jobs:{action}", body)["items"]
+        _require({item.get("changed") for item in items}, {True})
 
 
 def _fail(bench: Bench, cluster: Cluster, count: int) -> list[str]:

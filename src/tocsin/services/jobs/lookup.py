@@ -8,6 +8,7 @@ from typing import Protocol
 
 from tocsin.domain.access.audit import AuditEntry
 from tocsin.domain.access.permissions import DEFAULT_NAMESPACE, Action
+from tocsin.domain.alerts.policy.rule_pauses import pausing_rule
 from tocsin.domain.dependencies.advice import advise, may_need_advice
 from tocsin.domain.dependencies.graph import parent_job_names
 from tocsin.domain.dependencies.offers import list_offered_names
@@ -93,6 +94,11 @@ class JobLookup[StoreT: LookupStore](AuditedService[StoreT]):
         """Return the audit entry that says who paused a job and why; ``None`` if it is unknown."""
         job = (await self.get(ref)).job
         return await self._find_pause("job", job.id) if job.status is JobStatus.PAUSED else None
+
+    async def find_pausing_rule(self, job: Job) -> str | None:
+        """Return the name of the alert rule that has begun a paused job's pause, if any."""
+        entry = await self._find_pause("job", job.id)
+        return entry and pausing_rule(entry.actor)
 
     async def list_relatives(self, ref: str) -> Relatives:
         """Return a job's parents and children."""

@@ -4,7 +4,7 @@ Each job gets the checks, warnings, version and audit entry of a request of its 
 alone. What is not safe to do together is left to that request.
 """
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Any, NamedTuple
 
 from tocsin.domain.dependencies.links import list_links
@@ -27,20 +27,20 @@ class Replacement(NamedTuple):
     data: dict[str, Any]
 
 
-def divide_unrelated(wanted: Sequence[Replacement]) -> Iterator[Sequence[Replacement]]:
-    """Cut replacements into parts in which no stored job names another.
+def divide_unrelated[T](wanted: Sequence[T], job_of: Callable[[T], Job]) -> Iterator[Sequence[T]]:
+    """Cut changes into parts in which no stored job names another.
 
     The checks of a job must see what an earlier change has done to its relatives.
     """
-    part: list[Replacement] = []
+    part: list[T] = []
     names, named = set[str](), set[str]()
-    for replacement in wanted:
-        job = replacement.job
+    for change in wanted:
+        job = job_of(change)
         links = {link.name for link in list_links(job.spec) if link.kind == JOB}
         if len(part) == JOBS_PER_READ or job.name in named or links & names:
             yield part
             part, names, named = [], set(), set()
-        part.append(replacement)
+        part.append(change)
         names.add(job.name)
         named |= links
     if part:

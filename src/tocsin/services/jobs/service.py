@@ -252,22 +252,22 @@ class JobService(JobLookup[ResourceStore]):
         refuse_repeat: bool = False,
     ) -> JobView:
         """Change a part of a definition by a JSON merge patch (see ``merge_patch``)."""
-        patch = require_object(data)
-        if nesting_depth(patch, MAX_PATCH_DEPTH) > MAX_PATCH_DEPTH:
-            raise InvalidInput.of("", "is nested too deeply", "too_deep")
-
-        async def decide(view: JobView, now: Millis) -> JobChange | None:
-            job = view.job
-            before = {"name": job.name, **find_patch_base(job.spec, patch, self._defaults)}
-            definition = await self._validator.validate(job, merge_patch(before, patch), now)
-            # A patch of nothing but the schedule can only be meant to start the job again.
-            is_meant = job.status is JobStatus.RETIRED or len(patch) == 1
-            wake = is_meant and patch.get("schedule") is not None
-            return await self._plan_edit(view, definition, now, wake=wake)
-
+        decide = partial(self.plan_patch, data=data)
         return await self._change_with_retry(
             ref, match, decide, "job.update", refuse_repeat=refuse_repeat
         )
+
+    async def plan_patch(self, view: JobView, now: Millis, *, data: object) -> JobChange | None:
+        """Plan the change that ``patch`` makes."""
+        job, patch = view.job, require_object(data)
+        if nesting_depth(patch, MAX_PATCH_DEPTH) > MAX_PATCH_DEPTH:
+            raise InvalidInput.of("", "is nested too deeply", "too_deep")
+        before = {"name": job.name, **find_patch_base(job.spec, patch, self._defaults)}
+        definition = await self._validator.validate(job, merge_patch(before, patch), now)
+        # A patch of nothing but the schedule can only be meant to start the job again.
+        is_meant = job.status is JobStatus.RETIRED or len(patch) == 1
+        wake = is_meant and patch.get("schedule") is not None
+        return await self._plan_edit(view, definition, now, wake=wake)
 
     async def pause(
         self,
@@ -309,10 +309,14 @@ class JobService(JobLookup[ResourceStore]):
             until = view.job.paused_until
             if if_pause_ended and (until is None or until > now):
                 return None
-            last = await self._store.last_planned_fire(view.job.id, until=now + MAX_PLAN_AHEAD)
-            return lifecycle.plan_resume(view, now=now, last_planned=last)
+            return await self.plan_resume(view, now)
 
         return await self._change_with_retry(ref, match, decide, "job.resume")
+
+    async def plan_resume(self, view: JobView, now: Millis) -> JobChange | None:
+        """Plan the change that ``resume`` makes."""
+        last = await self._store.last_planned_fire(view.job.id, until=now + MAX_PLAN_AHEAD)
+        return lifecycle.plan_resume(view, now=now, last_planned=last)
 
     async def skip(self, ref: str, *, match: VersionCondition | None = None) -> JobView:
         """Skip a job's next fire time; idempotent. Raises ``Conflict`` if it has none."""

@@ -152,7 +152,7 @@ class JobUpserter:
             else:
                 single[index] = put
         wanted = [Replacement(existing[name], put.data) for name, (_, put) in replacing.items()]
-        for part in divide_unrelated(wanted):
+        for part in divide_unrelated(wanted, lambda wanted: wanted.job):
             outcomes |= await self._replace_part(part, replacing)
         outcomes |= await self._put_singly(single)
         outcomes |= await self._create_new_jobs(new, creations)

@@ -1,15 +1,17 @@
 """Changes of a list of jobs."""
 
-from collections.abc import Callable, Collection, Sequence
-from dataclasses import dataclass
+from collections.abc import Awaitable, Callable, Collection, Sequence
+from dataclasses import dataclass, replace
 
-from tocsin.domain.alerts.policy.rule_pauses import pausing_rule
 from tocsin.domain.errors import TocsinError
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs import lifecycle
+from tocsin.domain.jobs.lifecycle import JobChange
 from tocsin.domain.jobs.model import Job, JobStatus
 from tocsin.domain.wording.phrases import count_noun
 from tocsin.services.jobs.deletions import delete_jobs
+from tocsin.services.jobs.lookup import job_not_found_error
+from tocsin.services.jobs.replacements import divide_unrelated
 from tocsin.services.jobs.service import JobService
 from tocsin.services.lists.outcomes import (
     CREATED_PAUSED,
@@ -22,6 +24,20 @@ from tocsin.services.lists.outcomes import (
 from tocsin.services.resources.file_pauses import identify_pause
 from tocsin.services.resources.owner_records import OwnerService
 from tocsin.store.port import JobView
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class _Plan:
+    """What is to become of one job."""
+
+    change: JobChange | None
+    is_alone: bool = False
+    """Whether it needs a request of its own, even if that changes nothing."""
+    owes_times: bool = False
+
+
+type _Planner = Callable[[JobService, JobView], Awaitable[_Plan]]
+type _SingleRequest = Callable[[str], Awaitable[JobView]]
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -38,58 +54,92 @@ class JobList:
     async def pause(self, *, until: Millis | None, owed: bool | None) -> Outcomes[JobView]:
         """Pause the jobs."""
 
-        async def pause_job(ref: str) -> Changed[JobView]:
-            view = await self.jobs.get(ref)
-            if view.job.status is JobStatus.PAUSED and not self.force:
-                return Changed(subject=view, is_changed=False)
+        async def plan(jobs: JobService, view: JobView) -> _Plan:
+            is_paused, due = view.job.status is JobStatus.PAUSED, view.next_fire_at
+            if is_paused and not self.force:
+                return _Plan(change=None)
             change = lifecycle.plan_pause(view, now=self.now(), until=until, owed=owed)
-            due = view.next_fire_at
-            includes_time = due is not None and (until is None or due < until)
-            owes = owed is not False and includes_time
-            owes = owes and await self.jobs.owes_paused_times(view.job)
-            if not self.dry_run:
-                view = await self.jobs.pause(view.job.id, until=until, owed=owed)
-            return Changed(
-                subject=view, is_changed=change is not None, warnings=view.warnings, owes_times=owes
-            )
+            may_owe = owed is not False and due is not None and (until is None or due < until)
+            owes = may_owe and await jobs.owes_paused_times(view.job)
+            return _Plan(change=change, is_alone=is_paused, owes_times=owes)
 
-        return await try_each(self.refs, pause_job)
+        return await self._change(
+            "job.pause", plan, lambda job_id: self.jobs.pause(job_id, until=until, owed=owed)
+        )
 
     async def resume(self) -> Outcomes[JobView]:
         """Resume the jobs."""
         lines = set() if self.force else await self.owners.list_file_pauses()
 
-        async def resume_job(ref: str) -> Changed[JobView]:
-            view = await self.jobs.get(ref)
-            if lifecycle.plan_resume(view, now=self.now(), last_planned=None) is None:
-                return Changed(subject=view, is_changed=False)
-            if not self.force:
+        async def plan(jobs: JobService, view: JobView) -> _Plan:
+            change = await jobs.plan_resume(view, self.now())
+            if change and not self.force:
                 await self._require_pause_by_user(view.job, lines)
-            if not self.dry_run:
-                view = await self.jobs.resume(view.job.id)
-            return Changed(subject=view, warnings=view.warnings)
+            return _Plan(change=change)
 
-        return await try_each(self.refs, resume_job)
+        return await self._change("job.resume", plan, self.jobs.resume)
 
     async def _require_pause_by_user(self, job: Job, lines: Collection[tuple[str, str]]) -> None:
         if job.spec.paused_in_file or (job.id, identify_pause(job)) in lines:
             raise needs_force(PAUSED_BY_FILE)
         if job.paused_version is None:
             raise needs_force(CREATED_PAUSED)
-        entry = await self.jobs.find_pause(job.id)
-        if entry and (rule := pausing_rule(entry.actor)):
+        if rule := await self.jobs.find_pausing_rule(job):
             raise needs_force(f"was paused by the rule {rule}, because it kept failing")
 
     async def update(self, patch: object) -> Outcomes[JobView]:
         """Apply one merge patch to the jobs."""
 
-        async def update_job(ref: str) -> Changed[JobView]:
-            before = (await self.jobs.get(ref)).job
-            view = await self.jobs.patch(before.id, patch)
-            is_changed = view.job.version != before.version
-            return Changed(subject=view, is_changed=is_changed, warnings=view.warnings)
+        async def plan(jobs: JobService, view: JobView) -> _Plan:
+            change = await jobs.plan_patch(view, self.now(), data=patch)
+            has_new_parents = change is not None and change.job.spec.after != view.job.spec.after
+            return _Plan(change=change, is_alone=has_new_parents)
 
-        return await try_each(self.refs, update_job)
+        return await self._change("job.update", plan, lambda key: self.jobs.patch(key, patch))
+
+    async def _change(
+        self, action: str, plan: _Planner, alone: _SingleRequest
+    ) -> Outcomes[JobView]:
+        found = await self.jobs.find_by_refs(self.refs)
+        by_id: Outcomes[JobView] = {}
+        distinct = {job.id: job for job in found.values()}
+        for part in divide_unrelated(list(distinct.values()), lambda job: job):
+            by_id |= await self._change_part([job.id for job in part], action, plan, alone)
+        return {
+            ref: by_id.get(found[ref].id if ref in found else "") or job_not_found_error(ref)
+            for ref in self.refs
+        }
+
+    async def _change_part(
+        self, ids: Sequence[str], action: str, plan: _Planner, alone: _SingleRequest
+    ) -> Outcomes[JobView]:
+        """Save in few transactions. A job that has changed meanwhile gets a request of its own."""
+        preloaded, writer, store = self.jobs.for_batch()
+        states = await store.load_states(ids)
+        visible = [key for key, state in states.items() if preloaded.is_available(state.view.job)]
+        plans = await try_each(visible, lambda key: plan(preloaded, states[key].view))
+        together = [
+            (states[key], own.change)
+            for key, own in plans.items()
+            if isinstance(own, _Plan) and own.change and not (own.is_alone or self.dry_run)
+        ]
+        saved = await writer.save_many(together, lambda _: action)
+
+        async def finish(key: str) -> Changed[JobView]:
+            own, view = plans[key], saved.get(key)
+            if isinstance(own, TocsinError):
+                raise own
+            if isinstance(view, TocsinError):
+                raise view
+            done = Changed(
+                subject=states[key].view, is_changed=bool(own.change), owes_times=own.owes_times
+            )
+            if self.dry_run or not (own.change or own.is_alone):
+                return done
+            view = view or await alone(key)
+            return replace(done, subject=view, warnings=view.warnings)
+
+        return await try_each(plans, finish)
 
     async def delete(self) -> Outcomes[JobView]:
         """Delete the jobs."""
@@ -105,8 +155,8 @@ class JobList:
                 work = count_noun(counts[ref], "undone period")
                 return needs_force(f"has {work}, which would be lost")
             view = deleted[ref]
-            return (
-                Changed(subject=view, warnings=view.warnings) if isinstance(view, JobView) else view
-            )
+            if isinstance(view, TocsinError):
+                return view
+            return Changed(subject=view, warnings=view.warnings)
 
         return {ref: describe(ref) for ref in self.refs}
