@@ -30,6 +30,8 @@ jobs:
   - name: b
     schedule: {at: "2099-01-01T00:00:00+0000"}
     target: {command: "echo {{ var.host }}", shell: /bin/sh, runner: [db]}
+  - name: c
+    target: {url: "https://example.com", body: {args: ["{{ var.port }}"]}}
 """
 
 
@@ -117,6 +119,7 @@ def test_variables_keep_their_types_and_stay_out_of_scripts(shell, tmp_path, com
     }
     assert job["target"]["command"] == "#!/bin/sh\necho '{{ var.host }}'\n"
     assert show(shell, "b")["target"]["command"] == "echo {{ var.host }}"
+    assert show(shell, "c")["target"]["body"] == {"args": [5432]}
 
 
 @pytest.mark.parametrize(

@@ -55,11 +55,13 @@ def test_their_first_page_has_no_link_that_they_cannot_open(visit, node, receive
     look = follow_guide(visit, node, receiver)
     page = look.page
     expect(page.get_by_role("button", name="Run refund")).to_be_enabled()
+    expect(page.get_by_text("No channel is enabled")).to_be_visible()
     pending, opened = set(page.locator("a[href*='/ns/']").evaluate_all(LINKS)), set()
     while pending:
         opened.add(path := pending.pop())
         look.open(path)
         look.settle()
+        expect(page.locator("main [type=submit]:disabled"), path).to_have_count(0, timeout=2_000)
         refusal = re.compile("not limited|requires the|No access|not found", re.IGNORECASE)
         expect(page.get_by_role("main"), path).not_to_contain_text(refusal, timeout=2_000)
         tabs = page.locator("nav a[href*='/ns/']").evaluate_all(LINKS)

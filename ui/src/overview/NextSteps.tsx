@@ -8,6 +8,7 @@ import { messageOf } from "../api/problem";
 import { useSession } from "../api/session";
 import { LinkButton } from "../components/LinkButton";
 import { Panel } from "../components/Panel";
+import { ALL_TAGS } from "../lib/permissions";
 import { accountOffer } from "../people/offer";
 
 const OwnAccount = lazy(() => import("../people/OwnAccount"));
@@ -33,9 +34,11 @@ export function NextSteps({ lacksChannel }: { lacksChannel: boolean }) {
             <div>
               <strong className="tone-warn">{NO_CHANNEL}</strong> No channel is enabled.
             </div>
-            <LinkButton variant="default" to="/channels/new">
-              Add a channel
-            </LinkButton>
+            {!refusal("define", ALL_TAGS) && (
+              <LinkButton variant="default" to="/channels/new">
+                Add a channel
+              </LinkButton>
+            )}
           </li>
         )}
         <Suspense fallback={null}>

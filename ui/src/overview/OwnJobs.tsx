@@ -49,7 +49,7 @@ export function OwnJobs({ tags }: { tags: readonly string[] | null }) {
       ) : (
         <ul className="rows">
           {jobs.map((job) => (
-            <li key={job.id}>
+            <li key={job.id} style={{ paddingBlock: 8 }}>
               <div className="grow wrap">
                 <Link className="name" to={jobPath(job)}>
                   {job.name}

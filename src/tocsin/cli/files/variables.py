@@ -18,6 +18,9 @@ _VARIABLE = re.compile(r"\{\{\{\{|\{\{ *var\.([\w.-]+) *\}\}")
 _ALWAYS_TEXT = re.compile(r"\.(?:env|headers|args|runner|tags)\.[^.]+$")
 """The members that no variable's type can change, such as a port in ``env``."""
 
+_FREE_FORM = re.compile(r"\.(?:body|metadata)\.")
+"""In these, the names of members are the user's own, and mean nothing to Tocsin."""
+
 
 def merge_variables(files: Sequence[Variables], pairs: Sequence[str]) -> Variables:
     """Join the contents of ``--vars`` files and the texts of ``--var``. Later ones win."""
@@ -36,11 +39,7 @@ def fill_variables(value: Any, variables: Variables, path: str, field: str = "")
     never becomes code, and so are the ``x-`` sections, whose anchors count where they are used.
     """
     if isinstance(value, str):
-        return (
-            _fill_text(value, variables, f"{input_name(path)}: {field[1:]}")
-            if "{{" in value
-            else value
-        )
+        return _fill_text(value, variables, path, field) if "{{" in value else value
     if isinstance(value, list):
         return [
             fill_variables(item, variables, path, f"{field}.{at}") for at, item in enumerate(value)
@@ -61,7 +60,9 @@ def _is_script(parent: Mapping[str, Any], name: str, field: str) -> bool:
     return bool(parent.get("shell") or read_shebang(parent[name]))
 
 
-def _fill_text(text: str, variables: Variables, where: str) -> Any:
+def _fill_text(text: str, variables: Variables, path: str, field: str) -> Any:
+    where = f"{input_name(path)}: {field[1:]}"
+
     def find(name: str) -> Any:
         if name not in variables:
             near = get_close_matches(name, list(map(str, variables)), 1)
@@ -81,5 +82,6 @@ def _fill_text(text: str, variables: Variables, where: str) -> Any:
             )
         return value if isinstance(value, str) else json.dumps(value)
 
-    whole = None if _ALWAYS_TEXT.search(where) else _VARIABLE.fullmatch(text)
+    is_text = _ALWAYS_TEXT.search(field) and not _FREE_FORM.search(field)
+    whole = None if is_text else _VARIABLE.fullmatch(text)
     return find(whole[1]) if whole and whole[1] else _VARIABLE.sub(write, text)

@@ -155,7 +155,7 @@ def _describe_healthy(overview: Overview) -> Headline:
     if silenced := sum(item.is_excused and item.silenced for item in overview.items):
         sentences.append(f"{count_noun(silenced, 'problem')} silenced.")
     if overview.is_limited:
-        sentences.append("This key sees only jobs and monitors with its tags.")
+        sentences.append("You see only the jobs and monitors with your tags.")
     detail = " ".join(sentences)
     if active:
         is_all_well = not (overview.is_limited or overview.retrying)

@@ -98,7 +98,7 @@ class JobLookup[StoreT: LookupStore](AuditedService[StoreT]):
     async def find_pausing_rule(self, job: Job) -> str | None:
         """Return the name of the alert rule that has begun a paused job's pause, if any."""
         entry = await self._find_pause("job", job.id)
-        return entry and pausing_rule(entry.actor)
+        return None if entry is None else pausing_rule(entry.actor)
 
     async def list_relatives(self, ref: str) -> Relatives:
         """Return a job's parents and children."""
