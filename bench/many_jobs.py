@@ -15,6 +15,7 @@ from tests.support.processes.process import now_ms, rfc3339, wait_until
 
 from bench.context import Bench
 from bench.create import definitions
+from bench.jobs import target
 from bench.nodes import Cluster
 from bench.report import Figure, Figures
 from tocsin.client._sync.saving import BATCH
@@ -38,7 +39,11 @@ def run_changes(bench: Bench, *, postgres: bool = False) -> list[Figure]:
     scale = 5 if bench.quick else 1
     with bench.cluster(postgres=postgres, env=_ENV) as cluster:
         before = _count_children(cluster)
-        _send(cluster, "POST", "/plan", {"resources": {"jobs": _jobs(PLANNED_JOBS, "planned")}})
+        planned = [
+            job | {"target": target("http://127.0.0.1:9", number)}
+            for number, job in enumerate(_jobs(PLANNED_JOBS, "planned"))
+        ]
+        _send(cluster, "POST", "/plan", {"resources": {"jobs": planned}})
         started = _count_children(cluster) - before
         figures.add(f"plan of {PLANNED_JOBS} jobs", "new processes", started)
         # The first round starts a worker and compiles statements.
