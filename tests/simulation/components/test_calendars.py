@@ -44,8 +44,8 @@ def test_a_winter_break_does_not_hide_the_end_of_the_dates():
 
 @pytest.mark.slow
 def test_an_apply_that_fails_after_a_new_weekend_reports_the_stopped_job(monkeypatch):
-    async def refuse(*_args, **_options):
-        raise Conflict("somebody changed it")
+    async def refuse(_store, writes, **_):
+        return [Conflict("somebody changed it") for _ in writes]
 
     async def story(site):
         async def apply(weekend, day):
@@ -61,7 +61,7 @@ def test_an_apply_that_fails_after_a_new_weekend_reports_the_stopped_job(monkeyp
 
         assert await apply(["sat", "sun"], "FRI") == ("active", [])
         with monkeypatch.context() as patch:
-            patch.setattr(SqlStore, "change_job", refuse)
+            patch.setattr(SqlStore, "change_jobs", refuse)
             assert await apply(["fri", "sat"], "SUN") == ("completed", ["calendar_blocking"])
         assert "job pay" in str(site.messages["ops"])
         assert await apply(["fri", "sat"], "SUN") == ("active", [])
