@@ -130,7 +130,8 @@ def test_days_without_history_are_no_days_without_fires(
             answer["created_at"] = rfc3339(now_ms() - 20 * DAY)
         route.fulfill(json=answer)
 
-    look.page.route(re.compile(r"/api/v1/jobs/payout([?].*|/calendar.*)?$"), older)
+    job_id = node.get("/jobs/payout")["id"]
+    look.page.route(re.compile(rf"/api/v1/jobs/(payout|{job_id})([?].*|/calendar.*)?$"), older)
     page = look.open("/jobs/payout")
     days = page.get_by_role("region", name="Table: Daily results").get_by_role("link")
     # Of the day on which history begins, a part is known.

@@ -8,6 +8,7 @@ from playwright.sync_api import expect
 
 from tests.e2e.routes import ROUTES, expect_page_of
 from tests.support.processes.process import wait_until
+from tests.support.scale import sampled
 
 JOB = {"schedule": {"every": "1d"}, "target": {"log": "x"}}
 SLACK = {"token": "xoxb-1", "channel": "#ops", "api_url": "http://127.0.0.1:1"}
@@ -58,13 +59,16 @@ def refs(node, receiver):
     }
 
 
-def all_pages(refs):
-    """The path of each page, with an existing item in it."""
-    return [
+@pytest.fixture(params=sampled(["jobs and monitors", "the others"], "jobs and monitors"))
+def pages(request, refs):
+    """The paths of pages, each with an existing item in it."""
+    paths = [
         "/" + route.replace(":ref", refs.get(route.partition("/")[0], ""))
         for route in ["", *ROUTES, "monitors/dependent", "jobs/child", "jobs/kept?tab=periods"]
         if not route.startswith(("start", "sign-in"))
     ]
+    main = {"/jobs/kept", "/monitors/kept"}
+    return [path for path in paths if (path in main) == (request.param == "jobs and monitors")]
 
 
 def refuse(page, path, status):
@@ -74,7 +78,7 @@ def refuse(page, path, status):
     )
 
 
-@pytest.mark.parametrize("route", DETAIL_ROUTES)
+@pytest.mark.parametrize("route", sampled(DETAIL_ROUTES, "jobs/:ref", "rules/:ref"))
 def test_an_open_page_says_that_its_subject_is_unreadable_or_deleted(visit, node, refs, route):
     kind = route.partition("/")[0]
     ref = refs[kind]
@@ -117,7 +121,7 @@ def test_a_form_whose_subject_is_deleted_keeps_its_unsaved_changes(visit, node):
 NOTHING = re.compile(r"\b(?:No|None|Nobody|nobody|Nothing|Never)\b[^\n.]*")
 
 
-def test_no_page_says_none_while_it_loads(visit, refs, subtests):
+def test_no_page_says_none_while_it_loads(visit, pages, subtests):
     look = visit()
     page = look.open("/no-such-page")
     held = []
@@ -132,7 +136,7 @@ def test_no_page_says_none_while_it_loads(visit, refs, subtests):
         page.evaluate("new Promise(done => requestAnimationFrame(() => setTimeout(done, 50)))")
         return set(NOTHING.findall(page.get_by_role("main").inner_text()))
 
-    for path in all_pages(refs):
+    for path in pages:
         with subtests.test(path):
             held.clear()
             page.goto(f"{look.base}/ns/default{path}")
@@ -149,9 +153,9 @@ def test_no_page_says_none_while_it_loads(visit, refs, subtests):
             assert said <= latest | statements()
 
 
-def test_links_to_jobs_and_monitors_lead_to_their_ids(visit, refs, subtests):
+def test_links_to_jobs_and_monitors_lead_to_their_ids(visit, pages, subtests):
     look = visit()
-    for path in all_pages(refs):
+    for path in pages:
         with subtests.test(path):
             page = look.navigate(path)
             look.settle()
@@ -184,7 +188,7 @@ def test_the_history_of_a_deleted_job_opens_from_its_run(visit, node):
     expect(page.locator(f"a[href$='/executions/{run}']").first).to_be_visible()
 
 
-@pytest.mark.parametrize("kind", ["jobs", "monitors"])
+@pytest.mark.parametrize("kind", sampled(["jobs", "monitors"], "monitors"))
 def test_the_name_new_opens_from_the_list_and_the_search(visit, node, kind):
     node.post(f"/{kind}", {"name": "new", **BODIES[kind]})
     look = visit()
@@ -226,8 +230,12 @@ def test_each_route_with_a_cursor_has_its_lists(node):
     }
 
 
-@pytest.mark.parametrize(("api", "path"), [(api, path) for api in LISTS for path in LISTS[api]])
-def test_a_list_reads_or_offers_its_next_page(visit, refs, api, path):
+API_OF_LIST = [f"{api} {path}" for api, paths in LISTS.items() for path in paths]
+
+
+@pytest.mark.parametrize("case", sampled(API_OF_LIST, "/keys /keys"))
+def test_a_list_reads_or_offers_its_next_page(visit, refs, case):
+    api, path = case.split()
     path, _, filtered = path.partition("#")
     cursors = []
 

@@ -6,6 +6,7 @@ import pytest
 from playwright.sync_api import expect
 
 from tests.e2e.conftest import ROOT
+from tests.support.scale import sampled
 
 JOB = {"schedule": {"every": "1d"}, "target": {"log": "x"}}
 BOUNDS = {"starts_at": "2098-01-01T09:00:00Z", "ends_at": "2099-01-01T09:00:00Z"}
@@ -39,7 +40,7 @@ PAGES_WITH_DATES = [
 ]
 
 
-@pytest.mark.parametrize("path", PAGES_WITH_DATES)
+@pytest.mark.parametrize("path", sampled(PAGES_WITH_DATES, "/jobs/once/edit"))
 def test_a_date_is_typed_digit_by_digit_and_keeps_its_time(visit, path):
     look = visit(**NEW_YORK)
     page = look.open(path)
@@ -71,7 +72,7 @@ def test_every_date_and_time_uses_the_shared_input():
     assert set(files) <= {"askForPauseEnd.tsx"}
 
 
-@pytest.mark.parametrize("kind", ["job", "monitor"])
+@pytest.mark.parametrize("kind", sampled(["job", "monitor"], "job"))
 def test_choosing_a_zone_keeps_the_typed_times(visit, node, kind):
     page = visit(**NEW_YORK).open(f"/{kind}s/new?from=once")
     page.get_by_label("At", exact=True).fill("2098-07-15T09:00")
@@ -124,7 +125,8 @@ def test_a_weekend_outlasts_an_invalid_country(visit):
 
 
 @pytest.mark.parametrize(
-    "path", ["/jobs", "/monitors", "/timeline", "/executions", "/incidents", "/audit"]
+    "path",
+    sampled(["/jobs", "/monitors", "/timeline", "/executions", "/incidents", "/audit"], "/jobs"),
 )
 def test_a_search_ignores_spaces_at_its_ends(visit, path):
     look = visit()
