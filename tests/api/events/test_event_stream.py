@@ -16,6 +16,7 @@ from tests.support import build
 from tests.support.build import MINUTE, NOW
 from tests.support.store.stores import InMemory
 from tests.support.stories.manual_clock import manual_clock, real_timeout, until
+from tocsin.api.auth.authenticator import Caller, set_caller
 from tocsin.api.events import log as eventlog
 from tocsin.api.events import render
 from tocsin.api.events import routes as route
@@ -24,6 +25,7 @@ from tocsin.cluster.bus import Bus, CallsStarted, ExecutionsChanged, JobsChanged
 from tocsin.domain.executions.model import ResponseExcerpt, State
 from tocsin.domain.executions.run_context import RunContext
 from tocsin.domain.instant import format_instant
+from tocsin.services.common.scope import CallerScope
 
 JOB = build.job("report", id="019b5144-0000-7abc-8def-0123456789ab")
 
@@ -314,6 +316,13 @@ class TestLog:
         assert written == []
 
 
+def authorized_request() -> AsyncMock:
+    request, caller = AsyncMock(scope={}), Caller(scope=CallerScope())
+    request.app.state.authenticator.authorize.return_value = caller
+    set_caller(request, caller)
+    return request
+
+
 class TestRoute:
     async def test_the_route_streams_job_and_execution_events(self) -> None:
         async with serving(InMemory()) as api:
@@ -388,7 +397,7 @@ class TestRoute:
         async def receive() -> Any:
             await asyncio.Event().wait()
 
-        stream = route.EventStream(log.read(None, EventSubscription()), AsyncMock())
+        stream = route.EventStream(log.read(None, EventSubscription()), authorized_request())
         with manual_clock() as clock:
             serving_it = asyncio.create_task(stream({"type": "http"}, receive, send))
             await until(lambda: len(sent) == 2)
@@ -408,7 +417,7 @@ class TestRoute:
             await gone.wait()
             return {"type": "http.disconnect"}
 
-        stream = route.EventStream(log.read(None, EventSubscription()), AsyncMock())
+        stream = route.EventStream(log.read(None, EventSubscription()), authorized_request())
         serving_it = asyncio.create_task(stream({"type": "http"}, receive, send))
         await asyncio.sleep(0)
         gone.set()

@@ -84,7 +84,7 @@ def test_a_schedule_for_a_tag_wakes_no_cancelled_job(shell: Shell) -> None:
     shell.apply()
     shell.run("jobs", "create", "over", "--every", "30d", "--log", "x", "--tag", "old")
     shell.run("jobs", "cancel", "over")
-    assert "left out: 1" in shell.run("jobs", "update", "--tag", "old", "--every", "40d")
+    assert "left out: 1" in shell.run("jobs", "update", "--tag", "old", "--every", "40d", "--yes")
     assert json.loads(shell.run("jobs", "show", "over", "--json"))["status"] == "cancelled"
 
 

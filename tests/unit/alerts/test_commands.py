@@ -48,21 +48,22 @@ def test_acknowledge_prints_the_acknowledged_incident(
     [
         ("incidents acknowledge 7", "/incidents/7/acknowledge"),
         ("incidents close 7", "/incidents/7/close"),
-        ("jobs pause a b", "/jobs/b/pause"),
+        ("jobs pause a b", "/jobs:pause"),
         ("jobs cancel b", "/jobs/b/cancel"),
         ("runs cancel b", "/executions/b/cancel"),
-        ("monitors pause b", "/monitors/b/pause"),
+        ("monitors pause b", "/monitors:pause"),
         ("monitors cancel b", "/monitors/b/cancel"),
         ("pools pause b --json", "/pools/b/pause"),
         ("pools purge b --yes --json", "/pools/b/purge"),
     ],
 )
 def test_a_note_is_sent(api: FakeApi, command: str, path: str) -> None:
-    for one in (path, "/jobs/a/pause"):
-        api.on("POST", one, INCIDENT)
+    api.on("POST", path, INCIDENT)
+    if path.endswith(":pause"):
+        api.on_list(path)
     assert api.tocsin(*command.split(), "--note", "Disk swap") == 0
     assert api.asked[-1].path == path
-    assert all(one.body == {"note": "Disk swap"} for one in api.asked if one.method == "POST")
+    assert all(one.body["note"] == "Disk swap" for one in api.asked if one.method == "POST")
 
 
 def test_a_paused_job_says_why(api: FakeApi, capsys: pytest.CaptureFixture[str]) -> None:

@@ -2,7 +2,7 @@
 
 import json
 import socket
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, field
 from http.server import BaseHTTPRequestHandler
@@ -54,6 +54,22 @@ class FakeApi:
             for one in answers
         ]
         self.routes[method, path] = made
+
+    def on_list(self, path: str, warnings: Sequence[str] = (), **refusals: Answer) -> None:
+        """Answer a route such as ``/jobs:pause``: each name changes, unless it has a refusal."""
+        collection = path[1:].partition(":")[0]
+
+        def answer_entry(ref: str) -> dict[str, Any]:
+            if refusal := refusals.get(ref):
+                return {"ref": ref, "status": refusal.status, "problem": refusal.body}
+            done = {"status": 200, "changed": True, "warnings": warnings}
+            return {"ref": ref, **done, collection[:-1]: a_job(ref)}
+
+        self.on(
+            "POST",
+            path,
+            lambda asked: Answer({"items": [*map(answer_entry, asked.body[collection])]}),
+        )
 
     def on_job(self, job: dict[str, Any]) -> None:
         """Answer what `jobs show` asks about a job without relatives or undone work."""

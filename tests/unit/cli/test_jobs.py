@@ -320,6 +320,7 @@ def test_lifecycle_commands_apply_to_each_named_job(
 ) -> None:
     api.on("POST", f"/jobs/a/{command}", a_job("a"))
     api.on("POST", f"/jobs/b/{command}", a_job("b"))
+    api.on_list(f"/jobs:{command}")
     assert api.tocsin("jobs", command, "a", "b") == 0
     shown = capsys.readouterr().out
     assert f"{done} a" in shown
@@ -327,8 +328,7 @@ def test_lifecycle_commands_apply_to_each_named_job(
 
 
 def test_one_refusal_does_not_stop_the_others(api: FakeApi, capsys: Captured) -> None:
-    api.on("POST", "/jobs/a/pause", problem(404, "x", detail="there is no job 'a'"))
-    api.on("POST", "/jobs/b/pause", a_job("b"))
+    api.on_list("/jobs:pause", a=problem(404, "x", detail="there is no job 'a'"))
     assert api.tocsin("jobs", "pause", "a", "b") == 4
     captured = capsys.readouterr()
     assert captured.out.startswith("paused b")
@@ -336,7 +336,7 @@ def test_one_refusal_does_not_stop_the_others(api: FakeApi, capsys: Captured) ->
 
 
 def test_delete_prints_the_deleted_job(api: FakeApi, capsys: Captured) -> None:
-    api.on("DELETE", "/jobs/a", Answer(None, 204))
+    api.on_list("/jobs:delete")
     assert api.tocsin("jobs", "delete", "a") == 0
     assert capsys.readouterr().out == "deleted a\n"
 

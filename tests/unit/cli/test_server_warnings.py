@@ -17,7 +17,7 @@ ROUTE = re.compile(r"\b(?:GET|POST|PUT|PATCH|DELETE) /|/api/v1")
 
 
 def test_the_command_line_prints_a_warning_each_time(api, capsys):
-    api.on("DELETE", "/jobs/old", Answer(status=204, headers={"Tocsin-Warning": WARNING}))
+    api.on_list("/jobs:delete", [WARNING])
     for _ in range(2):
         assert api.tocsin("jobs", "delete", "old") == 0
         printed = "deleted old\n", f"warning: tocsin jobs delete old: {WARNING}\n"
@@ -30,13 +30,14 @@ def test_the_command_line_prints_a_warning_each_time(api, capsys):
     [
         ("trigger pay --for 2024-03-25", "POST", "/jobs/pay/trigger"),
         ("skip pay", "POST", "/jobs/pay/skip"),
-        ("pause pay", "POST", "/jobs/pay/pause"),
+        ("pause pay", "POST", "/jobs:pause"),
         ("update pay --every 1h", "PATCH", "/jobs/pay"),
     ],
 )
 def test_a_change_of_a_job_prints_the_warning(api, capsys, command, method, path, output):
     body = an_execution() if "trigger" in path else a_job("pay")
     api.on(method, path, Answer(body, headers={"Tocsin-Warning": "this cancels a waiting run"}))
+    api.on_list("/jobs:pause", ["this cancels a waiting run"])
     assert api.tocsin("jobs", *command.split(), *output) == 0
     named = f"tocsin jobs {command.split()[0]} pay"
     assert f"warning: {named}: this cancels a waiting run\n" in capsys.readouterr().err

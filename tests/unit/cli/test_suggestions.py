@@ -30,7 +30,7 @@ Captured = pytest.CaptureFixture[str]
         (["jobs", "describe", "a"], "GET /jobs/a"),
         (["jobs", "rm", "a"], "DELETE /jobs/a"),
         (["jobs", "run", "a"], "POST /jobs/a/trigger"),
-        (["jobs", "unpause", "a"], "POST /jobs/a/resume"),
+        (["jobs", "unpause", "a"], "POST /jobs:resume"),
         (["runs", "list", "--job", "a", "--tag", "b"], "GET /executions"),
         (["runs", "tail", "--no-follow", "--job", "a"], "GET /executions"),
     ],
@@ -39,9 +39,9 @@ def test_commands_of_other_tools_are_accepted(api: FakeApi, args: list[str], cal
     api.on("GET", "/jobs", {"items": [], "next_cursor": None})
     api.on("GET", "/executions", {"items": [], "next_cursor": None})
     api.on_job(a_job("a"))
-    api.on("DELETE", "/jobs/a", Answer(None, 204))
+    api.on_list("/jobs:delete")
     api.on("POST", "/jobs/a/trigger", an_execution("claimed", finished_at=None), status=202)
-    api.on("POST", "/jobs/a/resume", a_job("a"))
+    api.on_list("/jobs:resume")
     assert api.tocsin(*args) == 0
     details = "/dependencies", "/periods:summary"
     assert [one for one in api.calls() if not one.endswith(details)] == [call]
@@ -169,7 +169,7 @@ def test_update_replaces_a_body_as_a_whole(api: FakeApi, capsys: Captured) -> No
 
 
 def test_a_job_that_has_ended_is_resumed_by_a_new_schedule(api: FakeApi, capsys: Captured) -> None:
-    api.on("POST", "/jobs/a/resume", problem(409, "x", detail="it is over", code="wrong_status"))
+    api.on_list("/jobs:resume", a=problem(409, "x", detail="it is over", code="wrong_status"))
     assert api.tocsin("jobs", "resume", "a") == 5
     assert "'tocsin jobs update a --every 1h' gives it a new schedule" in capsys.readouterr().err
 
@@ -185,7 +185,7 @@ def test_a_secret_in_use_names_the_option(api: FakeApi, capsys: Captured) -> Non
 def test_a_closed_output_pipe_does_not_fail_a_command(api: FakeApi) -> None:
     executions = {"items": [an_execution()] * 2_000, "next_cursor": None}
     api.on("GET", "/executions", executions)
-    api.on("DELETE", "/jobs/a", Answer(None, 204))
+    api.on_list("/jobs:delete")
     commands = (
         "runs list -n 3000 --json",
         "jobs delete a a a",

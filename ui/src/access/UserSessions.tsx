@@ -3,9 +3,9 @@ import { modals } from "@mantine/modals";
 import { notifications } from "@mantine/notifications";
 import { useMutation, useQuery } from "@tanstack/react-query";
 import { api, unwrap } from "../api/client";
-import { messageOf } from "../api/problem";
 import { ScrollX } from "../components/ScrollX";
 import { RelTime } from "../components/Time";
+import { showFailure } from "../components/Toasts";
 
 /** Lists the sessions of people. Renders nothing if there are none or access is denied. */
 export function UserSessions() {
@@ -24,8 +24,7 @@ export function UserSessions() {
             ? `The keys that this user created stay valid: ${keys.map((key) => key.name).join(", ")}.`
             : "This user has created no active keys.",
       }),
-    onError: (error) =>
-      notifications.show({ color: "red", title: "Action failed", message: messageOf(error) }),
+    onError: (error) => showFailure("Action failed", error),
     onSettled: () => refetch(),
   });
   if (!data?.items.length) return null;

@@ -1,16 +1,15 @@
 import { Button, Menu, NativeSelect } from "@mantine/core";
-import { notifications } from "@mantine/notifications";
 import { IconBellOff, IconChevronDown } from "@tabler/icons-react";
 import { useMutation } from "@tanstack/react-query";
 import { Link } from "react-router";
 import { api, unwrap } from "../api/client";
-import { messageOf } from "../api/problem";
 import type { SubjectKind } from "../api/schema";
 import { useSession } from "../api/session";
 import { askForNote } from "../components/askForNote";
 import { Guarded } from "../components/Guarded";
 import { showActionToast } from "../components/showActionToast";
 import { useTicking } from "../components/Time";
+import { showFailure } from "../components/Toasts";
 import { serverTime } from "../lib/clock";
 import { ALL_TAGS } from "../lib/permissions";
 import { useZone } from "../lib/prefs";
@@ -49,8 +48,7 @@ export function SilenceMenu({ target, subjects }: Props) {
         Undo: () => end.mutate(items.map((created) => created.name)),
       });
     },
-    onError: (error) =>
-      notifications.show({ color: "red", title: "Could not silence", message: messageOf(error) }),
+    onError: (error) => showFailure("Could not silence", error),
     onSettled: useRefreshSilences(),
   });
   const today = dateOf(morning, zone) === dateOf(serverTime.now(), zone);

@@ -1,9 +1,8 @@
-import { notifications } from "@mantine/notifications";
 import { useMutation, useQueryClient } from "@tanstack/react-query";
-import { messageOf } from "../api/problem";
 import type { IncidentOut } from "../api/schema";
 import { useSession } from "../api/session";
 import { askForNote } from "../components/askForNote";
+import { showFailure } from "../components/Toasts";
 import { MARK } from "../lib/permissions";
 import { offerMark } from "../work/offers";
 import { subjectsToMark } from "./format";
@@ -16,12 +15,7 @@ export function useIncident(incident: IncidentOut) {
   const options = {
     onSuccess: (after: IncidentOut) =>
       client.setQueryData(incidentQuery(String(after.number)).queryKey, after),
-    onError: (error: unknown) =>
-      notifications.show({
-        color: "red",
-        title: "Could not update the incident",
-        message: messageOf(error),
-      }),
+    onError: (error: unknown) => showFailure("Could not update the incident", error),
     onSettled: () => client.invalidateQueries({ queryKey: ["incidents"] }),
   };
   const acknowledge = useMutation({

@@ -1,9 +1,8 @@
 import { useDebouncedValue } from "@mantine/hooks";
-import { notifications } from "@mantine/notifications";
 import { keepPreviousData, useMutation, useQuery, useQueryClient } from "@tanstack/react-query";
 import { api, unwrap } from "../api/client";
-import { messageOf } from "../api/problem";
 import type { ActiveSilenceOut, SubjectKind } from "../api/schema";
+import { showFailure } from "../components/Toasts";
 import { alertingQuery } from "./queries";
 
 const MAX_IDS = 100;
@@ -44,12 +43,7 @@ export function useEndSilences() {
         await unwrap(api.POST("/api/v1/silences/{name}/end", { params: { path: { name } } }));
       }
     },
-    onError: (error) =>
-      notifications.show({
-        color: "red",
-        title: "Could not end the silence",
-        message: messageOf(error),
-      }),
+    onError: (error) => showFailure("Could not end the silence", error),
     onSettled: useRefreshSilences(),
   });
 }

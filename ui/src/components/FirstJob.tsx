@@ -1,9 +1,7 @@
 import { Button } from "@mantine/core";
-import { notifications } from "@mantine/notifications";
 import { IconPlus, IconSparkles } from "@tabler/icons-react";
 import { useMutation, useQueryClient } from "@tanstack/react-query";
 import { useNavigate } from "react-router";
-import { messageOf } from "../api/problem";
 import { jobMutations, queryKeys } from "../api/queries";
 import type { JobIn } from "../api/schema";
 import { useConnection, useSession } from "../api/session";
@@ -13,6 +11,7 @@ import { randomUuid } from "../lib/uuid";
 import { Code } from "./Code";
 import { Guarded } from "./Guarded";
 import { LinkButton } from "./LinkButton";
+import { showFailure } from "./Toasts";
 
 const SAMPLE: JobIn = {
   name: "hello",
@@ -33,12 +32,7 @@ export function FirstJob() {
       await client.invalidateQueries({ queryKey: [queryKeys.jobs] });
       void navigate(jobPath(job));
     },
-    onError: (error) =>
-      notifications.show({
-        color: "red",
-        title: "Could not create the job",
-        message: messageOf(error),
-      }),
+    onError: (error) => showFailure("Could not create the job", error),
   });
   const connection = useConnection();
   const curl = [

@@ -12,6 +12,7 @@ import { memo, useDeferredValue, useLayoutEffect, useMemo, useRef, useState } fr
 import { messageOf } from "../api/problem";
 import type { ExecutionOut } from "../api/schema";
 import { Panel, SkeletonLines } from "../components/Panel";
+import { showFailure } from "../components/Toasts";
 import { copyText } from "../lib/copy";
 import { download } from "../lib/download";
 import { markMatches, type Piece } from "./search";
@@ -70,8 +71,7 @@ export function OutputViewer({
   const save = useMutation({
     mutationFn: async () => new Blob([rawText(await readAllOutput(execution.id))]),
     onSuccess: (file) => download(`${execution.job_name}-${execution.id}.log`, file),
-    onError: (error) =>
-      notifications.show({ color: "red", title: "Download failed", message: messageOf(error) }),
+    onError: (error) => showFailure("Download failed", error),
   });
   const copy = async () =>
     notifications.show(

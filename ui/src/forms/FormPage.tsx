@@ -4,8 +4,8 @@ import { notifications } from "@mantine/notifications";
 import { useMutation } from "@tanstack/react-query";
 import { type ReactNode, useRef } from "react";
 import { Link } from "react-router";
-import { messageOf } from "../api/problem";
 import { Guarded } from "../components/Guarded";
+import { showFailure } from "../components/Toasts";
 import { useTitle } from "../lib/useTitle";
 import { UpdatesCollapsed } from "./inputs";
 import { Notices } from "./Notices";
@@ -130,8 +130,7 @@ function SubmitButton<F, Out extends Identified>({
 }
 
 export function DeleteButton<F, Out extends Identified>({ editor }: { editor: Editor<F, Out> }) {
-  const onError = (error: Error) =>
-    notifications.show({ color: "red", title: "Could not delete", message: messageOf(error) });
+  const onError = (error: Error) => showFailure("Could not delete", error);
   const removal = useMutation({
     mutationFn: editor.remove,
     onSuccess: () => notifications.show({ message: `${editor.stored?.name} deleted` }),

@@ -1,5 +1,4 @@
 import { Button } from "@mantine/core";
-import { notifications } from "@mantine/notifications";
 import { useMutation, useQuery, useQueryClient } from "@tanstack/react-query";
 import { Link } from "react-router";
 import {
@@ -9,13 +8,13 @@ import {
   overallState,
   resumeBackfill,
 } from "../api/backfills";
-import { messageOf } from "../api/problem";
 import type { BackfillOut, BackfillState, GridOut } from "../api/schema";
 import { useSession } from "../api/session";
 import { askForNote } from "../components/askForNote";
 import { Guarded } from "../components/Guarded";
 import { Panel } from "../components/Panel";
 import { RelTime } from "../components/Time";
+import { showFailure } from "../components/Toasts";
 import { serverTime } from "../lib/clock";
 import { jobPath } from "../lib/paths";
 import { count } from "../lib/text";
@@ -189,8 +188,7 @@ function ChangeButton({
   const client = useQueryClient();
   const request = useMutation({
     mutationFn: (note: string | null) => send(backfill.job_id, note),
-    onError: (error) =>
-      notifications.show({ color: "red", title: `Could not ${change}`, message: messageOf(error) }),
+    onError: (error) => showFailure(`Could not ${change}`, error),
     onSettled: () =>
       client.invalidateQueries({ queryKey: backfillsQuery(backfill.job_id).queryKey }),
   });

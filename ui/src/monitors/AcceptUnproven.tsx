@@ -1,9 +1,9 @@
 import { Button } from "@mantine/core";
 import { notifications } from "@mantine/notifications";
 import { useMutation, useQueryClient } from "@tanstack/react-query";
-import { messageOf } from "../api/problem";
 import { useSession } from "../api/session";
 import { Guarded } from "../components/Guarded";
+import { showFailure } from "../components/Toasts";
 import { count } from "../lib/text";
 import { MONITORS, type Waiver } from "./queries";
 
@@ -27,8 +27,7 @@ export function AcceptUnproven({
     mutationFn: accept,
     onSuccess: (accepted) =>
       notifications.show({ message: `${done} ${count(accepted, "monitor")}` }),
-    onError: (error) =>
-      notifications.show({ color: "red", title: "Action failed", message: messageOf(error) }),
+    onError: (error) => showFailure("Action failed", error),
     onSettled: () =>
       Promise.all(
         [MONITORS, "incidents"].map((key) => client.invalidateQueries({ queryKey: [key] })),

@@ -2,16 +2,15 @@ import { Text } from "@mantine/core";
 import { modals } from "@mantine/modals";
 import { notifications } from "@mantine/notifications";
 import { useMutation, useQueryClient } from "@tanstack/react-query";
-import { messageOf } from "../api/problem";
 import type { MonitorOut } from "../api/schema";
 import { askForNote } from "../components/askForNote";
+import { showFailure } from "../components/Toasts";
 import { MONITORS, monitorMutations, monitorQuery } from "./queries";
 
 /** The actions on one monitor, with their dialogs. */
 export function useMonitorActions(monitor: MonitorOut, onRemoved: () => void) {
   const client = useQueryClient();
-  const showError = (error: unknown) =>
-    notifications.show({ color: "red", title: "Action failed", message: messageOf(error) });
+  const showError = (error: unknown) => showFailure("Action failed", error);
   // The response to an action lacks the words for the new health.
   const updateCache = () => client.invalidateQueries({ queryKey: [MONITORS] });
   const pause = useMutation({

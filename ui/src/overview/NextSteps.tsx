@@ -4,10 +4,10 @@ import { useMutation, useQuery } from "@tanstack/react-query";
 import { lazy, Suspense, useState } from "react";
 import { NO_CHANNEL } from "../alerts/DeliveryWarning";
 import { api, unwrap } from "../api/client";
-import { messageOf } from "../api/problem";
 import { useSession } from "../api/session";
 import { LinkButton } from "../components/LinkButton";
 import { Panel } from "../components/Panel";
+import { showFailure } from "../components/Toasts";
 import { ALL_TAGS } from "../lib/permissions";
 import { accountOffer } from "../people/offer";
 
@@ -57,12 +57,7 @@ function Demonstration({ hasChain }: { hasChain: boolean }) {
         title: `${job} fails in a few seconds`,
         message: "The jobs after it will wait until you press Repair.",
       }),
-    onError: (error) =>
-      notifications.show({
-        color: "red",
-        title: "Could not make the chain fail",
-        message: messageOf(error),
-      }),
+    onError: (error) => showFailure("Could not make the chain fail", error),
   });
   return (
     <li>

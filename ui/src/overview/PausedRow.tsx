@@ -1,16 +1,15 @@
 import { Button } from "@mantine/core";
-import { notifications } from "@mantine/notifications";
 import { useMutation, useQuery, useQueryClient } from "@tanstack/react-query";
 import { useState } from "react";
 import { Link } from "react-router";
 import { subjectPath } from "../alerts/format";
-import { messageOf } from "../api/problem";
 import type { LongPauseOut } from "../api/schema";
 import { useSession } from "../api/session";
 import { ErrorNote } from "../components/ErrorNote";
 import { Guarded } from "../components/Guarded";
 import { HealthIcon } from "../components/HealthBadge";
 import { RelTime } from "../components/Time";
+import { showFailure } from "../components/Toasts";
 import { focusPage } from "../work/dialog";
 import { ATTENTION, confirmPauses, pausesQuery } from "./queries";
 import { ShowMore } from "./ShowMore";
@@ -70,8 +69,7 @@ function Confirm({ pause }: { pause?: LongPauseOut }) {
   const confirm = useMutation({
     mutationFn: () => confirmPauses(pause ? { ids: [pause.id] } : { all: true }),
     onSuccess: focusPage,
-    onError: (error) =>
-      notifications.show({ color: "red", title: "Could not confirm", message: messageOf(error) }),
+    onError: (error) => showFailure("Could not confirm", error),
     onSettled: () => client.invalidateQueries({ queryKey: ATTENTION }),
   });
   return (

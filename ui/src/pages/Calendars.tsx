@@ -4,7 +4,6 @@ import { notifications } from "@mantine/notifications";
 import { IconPlus } from "@tabler/icons-react";
 import { useMutation, useQuery, useQueryClient } from "@tanstack/react-query";
 import { Link } from "react-router";
-import { messageOf } from "../api/problem";
 import type { BusinessCalendarOut } from "../api/schema";
 import { useSession } from "../api/session";
 import { RunChanges } from "../calendars/ClosedDays";
@@ -19,6 +18,7 @@ import { ErrorNote } from "../components/ErrorNote";
 import { Guarded } from "../components/Guarded";
 import { LinkButton } from "../components/LinkButton";
 import { SkeletonLines } from "../components/Panel";
+import { showFailure } from "../components/Toasts";
 import { serverTime } from "../lib/clock";
 import { ALL_TAGS } from "../lib/permissions";
 import { useTitle } from "../lib/useTitle";
@@ -106,8 +106,7 @@ function RefreshButton({ name, refused }: { name: string; refused: string | null
   const client = useQueryClient();
   const refresh = useMutation({
     mutationFn: (dryRun: boolean) => refreshCalendar(name, dryRun),
-    onError: (error) =>
-      notifications.show({ color: "red", title: "Could not refresh", message: messageOf(error) }),
+    onError: (error) => showFailure("Could not refresh", error),
     onSuccess(change, dryRun) {
       if (!dryRun) {
         notifications.show({ message: `${name} refreshed` });

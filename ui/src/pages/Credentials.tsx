@@ -1,16 +1,15 @@
 import { Button, Modal, Text } from "@mantine/core";
 import { modals } from "@mantine/modals";
-import { notifications } from "@mantine/notifications";
 import { IconPlus } from "@tabler/icons-react";
 import { useMutation, useQuery } from "@tanstack/react-query";
 import { api, unwrap } from "../api/client";
-import { messageOf } from "../api/problem";
 import { useSession } from "../api/session";
 import { ErrorNote } from "../components/ErrorNote";
 import { Guarded } from "../components/Guarded";
 import { SkeletonLines } from "../components/Panel";
 import { ScrollX } from "../components/ScrollX";
 import { RelTime } from "../components/Time";
+import { showFailure } from "../components/Toasts";
 import { CredentialForm } from "../credentials/CredentialForm";
 import { TYPES } from "../credentials/fields";
 import { credentialsQuery } from "../credentials/query";
@@ -31,8 +30,7 @@ export default function Credentials() {
   const remove = useMutation({
     mutationFn: (name: string) =>
       unwrap(api.DELETE("/api/v1/credentials/{name}", { params: { path: { name } } })),
-    onError: (failure) =>
-      notifications.show({ color: "red", title: "Could not delete", message: messageOf(failure) }),
+    onError: (failure) => showFailure("Could not delete", failure),
     onSettled: () => refetch(),
   });
   const confirmDelete = (name: string) =>

@@ -1,10 +1,8 @@
 import { Button } from "@mantine/core";
-import { notifications } from "@mantine/notifications";
 import { IconArrowBack, IconBan, IconNote } from "@tabler/icons-react";
 import { useMutation, useQuery, useQueryClient } from "@tanstack/react-query";
 import { Link, useParams } from "react-router";
 import { jobQuery } from "../api/jobs";
-import { messageOf } from "../api/problem";
 import { executionQuery, jobMutations, queryKeys, sentRequestQuery } from "../api/queries";
 import type { ExecutionOut } from "../api/schema";
 import { useSession, WithTags } from "../api/session";
@@ -15,6 +13,7 @@ import { NextAttempt } from "../components/NextAttempt";
 import { Panel } from "../components/Panel";
 import { StateBadge } from "../components/State";
 import { ClockTime, RelTime } from "../components/Time";
+import { showFailure } from "../components/Toasts";
 import { useDetail } from "../components/useDetail";
 import { ParentResults, WaitDeadline } from "../dependencies/ParentWait";
 import { Failure } from "../execution/Failure";
@@ -323,8 +322,7 @@ function Actions({ execution }: { execution: ExecutionOut }) {
   const client = useQueryClient();
   const { refusal } = useSession();
   const live = execution.finished_at === null;
-  const showError = (error: unknown) =>
-    notifications.show({ color: "red", title: "Action failed", message: messageOf(error) });
+  const showError = (error: unknown) => showFailure("Action failed", error);
   const cancel = useMutation({
     mutationFn: ({ force, note }: { force?: true; note?: string | null }) =>
       jobMutations.cancel(execution.id, force, note),

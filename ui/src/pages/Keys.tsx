@@ -1,6 +1,5 @@
 import { Button, Modal, Text } from "@mantine/core";
 import { modals } from "@mantine/modals";
-import { notifications } from "@mantine/notifications";
 import { IconPlus, IconRefresh, IconTrash } from "@tabler/icons-react";
 import { useMutation, useQuery, useQueryClient } from "@tanstack/react-query";
 import { useState } from "react";
@@ -8,7 +7,6 @@ import { type CreatedKey, KeyForm } from "../access/KeyForm";
 import { NewNamespace } from "../access/NewNamespace";
 import { OneTimeSecretDialog } from "../access/OneTimeSecretDialog";
 import { api, unwrap } from "../api/client";
-import { messageOf } from "../api/problem";
 import { keysQuery } from "../api/queries";
 import type { KeyOut } from "../api/schema";
 import { useSession } from "../api/session";
@@ -17,6 +15,7 @@ import { Guarded } from "../components/Guarded";
 import { SkeletonLines } from "../components/Panel";
 import { ScrollX } from "../components/ScrollX";
 import { RelTime } from "../components/Time";
+import { showFailure } from "../components/Toasts";
 import { useTitle } from "../lib/useTitle";
 import { useUrlState } from "../lib/useUrlState";
 
@@ -28,8 +27,7 @@ export default function Keys() {
   const [createdKey, setCreatedKey] = useState<CreatedKey | null>(null);
   const { refusal } = useSession();
   const refresh = () => client.invalidateQueries({ queryKey: ["keys"] });
-  const showError = (error: unknown) =>
-    notifications.show({ color: "red", title: "Action failed", message: messageOf(error) });
+  const showError = (error: unknown) => showFailure("Action failed", error);
 
   const rotate = useMutation({
     mutationFn: (key: KeyOut) =>

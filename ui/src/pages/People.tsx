@@ -1,5 +1,4 @@
 import { Button, Group, Modal } from "@mantine/core";
-import { notifications } from "@mantine/notifications";
 import { IconPlus } from "@tabler/icons-react";
 import { useMutation, useQuery, useQueryClient } from "@tanstack/react-query";
 import { useState } from "react";
@@ -7,7 +6,6 @@ import { OneTimeSecretDialog } from "../access/OneTimeSecretDialog";
 import { describeRoles } from "../access/roles";
 import { UserSessions } from "../access/UserSessions";
 import { api, unwrap } from "../api/client";
-import { messageOf } from "../api/problem";
 import type { PersonOut } from "../api/schema";
 import { features, useSession } from "../api/session";
 import { ErrorNote } from "../components/ErrorNote";
@@ -15,6 +13,7 @@ import { Guarded } from "../components/Guarded";
 import { SkeletonLines } from "../components/Panel";
 import { ScrollX } from "../components/ScrollX";
 import { RelTime } from "../components/Time";
+import { showFailure } from "../components/Toasts";
 import { ALL_TAGS } from "../lib/permissions";
 import { useTitle } from "../lib/useTitle";
 import { useUrlState } from "../lib/useUrlState";
@@ -54,8 +53,7 @@ export default function People() {
     mutationFn: (ref: string) =>
       unwrap(api.POST("/api/v1/people/{ref}/reset", { params: { path: { ref } } })),
     onSuccess: onChanged,
-    onError: (error) =>
-      notifications.show({ color: "red", title: "Action failed", message: messageOf(error) }),
+    onError: (error) => showFailure("Action failed", error),
   });
 
   function actionsFor(person: PersonOut) {

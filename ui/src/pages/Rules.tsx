@@ -1,5 +1,4 @@
 import { ActionIcon } from "@mantine/core";
-import { notifications } from "@mantine/notifications";
 import { IconArrowDown, IconArrowUp, IconPlus } from "@tabler/icons-react";
 import { useMutation, useQuery, useQueryClient } from "@tanstack/react-query";
 import { Link } from "react-router";
@@ -13,13 +12,13 @@ import {
   sortByPosition,
 } from "../alerts/ruleForm";
 import { abbreviateList, scopeTitle } from "../alerts/scope";
-import { messageOf } from "../api/problem";
 import type { RuleOut } from "../api/schema";
 import { useSession } from "../api/session";
 import { ErrorNote } from "../components/ErrorNote";
 import { Guarded } from "../components/Guarded";
 import { LinkButton } from "../components/LinkButton";
 import { SkeletonLines } from "../components/Panel";
+import { showFailure } from "../components/Toasts";
 import { saveMerged } from "../forms/merge";
 import { load } from "../forms/resource";
 import { ALL_TAGS } from "../lib/permissions";
@@ -39,12 +38,7 @@ export default function Rules() {
         await saveMerged(RULE, stored, { ...stored.definition, position }, []);
       }
     },
-    onError: (error) =>
-      notifications.show({
-        color: "red",
-        title: "Could not move the rule",
-        message: messageOf(error),
-      }),
+    onError: (error) => showFailure("Could not move the rule", error),
     onSettled: () => client.invalidateQueries({ queryKey: ["rules"] }),
   });
   return (

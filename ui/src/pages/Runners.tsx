@@ -1,12 +1,10 @@
 import { Button, Modal, Text } from "@mantine/core";
 import { modals } from "@mantine/modals";
-import { notifications } from "@mantine/notifications";
 import { IconPlus } from "@tabler/icons-react";
 import { useMutation, useQuery } from "@tanstack/react-query";
 import { useState } from "react";
 import { Link } from "react-router";
 import { api, unwrap } from "../api/client";
-import { messageOf } from "../api/problem";
 import type { RunnerKeyOut, RunnerOut } from "../api/schema";
 import { useSession } from "../api/session";
 import { Code } from "../components/Code";
@@ -15,6 +13,7 @@ import { Guarded } from "../components/Guarded";
 import { SkeletonLines } from "../components/Panel";
 import { ScrollX } from "../components/ScrollX";
 import { RelTime } from "../components/Time";
+import { showFailure } from "../components/Toasts";
 import { ALL_TAGS } from "../lib/permissions";
 import { useTitle } from "../lib/useTitle";
 import { useUrlState } from "../lib/useUrlState";
@@ -43,8 +42,7 @@ export default function Runners() {
   const close = () => change({ edit: null, new: null, setup: null });
   const [newKey, setNewKey] = useState<RunnerKey | null>(null);
   const mutationHandlers = {
-    onError: (failure: Error) =>
-      notifications.show({ color: "red", title: "Action failed", message: messageOf(failure) }),
+    onError: (failure: Error) => showFailure("Action failed", failure),
     onSettled: () => refetch(),
   };
   const rotate = useMutation({

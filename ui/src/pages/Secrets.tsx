@@ -1,12 +1,10 @@
 import { Button, Modal, Text } from "@mantine/core";
 import { modals } from "@mantine/modals";
-import { notifications } from "@mantine/notifications";
 import { IconPlus, IconTrash } from "@tabler/icons-react";
 import { useMutation, useQuery, useQueryClient } from "@tanstack/react-query";
 import { SecretForm } from "../access/SecretForm";
 import { SigningKey } from "../access/SigningKey";
 import { api, unwrap } from "../api/client";
-import { messageOf } from "../api/problem";
 import { type SecretOut, secretsQuery } from "../api/queries";
 import { useSession } from "../api/session";
 import { ErrorNote } from "../components/ErrorNote";
@@ -14,6 +12,7 @@ import { Guarded } from "../components/Guarded";
 import { SkeletonLines } from "../components/Panel";
 import { ScrollX } from "../components/ScrollX";
 import { RelTime } from "../components/Time";
+import { showFailure } from "../components/Toasts";
 import { ALL_TAGS } from "../lib/permissions";
 import { count } from "../lib/text";
 import { useTitle } from "../lib/useTitle";
@@ -31,8 +30,7 @@ export default function Secrets() {
   const remove = useMutation({
     mutationFn: (secret: SecretOut) =>
       unwrap(api.DELETE("/api/v1/secrets/{name}", { params: { path: { name: secret.name } } })),
-    onError: (error) =>
-      notifications.show({ color: "red", title: "Could not delete", message: messageOf(error) }),
+    onError: (error) => showFailure("Could not delete", error),
     onSettled: refresh,
   });
   return (

@@ -1,5 +1,4 @@
 import { Button } from "@mantine/core";
-import { notifications } from "@mantine/notifications";
 import { IconPlus } from "@tabler/icons-react";
 import { useMutation, useQuery, useQueryClient } from "@tanstack/react-query";
 import { Link } from "react-router";
@@ -11,7 +10,6 @@ import {
   silenceFormOf,
   silenceFrom,
 } from "../alerts/silenceForm";
-import { messageOf } from "../api/problem";
 import type { SilenceOut } from "../api/schema";
 import { useSession } from "../api/session";
 import { ErrorNote } from "../components/ErrorNote";
@@ -19,6 +17,7 @@ import { Guarded } from "../components/Guarded";
 import { LinkButton } from "../components/LinkButton";
 import { Panel, SkeletonLines } from "../components/Panel";
 import { useTicking } from "../components/Time";
+import { showFailure } from "../components/Toasts";
 import { serverTime } from "../lib/clock";
 import { ALL_TAGS } from "../lib/permissions";
 import { useZone } from "../lib/prefs";
@@ -138,8 +137,7 @@ function SilenceToggle({ silence, form }: { silence: SilenceOut; form: SilenceFo
   const change = useMutation({
     mutationFn: (patch: Partial<SilenceForm>) =>
       silenceMutations.put(silence.name, silenceFrom({ ...form, ...patch })),
-    onError: (error) =>
-      notifications.show({ color: "red", title: "Could not save", message: messageOf(error) }),
+    onError: (error) => showFailure("Could not save", error),
     onSettled: () => client.invalidateQueries({ queryKey: ["silences"] }),
   });
   const once = form.kind === "once";

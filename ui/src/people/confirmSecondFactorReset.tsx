@@ -1,9 +1,8 @@
 import { Text } from "@mantine/core";
 import { modals } from "@mantine/modals";
-import { notifications } from "@mantine/notifications";
 import { api, unwrap } from "../api/client";
-import { messageOf } from "../api/problem";
 import type { PersonOut } from "../api/schema";
+import { showFailure } from "../components/Toasts";
 
 export function confirmSecondFactorReset(person: PersonOut, onReset: () => void) {
   const params = { path: { ref: person.id } };
@@ -20,8 +19,7 @@ export function confirmSecondFactorReset(person: PersonOut, onReset: () => void)
     onConfirm: () =>
       void unwrap(api.POST("/api/v1/people/{ref}/reset-second-factor", { params })).then(
         () => onReset(),
-        (error) =>
-          notifications.show({ color: "red", title: "Action failed", message: messageOf(error) }),
+        (error) => showFailure("Action failed", error),
       ),
   });
 }

@@ -2,16 +2,15 @@ import { Button } from "@mantine/core";
 import { notifications } from "@mantine/notifications";
 import { useMutation, useQueryClient } from "@tanstack/react-query";
 import { api, unwrap } from "../api/client";
-import { messageOf } from "../api/problem";
 import type { PoolOut } from "../api/schema";
 import { useSession } from "../api/session";
 import { askForNote } from "../components/askForNote";
 import { Guarded } from "../components/Guarded";
 import { PauseNote } from "../components/PauseNote";
+import { showFailure } from "../components/Toasts";
 import { ALL_TAGS } from "../lib/permissions";
 
-const onError = (error: unknown) =>
-  notifications.show({ color: "red", title: "Action failed", message: messageOf(error) });
+const onError = (error: unknown) => showFailure("Action failed", error);
 
 /** Who paused a pool and why. */
 export function PoolPauseNote({ pool }: { pool: PoolOut }) {
