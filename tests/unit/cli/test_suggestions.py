@@ -28,7 +28,7 @@ Captured = pytest.CaptureFixture[str]
         (["jobs", "ls"], "GET /jobs"),
         (["job", "get", "a"], "GET /jobs/a"),
         (["jobs", "describe", "a"], "GET /jobs/a"),
-        (["jobs", "rm", "a"], "DELETE /jobs/a"),
+        (["jobs", "rm", "a"], "POST /jobs:delete"),
         (["jobs", "run", "a"], "POST /jobs/a/trigger"),
         (["jobs", "unpause", "a"], "POST /jobs:resume"),
         (["runs", "list", "--job", "a", "--tag", "b"], "GET /executions"),
@@ -188,7 +188,7 @@ def test_a_closed_output_pipe_does_not_fail_a_command(api: FakeApi) -> None:
     api.on_list("/jobs:delete")
     commands = (
         "runs list -n 3000 --json",
-        "jobs delete a a a",
+        "jobs delete a b c",
         "version",
     )
     script = "\n".join(
@@ -205,4 +205,4 @@ def test_a_closed_output_pipe_does_not_fail_a_command(api: FakeApi) -> None:
     )
     assert done.stderr == ""
     assert json.loads(f"[{','.join(done.stdout.split())}]") == [0] * len(commands)
-    assert api.calls().count("DELETE /jobs/a") == 3
+    assert api.asked[-1].body["jobs"] == ["a", "b", "c"]
