@@ -157,11 +157,32 @@ EDITS = {
 }
 
 
+VIEWER, SHOP = {"role": "viewer"}, {"namespaces": ["shop"]}
+EDITS |= {
+    "a suspended job returns with its limits": (
+        VIEWER,
+        [LIMITED, VIEWER, {"role": "operator"}],
+        (BOTH, ONE, ""),
+    ),
+    "a further namespace gets the limits": (
+        LIMITED | SHOP,
+        {"roles": {"default": "operator"}},
+        (ONE, ONE, ""),
+    ),
+    "but not for an editor": (LIMITED | SHOP, {"roles": {"default": "editor"}}, (BOTH, BOTH, BOTH)),
+    "a new tag leaves whole roles whole": (
+        LIMITED | SHOP,
+        [{"roles": {"default": "editor"}}, {"tags": ["b"]}],
+        (BOTH, BOTH, BOTH),
+    ),
+}
+
+
 @pytest.mark.parametrize(("invitation", "edit", "expected"), EDITS.values(), ids=EDITS)
 async def test_limits_stay_until_they_are_changed(site, invitation, edit, expected):
     browser = await join(site, **invitation)
-    if edit:
-        (await site.admin.patch(f"{PEOPLE}/{EMAIL}", json=edit)).raise_for_status()
+    for step in edit if isinstance(edit, list) else filter(None, [edit]):
+        (await site.admin.patch(f"{PEOPLE}/{EMAIL}", json=step)).raise_for_status()
     assert await reach(browser) == expected
     await site.use(await site.reset(), browser=browser)
     assert await reach(await adopt_session(browser)) == expected
@@ -184,6 +205,23 @@ async def test_a_wrong_limit_changes_nothing(site, edit, field):
     response = await site.api.ask("PATCH", f"{PEOPLE}/{EMAIL}", json=edit, status=422)
     assert [error["field"] for error in response.json()["errors"]] == [field]
     assert await reach(browser) == (ONE, ONE, "")
+
+
+OFFERS = {
+    "reading adds to one job": (LIMITED, VIEWER, (BOTH, ONE, "")),
+    "one job adds to reading": (VIEWER, LIMITED, (BOTH, ONE, "")),
+    "a second job adds to the first": (LIMITED, LIMITED | {"tags": ["b"]}, (ONE, ONE, "")),
+    "a limited role takes nothing away": ({"role": "editor"}, LIMITED, (BOTH, BOTH, BOTH)),
+    "a whole role replaces a whole one": ({"role": "editor"}, VIEWER, (BOTH, "", "")),
+}
+
+
+@pytest.mark.parametrize(("invitation", "offer", "expected"), OFFERS.values(), ids=OFFERS)
+async def test_a_link_adds_to_a_membership_if_either_is_limited(site, invitation, offer, expected):
+    browser = await join(site, **invitation)
+    link = (await site.admin.post(f"{PEOPLE}/{EMAIL}/memberships", json=offer)).json()["link"]
+    await browser.post(f"{SESSION}/memberships", json={"token": link.partition("=")[2]})
+    assert await reach(browser) == expected
 
 
 async def test_a_link_to_another_team_carries_its_limits(site):

@@ -142,3 +142,10 @@ async def test_numbers_are_choices_as_text_and_a_removed_choice_is_not_retried(s
     await site.admin.patch(f"{JOBS}/refund", json={"params": {"amount": {"choices": [5]}}})
     refused = await site.api.ask("POST", f"{API}/executions/{run['id']}/retry", status=409)
     assert "must be one of 5" in refused.text
+
+
+async def test_in_an_update_choices_and_a_pattern_replace_each_other(site):
+    await create(site, params={"reason": {"pattern": "a|b"}})
+    for declared in ({"choices": ["a", "b"]}, {"pattern": "a|c"}):
+        patched = await site.admin.patch(f"{JOBS}/refund", json={"params": {"reason": declared}})
+        assert patched.json()["params"] == {"reason": declared}

@@ -14,7 +14,7 @@ export function describeRoles(memberships: readonly MembershipRoleOut[]): string
     .map(({ role, namespace, tags, actions }) => {
       const limits = [
         tags && `tag ${tags.join(" or ")}`,
-        actions && `only ${actions.join(", ")}`,
+        actions && role !== "viewer" && `only ${actions.join(", ")}`,
       ].filter(Boolean);
       const where = namespace === "*" ? "all namespaces" : namespace;
       return `${role} in ${where}${limits.length > 0 ? ` (${limits.join("; ")})` : ""}`;

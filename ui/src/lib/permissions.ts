@@ -73,7 +73,10 @@ export function refusalOf(
 ): string | null {
   const holder = rights.isKey ? "key" : "role";
   const allowing = rights.grants.filter(
-    (grant) => grant.actions?.includes(action) ?? hasRoleFor(grant, action),
+    // Only a key can list an action that its role lacks.
+    (grant) =>
+      (hasRoleFor(grant, action) || (rights.isKey && grant.actions !== null)) &&
+      (grant.actions?.includes(action) ?? true),
   );
   if (allowing.length === 0) {
     const isUnlisted = rights.grants.some((grant) => hasRoleFor(grant, action));

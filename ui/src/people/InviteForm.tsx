@@ -37,11 +37,7 @@ export function InviteForm({ onSaved }: { onSaved: (link: NewLink) => void }) {
             `${person.name} was invited already, and has not set a password. In their row, choose New link, or Change role.`,
           );
         }
-        // A viewer who is given some jobs goes on reading the others.
-        const offered = { ...body, read_all: body.read_all || undefined };
-        const offer = await unwrap(
-          api.POST("/api/v1/people/{ref}/memberships", { params, body: offered }),
-        );
+        const offer = await unwrap(api.POST("/api/v1/people/{ref}/memberships", { params, body }));
         return { name: email, ...offer };
       }
     },

@@ -31,8 +31,11 @@ export function limitsToSend(role: Role, { tags, actions, readAll }: Limits): Li
   const isOperator = role === "operator";
   return {
     tags: (isOperator || role === "viewer") && tags.length > 0 ? tags : null,
-    actions: isOperator && actions.length > 0 ? (actions as Action[]) : null,
-    read_all: isOperator && readAll,
+    // A viewer keeps those that they will have again as an operator.
+    ...(role !== "viewer" && {
+      actions: isOperator && actions.length > 0 ? (actions as Action[]) : null,
+    }),
+    read_all: readAll,
   };
 }
 
@@ -54,9 +57,13 @@ export function LimitFields({
         placeholder={value.tags.length > 0 ? "" : "All jobs and monitors"}
         acceptValueOnBlur
         value={value.tags}
-        onChange={(tags) => onChange({ ...value, tags })}
+        onChange={(tags) => {
+          // A viewer's first tag is meant to hide the rest.
+          const hides = role === "viewer" && value.tags.length === 0;
+          onChange({ ...value, tags, readAll: value.readAll && !hides });
+        }}
       />
-      {role === "operator" && value.tags.length > 0 && (
+      {value.tags.length > 0 && (
         <Checkbox
           label="They can read the others too"
           checked={value.readAll}

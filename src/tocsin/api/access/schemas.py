@@ -54,7 +54,7 @@ class MembershipRoleOut(TypedDict):
     role: RoleOut
     namespace: Annotated[str, Field(description="`*`: all.")]
     tags: Annotated[list[str] | None, Field(description="null: no tag restriction.")]
-    actions: Annotated[list[str] | None, Field(description="null: all actions of the role.")]
+    actions: Annotated[list[str] | None, Field(description="Only these of the role's; null: all.")]
 
 
 class SessionKeyOut(TypedDict):
@@ -169,7 +169,7 @@ def memberships_json(roles: Roles) -> list[MembershipRoleOut]:
             "role": grant.role.value,
             "namespace": grant.namespace,
             "tags": None if grant.tags is None else sorted(grant.tags),
-            "actions": None if grant.actions is None else _action_names(grant.allowed_actions),
+            "actions": None if grant.actions is None else _action_names(grant.actions),
         }
         for grant in roles.grants
     ]

@@ -339,7 +339,9 @@ def _format_membership(membership: Item) -> str:
     text = f"{membership['role']}@{membership['namespace']}" + (
         f"/{'+'.join(tags)}" if tags else ""
     )
-    return text + (f" (only {' '.join(actions)})" if actions else "")
+    return text + (
+        f" (only {' '.join(actions)})" if actions and membership["role"] != "viewer" else ""
+    )
 
 
 def _print_link(person: dict[str, Any], *, as_json: bool) -> None:

@@ -319,7 +319,7 @@ def build_parameters(options: Mapping[str, Any]) -> dict[str, dict[str, object]]
         pairs = parse_pairs(f"--param-{field}", options[f"param_{field}"], "=")
         for name, value in (pairs or {}).items():
             params.setdefault(name, {})[field] = (
-                split_commas([value]) if field == "choices" else value
+                (split_commas([value]) or None) if field == "choices" else value
             )
     for option, inherits in (("inherit", True), ("no_inherit", False)):
         for name in split_commas(options[option]) or ():

@@ -24,13 +24,13 @@ class Roles(Mapping[str, Role]):
     __slots__ = ("_highest", "grants")
 
     def __init__(self, grants: Iterable[Grant] = ()) -> None:
-        united: dict[Grant, Grant] = {}
+        united: dict[tuple[Grant, bool], Grant] = {}
         for grant in grants:
-            other = united.get(kind := replace(grant, tags=None), grant)
+            other = united.get(kind := (replace(grant, tags=None), grant.tags is None), grant)
             united[kind] = replace(grant, tags=_unite([grant, other]))
         self.grants: tuple[Grant, ...] = tuple(
             grant
-            for grant in sorted(united.values(), key=lambda own: (own.namespace, rank(own.role)))
+            for grant in sorted(united.values(), key=_order)
             if not any(other is not grant and _replaces(other, grant) for other in united.values())
         )
         self._highest = {grant.namespace: grant.role for grant in self.grants}
@@ -80,6 +80,12 @@ class Roles(Mapping[str, Role]):
         kept = self.only(self.keys() - {*namespaces, *new})
         return Roles([*kept.grants, *new.grants])
 
+    def joined(self, offered: Roles) -> Roles:
+        """Return the memberships that an offer gives: where a limit is involved, roles add up."""
+        both = [*self.only(offered).grants, *offered.grants]
+        limited = {grant.namespace for grant in both if grant.is_limited}
+        return Roles([*self.only(limited).grants, *offered.grants])
+
     def find_limited(self, namespace: str) -> Grant | None:
         """Return the highest limited role of a membership."""
         own = reversed(self.only({namespace}).grants)
@@ -122,6 +128,10 @@ class Roles(Mapping[str, Role]):
         return {action: _unite(found) for action, found in allowing.items() if found}
 
 
+def _order(grant: Grant) -> tuple[str, int, bool]:
+    return grant.namespace, rank(grant.role), grant.is_limited
+
+
 def _unite(grants: Collection[Grant]) -> frozenset[str] | None:
     tags = [grant.tags for grant in grants if grant.tags is not None]
     return frozenset().union(*tags) if len(tags) == len(grants) else None
@@ -133,6 +143,8 @@ def _is_within(tags: frozenset[str] | None, reach: frozenset[str] | None) -> boo
 
 def _replaces(other: Grant, grant: Grant) -> bool:
     """Whether a grant adds nothing to another. Of two equal ones, the higher role stays."""
+    if grant.is_limited and other.role is Role.VIEWER and not other.is_limited:
+        return False  # The limit must still be there when the person is an operator again.
     stays = grant.covers(other) and rank(grant.role) >= rank(other.role)
     return other.covers(grant) and not stays
 

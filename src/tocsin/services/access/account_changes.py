@@ -39,10 +39,10 @@ class AccountChanges(AuditedService[DirectoryStore]):
     def _scope_in(self, namespace: str) -> CallerScope:
         return msgspec.structs.replace(self._scope, grant=grant_in(self._rights, namespace))
 
-    def _read_roles(self, fields: MembershipIn, old: Roles) -> Roles:
+    def _read_roles(self, fields: MembershipIn) -> Roles:
         namespaces = fields.get("namespaces", [self._scope.namespace])
         roles = dict.fromkeys(namespaces, Role(fields["role"]))
-        return read_memberships(roles, dict.fromkeys(namespaces, fields), old)
+        return read_memberships(roles, dict.fromkeys(namespaces, fields), Roles())
 
     async def _require_format(self, roles: Roles) -> None:
         """Refuse limits while a node that does not know them would grant the whole role."""

@@ -22,14 +22,13 @@ class MembershipService(CredentialReviewService):
 
     async def offer(self, ref: str, data: object) -> tuple[MembershipLink, str]:
         """Create a link for an account of any team; return the link and its token."""
-        fields = validate_input(MembershipIn, data)
-        self._require_may_grant(self._read_roles(fields, Roles()))
+        roles = self._read_roles(validate_input(MembershipIn, data))
+        self._require_may_grant(roles)
+        await self._require_format(roles)
         store = self._store
         account = await store.find_account(normalize_email(ref)) or await store.get_person(ref)
         if account is None or not account.is_account:
             raise NotFound(f"there is no account {ref!r}; `tocsin people invite` creates one")
-        roles = self._read_roles(fields, account.roles)
-        await self._require_format(roles)
         plain, token = self._new_link(INVITATION_LIFETIME)
         link = MembershipLink(**asdict(plain), roles=roles)
         links = (*account.without_offers_in(roles).membership_links, link)[-MAX_LINKS:]
@@ -58,10 +57,10 @@ class MembershipService(CredentialReviewService):
                 f"this link was used, is no longer valid, or is not for {old.name}; ask its sender "
                 "for a new one"
             )
-        account = old.with_roles(link.roles)
+        account = old.with_roles(joined := old.roles.joined(link.roles))
         before = old.roles.only(list_changed(old.roles, account.roles))
         member = self.with_scope(msgspec.structs.replace(self._scope, user=account.user))
-        await self._save(account, member._audit("person.join", account, before, link.roles))
+        await self._save(account, member._audit("person.join", account, before, joined))
         await self.withdraw_warnings(account)
         return link.roles
 

@@ -129,7 +129,7 @@ class PeopleService(AccountChanges):
                 conditions=frozenset(),
                 past_roles=frozenset(),
             ),
-            roles=self._read_roles(fields, Roles()),
+            roles=self._read_roles(fields),
             link=link,
             created_at=self._now(),
             invited_by=self._scope.actor.name,
@@ -161,7 +161,7 @@ class PeopleService(AccountChanges):
         if unknown := sorted(limits.keys() - given.keys()):
             message = "is for a namespace in which this request gives no role; add it to roles"
             raise InvalidInput.of(f"limits.{unknown[0]}", message, "conflict")
-        new = read_memberships(given, limits, own, moves="roles" not in fields)
+        new = read_memberships(given, limits, own)
         await self._require_format(new)
         account = old.with_roles(new, changes)
         if not account.roles:
@@ -366,6 +366,8 @@ def _read_changes(fields: RoleIn, own: Roles) -> Mapping[str, Role | None]:
         if "namespaces" in fields or not fields:
             message = "is required, unless you give roles or only limits"
             raise InvalidInput.of("role", message, "required")
-        limited = fields["limits"].keys() if fields.keys() == {"limits"} else own.keys()
-        return {name: role for name, role in own.items() if name in limited}
+        # Limits alone change the memberships that have some, or else all.
+        limited = [name for name in own if own.find_limited(name)] or own
+        wanted = fields["limits"] if fields.keys() == {"limits"} else limited
+        return {name: role for name, role in own.items() if name in wanted}
     return dict.fromkeys(own) | dict.fromkeys(fields.get("namespaces", own), Role(fields["role"]))

@@ -12,17 +12,17 @@ from tocsin.services.access.people_schemas import LimitsIn
 
 
 def read_memberships(
-    roles: Mapping[str, Role], limits: Mapping[str, LimitsIn], old: Roles, *, moves: bool = False
+    roles: Mapping[str, Role], limits: Mapping[str, LimitsIn], old: Roles
 ) -> Roles:
     """Build memberships; raises ``InvalidInput``. A limit that the request leaves unsaid stays.
 
-    If the request ``moves`` a person to other namespaces, their limit moves with them.
+    A limited person's new membership as a viewer or operator gets their limit too.
     """
-    moved = next(filter(None, map(old.find_limited, old)), None) if moves else None
+    usual = next(filter(None, map(old.find_limited, old)), None)
     grants: list[Grant] = []
     for namespace, role in roles.items():
         fields, own = limits.get(namespace, {}), old.only({namespace})
-        kept = own.find_limited(namespace) if own else moved
+        kept = own.find_limited(namespace) if own else usual if role in LIMITABLE else None
         grants.append(_read_limited(role, namespace, fields, kept))
         # A viewer who is given some jobs goes on reading the others.
         viewer = Grant(role=Role.VIEWER, namespace=namespace)
@@ -44,8 +44,8 @@ def _read_limited(role: Role, namespace: str, fields: LimitsIn, kept: Grant | No
         grant = replace(grant, actions=kept.actions)
     if grant.is_limited and role not in LIMITABLE:
         message = (
-            f"an {role} cannot be limited to tags or actions; choose viewer or operator, or lift "
-            "the limits with `tags: null` and `actions: null` (--no-limits)"
+            f"an {role} cannot be limited to tags or actions, as they would be in {namespace}; "
+            "choose viewer or operator, or lift the limits there (null, or --no-limits)"
         )
         raise InvalidInput.of("role", message, "conflict")
     if problems:

@@ -2,6 +2,7 @@
 
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
+from itertools import permutations
 from typing import Any, cast
 from unicodedata import is_normalized
 
@@ -208,7 +209,7 @@ def merge_patch(old: Mapping[str, Any], patch: Mapping[str, Any]) -> dict[str, A
     """Apply a JSON merge patch (RFC 7396) to a job definition.
 
     Setting a kind of schedule, target or body removes the fields of the other kinds, so the patch
-    need not set them to null.
+    need not set them to null. A parameter's pattern and choices replace each other too.
     """
     if INHERITED_SCHEDULE in old and not patch.get("after", True) and _keeps_times(patch):
         old = {**old, "schedule": old[INHERITED_SCHEDULE]}  # Otherwise the job would stop running.
@@ -219,6 +220,11 @@ def merge_patch(old: Mapping[str, Any], patch: Mapping[str, Any]) -> dict[str, A
             merged["target"].pop("shell", None)  # It is derived again, from the new line.
     if isinstance(schedule := patch.get("schedule"), dict):
         drop_replaced_kind(merged["schedule"], schedule)
+    if isinstance(params := patch.get("params"), dict):
+        for name, declared in params.items():
+            for given, other in permutations(("pattern", "choices")):
+                if isinstance(declared, dict) and declared.get(given) and other not in declared:
+                    merged["params"][name].pop(other, None)
     return merged
 
 
