@@ -92,3 +92,10 @@ async def site_on(store, rules=RULES):
     sso = make_sso(settings, None, SimpleNamespace(now=None, monotonic=time.monotonic))
     async with guarded(store, sso=sso) as server:
         yield Site(server)
+
+
+async def join(site, role="operator", **fields):
+    browser = site.server.client()
+    invited = await site.admin.post(PEOPLE, json={"email": EMAIL, "role": role, **fields})
+    await site.use(invited.raise_for_status(), browser=browser)
+    return await adopt_session(browser)

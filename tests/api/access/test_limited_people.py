@@ -4,7 +4,7 @@ import asyncio
 
 import pytest
 
-from tests.api.access.accounts import EMAIL, PEOPLE, SESSION, adopt_session, make_key, site_on
+from tests.api.access.accounts import EMAIL, PEOPLE, SESSION, adopt_session, join, make_key, site_on
 from tests.api.access.callers import log
 from tests.api.harness import JOBS
 from tests.api.operations import API, NEEDS_ACCOUNT, Operations
@@ -22,13 +22,6 @@ async def site(store):
         await made.api.create(name="refund", **SUPPORT)
         await made.api.create(name="payroll")
         yield made
-
-
-async def join(site, role="operator", **fields):
-    browser = site.server.client()
-    invited = await site.admin.post(PEOPLE, json={"email": EMAIL, "role": role, **fields})
-    await site.use(invited.raise_for_status(), browser=browser)
-    return await adopt_session(browser)
 
 
 async def reach(client):

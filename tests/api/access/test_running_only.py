@@ -2,9 +2,8 @@
 
 import pytest
 
-from tests.api.access.accounts import EMAIL, make_key, site_on
+from tests.api.access.accounts import EMAIL, join, make_key, site_on
 from tests.api.access.callers import log
-from tests.api.access.test_limited_people import join
 from tests.api.harness import JOBS
 from tests.api.operations import API
 from tests.api.routes import GUARDED

@@ -126,6 +126,14 @@ async def test_a_pause_says_which_jobs_owe_their_times(api, fields, owes):
         assert bool((await api.get(f"{API}/undone"))["total"]) is owes
 
 
+async def test_an_owed_time_keeps_a_job_as_soon_as_it_has_passed(api):
+    await api.create(name="bill", track="every", schedule={"cron": "0 6 * * *"})
+    await change(api, "pause", "bill")
+    assert await change(api, "delete", "bill", dry_run=True) == {"bill": True}
+    api.clock.now += DAY
+    assert await change(api, "delete", "bill") == {"bill": "needs_force"}
+
+
 async def test_a_chain_is_deleted_in_any_order_but_undone_work_keeps_what_it_needs(api):
     jobs = [
         job("handler", schedule=None),

@@ -3,7 +3,7 @@
 import pytest
 
 from tests.api.harness import JOBS
-from tests.api.jobs.test_upserts import compare, named, put, results
+from tests.api.jobs.upserts import compare, named, put, results
 from tests.support.build import HOUR, MINUTE
 
 NOON, MORNING = ({"cron": f"0 {hour} * * *"} for hour in (12, 9))

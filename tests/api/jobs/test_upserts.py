@@ -1,41 +1,21 @@
 """Batch PUT compares and stores each job independently."""
 
-from collections.abc import AsyncIterator, Sequence
+from collections.abc import AsyncIterator
 from typing import Any
 
 import pytest
 
 from tests.api.access.callers import Guarded, guarded, log
 from tests.api.harness import JOB, JOBS, Api
+from tests.api.jobs.upserts import BATCH, COMPARE, compare, named, put, results
 from tests.support.build import HOUR
 from tocsin.store.port import Store
-
-BATCH, COMPARE = f"{JOBS}:batch", f"{JOBS}:compare"
 
 
 @pytest.fixture
 async def keys(store: Store) -> AsyncIterator[Guarded]:
     async with guarded(store) as made:
         yield made
-
-
-def named(name: str, **fields: Any) -> dict[str, Any]:
-    return {**JOB, "name": name, **fields}
-
-
-async def put(api: Api, *jobs: Any) -> list[dict[str, Any]]:
-    items: list[dict[str, Any]] = (await api.ask("PUT", BATCH, json={"jobs": jobs})).json()["items"]
-    return items
-
-
-async def compare(api: Api, *jobs: Any) -> list[dict[str, Any]]:
-    answer = await api.ask("POST", COMPARE, json={"jobs": jobs})
-    items: list[dict[str, Any]] = answer.json()["items"]
-    return items
-
-
-def results(items: Sequence[dict[str, Any]]) -> list[tuple[int, str]]:
-    return [(one["status"], one.get("result") or one["problem"]["code"]) for one in items]
 
 
 async def test_each_job_is_created_replaced_left_alone_or_refused_independently(api: Api) -> None:

@@ -34,13 +34,15 @@ def test_a_tag_shows_its_list_and_a_script_needs_yes(shell, collection):
         assert "either" in shell.run(collection, action, "a", "--tag=night", status=2)
         assert "either" in shell.run(collection, action, status=2)
         assert "has the tag nope" in shell.run(collection, action, "--tag=nope", status=4)
+    listed = shell.run(collection, "resume", "--tag=night", "--dry-run", "--json").splitlines()
+    assert [json.loads(line)["name"] for line in listed if line.startswith("{")] == ["held"]
     status, shown = run_at_terminal(collection, "delete", "--tag=night", answer="n")
     assert (status, f"3 {collection} have night: a, b, held" in shown) == (1, True)
     assert statuses(shell, collection) == before
 
     shown = shell.run(collection, "pause", "--tag=night", "--yes")
     assert "left out (paused already): held" in shown
-    assert f"2 {collection} have night: a, b\n" in shown
+    assert f"2 of the 3 {collection} that have night: a, b\n" in shown
     assert f"paused 2 {collection}\n" in shown
     held = json.loads(shell.run(collection, "show", "held", "--json"))
     assert held["paused_until"] == "2099-01-01T00:00:00Z"
@@ -63,6 +65,13 @@ def test_resuming_by_tag_names_what_an_import_has_paused(shell):
     assert statuses(shell) == {"own": "active", "imported": "paused"}
     assert "resumed 1 job" in shell.run("jobs", "resume", "--tag=night", "--yes", "--force")
     assert statuses(shell) == {"own": "active", "imported": "active"}
+
+
+def test_a_job_that_cannot_be_deleted_fails_the_command(shell):
+    create(shell, "jobs", "parent", "spare")
+    shell.run("jobs", "create", "child", "--after", "parent", "--log", "x")
+    assert "parent: " in shell.run("jobs", "delete", "--tag=night", "--yes", status=5)
+    assert sorted(statuses(shell)) == ["child", "parent"]
 
 
 def test_names_fail_alone_and_may_be_short_ids(shell):

@@ -194,7 +194,7 @@ def test_bulk_delete_asks_first(visit: VisitFactory, node: Tocsin, many: list[st
     bar = page.get_by_role("region", name="Bulk actions")
     bar.get_by_role("button", name="Delete").click()
     dialog = page.get_by_role("dialog")
-    expect(dialog).to_contain_text("Delete 2 jobs?")
+    expect(dialog).to_contain_text("Delete 2 jobs")
     dialog.get_by_role("button", name="Cancel").click()
     assert len(node.get("/jobs", text="many-11")["items"]) == 10
     expect(dialog).to_have_count(0)

@@ -78,6 +78,12 @@ export function BulkBar<T extends Row>({
             {isGrowing ? "Selecting…" : subject}
             {hidden.size > 0 && `, ${hidden.size.toLocaleString("en")} hidden by the filter`}
           </strong>
+          {!selection.all && (
+            // A phone does not show the list's header, which has the checkbox for this.
+            <Button color="dark.4" hiddenFrom="sm" onClick={selection.selectAll}>
+              Select all
+            </Button>
+          )}
           {buttons.map(([label, Icon, needs, onClick]) => (
             <Guarded key={label} reason={refusal(needs)}>
               {(disabled) => (
@@ -105,7 +111,7 @@ export function BulkBar<T extends Row>({
       <PlanDialog dialog={plan} onClose={() => setPlan(undefined)} />
       <Modal
         opened={request !== undefined}
-        title={request && `${capitalize(request.action)} ${count(request.rows.length, kind)}?`}
+        title={request && `${capitalize(request.action)} the selected ${kind}s?`}
         onClose={() => isSending || onClose()}
       >
         {request && <ListForm {...request} />}

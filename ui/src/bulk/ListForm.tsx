@@ -73,7 +73,10 @@ export function ListForm({ kind, action, rows, hidden, onDone, onClose }: BulkRe
   });
   const expected: Outcome[] = preview.data ?? [];
   const rowsOf = (outcomes: readonly Outcome[]) =>
-    outcomes.flatMap(({ ref, reason }) => (reason === null && byId.get(ref)) || []);
+    outcomes.flatMap(({ ref, reason, name }) => {
+      const row = byId.get(ref);
+      return reason === null && row ? { ...row, name: name ?? row.name } : [];
+    });
   const touched = rowsOf(expected);
   const owes = expected.some((outcome) => outcome.owesTimes);
 
@@ -118,7 +121,7 @@ export function ListForm({ kind, action, rows, hidden, onDone, onClose }: BulkRe
       }}
     >
       <Names rows={touched.filter((row) => !hidden.has(row.id))} />
-      <Names label="Also, although the filter hides them" rows={unseen} />
+      <Names label="Selected, although the filter hides them" rows={unseen} />
       <Names label="Delivered at most once, so a duplicate call may be harmful" rows={harmful} />
       {touched.length > 0 && <Text size="sm">{EFFECTS[kind][action]}</Text>}
       <LeftAlone title="Left alone" outcomes={expected} rows={byId} />

@@ -10,6 +10,8 @@ export type ListFields = Omit<JobListPauseIn, "jobs">;
 /** What became, or would become, of one job or monitor. */
 export interface Outcome {
   ref: string;
+  /** Its present name, which may have changed since it was selected. */
+  name?: string;
   /** Why it is left alone; `null` if it is not. */
   reason: string | null;
   /** False if it is left alone because it is in the wanted state already. */
@@ -69,8 +71,9 @@ function readOutcome(
     return { ref, reason, isRefused: true, needsForce: problem.code === "needs_force" };
   }
   const name = (item.job ?? item.monitor)?.name;
-  for (const warning of dryRun ? [] : warnings) requestContext.onWarning(`${name}: ${warning}`);
-  return { ref, reason: changed ? null : AS_WANTED[action], owesTimes: item.owes_times };
+  const subject = `${item.job ? "job" : "monitor"} ${name}`;
+  for (const warning of dryRun ? [] : warnings) requestContext.onWarning(`${subject}: ${warning}`);
+  return { ref, name, reason: changed ? null : AS_WANTED[action], owesTimes: item.owes_times };
 }
 
 /** Triggers jobs. Each run is a write, so this waits for the rate limit. */

@@ -70,7 +70,15 @@ def pause(
         body["until"] = end
     with connect(server) as client:
         change = ListChange.select(
-            client, "jobs", "pause", jobs, tag, force=force, dry_run=dry_run, yes=yes
+            client,
+            "jobs",
+            "pause",
+            jobs,
+            tag,
+            force=force,
+            dry_run=dry_run,
+            yes=yes,
+            as_json=as_json,
         )
         entries: dict[str, Item] = {}
         asks = is_interactive() and not (times or as_json or yes)
@@ -126,7 +134,15 @@ def resume(
     """
     with connect(server) as client:
         change = ListChange.select(
-            client, "jobs", "resume", jobs, tag, force=force, dry_run=dry_run, yes=yes
+            client,
+            "jobs",
+            "resume",
+            jobs,
+            tag,
+            force=force,
+            dry_run=dry_run,
+            yes=yes,
+            as_json=as_json,
         )
         entries = change.send({})
         try:

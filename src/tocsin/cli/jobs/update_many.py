@@ -28,7 +28,9 @@ def update_tagged_jobs(
     as_json: bool,
 ) -> None:
     """Update all jobs with the tags, after confirmation."""
-    jobs = ListChange.select(client, "jobs", "update", None, tags, dry_run=dry_run, yes=yes)
+    jobs = ListChange.select(
+        client, "jobs", "update", None, tags, dry_run=dry_run, yes=yes, as_json=as_json
+    )
     # The targets are read after the question, during which somebody may have edited them.
     targets = {job["id"]: job["target"] for job in client.pages("/jobs", tag=list(tags))}
     by_patch = defaultdict(list)

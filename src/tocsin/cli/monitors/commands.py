@@ -181,7 +181,15 @@ def pause(
     body |= note_body(note) or {}
     with connect(server) as client:
         change = ListChange.select(
-            client, "monitors", "pause", monitors, tag, force=force, dry_run=dry_run, yes=yes
+            client,
+            "monitors",
+            "pause",
+            monitors,
+            tag,
+            force=force,
+            dry_run=dry_run,
+            yes=yes,
+            as_json=as_json,
         )
         change.report(change.send(body), print_confirmation, as_json=as_json)
 
@@ -200,7 +208,15 @@ def resume(
     """Resume paused monitors. The next report or deadline sets their health."""
     with connect(server) as client:
         change = ListChange.select(
-            client, "monitors", "resume", monitors, tag, force=force, dry_run=dry_run, yes=yes
+            client,
+            "monitors",
+            "resume",
+            monitors,
+            tag,
+            force=force,
+            dry_run=dry_run,
+            yes=yes,
+            as_json=as_json,
         )
         change.report(change.send({}), print_confirmation, as_json=as_json)
 

@@ -5,7 +5,7 @@ import textwrap
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
-from typing import TYPE_CHECKING, Annotated, Any, Self, TypeAlias
+from typing import TYPE_CHECKING, Annotated, Any, NoReturn, Self, TypeAlias
 
 import typer
 
@@ -65,6 +65,7 @@ class ListChange:
         force: bool = False,
         dry_run: bool = False,
         yes: bool = False,
+        as_json: bool = False,
     ) -> Self:
         """Take the given names, or else show what has the tags and ask for confirmation."""
         noun = collection.removesuffix("s")
@@ -77,9 +78,13 @@ class ListChange:
                 raise usage_error("--dry-run goes with --tag")
             return change
         change = replace(change, force=force, is_by_tag=True)._with_tagged(tags)
+        tagged = len(change.names)
         if action != "update":  # What an update does shows only when it is made.
             change = change._without_left_out()
-        change._confirm(" and ".join(tags), dry_run=dry_run, yes=yes)
+        listed = change._describe(" and ".join(tags), tagged)
+        if dry_run:
+            change._show_dry_run(listed, as_json=as_json)
+        change._confirm(listed, yes=yes)
         return change
 
     def _with_tagged(self, tags: Sequence[str]) -> Self:
@@ -99,11 +104,12 @@ class ListChange:
         left, by_reason, can_force = set[str](), defaultdict(list), False
         repeats_pause = self.force and self.action == "pause"
         for ref, entry in self.send({}, dry_run=True).items():
-            if entry["status"] == 409 or not (entry.get("changed", True) or repeats_pause):
-                problem = entry.get("problem", {})
+            problem = entry.get("problem", {})
+            needs_force = problem.get("code") == "needs_force"
+            if needs_force or not (entry.get("changed", True) or repeats_pause):
                 reason = problem.get("detail") or _AS_WANTED[self.action]
                 by_reason[reason].append(self.names[ref])
-                can_force |= problem.get("code") == "needs_force"
+                can_force |= needs_force
                 left.add(ref)
         for reason, names in by_reason.items():
             print_note(_list_names(f"left out ({reason})", names))
@@ -111,15 +117,24 @@ class ListChange:
             print_note("--force includes those that are left out for safety")
         return replace(self, names={ref: self.names[ref] for ref in self.names if ref not in left})
 
-    def _confirm(self, tags: str, *, dry_run: bool, yes: bool) -> None:
+    def _describe(self, tags: str, tagged: int) -> str:
         if not self.names:
             print_note(f"nothing to {self.action}")
             raise typer.Exit
-        have = "has" if len(self.names) == 1 else "have"
-        listed = _list_names(f"{self._count(len(self.names))} {have} {tags}", self.names.values())
-        if dry_run:
+        heading = f"{self._count(tagged)} {'has' if tagged == 1 else 'have'} {tags}"
+        if len(self.names) < tagged:
+            heading = f"{len(self.names):,} of the {self._count(tagged)} that have {tags}"
+        return _list_names(heading, self.names.values())
+
+    def _show_dry_run(self, listed: str, *, as_json: bool) -> NoReturn:
+        if as_json:
+            for key, name in self.names.items():
+                print_json({"id": key, "name": name})
+        else:
             print_line(f"{listed} (nothing was changed: --dry-run)")
-            raise typer.Exit
+        raise typer.Exit
+
+    def _confirm(self, listed: str, *, yes: bool) -> None:
         print_note(listed)
         if not (yes or sys.stdin.isatty()):
             raise usage_error(f"--yes: is required to {self.action} by tag without a question")

@@ -1,17 +1,17 @@
 """The list of undone work: which jobs it tracks, and which periods a run or a pause puts on it."""
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from typing import NamedTuple
 
 from tocsin.domain.calls.placeholders import DATE_NAMES
 from tocsin.domain.executions.model import Execution, Reason, TriggerKind
 from tocsin.domain.executions.run_context import NO_CONTEXT
 from tocsin.domain.executions.since_windows import find_time_before, find_window
-from tocsin.domain.instant import DAY, HOUR, Millis
+from tocsin.domain.instant import DAY, HOUR, MAX_INSTANT, Millis
 from tocsin.domain.jobs.defaults import DEFAULTS_FORMAT
 from tocsin.domain.jobs.model import DeliveryMode, Job, JobStatus, Track
 from tocsin.domain.periods.identity import PeriodKey
-from tocsin.domain.periods.listing import find_unsettled
+from tocsin.domain.periods.listing import find_unsettled, list_scheduled_keys
 from tocsin.domain.periods.reader import PeriodReader
 from tocsin.domain.periods.starts import find_schedule_at
 from tocsin.domain.periods.state import Cause, DoubtKind, Period, PeriodState, is_frequent
@@ -69,9 +69,18 @@ def tracks_schedule(reader: PeriodReader, job: Job) -> bool:
 
 
 def count_entries(reader: PeriodReader, jobs: Sequence[Job]) -> dict[str, int]:
-    """Return by name how many periods are on the list, for the jobs that have any."""
+    """Return by name how many periods are or will be on the list, for the jobs that have any."""
     reader.preload([job.id for job in jobs])
-    return {job.name: len(keys) for job in jobs if (keys := reader.list_entries(job))}
+    found = {job.name: {*reader.list_entries(job), *_list_unreviewed(reader, job)} for job in jobs}
+    return {name: len(keys) for name, keys in found.items() if keys}
+
+
+def _list_unreviewed(reader: PeriodReader, job: Job) -> Iterator[PeriodKey]:
+    """Yield the owed times of a pause that have passed since its last review."""
+    last = min(reader.now, (job.paused_until or MAX_INSTANT) - 1)
+    for pause in reader.list_pauses(job.id, MAX_INSTANT, MAX_INSTANT) if job.is_paused else ():
+        if pause.owed and pause.review_at is not None and pause.review_at <= last:
+            yield from list_scheduled_keys(reader, job, pause.review_at, last, MAX_ENTRIES)
 
 
 def _find_track(reader: PeriodReader, job: Job, has_url: Callable[[Job], bool]) -> Track:
