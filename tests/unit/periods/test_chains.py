@@ -2,6 +2,7 @@
 
 import pytest
 
+from tests.support.tables import table
 from tests.unit.periods.facts import (
     AFTER_CAM,
     CANCELLED,
@@ -95,13 +96,13 @@ def test_a_span_reaches_to_the_parents_next_time(parent, times, spans):
     assert list_spans(HOURLY, parent, times) == spans
 
 
-@pytest.mark.parametrize(
+@table(
     ("own", "parents", "period", "times"),
-    [
-        ("previous", "next", "04-27T06:00", ["04-24T07:00"]),
-        ("next", "previous", "04-24T06:00", ["04-27T07:00"]),
-        ("previous", "next", "03-25T06:00", ["03-25T07:00"]),
-    ],
+    {
+        "a child moved earlier": ("previous", "next", "04-27T06:00", ["04-24T07:00"]),
+        "a child moved later": ("next", "previous", "04-24T06:00", ["04-27T07:00"]),
+        "no run is moved": ("previous", "next", "03-25T06:00", ["03-25T07:00"]),
+    },
 )
 def test_a_span_follows_runs_that_calendars_move_apart(own, parents, period, times):
     schedule, parent = office.schedule("0 7 25 * *", own), office.schedule("0 6 25 * *", parents)

@@ -4,6 +4,7 @@ import pytest
 
 from tests.support import build
 from tests.support.build import DAY, HOUR, MINUTE, SECOND, attempt, failed_attempt
+from tests.support.tables import table
 from tests.unit.periods.facts import (
     CANCELLED,
     CREATED,
@@ -113,16 +114,26 @@ def test_the_newest_doubt_counts_unless_an_older_one_needs_a_check(first, found)
     assert doubt(job(DAILY, ran(first), retried("timed_out"))) == found
 
 
-@pytest.mark.parametrize(
+@table(
     ("own", "later", "values", "has_doubt"),
-    [
-        (FAILED, ran("timed_out", C, since=T - 1), SINCE, True),
-        (FAILED, ran("timed_out", C, since=T), SINCE, False),
-        (FAILED, ran("failed", C, since=T - 1), SINCE, False),
-        (FAILED, ran("timed_out", C, since=T - 1), SINCE | LATEST, False),
-        (FAILED, ran("timed_out", C, since=T - 1), EVERY, False),
-        (ran("overlap"), ran("timed_out", C, since=T - 1), SINCE, False),
-    ],
+    {
+        "a timeout may have done it": (FAILED, ran("timed_out", C, since=T - 1), SINCE, True),
+        "a window leaves out its own start": (FAILED, ran("timed_out", C, since=T), SINCE, False),
+        "a clear failure has done nothing": (FAILED, ran("failed", C, since=T - 1), SINCE, False),
+        "an untracked job needs no check": (
+            FAILED,
+            ran("timed_out", C, since=T - 1),
+            SINCE | LATEST,
+            False,
+        ),
+        "only a window can cover it": (FAILED, ran("timed_out", C, since=T - 1), EVERY, False),
+        "a skipped period needs no check": (
+            ran("overlap"),
+            ran("timed_out", C, since=T - 1),
+            SINCE,
+            False,
+        ),
+    },
 )
 def test_a_later_call_whose_window_includes_a_period_is_a_doubt(own, later, values, has_doubt):
     found = doubt(job(HOURLY, own, later, **values))
@@ -146,28 +157,28 @@ def test_a_failed_repeat_of_a_done_period_has_a_doubt(first, marks, has_doubt):
 MONDAY, LAST_WEEK = at("01-11T00:00"), T - 7 * DAY
 
 
-@pytest.mark.parametrize(
+@table(
     ("schedule", "values", "time", "counts"),
-    [
-        (DAILY, EVERY, T + 1, True),
-        (DAILY, EVERY, T, False),
-        (DAILY, EVERY, T - 1, False),
-        (DAILY, EVERY, T + 9 * DAY, True),
-        (DAILY, LATEST, C, False),
-        (DAILY, SINCE, C, False),
-        (DAILY, DATED, TOMORROW - 1, True),
-        (DAILY, DATED, TOMORROW, False),
-        (daily(8), DATED, TOMORROW + 2 * HOUR - 1, True),
-        (daily(8), DATED, TOMORROW + 2 * HOUR, False),
-        (UNKNOWN_ZONE, DATED | STRICT | EVERY, T + 9 * DAY, True),
-        (DAILY, STRICT, T - 6 * HOUR, True),
-        (DAILY, STRICT, T - 6 * HOUR - 1, False),
-        (HOURLY, STRICT, T - 1, False),
-        (MONTHLY, STRICT, CREATED, True),
-        (ONCE, EVERY, CREATED, True),
-        (ONCE, EVERY, CREATED - 1, False),
-        (ONCE, EVERY | DATED, T + 9 * DAY, True),
-    ],
+    {
+        "a trigger just after the time counts": (DAILY, EVERY, T + 1, True),
+        "a trigger at the time itself does not count": (DAILY, EVERY, T, False),
+        "an earlier trigger does other work": (DAILY, EVERY, T - 1, False),
+        "without a date, any later trigger counts": (DAILY, EVERY, T + 9 * DAY, True),
+        "an untracked job's triggers are not searched": (DAILY, LATEST, C, False),
+        "with windows, only the window decides": (DAILY, SINCE, C, False),
+        "a dated trigger counts until the next time": (DAILY, DATED, TOMORROW - 1, True),
+        "from the next time on, it sends a later date": (DAILY, DATED, TOMORROW, False),
+        "an edit's second time keeps the date": (daily(8), DATED, TOMORROW + 2 * HOUR - 1, True),
+        "the date ends at the time after that one": (daily(8), DATED, TOMORROW + 2 * HOUR, False),
+        "an unknown zone sets no end": (UNKNOWN_ZONE, DATED | STRICT | EVERY, T + 9 * DAY, True),
+        "if calls never repeat, the whole day counts": (DAILY, STRICT, T - 6 * HOUR, True),
+        "the day before is other work": (DAILY, STRICT, T - 6 * HOUR - 1, False),
+        "an hourly job's earlier trigger is other work": (HOURLY, STRICT, T - 1, False),
+        "a monthly job's whole month counts": (MONTHLY, STRICT, CREATED, True),
+        "a one-off job's earlier trigger counts too": (ONCE, EVERY, CREATED, True),
+        "nothing counts before the job's creation": (ONCE, EVERY, CREATED - 1, False),
+        "a one-off job has no later date": (ONCE, EVERY | DATED, T + 9 * DAY, True),
+    },
 )
 def test_when_a_trigger_may_have_done_a_periods_work(schedule, values, time, counts):
     found = doubt(job(schedule, FAILED, triggered("succeeded", time), **values))
@@ -200,15 +211,15 @@ def test_a_trigger_counts_if_it_has_the_same_inputs_and_has_not_clearly_failed(r
     assert found == (("RUN_BY_HAND", C) if counts else None)
 
 
-@pytest.mark.parametrize(
+@table(
     ("first", "second", "time", "counts"),
-    [
-        ('{"a": 1, "b": 2}', '{"b":2,"a":1}', C, True),
-        ('{"a": 1}', '{"a": 2}', C, False),
-        ("text", "text", T + 9 * DAY, True),
-        ("text", "text", T - 1, False),
-        ("text", "other", C, False),
-    ],
+    {
+        "key order and spaces do not matter": ('{"a": 1, "b": 2}', '{"b":2,"a":1}', C, True),
+        "other values are other work": ('{"a": 1}', '{"a": 2}', C, False),
+        "the same body counts days later": ("text", "text", T + 9 * DAY, True),
+        "an earlier delivery does not count": ("text", "text", T - 1, False),
+        "another text is other work": ("text", "other", C, False),
+    },
 )
 @pytest.mark.parametrize(("schedule", "values"), [(DAILY, STRICT | DATED), (ONCE, EVERY | SINCE)])
 def test_a_later_delivery_of_the_same_body_is_a_doubt(
@@ -234,22 +245,57 @@ MOVED = {
 }
 
 
-@pytest.mark.parametrize(
+@table(
     ("runs", "values", "now", "since"),
-    [
-        ([], EVERY, C, EDITED),
-        ([ran("succeeded", SECOND_RUN)], EVERY, NOW, SECOND_RUN + SECOND),
-        ([ran("timed_out", SECOND_RUN)], EVERY, NOW, SECOND_RUN + SECOND),
-        ([ran("running", SECOND_RUN)], EVERY, NOW, SECOND_RUN),
-        ([ran("pending", SECOND_RUN)], EVERY, SECOND_RUN - 1, SECOND_RUN - 1),
-        ([ran("restored", SECOND_RUN)], EVERY, NOW, SECOND_RUN + SECOND),
-        ([ran("failed", SECOND_RUN)], EVERY, NOW, None),
-        ([ran("succeeded", SECOND_RUN)], LATEST, NOW, None),
-        ([ran("succeeded", SECOND_RUN)], SINCE, NOW, None),
-        ([], EVERY | {"marks": marked("done", SECOND_RUN, at=NOW)}, NOW, NOW),
-        ([], EVERY | {"marks": marked("restored", SECOND_RUN, at=NOW)}, NOW, NOW),
-        ([], EVERY | {"marks": marked("skipped", SECOND_RUN, at=NOW)}, NOW, None),
-    ],
+    {
+        "a run to come counts from the edit": ([], EVERY, C, EDITED),
+        "a success counts from its end": (
+            [ran("succeeded", SECOND_RUN)],
+            EVERY,
+            NOW,
+            SECOND_RUN + SECOND,
+        ),
+        "a timeout may have done it": (
+            [ran("timed_out", SECOND_RUN)],
+            EVERY,
+            NOW,
+            SECOND_RUN + SECOND,
+        ),
+        "a running call counts at once": ([ran("running", SECOND_RUN)], EVERY, NOW, SECOND_RUN),
+        "a run created early counts at once": (
+            [ran("pending", SECOND_RUN)],
+            EVERY,
+            SECOND_RUN - 1,
+            SECOND_RUN - 1,
+        ),
+        "a result lost in a restore": (
+            [ran("restored", SECOND_RUN)],
+            EVERY,
+            NOW,
+            SECOND_RUN + SECOND,
+        ),
+        "a clear failure has done nothing": ([ran("failed", SECOND_RUN)], EVERY, NOW, None),
+        "an untracked job needs no check": ([ran("succeeded", SECOND_RUN)], LATEST, NOW, None),
+        "windows do not overlap": ([ran("succeeded", SECOND_RUN)], SINCE, NOW, None),
+        "a mark as done counts": (
+            [],
+            EVERY | {"marks": marked("done", SECOND_RUN, at=NOW)},
+            NOW,
+            NOW,
+        ),
+        "a restore's mark counts": (
+            [],
+            EVERY | {"marks": marked("restored", SECOND_RUN, at=NOW)},
+            NOW,
+            NOW,
+        ),
+        "a skip does no work": (
+            [],
+            EVERY | {"marks": marked("skipped", SECOND_RUN, at=NOW)},
+            NOW,
+            None,
+        ),
+    },
 )
 def test_the_run_that_an_edit_added_to_the_same_day_is_a_doubt(runs, values, now, since):
     found = Facts(job(daily(8), FAILED, *runs, **MOVED, **values), now=now).period().doubt
@@ -285,24 +331,44 @@ def test_an_uncertain_periods_own_call_is_no_other_run(others, upgraded_at, has_
     assert has_other_run(facts, facts.job, facts.period()) is has_other
 
 
-@pytest.mark.parametrize(
+@table(
     ("latest", "values", "extra", "needs_mark"),
-    [
-        ("failed", {}, triggered("succeeded"), True),
-        ("failed", {}, triggered("timed_out"), False),
-        ("failed", {}, triggered("succeeded", T - 1), True),
-        ("failed", {}, triggered("succeeded", T - 1, since=YESTERDAY), False),
-        ("failed", {}, triggered("succeeded", T, since=YESTERDAY), True),
-        ("failed", {}, triggered("succeeded", C, since=YESTERDAY), True),
-        ("timed_out", EVERY, triggered("succeeded"), True),
-        ("succeeded", {}, triggered("succeeded"), False),
-        ("blocked", STRICT | LATEST, triggered("timed_out", T - 1), True),
-        ("blocked", EVERY, triggered("succeeded"), False),
-        ("waiting", STRICT, triggered("succeeded", T + 1), True),
-        ("waiting", STRICT, triggered("succeeded", T), False),
-        ("waiting", STRICT, triggered("succeeded", T - 1), False),
-        ("waiting", STRICT | LATEST, triggered("succeeded"), False),
-    ],
+    {
+        "a success may have done the failed work": ("failed", {}, triggered("succeeded"), True),
+        "only a success leaves a mark": ("failed", {}, triggered("timed_out"), False),
+        "a run triggered just before counts": ("failed", {}, triggered("succeeded", T - 1), True),
+        "an earlier window cannot have done it": (
+            "failed",
+            {},
+            triggered("succeeded", T - 1, since=YESTERDAY),
+            False,
+        ),
+        "a window that ends at its time counts": (
+            "failed",
+            {},
+            triggered("succeeded", T, since=YESTERDAY),
+            True,
+        ),
+        "a later window counts": ("failed", {}, triggered("succeeded", C, since=YESTERDAY), True),
+        "the mark is added to an earlier doubt": ("timed_out", EVERY, triggered("succeeded"), True),
+        "a done period needs no mark": ("succeeded", {}, triggered("succeeded"), False),
+        "a blocked run must not call again": (
+            "blocked",
+            STRICT | LATEST,
+            triggered("timed_out", T - 1),
+            True,
+        ),
+        "a job that may repeat keeps waiting": ("blocked", EVERY, triggered("succeeded"), False),
+        "a waiting run would call again": ("waiting", STRICT, triggered("succeeded", T + 1), True),
+        "a trigger at its time is not later": ("waiting", STRICT, triggered("succeeded", T), False),
+        "an earlier run leaves it alone": ("waiting", STRICT, triggered("succeeded", T - 1), False),
+        "an untracked run would vanish unlisted": (
+            "waiting",
+            STRICT | LATEST,
+            triggered("succeeded"),
+            False,
+        ),
+    },
 )
 def test_when_an_extra_run_marks_the_latest_period(latest, values, extra, needs_mark):
     facts = Facts(job(DAILY, ran(latest), **values))

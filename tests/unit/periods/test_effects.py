@@ -5,6 +5,7 @@ from msgspec.structs import replace
 
 from tests.support import build
 from tests.support.build import DAY, HOUR, cron
+from tests.support.tables import table
 from tests.unit.periods.facts import (
     CANCELLED,
     DAILY,
@@ -61,25 +62,30 @@ def effect(record, schedule=None, now=NOW, **values):
     return find_effect(Facts(record, now=now), record.subject, edit(record, schedule, **values))
 
 
-@pytest.mark.parametrize(
+@table(
     ("record", "change", "moves", "matters"),
-    [
-        (job(), {}, False, False),
-        (job(), {"schedule": HOURLY}, True, True),
-        (job(**PAUSED), {"schedule": HOURLY}, True, True),
-        (job(), {"schedule": HOURLY} | CANCELLED, False, False),
-        (job(**CANCELLED), ACTIVE, True, True),
-        (job(), PAUSED, False, False),
-        (job(**PAUSED), {}, False, False),
-        (job(**PAUSED), ACTIVE, False, True),
-        (job(), DELETED, False, True),
-        (job(ONCE), {"schedule": DAILY}, True, True),
-        (job(ONCE, **LATEST), {"schedule": DAILY}, True, False),
-        (job(ONCE, **LATEST), {"schedule": build.at(NOON)} | STRICT, True, True),
-        (job(ONCE, **STRICT), {"schedule": DAILY}, True, True),
-        (job(ONCE, **STRICT), CANCELLED, False, True),
-        (job(ONCE, **STRICT), {}, False, False),
-    ],
+    {
+        "nothing has changed": (job(), {}, False, False),
+        "a new schedule moves the runs": (job(), {"schedule": HOURLY}, True, True),
+        "a paused job's runs move too": (job(**PAUSED), {"schedule": HOURLY}, True, True),
+        "a cancelled job has no runs": (job(), {"schedule": HOURLY} | CANCELLED, False, False),
+        "a cancelled job gets its times back": (job(**CANCELLED), ACTIVE, True, True),
+        "a pause moves nothing": (job(), PAUSED, False, False),
+        "staying paused changes nothing": (job(**PAUSED), {}, False, False),
+        "a resume meets the undone work": (job(**PAUSED), ACTIVE, False, True),
+        "a deletion forgets the undone work": (job(), DELETED, False, True),
+        "a one-off job is tracked by default": (job(ONCE), {"schedule": DAILY}, True, True),
+        "an untracked call may move": (job(ONCE, **LATEST), {"schedule": DAILY}, True, False),
+        "the new definition makes it tracked": (
+            job(ONCE, **LATEST),
+            {"schedule": build.at(NOON)} | STRICT,
+            True,
+            True,
+        ),
+        "a move may repeat the call": (job(ONCE, **STRICT), {"schedule": DAILY}, True, True),
+        "a cancellation may follow the call": (job(ONCE, **STRICT), CANCELLED, False, True),
+        "an unchanged one-off job has no effect": (job(ONCE, **STRICT), {}, False, False),
+    },
 )
 def test_a_change_matters_if_it_moves_resumes_or_ends_tracked_work(record, change, moves, matters):
     assert is_moved(record.subject, edit(record, **change)) is moves
@@ -153,28 +159,40 @@ def test_an_edit_back_into_the_future_restores_lost_runs(new, restored):
     assert list(effect(record, new).restored) == restored
 
 
-@pytest.mark.parametrize(
+@table(
     ("old", "values", "new", "skipped", "forgotten"),
-    [
-        (daily(12), {}, daily(18), EVENING, None),
-        (daily(12), {"marks": marked("skipped", NOON)}, daily(18), EVENING, None),
-        (daily(12), {"marks": marked("done", NOON)}, daily(18), None, None),
-        (daily(12), {}, daily(9), None, NOON),
-        (daily(12), {}, daily(8), None, NOON),
-        (daily(12), {}, HOURLY, None, NOON),
-        (daily(12), {}, build.at(EVENING), None, NOON),
-        (cron("0 12 * * TUE"), {}, cron("0 12 * * WED"), None, NOON),
-        (build.at(NOON), EVERY, daily(18), None, None),
-        (daily(9), {"skipped_fire_at": NOW}, daily(18), None, None),
-        (DAILY, {"skipped_fire_at": T}, daily(18), None, None),
-        (
+    {
+        "the skip follows to later that day": (daily(12), {}, daily(18), EVENING, None),
+        "a mark as skipped follows too": (
+            daily(12),
+            {"marks": marked("skipped", NOON)},
+            daily(18),
+            EVENING,
+            None,
+        ),
+        "a mark as done is no skip": (
+            daily(12),
+            {"marks": marked("done", NOON)},
+            daily(18),
+            None,
+            None,
+        ),
+        "a run moved to this instant has passed": (daily(12), {}, daily(9), None, NOON),
+        "a run moved into the past takes no skip": (daily(12), {}, daily(8), None, NOON),
+        "another frequency has no matching run": (daily(12), {}, HOURLY, None, NOON),
+        "a one-off time takes no skip": (daily(12), {}, build.at(EVENING), None, NOON),
+        "a later date is wanted": (cron("0 12 * * TUE"), {}, cron("0 12 * * WED"), None, NOON),
+        "a one-off job's skip is not carried over": (build.at(NOON), EVERY, daily(18), None, None),
+        "a skip due now is used up": (daily(9), {"skipped_fire_at": NOW}, daily(18), None, None),
+        "a past skip is used up": (DAILY, {"skipped_fire_at": T}, daily(18), None, None),
+        "a run on an earlier date is wanted": (
             cron("0 6 * * THU"),
             {"skipped_fire_at": T + 2 * DAY},
             cron("0 6 * * WED"),
             None,
             T + 2 * DAY,
         ),
-    ],
+    },
 )
 def test_a_skip_follows_a_run_that_keeps_its_date(old, values, new, skipped, forgotten):
     found = effect(job(old, **{"skipped_fire_at": NOON, **values}), new)
@@ -191,37 +209,42 @@ def test_an_edit_that_skips_its_new_time_repeats_nothing():
     assert effect(job(DAILY, PAID, **STRICT), daily(12), skipped_fire_at=NOON) == NOTHING
 
 
-@pytest.mark.parametrize(
+@table(
     ("run", "values", "change", "called"),
-    [
-        (PAID, STRICT, {"schedule": build.at(NOON)}, T),
-        (PAID, EVERY, {"schedule": build.at(NOON)}, T),
-        (PAID, {}, {"schedule": build.at(NOON)}, T),
-        (PAID, LATEST, {"schedule": build.at(NOON)}, None),
-        (FAILED, STRICT, {"schedule": build.at(NOON)}, None),
-        (ran("running"), STRICT, CANCELLED, T),
-        (ran("timed_out"), STRICT, DELETED, T),
-        (PAID, STRICT | PAUSED, ACTIVE, None),
-    ],
+    {
+        "a move would repeat a forbidden call": (PAID, STRICT, {"schedule": build.at(NOON)}, T),
+        "a move would repeat tracked work": (PAID, EVERY, {"schedule": build.at(NOON)}, T),
+        "a one-off job is tracked by default": (PAID, {}, {"schedule": build.at(NOON)}, T),
+        "an untracked job may call again": (PAID, LATEST, {"schedule": build.at(NOON)}, None),
+        "a clear failure has done nothing": (FAILED, STRICT, {"schedule": build.at(NOON)}, None),
+        "cancelling does not undo a running call": (ran("running"), STRICT, CANCELLED, T),
+        "deleting does not undo a call without a result": (ran("timed_out"), STRICT, DELETED, T),
+        "a resume makes no new call": (PAID, STRICT | PAUSED, ACTIVE, None),
+    },
 )
 def test_a_change_of_a_one_off_job_tells_of_the_call_that_it_has_made(run, values, change, called):
     assert effect(job(ONCE, run, **values), **change) == Effect(called=called)
 
 
-@pytest.mark.parametrize(
+@table(
     ("old", "values", "new", "found"),
-    [
-        (ON_DEMAND, STRICT, daily(12), Effect("today", (T, NOON), [NOON])),
-        (ON_DEMAND, EVERY, daily(12), NOTHING),
-        (daily(18), STRICT, daily(12), Effect("today", (T, NOON), [])),
-        (cron("0 6 20 * *"), STRICT, cron("0 6 21 * *"), NOTHING),
-        (
+    {
+        "a first schedule would repeat the call": (
+            ON_DEMAND,
+            STRICT,
+            daily(12),
+            Effect("today", (T, NOON), [NOON]),
+        ),
+        "a job that may repeat is not held": (ON_DEMAND, EVERY, daily(12), NOTHING),
+        "today's run was to come": (daily(18), STRICT, daily(12), Effect("today", (T, NOON), [])),
+        "a test run holds no month back": (cron("0 6 20 * *"), STRICT, cron("0 6 21 * *"), NOTHING),
+        "the month had no run to come": (
             cron("0 6 20 6 *"),
             STRICT,
             cron("0 6 13 * *"),
             Effect("this month", (T, TOMORROW), [TOMORROW]),
         ),
-    ],
+    },
 )
 def test_a_run_after_an_extra_run_is_held_unless_it_was_to_come_anyway(old, values, new, found):
     assert listed(effect(job(old, triggered("succeeded", T), **values), new)) == listed(found)

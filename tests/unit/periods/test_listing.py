@@ -3,6 +3,7 @@
 import pytest
 
 from tests.support.build import HOUR
+from tests.support.tables import table
 from tests.unit.periods.facts import (
     DAILY,
     HOURLY,
@@ -34,32 +35,32 @@ def hours(*numbers):
     return [T + number * HOUR for number in numbers]
 
 
-@pytest.mark.parametrize(
+@table(
     ("first", "last", "limit", "times"),
-    [
-        (T, NOW, 9, hours(0, 1, 2, 3)),
-        (T + 1, NOW - 1, 9, hours(1, 2)),
-        (T, T, 9, hours(0)),
-        (T + 1, T, 9, []),
-        (T, NOW, 2, hours(2, 3)),
-        (0, NOW - 1, 2, hours(1, 2)),
-        (0, NOW, 1, hours(3)),
-    ],
+    {
+        "both ends are included": (T, NOW, 9, hours(0, 1, 2, 3)),
+        "times just outside are left out": (T + 1, NOW - 1, 9, hours(1, 2)),
+        "a range can be one instant": (T, T, 9, hours(0)),
+        "a reversed range is empty": (T + 1, T, 9, []),
+        "the limit keeps the newest": (T, NOW, 2, hours(2, 3)),
+        "the newest are counted from the range's end": (0, NOW - 1, 2, hours(1, 2)),
+        "a range may reach back to the epoch": (0, NOW, 1, hours(3)),
+    },
 )
 def test_the_newest_times_of_a_range_include_its_ends(first, last, limit, times):
     assert list_newest_times(HOURLY, first, last, limit) == times
 
 
-@pytest.mark.parametrize(
+@table(
     ("former", "until", "first", "numbers"),
-    [
-        (daily(6, 7), T + HOUR, T, [0, 1, 2, 3]),
-        (daily(6), T + HOUR, T, [0, 2, 3]),
-        (daily(6, 7), T + HOUR - 1, T, [0, 1, 2, 3]),
-        (daily(6, 12), TOMORROW, T, [0]),
-        (daily(6), T, NOW, [3]),
-        (UNKNOWN_ZONE, T + HOUR, T, [2, 3]),
-    ],
+    {
+        "each schedule gives its own times": (daily(6, 7), T + HOUR, T, [0, 1, 2, 3]),
+        "the old one includes the edit's instant": (daily(6), T + HOUR, T, [0, 2, 3]),
+        "the new one applies after the edit": (daily(6, 7), T + HOUR - 1, T, [0, 1, 2, 3]),
+        "a later edit adds no times": (daily(6, 12), TOMORROW, T, [0]),
+        "a range after the edit has only new times": (daily(6), T, NOW, [3]),
+        "an unknown zone gives no times": (UNKNOWN_ZONE, T + HOUR, T, [2, 3]),
+    },
 )
 def test_each_time_comes_from_the_schedule_that_applied_then(former, until, first, numbers):
     facts = Facts(job(HOURLY, past=[PastSchedule(until, former)]))
@@ -69,21 +70,21 @@ def test_each_time_comes_from_the_schedule_that_applied_then(former, until, firs
 RUNS = ran("failed"), ran("succeeded", T + HOUR), ran("running", T + 2 * HOUR), ran("misfired", NOW)
 
 
-@pytest.mark.parametrize(
+@table(
     ("first", "before", "limit", "states", "numbers", "following"),
-    [
-        (0, NOW + 1, 9, (), [3, 2, 1, 0, -1], None),
-        (0, TOMORROW, 5, (), [3, 2, 1, 0, -1], None),
-        (0, NOW + 1, 4, (), [3, 2, 1, 0], 0),
-        (0, NOW + 1, 3, (), [3, 2, 1], 1),
-        (0, NOW, 1, (), [2], 2),
-        (T, NOW, 9, (), [2, 1, 0], None),
-        (T + 1, NOW, 9, (), [2, 1], None),
-        (0, NOW + 1, 1, ["open"], [0], None),
-        (0, NOW + 1, 9, ["open", "done"], [1, 0], None),
-        (0, NOW + 1, 9, ["check"], [3], None),
-        (0, NOW + 1, 1, ["skipped"], [-1], None),
-    ],
+    {
+        "the list goes back to the job's creation": (0, NOW + 1, 9, (), [3, 2, 1, 0, -1], None),
+        "a page that holds all has no next one": (0, TOMORROW, 5, (), [3, 2, 1, 0, -1], None),
+        "one more period needs another page": (0, NOW + 1, 4, (), [3, 2, 1, 0], 0),
+        "the next page goes on before the last item": (0, NOW + 1, 3, (), [3, 2, 1], 1),
+        "a page leaves out the key that it follows": (0, NOW, 1, (), [2], 2),
+        "the first time is included": (T, NOW, 9, (), [2, 1, 0], None),
+        "earlier times are left out": (T + 1, NOW, 9, (), [2, 1], None),
+        "the limit counts only matching periods": (0, NOW + 1, 1, ["open"], [0], None),
+        "any of several states matches": (0, NOW + 1, 9, ["open", "done"], [1, 0], None),
+        "a status works as a filter too": (0, NOW + 1, 9, ["check"], [3], None),
+        "a period without a run can match": (0, NOW + 1, 1, ["skipped"], [-1], None),
+    },
 )
 def test_a_page_lists_periods_newest_first(first, before, limit, states, numbers, following):
     facts = Facts(job(HOURLY, *RUNS, created_at=T - 2 * HOUR))
@@ -116,15 +117,15 @@ def test_a_page_ends_after_three_batches_and_says_where_to_go_on(monkeypatch, fi
     assert (times_of(page.items), page.next) == (hours(1), following)
 
 
-@pytest.mark.parametrize(
+@table(
     ("first", "last", "limit", "numbers", "is_all"),
-    [
-        (0, NOW, 9, [2, 0], True),
-        (0, NOW, 2, [2, 0], True),
-        (0, NOW, 1, [2], False),
-        (T, T, 9, [0], True),
-        (T + 1, T + 2 * HOUR - 1, 9, [], True),
-    ],
+    {
+        "failed and running periods are unsettled": (0, NOW, 9, [2, 0], True),
+        "a result that just fits is complete": (0, NOW, 2, [2, 0], True),
+        "the limit keeps the newest and says so": (0, NOW, 1, [2], False),
+        "both ends are included": (T, T, 9, [0], True),
+        "a success is settled": (T + 1, T + 2 * HOUR - 1, 9, [], True),
+    },
 )
 def test_unsettled_periods_are_found_by_their_runs(first, last, limit, numbers, is_all):
     facts = Facts(job(HOURLY, *RUNS))

@@ -3,6 +3,7 @@
 import pytest
 
 from tests.support.build import DAY, HOUR
+from tests.support.tables import table
 from tests.unit.periods.facts import (
     CANCELLED,
     DAILY,
@@ -44,25 +45,25 @@ def select(record, kind, key=T):
     return times_of(select_for_mark(Facts(record), record.subject, [key, key], mark))
 
 
-@pytest.mark.parametrize(
+@table(
     ("record", "kind", "time", "changes"),
-    [
-        (job(DAILY, ran("failed")), "done", T, True),
-        (job(DAILY, ran("waiting")), "skipped", T, True),
-        (job(DAILY, ran("succeeded")), "done", T, False),
-        (job(marks=marked("done")), "done", T, False),
-        (job(marks=marked("done")), "skipped", T, True),
-        (job(marks=marked("skipped")), "done", T, True),
-        (job(marks=marked("done", note="by hand")), "done", T, True),
-        (job(), "skipped", TOMORROW, True),
-        (job(**PAUSED), "skipped", TOMORROW, True),
-        (job(HOURLY), "done", NOW, True),
-        (job(DAILY, ran("failed", H1)), "done", H1, True),
-        (job(marks=marked("skipped", H1)), "done", H1, True),
-        (job(entries=keys(H1)), "done", H1, True),
-        (job(past=[PastSchedule(NOW, HOURLY)]), "done", H1, True),
-        (job(past=[PastSchedule(NOW, daily(7))]), "done", T, True),
-    ],
+    {
+        "a failed period can be marked": (job(DAILY, ran("failed")), "done", T, True),
+        "a waiting period can be marked": (job(DAILY, ran("waiting")), "skipped", T, True),
+        "a success needs no mark": (job(DAILY, ran("succeeded")), "done", T, False),
+        "the same mark changes nothing": (job(marks=marked("done")), "done", T, False),
+        "a skip replaces a mark as done": (job(marks=marked("done")), "skipped", T, True),
+        "a mark as done replaces a skip": (job(marks=marked("skipped")), "done", T, True),
+        "another note is a change": (job(marks=marked("done", note="by hand")), "done", T, True),
+        "the next time can be marked": (job(), "skipped", TOMORROW, True),
+        "a paused job has a next time too": (job(**PAUSED), "skipped", TOMORROW, True),
+        "a time that is due now is past": (job(HOURLY), "done", NOW, True),
+        "a run shows that the period exists": (job(DAILY, ran("failed", H1)), "done", H1, True),
+        "a mark shows that it exists": (job(marks=marked("skipped", H1)), "done", H1, True),
+        "an entry shows that it exists": (job(entries=keys(H1)), "done", H1, True),
+        "an old schedule's time exists": (job(past=[PastSchedule(NOW, HOURLY)]), "done", H1, True),
+        "a time moved back exists": (job(past=[PastSchedule(NOW, daily(7))]), "done", T, True),
+    },
 )
 def test_a_mark_changes_a_period_that_has_neither_succeeded_nor_that_mark(
     record, kind, time, changes
@@ -70,17 +71,47 @@ def test_a_mark_changes_a_period_that_has_neither_succeeded_nor_that_mark(
     assert select(record, kind, time) == ([time] if changes else [])
 
 
-@pytest.mark.parametrize(
+@table(
     ("record", "key", "error", "text"),
-    [
-        (job(DAILY, ran("succeeded")), T, Conflict, "cannot be skipped"),
-        (job(DAILY, ran("succeeded", H1, since=T - 1)), T, Conflict, "cannot be skipped"),
-        (job(DAILY, ran("running", H1, since=T - 1)), T, Conflict, "has a run in progress"),
-        (job(), H1, InvalidInput, "does not exist"),
-        (job(), PeriodKey(T, "trigger"), InvalidInput, "does not exist"),
-        (job(), TOMORROW + DAY, InvalidInput, "neither past nor the next"),
-        (job(**CANCELLED), TOMORROW, InvalidInput, "neither past nor the next"),
-    ],
+    {
+        "a success cannot be skipped": (
+            job(DAILY, ran("succeeded")),
+            T,
+            Conflict,
+            "cannot be skipped",
+        ),
+        "a later window has done it": (
+            job(DAILY, ran("succeeded", H1, since=T - 1)),
+            T,
+            Conflict,
+            "cannot be skipped",
+        ),
+        "a later window is doing it": (
+            job(DAILY, ran("running", H1, since=T - 1)),
+            T,
+            Conflict,
+            "has a run in progress",
+        ),
+        "the job was never due then": (job(), H1, InvalidInput, "does not exist"),
+        "no such trigger took place": (
+            job(),
+            PeriodKey(T, "trigger"),
+            InvalidInput,
+            "does not exist",
+        ),
+        "only the next future time can be marked": (
+            job(),
+            TOMORROW + DAY,
+            InvalidInput,
+            "neither past nor the next",
+        ),
+        "a cancelled job has no next time": (
+            job(**CANCELLED),
+            TOMORROW,
+            InvalidInput,
+            "neither past nor the next",
+        ),
+    },
 )
 def test_a_mark_is_refused(record, key, error, text):
     with pytest.raises(error, match=text):
@@ -117,19 +148,29 @@ def child(ending, name="mail", parent="pay", **values):
     return job(DAILY, ran(ending), name=name, **after(parent), **values)
 
 
-@pytest.mark.parametrize(
+@table(
     ("parent", "children", "time", "found"),
-    [
-        ("failed", [child("waiting")], T, ["mail"]),
-        ("failed", [child("misfired", entries=keys(T))], T, ["mail"]),
-        ("failed", [child("waiting"), child("waiting", "post", "mail")], T, ["mail", "post"]),
-        ("failed", [child("running"), child("waiting", "post", "mail")], T, []),
-        ("failed", [child("succeeded", entries=keys(T))], T, []),
-        ("failed", [child("skipped", entries=keys(T))], T, []),
-        ("failed", [child("waiting")], YESTERDAY, []),
-        ("failed", [child("running")], TOMORROW, ["mail"]),
-        ("succeeded", [child("failed")], T, []),
-    ],
+    {
+        "a waiting child lacks it": ("failed", [child("waiting")], T, ["mail"]),
+        "a listed child lacks it": ("failed", [child("misfired", entries=keys(T))], T, ["mail"]),
+        "it passes through a waiting child": (
+            "failed",
+            [child("waiting"), child("waiting", "post", "mail")],
+            T,
+            ["mail", "post"],
+        ),
+        "it stops at a running child": (
+            "failed",
+            [child("running"), child("waiting", "post", "mail")],
+            T,
+            [],
+        ),
+        "a done child lacks nothing": ("failed", [child("succeeded", entries=keys(T))], T, []),
+        "a skipped child needs nothing": ("failed", [child("skipped", entries=keys(T))], T, []),
+        "the child waits for another day": ("failed", [child("waiting")], YESTERDAY, []),
+        "a child's next run needs it too": ("failed", [child("running")], TOMORROW, ["mail"]),
+        "a child's own failure is not reached": ("succeeded", [child("failed")], T, []),
+    },
 )
 def test_a_mark_reaches_the_descendants_that_lack_its_period(parent, children, time, found):
     entries = find_dependent_periods(Facts(job(DAILY, ran(parent)), *children), "pay", keys(time))

@@ -4,6 +4,7 @@ import pytest
 from msgspec.structs import replace
 
 from tests.support.build import DAY, HOUR, MINUTE, cron, every
+from tests.support.tables import table
 from tests.unit.periods.facts import (
     AFTER_CAM,
     CANCELLED,
@@ -48,41 +49,101 @@ def paused(began_at, ended_at):
     return monitor(pauses=[Pause(began_at, ended_at, by_rule=False)])
 
 
-@pytest.mark.parametrize(
+@table(
     ("record", "now", "state", "reason"),
-    [
-        (monitor(results={T: True}), NOW, "done", "succeeded"),
-        (monitor(results={T: True}, **going(T)), T, "done", "succeeded"),
-        (monitor(results={T: False}), NOW, "open", "failed"),
-        (monitor(), MISSED - 1, "in_progress", "expected"),
-        (monitor(), MISSED, "open", "missed"),
-        (monitor(results={YESTERDAY: True}), NOW, "open", "missed"),
-        (monitor(**going(T)), T + HOUR - 1, "in_progress", "running"),
-        (monitor(**going(T)), T + HOUR, "open", "missed"),
-        (monitor(**going(T)), NOW, "open", "missed"),
-        (monitor(**going(T, NOW)), NOW, "in_progress", "running"),
-        (monitor(**going(T - 30 * MINUTE)), MISSED, "in_progress", "running"),
-        (monitor(**going(TOMORROW)), TOMORROW, "open", "missed"),
-        (monitor(**going(T, expired=True)), MISSED, "open", "missed"),
-        (monitor(health=Health.PAUSED, since=MISSED), NOW, "dropped", "paused"),
-        (monitor(health=Health.PAUSED, since=MISSED + 1), NOW, "open", "missed"),
-        (paused(YESTERDAY, T - 1), NOW, "open", "missed"),
-        (paused(YESTERDAY, T), NOW, "dropped", "paused"),
-        (paused(YESTERDAY, NOW), NOW, "dropped", "paused"),
-        (paused(T + 1, None), T + 1, "dropped", "paused"),
-        (monitor(created_at=T + 1), NOW, "dropped", "before_creation"),
-        (monitor(created_at=T), NOW, "open", "missed"),
-        (monitor(complete_since=T + 1), NOW, "unknown", "history_expired"),
-        (monitor(complete_since=T), NOW, "open", "missed"),
-        (monitor(marks=marked("done")), NOW, "done", "marked"),
-        (monitor(marks=marked("skipped"), results={T: False}), NOW, "waived", "marked"),
-        (monitor(marks=marked("skipped"), results={T: True}), NOW, "done", "succeeded"),
-        (monitor(past=[PastSchedule(T, daily(5))]), NOW, "unknown", "schedule_changed"),
-        (monitor(past=[PastSchedule(NOW, daily(5))]), NOW, "unknown", "schedule_changed"),
-        (monitor(past=[PastSchedule(T - 1, daily(5))]), NOW, "open", "missed"),
-        (monitor(daily(5), past=[PastSchedule(NOW, DAILY)]), NOW, "open", "missed"),
-        (monitor(past=[PastSchedule(T, daily(5))], results={T: False}), NOW, "open", "failed"),
-    ],
+    {
+        "a success does it": (monitor(results={T: True}), NOW, "done", "succeeded"),
+        "another open run undoes no success": (
+            monitor(results={T: True}, **going(T)),
+            T,
+            "done",
+            "succeeded",
+        ),
+        "a failure leaves it open": (monitor(results={T: False}), NOW, "open", "failed"),
+        "it is expected during its grace": (monitor(), MISSED - 1, "in_progress", "expected"),
+        "it is missed when the grace period ends": (monitor(), MISSED, "open", "missed"),
+        "an old success is not enough": (monitor(results={YESTERDAY: True}), NOW, "open", "missed"),
+        "a run is within its limit": (monitor(**going(T)), T + HOUR - 1, "in_progress", "running"),
+        "a run at its limit no longer counts": (monitor(**going(T)), T + HOUR, "open", "missed"),
+        "a run past its limit no longer counts": (monitor(**going(T)), NOW, "open", "missed"),
+        "a second start may still do it": (monitor(**going(T, NOW)), NOW, "in_progress", "running"),
+        "an earlier run is still going": (
+            monitor(**going(T - 30 * MINUTE)),
+            MISSED,
+            "in_progress",
+            "running",
+        ),
+        "tomorrow's run does not count": (monitor(**going(TOMORROW)), TOMORROW, "open", "missed"),
+        "a lost run does not count": (monitor(**going(T, expired=True)), MISSED, "open", "missed"),
+        "a pause at the deadline excuses it": (
+            monitor(health=Health.PAUSED, since=MISSED),
+            NOW,
+            "dropped",
+            "paused",
+        ),
+        "a later pause excuses nothing": (
+            monitor(health=Health.PAUSED, since=MISSED + 1),
+            NOW,
+            "open",
+            "missed",
+        ),
+        "an earlier pause excuses nothing": (paused(YESTERDAY, T - 1), NOW, "open", "missed"),
+        "a pause up to its time excuses it": (paused(YESTERDAY, T), NOW, "dropped", "paused"),
+        "a pause around it excuses it": (paused(YESTERDAY, NOW), NOW, "dropped", "paused"),
+        "a pause in the grace period excuses it": (paused(T + 1, None), T + 1, "dropped", "paused"),
+        "it predates the monitor": (monitor(created_at=T + 1), NOW, "dropped", "before_creation"),
+        "it is due from its creation on": (monitor(created_at=T), NOW, "open", "missed"),
+        "its reports may have expired": (
+            monitor(complete_since=T + 1),
+            NOW,
+            "unknown",
+            "history_expired",
+        ),
+        "its reports are still complete": (monitor(complete_since=T), NOW, "open", "missed"),
+        "a mark as done replaces a report": (monitor(marks=marked("done")), NOW, "done", "marked"),
+        "a skip settles a failure": (
+            monitor(marks=marked("skipped"), results={T: False}),
+            NOW,
+            "waived",
+            "marked",
+        ),
+        "a success outranks a skip": (
+            monitor(marks=marked("skipped"), results={T: True}),
+            NOW,
+            "done",
+            "succeeded",
+        ),
+        "the old schedule includes the edit's instant": (
+            monitor(past=[PastSchedule(T, daily(5))]),
+            NOW,
+            "unknown",
+            "schedule_changed",
+        ),
+        "a later edit invents no miss": (
+            monitor(past=[PastSchedule(NOW, daily(5))]),
+            NOW,
+            "unknown",
+            "schedule_changed",
+        ),
+        "the new schedule applies after the edit": (
+            monitor(past=[PastSchedule(T - 1, daily(5))]),
+            NOW,
+            "open",
+            "missed",
+        ),
+        "a later edit hides no miss": (
+            monitor(daily(5), past=[PastSchedule(NOW, DAILY)]),
+            NOW,
+            "open",
+            "missed",
+        ),
+        "a reported failure counts under any schedule": (
+            monitor(past=[PastSchedule(T, daily(5))], results={T: False}),
+            NOW,
+            "open",
+            "failed",
+        ),
+    },
 )
 def test_reports_pauses_and_marks_give_a_period_its_state(record, now, state, reason):
     period = load(record, now=now)
@@ -110,16 +171,34 @@ def test_there_are_no_periods_without_times_or_a_monitor(record, times):
     assert load_monitor_periods(Facts(record), record.link, times) == {}
 
 
-@pytest.mark.parametrize(
+@table(
     ("record", "endings", "state", "reason", "decider"),
-    [
-        (monitor(), "succeeded", "done", "standby", "spare0"),
-        (monitor(), "succeeded succeeded", "done", "standby", "spare0"),
-        (monitor(), "succeeded failed", "open", "missed", None),
-        (monitor(), "succeeded running running", "in_progress", "standby", "spare1"),
-        (monitor(grace=DAY), "waiting", "in_progress", "expected", None),
-        (monitor(results={T: True}), "running", "done", "succeeded", None),
-    ],
+    {
+        "a sole standby does it": (monitor(), "succeeded", "done", "standby", "spare0"),
+        "all standbys succeeded": (monitor(), "succeeded succeeded", "done", "standby", "spare0"),
+        "one failure leaves it undone": (monitor(), "succeeded failed", "open", "missed", None),
+        "the first running standby decides": (
+            monitor(),
+            "succeeded running running",
+            "in_progress",
+            "standby",
+            "spare1",
+        ),
+        "the monitor may still report": (
+            monitor(grace=DAY),
+            "waiting",
+            "in_progress",
+            "expected",
+            None,
+        ),
+        "the monitor's own success comes first": (
+            monitor(results={T: True}),
+            "running",
+            "done",
+            "succeeded",
+            None,
+        ),
+    },
 )
 def test_standbys_do_a_period_only_together(record, endings, state, reason, decider):
     runs = enumerate(map(ran, endings.split()))
@@ -171,17 +250,47 @@ def test_a_past_period_or_the_next_can_be_marked(record, time, kind):
     require(record, PeriodKey(time), kind)
 
 
-@pytest.mark.parametrize(
+@table(
     ("record", "key", "error", "text"),
-    [
-        (monitor(every(HOUR)), PeriodKey(T), InvalidInput, "fixed times"),
-        (monitor(is_readable=False), PeriodKey(T), InvalidInput, "fixed times"),
-        (monitor(), PeriodKey(T + 1), InvalidInput, "neither a past period"),
-        (monitor(), PeriodKey(T, "trigger"), InvalidInput, "neither a past period"),
-        (monitor(), PeriodKey(TOMORROW + DAY), InvalidInput, "neither a past period"),
-        (monitor(**going(NOW)), PeriodKey(T), Conflict, "in progress"),
-        (monitor(results={T: True}), PeriodKey(T), Conflict, "cannot be skipped"),
-    ],
+    {
+        "an interval has no periods": (
+            monitor(every(HOUR)),
+            PeriodKey(T),
+            InvalidInput,
+            "fixed times",
+        ),
+        "an unreadable monitor has none": (
+            monitor(is_readable=False),
+            PeriodKey(T),
+            InvalidInput,
+            "fixed times",
+        ),
+        "the monitor was never due then": (
+            monitor(),
+            PeriodKey(T + 1),
+            InvalidInput,
+            "neither a past period",
+        ),
+        "a monitor has no triggers": (
+            monitor(),
+            PeriodKey(T, "trigger"),
+            InvalidInput,
+            "neither a past period",
+        ),
+        "only the next future time can be marked": (
+            monitor(),
+            PeriodKey(TOMORROW + DAY),
+            InvalidInput,
+            "neither a past period",
+        ),
+        "a run may still do it": (monitor(**going(NOW)), PeriodKey(T), Conflict, "in progress"),
+        "a success cannot be skipped": (
+            monitor(results={T: True}),
+            PeriodKey(T),
+            Conflict,
+            "cannot be skipped",
+        ),
+    },
 )
 def test_any_other_mark_is_refused(record, key, error, text):
     with pytest.raises(error, match=text):

@@ -3,6 +3,7 @@
 import pytest
 
 from tests.support.build import DAY, HOUR, MINUTE, cron, every
+from tests.support.tables import table
 from tests.unit.periods.facts import (
     AFTER_CAM,
     AFTER_PAY,
@@ -172,22 +173,40 @@ def test_any_later_result_counts_after_an_edit_of_a_monitor_or_to_no_schedule(ma
     assert check(make(schedule, rescheduled_at=T + 1, last_period=since)).need.since == since
 
 
-@pytest.mark.parametrize(
+@table(
     ("later", "values", "now", "status", "period"),
-    [
-        ([ran("succeeded", C)], LATEST, NOW, "MET", C),
-        ([ran("succeeded", T + 1)], LATEST, NOW, "MET", T + 1),
-        ([ran("failed", C), ran("succeeded", NOW)], LATEST, NOW, "MET", NOW),
-        ([ran("succeeded", C)], EVERY, NOW, "BLOCKED", T),
-        ([ran("succeeded", T - 1)], LATEST, NOW, "AWAITED", T),
-        ([triggered("succeeded")], LATEST, NOW, "AWAITED", T),
-        ([], LATEST | PAUSED, NOW, "BLOCKED", T),
-        ([], LATEST, TOMORROW - HOUR - 1, "AWAITED", T),
-        ([], LATEST, TOMORROW - HOUR, "BLOCKED", T),
-        ([ran("running", C)], LATEST, TOMORROW - HOUR, "AWAITED", T),
-        ([ran("succeeded", TOMORROW - 1)], LATEST, TOMORROW + HOUR, "MET", TOMORROW - 1),
-        ([ran("succeeded", TOMORROW)], LATEST, TOMORROW + HOUR, "BLOCKED", T),
-    ],
+    {
+        "the next success makes up for it": ([ran("succeeded", C)], LATEST, NOW, "MET", C),
+        "even an immediate success counts": ([ran("succeeded", T + 1)], LATEST, NOW, "MET", T + 1),
+        "a failure in between does not matter": (
+            [ran("failed", C), ran("succeeded", NOW)],
+            LATEST,
+            NOW,
+            "MET",
+            NOW,
+        ),
+        "a tracked parent owes that very run": ([ran("succeeded", C)], EVERY, NOW, "BLOCKED", T),
+        "an earlier success does not count": ([ran("succeeded", T - 1)], LATEST, NOW, "AWAITED", T),
+        "an extra run does not count": ([triggered("succeeded")], LATEST, NOW, "AWAITED", T),
+        "a paused parent has no run to come": ([], LATEST | PAUSED, NOW, "BLOCKED", T),
+        "one more run is to come in time": ([], LATEST, TOMORROW - HOUR - 1, "AWAITED", T),
+        "no run is to come in time": ([], LATEST, TOMORROW - HOUR, "BLOCKED", T),
+        "a running call may succeed": ([ran("running", C)], LATEST, TOMORROW - HOUR, "AWAITED", T),
+        "a success just before the next time counts": (
+            [ran("succeeded", TOMORROW - 1)],
+            LATEST,
+            TOMORROW + HOUR,
+            "MET",
+            TOMORROW - 1,
+        ),
+        "a success at the next time is for the next run": (
+            [ran("succeeded", TOMORROW)],
+            LATEST,
+            TOMORROW + HOUR,
+            "BLOCKED",
+            T,
+        ),
+    },
 )
 def test_a_success_before_the_childs_next_time_makes_up_for_a_misfire(
     later, values, now, status, period
@@ -280,19 +299,44 @@ SAME_TRIGGER = (T, None, ROOT_RUN.id, None)
 ROOT, LOAD = job(ON_DEMAND), job(ON_DEMAND, name="load", **AFTER_PAY)
 
 
-@pytest.mark.parametrize(
+@table(
     ("links", "records", "last_start", "wanted"),
-    [
-        (AFTER_PAY, [ROOT], None, SAME_TRIGGER),
-        (after("load"), [ROOT, LOAD], None, SAME_TRIGGER),
-        (after("pay", "load"), [ROOT, job(name="load")], None, (T, None, "", None)),
-        (after("pay", "load"), [ROOT, job(ON_DEMAND, name="load")], None, (None, T, "", CREATED)),
-        (after("pay", "load"), [ROOT, job(ON_DEMAND, name="load")], 5, (None, T, "", 5)),
-        (AFTER_CAM, [monitor(None)], None, (None, T, "", None)),
-        (AFTER_CAM, [ROOT, monitor(None)], None, (None, T, "", CREATED)),
-        (STANDBY, [ROOT, monitor(None)], None, (None, T, "", None)),
-        (AFTER_PAY, [job(ON_DEMAND, is_readable=False)], None, (None, None, "", None)),
-    ],
+    {
+        "the triggered parent owes that trigger": (AFTER_PAY, [ROOT], None, SAME_TRIGGER),
+        "a parent that it starts owes it too": (after("load"), [ROOT, LOAD], None, SAME_TRIGGER),
+        "a scheduled parent owes its own time": (
+            after("pay", "load"),
+            [ROOT, job(name="load")],
+            None,
+            (T, None, "", None),
+        ),
+        "another parent owes any success since creation": (
+            after("pay", "load"),
+            [ROOT, job(ON_DEMAND, name="load")],
+            None,
+            (None, T, "", CREATED),
+        ),
+        "only a success since the last start counts": (
+            after("pay", "load"),
+            [ROOT, job(ON_DEMAND, name="load")],
+            5,
+            (None, T, "", 5),
+        ),
+        "its own monitor owes that run": (AFTER_CAM, [monitor(None)], None, (None, T, "", None)),
+        "another monitor owes any success since creation": (
+            AFTER_CAM,
+            [ROOT, monitor(None)],
+            None,
+            (None, T, "", CREATED),
+        ),
+        "a standby keeps its need": (STANDBY, [ROOT, monitor(None)], None, (None, T, "", None)),
+        "an unreadable parent has no known need": (
+            AFTER_PAY,
+            [job(ON_DEMAND, is_readable=False)],
+            None,
+            (None, None, "", None),
+        ),
+    },
 )
 def test_an_inherited_period_needs_the_same_trigger_from_the_ancestors_descendants(
     links, records, last_start, wanted

@@ -3,6 +3,7 @@
 import pytest
 
 from tests.support.build import DAY, HOUR
+from tests.support.tables import table
 from tests.unit.periods.facts import (
     DAILY,
     NOW,
@@ -29,20 +30,30 @@ from tocsin.domain.periods.recovery import (
 BACKFILL = {"trigger": TriggerKind.BACKFILL}
 
 
-@pytest.mark.parametrize(
+@table(
     ("failure", "values", "others", "recovers"),
-    [
-        (ran("failed", YESTERDAY), {}, [], True),
-        (ran("failed"), {}, [], True),
-        (ran("failed", TOMORROW), {}, [], False),
-        (ran("failed", TOMORROW), {"marks": marked("skipped", TOMORROW, at=T + 2 * DAY)}, [], True),
-        (ran("failed", TOMORROW), {}, [retried("succeeded", TOMORROW + HOUR, TOMORROW)], True),
-        (triggered("failed", T + 1), {}, [], True),
-        (triggered("failed", TOMORROW), {}, [], True),
-        (triggered("failed", TOMORROW + 1), {}, [], False),
-        (triggered("failed", T, extra=False), {}, [], True),
-        (triggered("failed", T + 1, extra=False), {}, [], False),
-    ],
+    {
+        "an earlier failure is made up for": (ran("failed", YESTERDAY), {}, [], True),
+        "the period's own failure is made up for": (ran("failed"), {}, [], True),
+        "a later failure remains": (ran("failed", TOMORROW), {}, [], False),
+        "a later failure was marked as skipped": (
+            ran("failed", TOMORROW),
+            {"marks": marked("skipped", TOMORROW, at=T + 2 * DAY)},
+            [],
+            True,
+        ),
+        "a later failure was repaired": (
+            ran("failed", TOMORROW),
+            {},
+            [retried("succeeded", TOMORROW + HOUR, TOMORROW)],
+            True,
+        ),
+        "an extra run repeats the same work": (triggered("failed", T + 1), {}, [], True),
+        "an extra run at the next time is not later": (triggered("failed", TOMORROW), {}, [], True),
+        "a later extra run does later work": (triggered("failed", TOMORROW + 1), {}, [], False),
+        "a trigger at its time is not later": (triggered("failed", T, extra=False), {}, [], True),
+        "a later trigger is other work": (triggered("failed", T + 1, extra=False), {}, [], False),
+    },
 )
 def test_a_success_makes_up_for_all_but_later_undone_periods(failure, values, others, recovers):
     success = retried("succeeded", T + 2 * DAY)
@@ -88,21 +99,31 @@ def test_a_custom_success_ends_the_trouble_of_a_custom_run_on_its_hosts(success,
     assert custom_run_covers(success, trouble) is covers
 
 
-@pytest.mark.parametrize(
+@table(
     ("earlier", "latest", "skipped", "counts"),
-    [
-        ([], T - 1, None, True),
-        ([], T, None, True),
-        ([], T + 1, None, False),
-        ([], None, None, False),
-        ([], None, ran("misfired"), True),
-        ([ran("failed")], None, None, True),
-        ([ran("succeeded")], None, ran("misfired"), False),
-        ([ran("failed"), retried("succeeded")], None, None, False),
-        ([retried("failed", **BACKFILL)], None, None, False),
-        ([retried("failed", repair=True, **BACKFILL)], None, None, True),
-        ([retried("cancelled", repair=True, **BACKFILL)], None, None, False),
-    ],
+    {
+        "it is newer than the latest period": ([], T - 1, None, True),
+        "it is the latest period": ([], T, None, True),
+        "an older period says nothing about health": ([], T + 1, None, False),
+        "a period that was never due does not count": ([], None, None, False),
+        "it makes up for a misfire": ([], None, ran("misfired"), True),
+        "it makes up for a failure": ([ran("failed")], None, None, True),
+        "its own success outranks a misfire": ([ran("succeeded")], None, ran("misfired"), False),
+        "a retry had repaired it": ([ran("failed"), retried("succeeded")], None, None, False),
+        "a failed backfill does not count": ([retried("failed", **BACKFILL)], None, None, False),
+        "a failed repair counts as a failure": (
+            [retried("failed", repair=True, **BACKFILL)],
+            None,
+            None,
+            True,
+        ),
+        "a cancelled repair is no failure": (
+            [retried("cancelled", repair=True, **BACKFILL)],
+            None,
+            None,
+            False,
+        ),
+    },
 )
 def test_a_backfill_counts_for_the_latest_period_or_one_that_went_wrong(
     earlier, latest, skipped, counts

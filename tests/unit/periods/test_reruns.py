@@ -3,6 +3,7 @@
 import pytest
 
 from tests.support.build import HOUR, MINUTE, SECOND, failed_attempt
+from tests.support.tables import table
 from tests.unit.periods.facts import (
     DAILY,
     EVERY,
@@ -108,19 +109,24 @@ def test_a_retry_takes_each_period_once_with_its_newest_run():
     ]
 
 
-@pytest.mark.parametrize(
+@table(
     ("runs", "values", "with_period", "is_kept"),
-    [
-        ([ran("failed")], EVERY, False, False),
-        ([ran("failed")], LATEST, False, True),
-        ([ran("succeeded")], EVERY, True, True),
-        ([ran("failed", finished_at=C)], EVERY, False, False),
-        ([ran("failed", finished_at=C + 1)], EVERY, False, True),
-        ([ran("running")], EVERY, False, True),
-        ([ran("failed"), retried("succeeded", C - MINUTE)], EVERY, False, True),
-        ([ran("misfired")], EVERY, False, True),
-        ([ran("misfired")], EVERY, True, False),
-    ],
+    {
+        "it tried the failed period again": ([ran("failed")], EVERY, False, False),
+        "an untracked job's extra run stands alone": ([ran("failed")], LATEST, False, True),
+        "after a success it is work of its own": ([ran("succeeded")], EVERY, True, True),
+        "the failure ended at the trigger": ([ran("failed", finished_at=C)], EVERY, False, False),
+        "the run failed only afterwards": ([ran("failed", finished_at=C + 1)], EVERY, False, True),
+        "the run has not ended yet": ([ran("running")], EVERY, False, True),
+        "a retry had repaired the period": (
+            [ran("failed"), retried("succeeded", C - MINUTE)],
+            EVERY,
+            False,
+            True,
+        ),
+        "a misfire is no failed try": ([ran("misfired")], EVERY, False, True),
+        "the request runs that period itself": ([ran("misfired")], EVERY, True, False),
+    },
 )
 def test_an_extra_run_after_a_failure_is_a_further_try_of_it(runs, values, with_period, is_kept):
     extra = triggered("failed", C)

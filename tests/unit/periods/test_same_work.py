@@ -4,6 +4,7 @@ import pytest
 from msgspec.structs import replace
 
 from tests.support import build
+from tests.support.tables import table
 from tests.unit.periods.ledger import NEVER_TWICE, at, schedule_of, short
 from tocsin.domain.jobs.model import JobStatus
 from tocsin.domain.periods.identity import PeriodKey
@@ -102,76 +103,145 @@ async def test_a_trigger_repeats_a_tracked_run_that_waits_for_its_retry(
     assert short(found) == repeated
 
 
-@pytest.mark.parametrize(
+@table(
     ("schedule", "history", "new", "time", "repeated"),
-    [
-        (DAILY, "01-12T06:00 ok; 01-12T07:00", "0 9 * * *", "01-12T09:00", "01-12T06:00"),
-        (DAILY, "01-12T06:00 ok; 01-12T07:00", "0 9 * * *", "01-13T09:00", None),
-        (DAILY, "01-12T06:00 failed; 01-12T07:00", "0 9 * * *", "01-12T09:00", None),
-        (DAILY, "01-12T05:00", "0 9 * * *", "01-12T09:00", None),
-        (
+    {
+        "a later hour repeats the day": (
+            DAILY,
+            "01-12T06:00 ok; 01-12T07:00",
+            "0 9 * * *",
+            "01-12T09:00",
+            "01-12T06:00",
+        ),
+        "tomorrow's run is new work": (
+            DAILY,
+            "01-12T06:00 ok; 01-12T07:00",
+            "0 9 * * *",
+            "01-13T09:00",
+            None,
+        ),
+        "a clear failure is not repeated": (
+            DAILY,
+            "01-12T06:00 failed; 01-12T07:00",
+            "0 9 * * *",
+            "01-12T09:00",
+            None,
+        ),
+        "today's run has not taken place": (DAILY, "01-12T05:00", "0 9 * * *", "01-12T09:00", None),
+        "another zone repeats the day": (
             DAILY,
             "01-12T06:00 ok; 01-12T07:00",
             "0 6 * * * America/New_York",
             "01-12T11:00",
             "01-12T06:00",
         ),
-        (DAILY, "01-12T06:00 ok; 01-12T07:00", HOURLY, "01-12T08:00", None),
-        (WEEKLY, f"{PAID}; 01-14T09:00", "0 6 * * FRI", "01-15T06:00", "01-13T06:00"),
-        (WEEKLY, f"{PAID}; 01-14T09:00", "0 6 * * MON", "01-18T06:00", None),
-        (MONTHLY, f"{PAID}; 01-14T09:00", "0 6 28 * *", "01-28T06:00", "01-13T06:00"),
-        (MONTHLY, f"{UNSURE}; 01-14T09:00", "0 6 28 * *", "01-28T06:00", "01-13T06:00"),
-        (MONTHLY, f"{PAID}; 01-14T09:00", "0 6 1 * *", "02-01T06:00", None),
-        pytest.param(
+        "another frequency is other work": (
+            DAILY,
+            "01-12T06:00 ok; 01-12T07:00",
+            HOURLY,
+            "01-12T08:00",
+            None,
+        ),
+        "a later day repeats the week": (
+            WEEKLY,
+            f"{PAID}; 01-14T09:00",
+            "0 6 * * FRI",
+            "01-15T06:00",
+            "01-13T06:00",
+        ),
+        "next week's run is new work": (
+            WEEKLY,
+            f"{PAID}; 01-14T09:00",
+            "0 6 * * MON",
+            "01-18T06:00",
+            None,
+        ),
+        "a later day repeats the month": (
+            MONTHLY,
+            f"{PAID}; 01-14T09:00",
+            "0 6 28 * *",
+            "01-28T06:00",
+            "01-13T06:00",
+        ),
+        "a timeout may have done the month": (
+            MONTHLY,
+            f"{UNSURE}; 01-14T09:00",
+            "0 6 28 * *",
+            "01-28T06:00",
+            "01-13T06:00",
+        ),
+        "next month's run is new work": (
+            MONTHLY,
+            f"{PAID}; 01-14T09:00",
+            "0 6 1 * *",
+            "02-01T06:00",
+            None,
+        ),
+        "a time without a schedule hides nothing": (
             MONTHLY,
             f"{PAID}; 01-14T09:00 edit on demand",
             "0 6 28 * *",
             "01-28T06:00",
             "01-13T06:00",
-            id="two edits",
         ),
-        pytest.param(
+        "several edits, weeks apart, hide nothing": (
             MONTHLY,
             f"{PAID}; 01-14T09:00 edit 0 6 1 1,7 *; 01-30T09:00 edit 0 6 * * SAT",
             "0 6 31 * *",
             "01-31T06:00",
             "01-13T06:00",
-            id="three edits, weeks apart",
         ),
-        (
+        "the moved one of two runs repeats": (
             "0 6,18 * * *",
             "01-11T18:00 ok; 01-12T06:00 ok; 01-12T07:00",
             "0 9,18 * * *",
             "01-12T09:00",
             "01-12T06:00",
         ),
-        (
+        "the unmoved one of two runs is no repeat": (
             "0 6,18 * * *",
             "01-11T18:00 ok; 01-12T06:00 ok; 01-12T07:00",
             "0 9,18 * * *",
             "01-12T18:00",
             None,
         ),
-        (
+        "the run that moves has not taken place": (
             "0 6,18 * * *",
             "01-11T18:00 ok; 01-12T06:00 ok; 01-12T07:00",
             "0 6,20 * * *",
             "01-12T20:00",
             None,
         ),
-        (ONE_OFF, f"{PAID}; 01-13T09:00", "at 01-13T18:00", "01-13T18:00", "01-13T06:00"),
-        (ONE_OFF, f"{PAID}; 01-13T09:00", "at 03-01T06:00", "03-01T06:00", "01-13T06:00"),
-        (ONE_OFF, f"{FAILED}; 01-13T09:00", "at 01-13T18:00", "01-13T18:00", None),
-        (ONE_OFF, "01-12T09:00", "at 01-13T18:00", "01-13T18:00", None),
-        pytest.param(
+        "a one-off call is made again": (
+            ONE_OFF,
+            f"{PAID}; 01-13T09:00",
+            "at 01-13T18:00",
+            "01-13T18:00",
+            "01-13T06:00",
+        ),
+        "a one-off call repeats even weeks later": (
+            ONE_OFF,
+            f"{PAID}; 01-13T09:00",
+            "at 03-01T06:00",
+            "03-01T06:00",
+            "01-13T06:00",
+        ),
+        "a failed one-off call is not repeated": (
+            ONE_OFF,
+            f"{FAILED}; 01-13T09:00",
+            "at 01-13T18:00",
+            "01-13T18:00",
+            None,
+        ),
+        "no call has been made": (ONE_OFF, "01-12T09:00", "at 01-13T18:00", "01-13T18:00", None),
+        "moving a reused name's call repeats nothing": (
             ONE_OFF,
             f"{PAID}; 01-14T09:00 edit at 02-13T06:00",
             "at 02-15T06:00",
             "02-15T06:00",
             None,
-            id="next month's call moves",
         ),
-    ],
+    },
 )
 async def test_what_an_edit_repeats(ledger, schedule, history, new, time, repeated):
     job = await ledger.tell(schedule, history, **NEVER_TWICE)
@@ -198,19 +268,29 @@ async def test_an_edit_of_any_job_finds_the_month_that_it_would_run_twice(
     assert short(found) == repeated
 
 
-@pytest.mark.parametrize(
+@table(
     ("schedule", "history", "new", "spans"),
-    [
-        (DAILY, "01-12T07:00", "0 9 * * *", ["today"]),
-        (WEEKLY, "01-12T07:00", "0 6 * * FRI", ["this week"]),
-        (MONTHLY, "01-12T07:00", "0 6 28 * *", ["this month"]),
-        (DAILY, "01-12T20:00", "0 6 * * * Asia/Tokyo", ["today", "today"]),
-        (DAILY, "01-12T07:00", "0 6,18 * * *", []),
-        ("0 6,12,18 * * *", "01-12T07:00", "0 7,13,19 * * *", ["today"]),
-        ("0 0,6,12,18 * * *", "01-12T07:00", "0 1,7,13,19 * * *", []),
-        (ONE_OFF, "01-13T01:00", DAILY, []),
-        pytest.param(MONTHLY, "01-12T07:00 edit on demand", "0 6 28 * *", [], id="never due"),
-    ],
+    {
+        "daily schedules share the day": (DAILY, "01-12T07:00", "0 9 * * *", ["today"]),
+        "weekly ones share the week": (WEEKLY, "01-12T07:00", "0 6 * * FRI", ["this week"]),
+        "monthly ones share the month": (MONTHLY, "01-12T07:00", "0 6 28 * *", ["this month"]),
+        "each zone has its own date": (
+            DAILY,
+            "01-12T20:00",
+            "0 6 * * * Asia/Tokyo",
+            ["today", "today"],
+        ),
+        "the numbers of runs must be equal": (DAILY, "01-12T07:00", "0 6,18 * * *", []),
+        "up to three runs are compared": (
+            "0 6,12,18 * * *",
+            "01-12T07:00",
+            "0 7,13,19 * * *",
+            ["today"],
+        ),
+        "four runs are too many": ("0 0,6,12,18 * * *", "01-12T07:00", "0 1,7,13,19 * * *", []),
+        "a one-off schedule is not compared": (ONE_OFF, "01-13T01:00", DAILY, []),
+        "the old schedule was never due": (MONTHLY, "01-12T07:00 edit on demand", "0 6 28 * *", []),
+    },
 )
 async def test_which_spans_two_schedules_share(ledger, schedule, history, new, spans):
     job = await ledger.tell(schedule, history)

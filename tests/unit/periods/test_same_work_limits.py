@@ -4,6 +4,7 @@ import pytest
 
 from tests.support import build
 from tests.support.build import DAY, HOUR, SECOND, cron, failed_attempt
+from tests.support.tables import table
 from tests.unit.periods.facts import (
     CANCELLED,
     CREATED,
@@ -101,13 +102,13 @@ def test_what_a_trigger_repeats_at_the_limits(record, now, repeated):
     assert time_of(find_repeated(Facts(record, now=now), record.subject, now)) == repeated
 
 
-@pytest.mark.parametrize(
+@table(
     ("expression", "when_closed", "paid", "now", "is_repeat"),
-    [
-        ("0 6 1 * *", "previous", "07-31T06:00", "08-03T09:00", True),
-        ("0 6 1 * *", "previous", "07-01T06:00", "08-03T09:00", False),
-        ("0 6 * * SUN", "next", "08-03T06:00", "08-02T09:00", True),
-    ],
+    {
+        "the month's run came early": ("0 6 1 * *", "previous", "07-31T06:00", "08-03T09:00", True),
+        "last month is other work": ("0 6 1 * *", "previous", "07-01T06:00", "08-03T09:00", False),
+        "the week's run comes late": ("0 6 * * SUN", "next", "08-03T06:00", "08-02T09:00", True),
+    },
 )
 def test_a_trigger_repeats_the_run_that_a_calendar_moved_out_of_its_span(
     expression, when_closed, paid, now, is_repeat
@@ -126,47 +127,122 @@ def edit(record, schedule, status=JobStatus.ACTIVE):
 NEXT_CALL, RETRYING = build.at(TOMORROW + HOUR), ran("pending", attempts=(failed_attempt(),))
 
 
-@pytest.mark.parametrize(
+@table(
     ("record", "new", "time", "repeated"),
-    [
-        (job(DAILY, ran("running")), daily(12), NOON, T),
-        (job(DAILY, RETRYING), daily(12), NOON, T),
-        (job(DAILY, ran("pending")), daily(12), NOON, None),
-        (job(DAILY, ran("timed_out")), daily(12), NOON, T),
-        (job(DAILY, ran("timed_out"), **CANCELLED), daily(12), NOON, T),
-        (job(DAILY, PAID, **SINCE), daily(12), NOON, None),
-        (job(daily(4, 6), ran("succeeded", T - 2 * HOUR), PAID), daily(12, 18), NOON, T),
-        (job(daily(6, 18), PAID, skipped_fire_at=NOON + 6 * HOUR), daily(12, 18), NOON, None),
-        (job(daily(6, 18), PAID, skipped_fire_at=TOMORROW), daily(12, 18), NOON, T),
-        (job(daily(6, 18), PAID, skipped_fire_at=C), daily(12, 18), NOON, T),
-        (job(ON_DEMAND, triggered("succeeded")), daily(12), NOON, None),
-        (strict(ON_DEMAND, triggered("succeeded")), daily(12), NOON, C),
-        (strict(ON_DEMAND, triggered("succeeded", MONDAY)), FRIDAYS, FRIDAY, MONDAY),
-        (strict(ON_DEMAND, triggered("succeeded", MONDAY - 1)), FRIDAYS, FRIDAY, None),
-        (strict(HOURLY, PAID), daily(12), NOON, None),
-        (strict(daily(6, 18), PAID), daily(12), NOON, None),
-        (strict(WEEKLY, PAID), daily(12), NOON, T),
-        (strict(DAILY, PAID), FRIDAYS, FRIDAY, None),
-        (strict(ONCE, PAID), FRIDAYS, FRIDAY, T),
-        (job(ONCE, PAID, **EVERY), FRIDAYS, FRIDAY, T),
-        (job(ONCE, PAID, **LATEST), FRIDAYS, FRIDAY, None),
-        (strict(DAILY, PAID), build.at(NOON), NOON, T),
-        (strict(DAILY, PAID), build.at(TOMORROW), TOMORROW, None),
-        (strict(ON_DEMAND, triggered("succeeded")), build.at(NOON), NOON, C),
-        (strict(NEXT_CALL, PAID), build.at(TOMORROW), TOMORROW, T),
-        (strict(NEXT_CALL, PAID), build.at(TOMORROW + 1), TOMORROW + 1, None),
-        (strict(NEXT_CALL, PAID, **CANCELLED), build.at(FRIDAY), FRIDAY, T),
-        (strict(NEXT_CALL, FAILED, retried("succeeded")), build.at(FRIDAY), FRIDAY, T),
-        (strict(NEXT_CALL, ran("running")), build.at(FRIDAY), FRIDAY, T),
-        (strict(NEXT_CALL, FAILED, marks=marked("done")), build.at(FRIDAY), FRIDAY, T),
-        (strict(NEXT_CALL, triggered("succeeded")), build.at(FRIDAY), FRIDAY, C),
-        (
+    {
+        "a running call may do it": (job(DAILY, ran("running")), daily(12), NOON, T),
+        "a run that awaits a retry goes on": (job(DAILY, RETRYING), daily(12), NOON, T),
+        "the edit drops an unstarted run": (job(DAILY, ran("pending")), daily(12), NOON, None),
+        "a timeout may have done it": (job(DAILY, ran("timed_out")), daily(12), NOON, T),
+        "a cancellation hides no call": (
+            job(DAILY, ran("timed_out"), **CANCELLED),
+            daily(12),
+            NOON,
+            T,
+        ),
+        "windows do not overlap": (job(DAILY, PAID, **SINCE), daily(12), NOON, None),
+        "the latest of two runs is named": (
+            job(daily(4, 6), ran("succeeded", T - 2 * HOUR), PAID),
+            daily(12, 18),
+            NOON,
+            T,
+        ),
+        "skipping the other run leaves room": (
+            job(daily(6, 18), PAID, skipped_fire_at=NOON + 6 * HOUR),
+            daily(12, 18),
+            NOON,
+            None,
+        ),
+        "a skip on another day leaves no room": (
+            job(daily(6, 18), PAID, skipped_fire_at=TOMORROW),
+            daily(12, 18),
+            NOON,
+            T,
+        ),
+        "a skip of an earlier time leaves no room": (
+            job(daily(6, 18), PAID, skipped_fire_at=C),
+            daily(12, 18),
+            NOON,
+            T,
+        ),
+        "a job that may repeat ignores triggers": (
+            job(ON_DEMAND, triggered("succeeded")),
+            daily(12),
+            NOON,
+            None,
+        ),
+        "a trigger did the day": (strict(ON_DEMAND, triggered("succeeded")), daily(12), NOON, C),
+        "a trigger counts from the week's start": (
+            strict(ON_DEMAND, triggered("succeeded", MONDAY)),
+            FRIDAYS,
+            FRIDAY,
+            MONDAY,
+        ),
+        "last week's trigger is other work": (
+            strict(ON_DEMAND, triggered("succeeded", MONDAY - 1)),
+            FRIDAYS,
+            FRIDAY,
+            None,
+        ),
+        "hourly runs are other work": (strict(HOURLY, PAID), daily(12), NOON, None),
+        "half a day's work is other work": (strict(daily(6, 18), PAID), daily(12), NOON, None),
+        "a weekly run counts on its own day": (strict(WEEKLY, PAID), daily(12), NOON, T),
+        "a daily run is not the week's": (strict(DAILY, PAID), FRIDAYS, FRIDAY, None),
+        "a one-off call did the week's work": (strict(ONCE, PAID), FRIDAYS, FRIDAY, T),
+        "a tracked one-off run counts too": (job(ONCE, PAID, **EVERY), FRIDAYS, FRIDAY, T),
+        "an untracked one may be repeated": (job(ONCE, PAID, **LATEST), FRIDAYS, FRIDAY, None),
+        "a one-off time repeats today's run": (strict(DAILY, PAID), build.at(NOON), NOON, T),
+        "a call tomorrow is new work": (strict(DAILY, PAID), build.at(TOMORROW), TOMORROW, None),
+        "a one-off time repeats a trigger": (
+            strict(ON_DEMAND, triggered("succeeded")),
+            build.at(NOON),
+            NOON,
+            C,
+        ),
+        "a call within a day counts": (strict(NEXT_CALL, PAID), build.at(TOMORROW), TOMORROW, T),
+        "an older call of that name is other work": (
+            strict(NEXT_CALL, PAID),
+            build.at(TOMORROW + 1),
+            TOMORROW + 1,
+            None,
+        ),
+        "a cancelled job's older call counts": (
+            strict(NEXT_CALL, PAID, **CANCELLED),
+            build.at(FRIDAY),
+            FRIDAY,
+            T,
+        ),
+        "an older call that was retried counts": (
+            strict(NEXT_CALL, FAILED, retried("succeeded")),
+            build.at(FRIDAY),
+            FRIDAY,
+            T,
+        ),
+        "an older call that still runs counts": (
+            strict(NEXT_CALL, ran("running")),
+            build.at(FRIDAY),
+            FRIDAY,
+            T,
+        ),
+        "an older call marked as done counts": (
+            strict(NEXT_CALL, FAILED, marks=marked("done")),
+            build.at(FRIDAY),
+            FRIDAY,
+            T,
+        ),
+        "a trigger counts days later": (
+            strict(NEXT_CALL, triggered("succeeded")),
+            build.at(FRIDAY),
+            FRIDAY,
+            C,
+        ),
+        "a skipped call hides no earlier trigger": (
             strict(NEXT_CALL, triggered("succeeded", YESTERDAY), ran("skipped")),
             build.at(FRIDAY),
             FRIDAY,
             YESTERDAY,
         ),
-    ],
+    },
 )
 def test_what_an_edit_repeats_at_the_limits(record, new, time, repeated):
     found = find_repeated(Facts(record), record.subject, time, edited=edit(record, new))

@@ -3,6 +3,7 @@
 import pytest
 
 from tests.support.build import HOUR, cron
+from tests.support.tables import table
 from tests.unit.periods.facts import (
     CREATED,
     DAILY,
@@ -28,15 +29,15 @@ from tocsin.domain.periods.starts import (
 TOKYO = cron("0 15 * * *", "Asia/Tokyo")
 
 
-@pytest.mark.parametrize(
+@table(
     ("until", "former", "then", "origin"),
-    [
-        (T + 1, TOKYO, TOKYO, TOKYO),
-        (T, TOKYO, TOKYO, TOKYO),
-        (T - 1, TOKYO, DAILY, DAILY),
-        (T, daily(7), daily(7), DAILY),
-        (T, UNKNOWN_ZONE, UNKNOWN_ZONE, DAILY),
-    ],
+    {
+        "a time before the edit has the old schedule": (T + 1, TOKYO, TOKYO, TOKYO),
+        "the edit's own instant has the old schedule": (T, TOKYO, TOKYO, TOKYO),
+        "a time after the edit has the new one": (T - 1, TOKYO, DAILY, DAILY),
+        "the edit moved this run into the past": (T, daily(7), daily(7), DAILY),
+        "an unknown zone falls back to the new one": (T, UNKNOWN_ZONE, UNKNOWN_ZONE, DAILY),
+    },
 )
 def test_a_period_comes_from_the_first_schedule_since_that_has_its_time(
     until, former, then, origin

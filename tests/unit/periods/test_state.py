@@ -5,6 +5,7 @@ from dataclasses import replace
 import pytest
 
 from tests.support.build import HOUR, MINUTE, NOW, attempt, failed_attempt
+from tests.support.tables import table
 from tests.unit.periods.runs import JOB, KEY, TIMEOUT, history, mark, period, run
 from tocsin.domain.alerts.incident import SubjectKind
 from tocsin.domain.dependencies.model import Need, ParentWait
@@ -38,18 +39,18 @@ def test_the_newest_of_equal_runs_decides(endings):
     assert period(older, newer).decided_by == newer
 
 
-@pytest.mark.parametrize(
+@table(
     ("kind", "endings", "status", "reason"),
-    [
-        ("done", "timed_out paused", "done", "marked"),
-        ("skipped", "failed", "skipped", "marked"),
-        ("skipped", "failed succeeded", "done", "succeeded"),
-        ("done", "failed pending", "in_progress", "running"),
-        ("done", "timed_out failed paused", "not_done", "failed"),
-        ("extra_run", "failed", "check", "extra_run"),
-        ("extra_run", "", "skipped", "no_run"),
-        ("moved", "", "check", "moved"),
-    ],
+    {
+        "a retry without a result leaves the mark": ("done", "timed_out paused", "done", "marked"),
+        "a skip settles a failure": ("skipped", "failed", "skipped", "marked"),
+        "a later success outranks a skip": ("skipped", "failed succeeded", "done", "succeeded"),
+        "a new run is shown despite the mark": ("done", "failed pending", "in_progress", "running"),
+        "a later failure ends the mark": ("done", "timed_out failed paused", "not_done", "failed"),
+        "an extra run may have done the failed work": ("extra_run", "failed", "check", "extra_run"),
+        "an extra run reopens no skipped period": ("extra_run", "", "skipped", "no_run"),
+        "a run moved into the past needs a check": ("moved", "", "check", "moved"),
+    },
 )
 def test_a_mark_counts_until_a_later_run_has_a_result(kind, endings, status, reason):
     found = period(*history(endings), mark=mark(kind))

@@ -3,6 +3,7 @@
 import pytest
 
 from tests.support.build import HOUR, MINUTE, SECOND, every, failed_attempt
+from tests.support.tables import table
 from tests.unit.periods.facts import (
     DAILY,
     NOW,
@@ -34,77 +35,167 @@ def waited(minutes, extra=0):
     return ran("overlap", wait=ParentWait(since=T + minutes * MINUTE + extra))
 
 
-@pytest.mark.parametrize(
+@table(
     ("record", "state", "status", "reason"),
-    [
-        (job(), "dropped", "skipped", "no_run"),
-        (job(created_at=T - 1), "dropped", "skipped", "no_run"),
-        (job(created_at=T), "dropped", "skipped", "before_creation"),
-        (job(created_at=C, **OWED), "dropped", "skipped", "before_creation"),
-        (job(**OWED), "dropped", "check", "paused"),
-        (job(ON_DEMAND), "dropped", "not_done", "not_started"),
-        (job(daily(7)), "unknown", "check", "schedule_changed"),
-        (job(evidence={"unplanned": True}, skipped_fire_at=T), "waived", "skipped", "requested"),
-        (
+    {
+        "a time without a run was not due": (job(), "dropped", "skipped", "no_run"),
+        "the job existed just before": (job(created_at=T - 1), "dropped", "skipped", "no_run"),
+        "it was created at that time": (job(created_at=T), "dropped", "skipped", "before_creation"),
+        "nothing is owed before creation": (
+            job(created_at=C, **OWED),
+            "dropped",
+            "skipped",
+            "before_creation",
+        ),
+        "a pause owes it": (job(**OWED), "dropped", "check", "paused"),
+        "nothing has started it": (job(ON_DEMAND), "dropped", "not_done", "not_started"),
+        "the job had another schedule": (job(daily(7)), "unknown", "check", "schedule_changed"),
+        "the coming run is skipped": (
+            job(evidence={"unplanned": True}, skipped_fire_at=T),
+            "waived",
+            "skipped",
+            "requested",
+        ),
+        "a later skip leaves it expected": (
             job(evidence={"unplanned": True}, skipped_fire_at=C),
             "in_progress",
             "in_progress",
             "expected",
         ),
-        (
+        "an earlier skip leaves it expected": (
             job(evidence={"unplanned": True}, skipped_fire_at=T - 1),
             "in_progress",
             "in_progress",
             "expected",
         ),
-        (job(DAILY, ran("skipped")), "waived", "skipped", "requested"),
-        (job(DAILY, ran("not_needed")), "waived", "skipped", "not_needed"),
-        (job(DAILY, ran("misfired")), "dropped", "check", "misfire"),
-        (job(DAILY, ran("changed")), "dropped", "check", "changed"),
-        (job(DAILY, ran("paused", finished_at=T)), "dropped", "not_done", "paused"),
-        (job(DAILY, ran("restored")), "uncertain", "check", "restored"),
-        (job(DAILY, ran("gave_up")), "open", "not_done", "upstream"),
-        (
+        "somebody skipped it": (job(DAILY, ran("skipped")), "waived", "skipped", "requested"),
+        "a standby was not needed": (
+            job(DAILY, ran("not_needed")),
+            "waived",
+            "skipped",
+            "not_needed",
+        ),
+        "Tocsin was down": (job(DAILY, ran("misfired")), "dropped", "check", "misfire"),
+        "an edit removed the run": (job(DAILY, ran("changed")), "dropped", "check", "changed"),
+        "it was due when the pause began": (
+            job(DAILY, ran("paused", finished_at=T)),
+            "dropped",
+            "not_done",
+            "paused",
+        ),
+        "a restore leaves a doubt": (job(DAILY, ran("restored")), "uncertain", "check", "restored"),
+        "it gave up waiting": (job(DAILY, ran("gave_up")), "open", "not_done", "upstream"),
+        "giving up counts despite expired history": (
             job(DAILY, retried("gave_up"), evidence={"expired": True}),
             "open",
             "not_done",
             "upstream",
         ),
-        (job(DAILY, ran("succeeded"), retried("gave_up")), "open", "check", "upstream"),
-        (job(DAILY, ran("succeeded"), retried("skipped")), "done", "done", "succeeded"),
-        (job(DAILY, ran("cancelled")), "open", "check", "cancelled"),
-        (
+        "only a repeat gave up": (
+            job(DAILY, ran("succeeded"), retried("gave_up")),
+            "open",
+            "check",
+            "upstream",
+        ),
+        "skipping a repeat undoes nothing": (
+            job(DAILY, ran("succeeded"), retried("skipped")),
+            "done",
+            "done",
+            "succeeded",
+        ),
+        "it may no longer be wanted": (job(DAILY, ran("cancelled")), "open", "check", "cancelled"),
+        "its call failed before the cancellation": (
             job(DAILY, ran("cancelled", attempts=(failed_attempt(),))),
             "open",
             "not_done",
             "cancelled",
         ),
-        (job(DAILY, ran("queue_full")), "dropped", "not_done", "queue_full"),
-        (job(DAILY, retried("queue_full")), "open", "not_done", "queue_full"),
-        (job(ON_DEMAND, ran("queue_full")), "open", "not_done", "queue_full"),
-        (job(DAILY, ran("waiting")), "in_progress", "in_progress", "waiting"),
-        (job(DAILY, ran("blocked")), "in_progress", "in_progress", "blocked"),
-        (job(DAILY, ran("running"), retried("waiting")), "in_progress", "in_progress", "running"),
-        (job(DAILY, ran("skipped"), **HELD), "dropped", "check", "moved"),
-        (job(DAILY, ran("failed"), **HELD), "open", "not_done", "failed"),
-        (job(DAILY, ran("misfired"), **HELD), "dropped", "check", "misfire"),
-        (job(DAILY, ran("skipped"), marks=marked("moved", at=T)), "waived", "skipped", "requested"),
-        (job(DAILY, ran("paused"), marks=marked("extra_run")), "open", "check", "extra_run"),
-        (job(marks=marked("restored")), "uncertain", "check", "restored"),
-        (
+        "a full queue drops a scheduled run": (
+            job(DAILY, ran("queue_full")),
+            "dropped",
+            "not_done",
+            "queue_full",
+        ),
+        "a retry is still wanted": (
+            job(DAILY, retried("queue_full")),
+            "open",
+            "not_done",
+            "queue_full",
+        ),
+        "an on-demand run is wanted": (
+            job(ON_DEMAND, ran("queue_full")),
+            "open",
+            "not_done",
+            "queue_full",
+        ),
+        "it waits for a parent": (
+            job(DAILY, ran("waiting")),
+            "in_progress",
+            "in_progress",
+            "waiting",
+        ),
+        "a parent blocks it": (job(DAILY, ran("blocked")), "in_progress", "in_progress", "blocked"),
+        "a running call outranks a waiting one": (
+            job(DAILY, ran("running"), retried("waiting")),
+            "in_progress",
+            "in_progress",
+            "running",
+        ),
+        "a run held back is no chosen skip": (
+            job(DAILY, ran("skipped"), **HELD),
+            "dropped",
+            "check",
+            "moved",
+        ),
+        "a run that started is no longer held": (
+            job(DAILY, ran("failed"), **HELD),
+            "open",
+            "not_done",
+            "failed",
+        ),
+        "a misfire outranks holding back": (
+            job(DAILY, ran("misfired"), **HELD),
+            "dropped",
+            "check",
+            "misfire",
+        ),
+        "a person's skip outranks a move": (
+            job(DAILY, ran("skipped"), marks=marked("moved", at=T)),
+            "waived",
+            "skipped",
+            "requested",
+        ),
+        "an extra run may have done it": (
+            job(DAILY, ran("paused"), marks=marked("extra_run")),
+            "open",
+            "check",
+            "extra_run",
+        ),
+        "a restore has listed it": (
+            job(marks=marked("restored")),
+            "uncertain",
+            "check",
+            "restored",
+        ),
+        "a mark at the failure's end counts": (
             job(DAILY, ran("failed", finished_at=C), marks=marked("done", at=C)),
             "done",
             "done",
             "marked",
         ),
-        (
+        "a later failure ends the mark": (
             job(DAILY, ran("failed", finished_at=C), marks=marked("done", at=C - 1)),
             "open",
             "not_done",
             "failed",
         ),
-        (job(DAILY, ran("failed"), ran("succeeded", C, since=T - 1)), "done", "done", "window"),
-        (
+        "a later window has done it": (
+            job(DAILY, ran("failed"), ran("succeeded", C, since=T - 1)),
+            "done",
+            "done",
+            "window",
+        ),
+        "a window counts from its end": (
             job(
                 DAILY,
                 retried("failed", C + MINUTE),
@@ -114,13 +205,13 @@ def waited(minutes, extra=0):
             "done",
             "window",
         ),
-        (
+        "a failure after the window reopens it": (
             job(DAILY, retried("failed", NOW), ran("succeeded", C, since=T - 1)),
             "open",
             "not_done",
             "failed",
         ),
-    ],
+    },
 )
 def test_the_evidence_gives_a_period_its_state_status_and_reason(record, state, status, reason):
     period = Facts(record).period()

@@ -7,6 +7,7 @@ from msgspec.structs import replace
 
 from tests.support import build
 from tests.support.build import DAY, HOUR, every, failed_attempt
+from tests.support.tables import table
 from tests.unit.periods.facts import (
     AFTER_CAM,
     CANCELLED,
@@ -229,16 +230,16 @@ def test_the_latest_period_is_the_newest_that_was_due(record, now, time):
     assert (period and period.key.time) == time
 
 
-@pytest.mark.parametrize(
+@table(
     ("schedule", "first", "last", "hours"),
-    [
-        (HOURLY, T, T + HOUR, [0, 1]),
-        (HOURLY, T - 1, NOW, [0, 1]),
-        (HOURLY, T + 1, NOW, [1]),
-        (HOURLY, T - 1, T, [0]),
-        (HOURLY, T - HOUR, T - 1, []),
-        (ON_DEMAND, T, NOW, [0, 1, 3]),
-    ],
+    {
+        "both ends are included": (HOURLY, T, T + HOUR, [0, 1]),
+        "running and extra runs are left out": (HOURLY, T - 1, NOW, [0, 1]),
+        "an earlier entry is left out": (HOURLY, T + 1, NOW, [1]),
+        "a later failure is left out": (HOURLY, T - 1, T, [0]),
+        "nothing went wrong in the range": (HOURLY, T - HOUR, T - 1, []),
+        "without a schedule, triggers count too": (ON_DEMAND, T, NOW, [0, 1, 3]),
+    },
 )
 def test_the_undone_periods_of_a_range_are_its_entries_and_failures(schedule, first, last, hours):
     runs = ran("misfired"), ran("failed", T + HOUR), ran("running", T + 2 * HOUR)

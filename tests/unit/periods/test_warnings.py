@@ -4,6 +4,7 @@ import pytest
 
 from tests.support import build
 from tests.support.build import DAY, HOUR, MINUTE, failed_attempt
+from tests.support.tables import table
 from tests.unit.periods.facts import (
     CANCELLED,
     DAILY,
@@ -214,17 +215,29 @@ def test_a_cancelled_one_off_job_that_comes_back_says_so(old, new, texts):
     assert_says(change(old, new), texts)
 
 
-@pytest.mark.parametrize(
+@table(
     ("before", "now", "effect", "last", "warns"),
-    [
-        (None, TOMORROW, None, ran("running"), True),
-        (None, TOMORROW, None, ran("failed"), False),
-        (None, TOMORROW, None, None, False),
-        (TOMORROW, TOMORROW, None, ran("running"), False),
-        (TOMORROW, None, None, ran("running"), False),
-        (None, TOMORROW, Effect(skipped=TOMORROW), ran("running"), False),
-        (None, TOMORROW, Effect(prevented=[TOMORROW]), ran("running"), False),
-    ],
+    {
+        "the skip does not stop the running call": (None, TOMORROW, None, ran("running"), True),
+        "the last run has ended": (None, TOMORROW, None, ran("failed"), False),
+        "the job has never run": (None, TOMORROW, None, None, False),
+        "the skip is not new": (TOMORROW, TOMORROW, None, ran("running"), False),
+        "a skip is taken back": (TOMORROW, None, None, ran("running"), False),
+        "an old skip has only moved": (
+            None,
+            TOMORROW,
+            Effect(skipped=TOMORROW),
+            ran("running"),
+            False,
+        ),
+        "Tocsin holds that run back by itself": (
+            None,
+            TOMORROW,
+            Effect(prevented=[TOMORROW]),
+            ran("running"),
+            False,
+        ),
+    },
 )
 def test_a_new_skip_warns_that_the_unfinished_run_goes_on(before, now, effect, last, warns):
     found = change(job(skipped_fire_at=before), job(skipped_fire_at=now), effect, last=last)
@@ -287,17 +300,17 @@ def test_a_job_that_stays_cancelled_names_the_time_that_it_will_miss(record, now
     assert_says(warn_of_staying_cancelled(record.subject, now), texts)
 
 
-@pytest.mark.parametrize(
+@table(
     ("owed", "former_end", "until", "first"),
-    [
-        (True, TOMORROW, None, "01-13"),
-        (True, TOMORROW + 1, None, "01-14"),
-        (True, YESTERDAY, None, "01-13"),
-        (True, TOMORROW, TOMORROW + 1, "01-13"),
-        (True, NOW, TOMORROW, None),
-        (True, NOW, TOMORROW - 1, None),
-        (False, TOMORROW, None, None),
-    ],
+    {
+        "a time at the former end is added": (True, TOMORROW, None, "01-13"),
+        "a time before the former end was owed already": (True, TOMORROW + 1, None, "01-14"),
+        "only times to come are added": (True, YESTERDAY, None, "01-13"),
+        "a time just before the new end is added": (True, TOMORROW, TOMORROW + 1, "01-13"),
+        "a time at the new end runs": (True, NOW, TOMORROW, None),
+        "no time falls into the added part": (True, NOW, TOMORROW - 1, None),
+        "a pause that skips its times owes none": (False, TOMORROW, None, None),
+    },
 )
 def test_a_longer_pause_names_the_first_time_that_it_adds(owed, former_end, until, first):
     record = job(pauses=[Pause(T, None, by_rule=False, owed=owed)], paused_until=until, **PAUSED)

@@ -3,6 +3,7 @@
 import pytest
 
 from tests.support.build import HOUR, MINUTE
+from tests.support.tables import table
 from tests.unit.periods.facts import (
     HOURLY,
     NOW,
@@ -78,21 +79,41 @@ def test_a_childs_window_counts_for_the_periods_that_its_parent_has_done(run, co
     assert bind_covered_periods(facts, run, facts.job).context.covers == covers
 
 
-@pytest.mark.parametrize(
+@table(
     ("record", "floor", "before", "start"),
-    [
-        (hourly(), BEFORE, H3, BEFORE),
-        (hourly(ran("succeeded"), ran("succeeded", H1), ran("failed", H2)), BEFORE, H3, H1),
-        (hourly(ran("succeeded")), T - 1, T + 1, T),
-        (hourly(ran("succeeded")), T + 1, H3, T + 1),
-        (hourly(ran("succeeded")), BEFORE, T, BEFORE),
-        (hourly(ran("timed_out"), **STRICT), BEFORE, H3, T),
-        (hourly(ran("failed"), marks=marked("skipped")), BEFORE, H3, T),
-        (hourly(ran("failed"), ran("succeeded", H3, since=BEFORE)), BEFORE, H2, BEFORE),
-        (hourly(retried("succeeded", partial=True)), BEFORE, H3, BEFORE),
-        (hourly(triggered("succeeded", T)), BEFORE, H3, BEFORE),
-        (hourly(triggered("succeeded", T, since=BEFORE)), BEFORE, H3, T),
-    ],
+    {
+        "without a run it begins at the earliest start": (hourly(), BEFORE, H3, BEFORE),
+        "the newest success counts": (
+            hourly(ran("succeeded"), ran("succeeded", H1), ran("failed", H2)),
+            BEFORE,
+            H3,
+            H1,
+        ),
+        "a success just inside the range counts": (hourly(ran("succeeded")), T - 1, T + 1, T),
+        "an older success does not count": (hourly(ran("succeeded")), T + 1, H3, T + 1),
+        "a success at its end does not count": (hourly(ran("succeeded")), BEFORE, T, BEFORE),
+        "an uncertain period is left out": (hourly(ran("timed_out"), **STRICT), BEFORE, H3, T),
+        "a skip is left out": (hourly(ran("failed"), marks=marked("skipped")), BEFORE, H3, T),
+        "a window from the future does not count": (
+            hourly(ran("failed"), ran("succeeded", H3, since=BEFORE)),
+            BEFORE,
+            H2,
+            BEFORE,
+        ),
+        "a run for part of the work does not count": (
+            hourly(retried("succeeded", partial=True)),
+            BEFORE,
+            H3,
+            BEFORE,
+        ),
+        "a trigger needs a window": (hourly(triggered("succeeded", T)), BEFORE, H3, BEFORE),
+        "a trigger with a window counts": (
+            hourly(triggered("succeeded", T, since=BEFORE)),
+            BEFORE,
+            H3,
+            T,
+        ),
+    },
 )
 def test_a_first_window_begins_at_the_newest_period_that_is_covered(record, floor, before, start):
     assert find_first_start(Facts(record), record.subject, floor, before) == start
@@ -162,15 +183,27 @@ def test_a_triggers_period_begins_with_the_later_window_that_included_it(since, 
     assert find_late_start(facts, facts.job, run, facts.period(key_of(trigger))) == start
 
 
-@pytest.mark.parametrize(
+@table(
     ("run", "first", "last", "limit", "page"),
-    [
-        (ran("timed_out", H3, since=T), 0, LATE, 9, ([H1, H2], 0)),
-        (ran("timed_out", H2 + 1, since=T - 1), 0, LATE, 9, ([T, H1, H2], 0)),
-        (ran("timed_out", H3, since=BEFORE), H1, H1, 9, ([H1], H1)),
-        (ran("timed_out", H3, since=BEFORE), 0, LATE, 2, ([H1, H2], H1)),
-        (ran("failed", H3, since=BEFORE), 0, LATE, 9, ([], 0)),
-    ],
+    {
+        "its own ends are left out": (ran("timed_out", H3, since=T), 0, LATE, 9, ([H1, H2], 0)),
+        "times just inside are added": (
+            ran("timed_out", H2 + 1, since=T - 1),
+            0,
+            LATE,
+            9,
+            ([T, H1, H2], 0),
+        ),
+        "the page's range limits them": (ran("timed_out", H3, since=BEFORE), H1, H1, 9, ([H1], H1)),
+        "a full page begins at its oldest time": (
+            ran("timed_out", H3, since=BEFORE),
+            0,
+            LATE,
+            2,
+            ([H1, H2], H1),
+        ),
+        "a clear failure leaves no doubt": (ran("failed", H3, since=BEFORE), 0, LATE, 9, ([], 0)),
+    },
 )
 def test_a_page_gains_the_times_inside_an_uncertain_window(run, first, last, limit, page):
     found = add_uncertain_times(KeyPage(set(), first), hourly(**STRICT).subject, [run], last, limit)
