@@ -17,6 +17,7 @@ from tests.support.monitors.states import (
     unproven,
     unresolved,
 )
+from tests.support.tables import table
 from tocsin.domain.alerts.incident import AlertType
 from tocsin.domain.alerts.signal import SignalKind
 from tocsin.domain.monitors.apply_report import apply_report
@@ -180,145 +181,220 @@ def test_a_paused_monitor_remembers_only_whether_its_problem_lasts(earlier, repo
     )
 
 
-@pytest.mark.parametrize(
+@table(
     ("fields", "state", "report", "expected"),
-    [
-        (
+    {
+        "a report can end a pause": (
             {"resume_on_report": True},
             {"health": "paused"},
             sent("succeeded"),
             {"changes": ["unknown", "up"], "due_at": minute(60)},
         ),
-        (CHECK_IN, {}, sent("succeeded", hint="bad zone"), {"advice": "bad zone"}),
-        (CHECK_IN, {"advice": "old"}, sent("succeeded", hint=""), {"advice": None}),
-        (CHECK_IN, {"advice": "old"}, sent("succeeded"), {"advice": "old"}),
-        ({}, {}, sent("succeeded", hint="bad zone"), {"advice": None, "report": None}),
-        ({}, {}, sent("started", hint="a pipe"), {"advice": "a pipe"}),
-        (
+        "a check-in's hint becomes the advice": (
+            CHECK_IN,
+            {},
+            sent("succeeded", hint="bad zone"),
+            {"advice": "bad zone"},
+        ),
+        "an empty hint clears it": (
+            CHECK_IN,
+            {"advice": "old"},
+            sent("succeeded", hint=""),
+            {"advice": None},
+        ),
+        "a check-in without a hint keeps it": (
+            CHECK_IN,
+            {"advice": "old"},
+            sent("succeeded"),
+            {"advice": "old"},
+        ),
+        "another monitor's success gives no advice": (
+            {},
+            {},
+            sent("succeeded", hint="bad zone"),
+            {"advice": None, "report": None},
+        ),
+        "a start's hint is advice": ({}, {}, sent("started", hint="a pipe"), {"advice": "a pipe"}),
+        "a GET is ignored if only POST counts": (
             {"post_only": True},
             {},
             sent("failed", method="GET"),
             {"health": "up", "report.ignored": True},
         ),
-        (
+        "a success code does not excuse a short run": (
             {"success_codes": (3,), "shortest_run": HOUR},
             {},
             sent("failed", exit_status=3, duration=1),
             {"report.status": "failed"},
         ),
-        (
+        "a success's numbers are measured": (
             {"expect": ("rows>=1",)},
             {},
             sent("succeeded", body=b"rows=1"),
             {"measurement.succeeded": True},
         ),
-        ({}, {"details": "old"}, sent("log", pending=True), {"pending_at": NOW, "details": "old"}),
-        (
+        "a pending run keeps the old details": (
+            {},
+            {"details": "old"},
+            sent("log", pending=True),
+            {"pending_at": NOW, "details": "old"},
+        ),
+        "a pending run has the client's time and details": (
             {},
             {"details": "old"},
             sent("log", pending=True, client_time=minute(-1), details="new"),
             {"pending_at": minute(-1), "details": "new"},
         ),
-        ({}, {}, sent("log"), {"pending_at": None}),
-        ({}, {"health": "paused"}, sent("log", pending=True), {"pending_at": None}),
-        (
+        "a plain log announces no run": ({}, {}, sent("log"), {"pending_at": None}),
+        "a pause ignores a pending run": (
+            {},
+            {"health": "paused"},
+            sent("log", pending=True),
+            {"pending_at": None},
+        ),
+        "an outdated queued log announces no run": (
             {},
             {"seen_at": NOW},
             sent("log", pending=True, queued=True, delay=1),
             {"pending_at": None},
         ),
-        ({}, {"health": "new"}, sent("started"), {"health": "up"}),
-        (ADAPTER, {"health": "new"}, sent("started"), {"health": "new"}),
-        (
+        "a first start brings it up": ({}, {"health": "new"}, sent("started"), {"health": "up"}),
+        "a source's monitor waits for the result": (
+            ADAPTER,
+            {"health": "new"},
+            sent("started"),
+            {"health": "new"},
+        ),
+        "a start ends no problem from before a pause": (
             {},
             {"health": "unknown", "unresolved": unresolved(), "wait_until": minute(9)},
             sent("started"),
             {"health": "unknown", "wait_until": None},
         ),
-        (
+        "an attempt that will be retried is no failure": (
             {},
             {},
             sent("log", run="a", will_retry=True),
             {"runs.0.awaits_retry": True, "runs.0.has_heartbeat": False, "failures": 0},
         ),
-        ({}, {}, sent("log", run="a", part="b", will_retry=True), {"runs": ()}),
-        (
+        "a later part's attempt starts no run": (
+            {},
+            {},
+            sent("log", run="a", part="b", will_retry=True),
+            {"runs": ()},
+        ),
+        "a success ends the warning about proof": (
             {},
             {"health": "unknown", "unproven": unproven(has_warned=True)},
             sent("succeeded"),
             {"health": "up", "warning_signs": ["up"]},
         ),
-    ],
+    },
 )
 def test_a_report_changes_only_what_it_is_about(fields, state, report, expected):
     assert_update(apply_to(state, report, **fields), expected)
 
 
-@pytest.mark.parametrize(
+@table(
     ("fields", "run", "report", "expected"),
-    [
-        (
+    {
+        "within two minutes it is a resend": (
             {},
             {},
             sent("started", minute(2) - 1, run="a"),
             {"runs.0.has_heartbeat": False, "runs.0.seen_at": minute(2) - 1},
         ),
-        ({}, {}, sent("started", minute(2), run="a"), {"runs.0.has_heartbeat": True}),
-        (
+        "from two minutes on it is a heartbeat": (
+            {},
+            {},
+            sent("started", minute(2), run="a"),
+            {"runs.0.has_heartbeat": True},
+        ),
+        "a heartbeat keeps the first start": (
             {},
             {},
             sent("started", minute(3), run="a"),
             {"runs.0.has_heartbeat": True, "runs.0.started_at": NOW},
         ),
-        ({}, {"has_heartbeat": True}, sent("started", minute(1), run="a"), {"beat_at": minute(1)}),
-        (
+        "after a heartbeat it is no resend": (
+            {},
+            {"has_heartbeat": True},
+            sent("started", minute(1), run="a"),
+            {"beat_at": minute(1)},
+        ),
+        "it revives a stale run": (
             {},
             {"expired": True},
             sent("started", minute(1), run="a"),
             {"beat_at": minute(1), "runs.0.expired": False},
         ),
-        (
+        "a source's second start is an attempt": (
             ADAPTER,
             {},
             sent("started", minute(3), run="a"),
             {"beat_at": None, "obstacle": "no quota"},
         ),
-        (
+        "an awaited retry is an attempt": (
             {},
             {"awaits_retry": True},
             sent("started", minute(3), run="a"),
             {"beat_at": None, "runs.0.awaits_retry": False},
         ),
-        (
+        "a blocked run's start clears the obstacle": (
             {},
             {"blocked_at": minute(1)},
             sent("started", minute(3), run="a"),
             {"beat_at": None, "obstacle": None},
         ),
-        (
+        "without a run id it is a restart": (
             {},
             {"id": ""},
             sent("started", minute(3)),
             {"runs.0.restarted_at": minute(3), "began_at": minute(3)},
         ),
-        (ADAPTER, {"id": ""}, sent("started", minute(3)), {"runs.0.restarted_at": minute(3)}),
-        ({}, {"id": ""}, sent("started", minute(3), continues=True), {"beat_at": minute(3)}),
-        ({"stale_after": HOUR}, {"id": ""}, sent("started", minute(3)), {"beat_at": minute(3)}),
-        (
+        "a source's start without an id is a restart": (
+            ADAPTER,
+            {"id": ""},
+            sent("started", minute(3)),
+            {"runs.0.restarted_at": minute(3)},
+        ),
+        "a start that continues is a heartbeat": (
+            {},
+            {"id": ""},
+            sent("started", minute(3), continues=True),
+            {"beat_at": minute(3)},
+        ),
+        "with stale_after, any start is a heartbeat": (
+            {"stale_after": HOUR},
+            {"id": ""},
+            sent("started", minute(3)),
+            {"beat_at": minute(3)},
+        ),
+        "a heartbeat revives a run within its limit": (
             {},
             {"expired": True},
             sent("heartbeat", minute(66) - 1, run="a"),
             {"runs.0.expired": False},
         ),
-        ({}, {"expired": True}, sent("heartbeat", minute(66), run="a"), {"runs.0.expired": True}),
-        ({}, {"expired": True}, sent("heartbeat", minute(67), run="a"), {"runs.0.expired": True}),
-        (
+        "none revives a run at its limit": (
+            {},
+            {"expired": True},
+            sent("heartbeat", minute(66), run="a"),
+            {"runs.0.expired": True},
+        ),
+        "none revives a run past its limit": (
+            {},
+            {"expired": True},
+            sent("heartbeat", minute(67), run="a"),
+            {"runs.0.expired": True},
+        ),
+        "a heartbeat ends the wait for a retry": (
             {},
             {"awaits_retry": True},
             sent("heartbeat", minute(67), run="a"),
             {"runs.0.expired": False, "runs.0.awaits_retry": False},
         ),
-    ],
+    },
 )
 def test_a_second_start_is_a_resend_an_attempt_a_restart_or_a_heartbeat(
     fields, run, report, expected

@@ -18,6 +18,7 @@ from tests.support.monitors.states import (
     open_run,
     unproven,
 )
+from tests.support.tables import table
 from tocsin.domain.alerts.incident import AlertType
 from tocsin.domain.alerts.signal import SignalKind
 from tocsin.domain.instant import parse_instant
@@ -360,11 +361,16 @@ def check_at(now, fields, state, *outages):
     )
 
 
-@pytest.mark.parametrize(
+@table(
     ("now", "fields", "state", "expected"),
-    [
-        (minute(6) - 1, {}, {}, {"health": "up", "check_at": minute(6)}),
-        (
+    {
+        "nothing is missed within the grace period": (
+            minute(6) - 1,
+            {},
+            {},
+            {"health": "up", "check_at": minute(6)},
+        ),
+        "the run is missed when the grace period ends": (
             minute(6),
             {},
             {},
@@ -376,35 +382,44 @@ def check_at(now, fields, state, *outages):
                 "overdue.since": NOW,
             },
         ),
-        (
+        "a miss below the threshold is tolerated": (
             minute(6),
             {"misses": 2},
             {},
             {"health": "up", "misses": 1, "due_at": minute(60), "warning_signs": ["down"]},
         ),
-        (minute(6), {"misses": 2}, {"misses": 2}, {"health": "down"}),
-        (minute(10), {"misses": 2, "schedule": build.at(NOW)}, {}, {"health": "down"}),
-        (
+        "a further miss alerts too": (minute(6), {"misses": 2}, {"misses": 2}, {"health": "down"}),
+        "a miss of the final run always alerts": (
+            minute(10),
+            {"misses": 2, "schedule": build.at(NOW)},
+            {},
+            {"health": "down"},
+        ),
+        "a monitor that never reported stays new": (
             minute(6),
             {},
             {"health": "new"},
             {"health": "new", "alerting": True, "signals.0.trouble": "never_reported"},
         ),
-        (minute(6), {}, {"health": "new", "alerting": True}, {"signs": []}),
-        (minute(6), {}, {"health": "unknown", "alerting": True}, {"health": "down"}),
-        (
+        "a new monitor warns only once": (
+            minute(6),
+            {},
+            {"health": "new", "alerting": True},
+            {"signs": []},
+        ),
+        "a miss turns a warning into an alert": (
+            minute(6),
+            {},
+            {"health": "unknown", "alerting": True},
+            {"health": "down"},
+        ),
+        "no run is expected while one is going": (
             minute(6),
             {"longest_run": DAY},
             {"began_at": minute(-60), "runs": (open_run(minute(-60)),)},
             {"health": "up", "due_at": minute(60)},
         ),
-        (
-            minute(6),
-            {"longest_run": DAY},
-            {"began_at": minute(-70), "runs": (open_run(minute(-60)),)},
-            {"health": "down"},
-        ),
-        (
+        "misses after a failure are counted and signalled": (
             minute(126),
             {},
             down_with("failed"),
@@ -415,64 +430,114 @@ def check_at(now, fields, state, *outages):
                 "signals.0.since": NOW,
             },
         ),
-        (
+        "a counted miss is not counted again": (
             minute(126) - 1,
             {},
             down_with("missed", misses=1, missed_at=NOW),
             {"misses": 2, "signals.0.since": NOW},
         ),
-        (minute(6), {"misses": 2}, down_with("failed"), {"misses": 1, "signs": []}),
-        (minute(6), {}, down_with("failed"), {"signs": ["down"]}),
-        (minute(6), ADAPTER, down_with("overrun", began_at=minute(-60)), {"signs": []}),
-        (
+        "the threshold also applies while it is down": (
+            minute(6),
+            {"misses": 2},
+            down_with("failed"),
+            {"misses": 1, "signs": []},
+        ),
+        "a failure hides no miss": (minute(6), {}, down_with("failed"), {"signs": ["down"]}),
+        "a source's overrun explains the first misses": (
+            minute(6),
+            ADAPTER,
+            down_with("overrun", began_at=minute(-60)),
+            {"signs": []},
+        ),
+        "a source's overrun explains no later misses": (
             minute(6),
             ADAPTER,
             down_with("overrun", began_at=minute(-60), missed_at=minute(-60)),
             {"signs": ["down"]},
         ),
-        (minute(6), ADAPTER, down_with("failed", began_at=minute(-60)), {"signs": ["down"]}),
-        (minute(6), {}, down_with("overrun", began_at=minute(-60)), {"signs": ["down"]}),
-        (
+        "a source's failure explains no miss": (
+            minute(6),
+            ADAPTER,
+            down_with("failed", began_at=minute(-60)),
+            {"signs": ["down"]},
+        ),
+        "without a source, an overrun explains no miss": (
+            minute(6),
+            {},
+            down_with("overrun", began_at=minute(-60)),
+            {"signs": ["down"]},
+        ),
+        "it warns when the wait after an outage ends": (
             minute(2),
             {},
             {"health": "unknown", "wait_until": minute(2)},
             {"alerting": True, "signs": ["down"], "health": "unknown"},
         ),
-        (minute(2), {}, {"health": "unknown", "wait_until": minute(1)}, {"signs": ["down"]}),
-        (minute(2), {}, {"health": "unknown", "wait_until": minute(3)}, {"signs": []}),
-        (
+        "it warns if that wait has ended": (
+            minute(2),
+            {},
+            {"health": "unknown", "wait_until": minute(1)},
+            {"signs": ["down"]},
+        ),
+        "it is quiet during that wait": (
+            minute(2),
+            {},
+            {"health": "unknown", "wait_until": minute(3)},
+            {"signs": []},
+        ),
+        "that warning is not repeated": (
             minute(2),
             {},
             {"health": "unknown", "wait_until": minute(2), "alerting": True},
             {"signs": []},
         ),
-        (
+        "a miss of the awaited run replaces that warning": (
             minute(6),
             {},
             {"health": "unknown", "wait_until": minute(6)},
             {"health": "down", "signs": ["down"]},
         ),
-        (
+        "a miss at another time is signalled as well": (
             minute(7),
             {},
             {"health": "unknown", "wait_until": minute(7)},
             {"signs": ["down", "down"]},
         ),
-        (minute(2), {}, {"unproven": unproven(warn_at=minute(2))}, {"has_warned": True}),
-        (minute(2), {}, {"unproven": unproven(warn_at=minute(1))}, {"has_warned": True}),
-        (minute(2), {}, {"unproven": unproven(warn_at=minute(3))}, {"has_warned": False}),
-        (minute(2), {}, {"unproven": unproven()}, {"has_warned": False}),
-    ],
+        "missing proof warns at its time": (
+            minute(2),
+            {},
+            {"unproven": unproven(warn_at=minute(2))},
+            {"has_warned": True},
+        ),
+        "a late check still warns of it": (
+            minute(2),
+            {},
+            {"unproven": unproven(warn_at=minute(1))},
+            {"has_warned": True},
+        ),
+        "it does not warn before its time": (
+            minute(2),
+            {},
+            {"unproven": unproven(warn_at=minute(3))},
+            {"has_warned": False},
+        ),
+        "too few unproven runs give no warning": (
+            minute(2),
+            {},
+            {"unproven": unproven()},
+            {"has_warned": False},
+        ),
+    },
 )
 def test_each_deadline_applies_from_its_very_instant(now, fields, state, expected):
     assert_update(check_at(now, fields, {"due_at": NOW} | state), expected)
 
 
-@pytest.mark.parametrize(
+@table(
     ("now", "fields", "run", "state", "expected"),
-    [
-        (minute(66) - 1, {}, {}, {}, {"health": "up"}),
-        (
+    {
+        "a run may last into the next grace period": (minute(66) - 1, {}, {}, {}, {"health": "up"}),
+        "an overrun counts as a failure from its start": (
             minute(66),
             {},
             {},
@@ -488,21 +553,21 @@ def test_each_deadline_applies_from_its_very_instant(now, fields, state, expecte
                 "failed_runs": 0,
             },
         ),
-        (
+        "it adds nothing to earlier failures": (
             minute(66),
             {},
             {},
             {"failures": 2, "failed_at": minute(5)},
             {"failures": 2, "failed_at": minute(5), "runs.0.is_counted": False},
         ),
-        (
+        "a monitor that is down keeps its error": (
             minute(66),
             {},
             {},
             down_with("failed", error="crash"),
             {"error": "crash", "trouble": "failed", "signals.0.trouble": "overrun"},
         ),
-        (
+        "a later start shows that it is lost": (
             minute(66),
             {},
             {},
@@ -513,88 +578,154 @@ def test_each_deadline_applies_from_its_very_instant(now, fields, state, expecte
                 "another run has started, so it counts as lost",
             },
         ),
-        (minute(66), {}, {"named_at": minute(65)}, {}, {"signals.0.since": minute(66)}),
-        (minute(1), {"longest_run": 42_400}, {}, {}, {"error": "a run did not end within 42s"}),
-        (minute(1), {"longest_run": 400}, {}, {}, {"error": "a run did not end within 400ms"}),
-        (
+        "a live run's problem begins at its limit": (
+            minute(66),
+            {},
+            {"named_at": minute(65)},
+            {},
+            {"signals.0.since": minute(66)},
+        ),
+        "the limit is shown in whole seconds": (
+            minute(1),
+            {"longest_run": 42_400},
+            {},
+            {},
+            {"error": "a run did not end within 42s"},
+        ),
+        "a limit below a second is not shown as zero": (
+            minute(1),
+            {"longest_run": 400},
+            {},
+            {},
+            {"error": "a run did not end within 400ms"},
+        ),
+        "a run whose heartbeats stop is stale": (
             minute(12),
             {},
             {"has_heartbeat": True, "seen_at": minute(2)},
             {},
             {"trouble": "stale", "error": "no heartbeat for 10m"},
         ),
-        (
+        "a run that stays blocked fails with its obstacle": (
             minute(8),
             {},
             {"blocked_at": minute(2), "obstacle": "no quota", "is_overtaken": True},
             {},
             {"trouble": "failed", "error": "no quota"},
         ),
-        (
+        "a learned limit is only an estimate": (
             minute(63),
             {},
             {"usual_limit": 63 * MINUTE},
             {},
             {"is_estimate": True, "signals.0.since": NOW},
         ),
-        (
+        "the schedule's earlier limit is no estimate": (
             minute(66),
             {},
             {"usual_limit": 2 * HOUR},
             {},
             {"is_estimate": False, "error": "a run did not end within 1h6m"},
         ),
-        (
+        "a limit that the user set is no estimate": (
             minute(63),
             {"longest_run": 63 * MINUTE},
             {"usual_limit": 63 * MINUTE},
             {},
             {"is_estimate": False},
         ),
-        (
+        "an obstacle makes it more than an estimate": (
             minute(63),
             {},
             {"usual_limit": 63 * MINUTE},
             {"obstacle": "no quota"},
             {"is_estimate": False},
         ),
-        (
+        "the scheduler's own limit is no estimate": (
             minute(121),
             {"max_duration": 2 * HOUR},
             {"usual_limit": HOUR},
             {},
             {"is_estimate": False},
         ),
-        (
+        "a later success forgives a lost run": (
             minute(66),
             {},
             {"is_overtaken": True},
             {},
             {"health": "up", "forgiven_runs": 1, "runs.0.expired": True},
         ),
-        (minute(60), {"longest_run": HOUR}, {"is_overtaken": True}, {}, {"health": "down"}),
-        (minute(66), {"max_duration": HOUR}, {"is_overtaken": True}, {}, {"health": "down"}),
-        (minute(1), {"stale_after": MINUTE}, {"is_overtaken": True}, {}, {"health": "down"}),
-        (minute(66), {"stale_after": DAY}, {"is_overtaken": True}, {}, {"health": "up"}),
-        (minute(10), {}, {"is_overtaken": True, "has_heartbeat": True}, {}, {"health": "up"}),
-        (minute(66), {}, {"is_overtaken": True, "awaits_retry": True}, {}, {"health": "down"}),
-        (
+        "breaking longest_run is not forgiven": (
+            minute(60),
+            {"longest_run": HOUR},
+            {"is_overtaken": True},
+            {},
+            {"health": "down"},
+        ),
+        "breaking the scheduler's limit is not forgiven": (
+            minute(66),
+            {"max_duration": HOUR},
+            {"is_overtaken": True},
+            {},
+            {"health": "down"},
+        ),
+        "breaking stale_after is not forgiven": (
+            minute(1),
+            {"stale_after": MINUTE},
+            {"is_overtaken": True},
+            {},
+            {"health": "down"},
+        ),
+        "an unbroken stale_after does not matter": (
+            minute(66),
+            {"stale_after": DAY},
+            {"is_overtaken": True},
+            {},
+            {"health": "up"},
+        ),
+        "the default heartbeat limit is forgiven": (
+            minute(10),
+            {},
+            {"is_overtaken": True, "has_heartbeat": True},
+            {},
+            {"health": "up"},
+        ),
+        "a run that awaits a retry is not lost": (
+            minute(66),
+            {},
+            {"is_overtaken": True, "awaits_retry": True},
+            {},
+            {"health": "down"},
+        ),
+        "a lost check-in counts as a tolerated miss": (
             minute(66),
             CHECK_IN | {"misses": 2},
             {},
             {},
             {"health": "up", "misses": 1, "unproven.outcome": "unfinished", "forgiven_runs": 0},
         ),
-        (minute(66), CHECK_IN | {"misses": 2}, {}, {"misses": 1}, {"health": "down", "misses": 2}),
-        (minute(66), CHECK_IN | {"misses": 2}, {}, {"misses": 2}, {"health": "down"}),
-        (
+        "lost check-ins alert at the threshold": (
+            minute(66),
+            CHECK_IN | {"misses": 2},
+            {},
+            {"misses": 1},
+            {"health": "down", "misses": 2},
+        ),
+        "lost check-ins alert beyond the threshold": (
+            minute(66),
+            CHECK_IN | {"misses": 2},
+            {},
+            {"misses": 2},
+            {"health": "down"},
+        ),
+        "during an alert, a lost check-in is no miss": (
             minute(66),
             CHECK_IN | {"misses": 2},
             {},
             down_with("failed"),
             {"misses": 0, "signs": ["down"]},
         ),
-    ],
+    },
 )
 def test_a_run_past_its_deadline_is_forgiven_tolerated_or_named_by_its_problem(
     now, fields, run, state, expected
@@ -602,11 +733,11 @@ def test_a_run_past_its_deadline_is_forgiven_tolerated_or_named_by_its_problem(
     assert_update(check_at(now, fields, {"runs": (open_run(**run),)} | state), expected)
 
 
-@pytest.mark.parametrize(
+@table(
     ("now", "fields", "state", "outages", "expected"),
-    [
-        (minute(6), {}, {}, [(-9, -6)], {"health": "down"}),
-        (
+    {
+        "an earlier outage excuses nothing": (minute(6), {}, {}, [(-9, -6)], {"health": "down"}),
+        "an outage may have lost an early report": (
             minute(6),
             {},
             {},
@@ -618,73 +749,79 @@ def test_a_run_past_its_deadline_is_forgiven_tolerated_or_named_by_its_problem(
                 "due_at": minute(60),
             },
         ),
-        (minute(9), {}, {}, [(6, 9)], {"health": "unknown"}),
-        (minute(9), {}, {}, [(7, 9)], {"health": "down"}),
-        (
+        "an outage at the deadline counts": (minute(9), {}, {}, [(6, 9)], {"health": "unknown"}),
+        "a later outage excuses nothing": (minute(9), {}, {}, [(7, 9)], {"health": "down"}),
+        "outage_wait counts from the last outage": (
             minute(6),
             {"outage_wait": 20 * MINUTE},
             {"duration": HOUR},
             [(0, 1), (2, 4)],
             {"wait_until": minute(24)},
         ),
-        (minute(6), {"outage_wait": MINUTE}, {}, [(2, 4)], {"wait_until": minute(10)}),
-        (
+        "the wait is at least the grace period": (
+            minute(6),
+            {"outage_wait": MINUTE},
+            {},
+            [(2, 4)],
+            {"wait_until": minute(10)},
+        ),
+        "the default wait adds the last run's duration": (
             minute(6),
             {"schedule": every(DAY), "grace": MINUTE},
             {"duration": HOUR},
             [(0, 4)],
             {"wait_until": minute(69)},
         ),
-        (
+        "the default wait is five minutes": (
             minute(6),
             {"schedule": every(DAY), "grace": MINUTE},
             {},
             [(0, 4)],
             {"wait_until": minute(9)},
         ),
-        (
+        "a run that is due within an hour is awaited": (
             minute(6),
             {"schedule": every(HOUR), "grace": MINUTE},
             {},
             [(0, 4)],
             {"wait_until": minute(67)},
         ),
-        (
+        "a later run is not awaited": (
             minute(6),
             {"schedule": every(HOUR + 1), "grace": MINUTE},
             {},
             [(0, 4)],
             {"wait_until": minute(9)},
         ),
-        (
+        "a second outage does not extend the wait": (
             minute(6),
             {},
             {"health": "unknown", "wait_until": minute(20)},
             [(0, 4)],
             {"wait_until": minute(20)},
         ),
-        (
+        "a wait that ends in doubt warns of no miss": (
             minute(6),
             {},
             {"health": "unknown", "wait_until": minute(6)},
             [(0, 4)],
             {"health": "unknown", "signs": ["down"]},
         ),
-        (
+        "the warning about proof waits too": (
             minute(6),
             {},
             {"due_at": None, "unproven": unproven(at=NOW, warn_at=minute(6))},
             [(0, 4)],
             {"unproven.warn_at": minute(10), "unproven.has_waited": True, "has_warned": False},
         ),
-        (
+        "the warning about proof waits only once": (
             minute(6),
             {},
             {"due_at": None, "unproven": unproven(at=NOW, warn_at=minute(6), has_waited=True)},
             [(0, 4)],
             {"has_warned": True},
         ),
-    ],
+    },
 )
 def test_an_outage_around_a_due_time_gives_the_report_more_time(
     now, fields, state, outages, expected

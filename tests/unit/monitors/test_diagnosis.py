@@ -4,6 +4,7 @@ import pytest
 
 from tests.support.build import DAY, HOUR, NOW, cron, every
 from tests.support.monitors.states import hourly, minute, monitor_state, sent
+from tests.support.tables import table
 from tocsin.domain.monitors.diagnosis import (
     describe_failure,
     describe_outage,
@@ -57,19 +58,19 @@ def test_an_unusual_run_says_whether_it_still_runs(is_alive, is_lost, text):
     assert text in describe_unusual_run(HOUR, is_alive=is_alive, is_lost=is_lost)
 
 
-@pytest.mark.parametrize(
+@table(
     ("schedule", "known", "began", "offsets"),
-    [
-        (None, (), minute(120), ()),
-        (every(DAY), (), minute(120), ()),
-        (cron("0 0 * * *"), (2,), NOW, ()),
-        (cron("0 0 * * *"), (), minute(120), (2,)),
-        (cron("0 0 * * *"), (5, 3), minute(-120), (3, -2)),
-        (cron("0 0 * * *"), (), minute(119), (2,)),
-        (cron("0 0 * * *"), (), minute(119) - 1, ()),
-        (cron("0 0 * * *"), (), minute(130) - 1, (2,)),
-        (cron("0 0 * * *"), (), minute(130), ()),
-    ],
+    {
+        "without a schedule no run is off": (None, (), minute(120), ()),
+        "an interval has no time zone": (every(DAY), (), minute(120), ()),
+        "a run on time clears the offsets": (cron("0 0 * * *"), (2,), NOW, ()),
+        "whole hours late suggest another zone": (cron("0 0 * * *"), (), minute(120), (2,)),
+        "only the previous offset is kept": (cron("0 0 * * *"), (5, 3), minute(-120), (3, -2)),
+        "a minute early still counts": (cron("0 0 * * *"), (), minute(119), (2,)),
+        "over a minute early does not count": (cron("0 0 * * *"), (), minute(119) - 1, ()),
+        "under ten minutes late still counts": (cron("0 0 * * *"), (), minute(130) - 1, (2,)),
+        "ten minutes late does not count": (cron("0 0 * * *"), (), minute(130), ()),
+    },
 )
 def test_a_run_is_whole_hours_off_from_a_minute_early_to_ten_minutes_late(
     schedule, known, began, offsets

@@ -6,6 +6,7 @@ from tests.support import build
 from tests.support.build import DAY, HOUR, MINUTE, NOW, at, cron, every
 from tests.support.fields import assert_fields
 from tests.support.monitors.states import HOURLY, hourly, minute, monitor_state, open_run, unproven
+from tests.support.tables import table
 from tocsin.domain.instant import parse_instant
 from tocsin.domain.monitors.due_times import (
     count_due_times,
@@ -127,14 +128,14 @@ def test_an_overdue_run_keeps_the_number_of_misses_before_it(state, expected):
     assert_fields(find_overdue(hourly().spec, monitor_state(**state), NOW), expected)
 
 
-@pytest.mark.parametrize(
+@table(
     ("began", "until", "earliest", "overdue_since"),
-    [
-        (minute(-60), minute(90), NOW, NOW),
-        (NOW, minute(90), minute(60), minute(60)),
-        (NOW, minute(60), minute(60), minute(60)),
-        (NOW, minute(59), minute(59), None),
-    ],
+    {
+        "an earlier run leaves the time overdue": (minute(-60), minute(90), NOW, NOW),
+        "the next time before the edit is overdue": (NOW, minute(90), minute(60), minute(60)),
+        "a time at the edit's instant is overdue": (NOW, minute(60), minute(60), minute(60)),
+        "no old time after the edit is overdue": (NOW, minute(59), minute(59), None),
+    },
 )
 def test_a_delayed_run_is_compared_with_the_replaced_schedule(
     began, until, earliest, overdue_since
@@ -152,18 +153,18 @@ def test_only_the_last_eight_replaced_schedules_are_kept():
     assert [replaced.until for replaced in overdue.schedules] == list(range(2, 10))
 
 
-@pytest.mark.parametrize(
+@table(
     ("schedule", "due", "earliest", "expected"),
-    [
-        (HOURLY, None, NOW, None),
-        (None, minute(-9), NOW, minute(-9)),
-        (HOURLY, minute(7), minute(7), minute(7)),
-        (HOURLY, minute(8), minute(7), minute(8)),
-        (HOURLY, minute(-60), NOW, NOW),
-        (HOURLY, minute(-60), NOW + 1, minute(60)),
-        (every(HOUR), NOW, minute(7), minute(7)),
-        (every(HOUR, ends_at=minute(6)), NOW, minute(7), None),
-    ],
+    {
+        "no due time stays none": (HOURLY, None, NOW, None),
+        "without a schedule nothing moves": (None, minute(-9), NOW, minute(-9)),
+        "the earliest time itself is allowed": (HOURLY, minute(7), minute(7), minute(7)),
+        "a later time stays": (HOURLY, minute(8), minute(7), minute(8)),
+        "it may move to the earliest time itself": (HOURLY, minute(-60), NOW, NOW),
+        "otherwise it moves to the next scheduled time": (HOURLY, minute(-60), NOW + 1, minute(60)),
+        "an interval is due at once": (every(HOUR), NOW, minute(7), minute(7)),
+        "nothing is due after the end": (every(HOUR, ends_at=minute(6)), NOW, minute(7), None),
+    },
 )
 def test_a_due_time_moves_to_the_first_one_that_is_not_too_early(schedule, due, earliest, expected):
     assert due_not_before(MonitorSpec(schedule=schedule), due, earliest) == expected

@@ -15,6 +15,7 @@ from tests.support.monitors.states import (
     sent,
     unproven,
 )
+from tests.support.tables import table
 from tocsin.domain.alerts.incident import AlertType
 from tocsin.domain.monitors.ends_without_result import apply_end_without_result, ends_problem
 from tocsin.domain.monitors.state import SkipReason
@@ -26,20 +27,20 @@ WARNED = {"health": "unknown", "unproven": unproven(has_warned=True)}
 WARNED_OF_STATUS_1 = {"health": "unknown", "unproven": unproven("guarded", has_warned=True)}
 
 
-@pytest.mark.parametrize(
+@table(
     ("fields", "trouble", "report", "expected"),
-    [
-        ({}, "missed", sent("ended"), True),
-        ({}, "missed", LOCKED, False),
-        (ADAPTER, "missed", sent("ended"), False),
-        (ADAPTER, "missed", sent("ended", run="a"), True),
-        (ADAPTER, "missed", sent("skipped"), True),
-        ({}, "failed", sent("ended"), False),
-        ({}, "failed", sent("ended", exit_status=0), True),
-        ({}, "failed", sent("ended", exit_status=1), False),
-        ({}, "failed", sent("ended", exit_status=-9), False),
-        ({}, "failed", sent("skipped", exit_status=0), False),
-    ],
+    {
+        "a run took place after all": ({}, "missed", sent("ended"), True),
+        "a run that found its lock taken ends nothing": ({}, "missed", LOCKED, False),
+        "a source's run without an id may not exist": (ADAPTER, "missed", sent("ended"), False),
+        "its id shows that it took place": (ADAPTER, "missed", sent("ended", run="a"), True),
+        "a skipped run started on time": (ADAPTER, "missed", sent("skipped"), True),
+        "an unknown result ends no failure": ({}, "failed", sent("ended"), False),
+        "exit status 0 ends a failure": ({}, "failed", sent("ended", exit_status=0), True),
+        "exit status 1 may be a failure too": ({}, "failed", sent("ended", exit_status=1), False),
+        "a killed run ends no failure": ({}, "failed", sent("ended", exit_status=-9), False),
+        "a skip has done no work": ({}, "failed", sent("skipped", exit_status=0), False),
+    },
 )
 def test_a_run_that_took_place_ends_a_miss_but_a_failure_needs_status_0(
     fields, trouble, report, expected

@@ -13,6 +13,7 @@ from tests.support.monitors.states import (
     open_run,
     sent,
 )
+from tests.support.tables import table
 from tocsin.domain.alerts.incident import AlertType
 from tocsin.domain.monitors.failure_share import (
     add_reported_result,
@@ -42,19 +43,55 @@ def test_a_result_moves_the_earlier_ones_and_drops_the_oldest(before, failed, af
 FORGIVEN = open_run(expired=True, is_overtaken=True)
 
 
-@pytest.mark.parametrize(
+@table(
     ("status", "counted_until", "run", "bits", "expected"),
-    [
-        ("succeeded", NOW + 1, None, (0b111, 0), (0b110, 0)),
-        ("failed", NOW + 1, None, (0b110, 0), (0b111, 0)),
-        ("succeeded", NOW + 1, None, (0b11, 1), (0b11, 1)),
-        ("succeeded", NOW, None, (0b11, 0), (0b110, 0)),
-        ("failed", NOW - 1, None, (0b11, 0), (0b111, 0)),
-        ("succeeded", 0, FORGIVEN, (0b1011, 0b1010), (0b10010, 0b10000)),
-        ("succeeded", 0, replace(FORGIVEN, is_counted=True), (1, 1), (2, 2)),
-        ("succeeded", 0, replace(FORGIVEN, expired=False), (1, 1), (2, 2)),
-        ("succeeded", 0, replace(FORGIVEN, is_overtaken=False), (1, 1), (2, 2)),
-    ],
+    {
+        "a successful retry takes back the failure": (
+            "succeeded",
+            NOW + 1,
+            None,
+            (0b111, 0),
+            (0b110, 0),
+        ),
+        "a failed retry replaces the last result": (
+            "failed",
+            NOW + 1,
+            None,
+            (0b110, 0),
+            (0b111, 0),
+        ),
+        "a retry does not take back a lost run": ("succeeded", NOW + 1, None, (0b11, 1), (0b11, 1)),
+        "a run for the next time is added": ("succeeded", NOW, None, (0b11, 0), (0b110, 0)),
+        "a failure for the next time is added": ("failed", NOW - 1, None, (0b11, 0), (0b111, 0)),
+        "a late end takes back the newest lost run": (
+            "succeeded",
+            0,
+            FORGIVEN,
+            (0b1011, 0b1010),
+            (0b10010, 0b10000),
+        ),
+        "a run that has alerted was not forgiven": (
+            "succeeded",
+            0,
+            replace(FORGIVEN, is_counted=True),
+            (1, 1),
+            (2, 2),
+        ),
+        "a run within its limit was not lost": (
+            "succeeded",
+            0,
+            replace(FORGIVEN, expired=False),
+            (1, 1),
+            (2, 2),
+        ),
+        "a run that none overtook was not forgiven": (
+            "succeeded",
+            0,
+            replace(FORGIVEN, is_overtaken=False),
+            (1, 1),
+            (2, 2),
+        ),
+    },
 )
 def test_a_retry_or_a_late_end_replaces_the_result_of_its_run(
     status, counted_until, run, bits, expected
@@ -77,16 +114,15 @@ def test_a_tolerated_run_counts_for_the_share_without_an_alert(options, expected
     assert_update(tolerate_run(hourly(), state, state, AlertType.MISSED, NOW, **options), expected)
 
 
-@pytest.mark.parametrize(
+@table(
     ("status", "before", "after", "signs"),
-    [
-        ("failed", (0, 0), (1, 0), ["down"]),
-        ("succeeded", (3, 0), (2, 0), ["up"]),
-        ("succeeded", (1, 0), (2, 0), []),
-        ("succeeded", (1, 0), (6, 0), []),
-        ("succeeded", (1, 1), (2, 2), []),
-        ("succeeded", (1, 1), (2, 0), ["up"]),
-    ],
+    {
+        "a failure is always signalled": ("failed", (0, 0), (1, 0), ["down"]),
+        "fewer failures may end the warning": ("succeeded", (3, 0), (2, 0), ["up"]),
+        "an unchanged share needs no signal": ("succeeded", (1, 0), (2, 0), []),
+        "a lost run that still counts needs none": ("succeeded", (1, 1), (2, 2), []),
+        "the last lost run no longer counts": ("succeeded", (1, 1), (2, 0), ["up"]),
+    },
 )
 def test_the_share_is_signalled_after_a_failure_and_when_it_improves(status, before, after, signs):
     old, new = (

@@ -18,6 +18,7 @@ from tests.support.monitors.states import (
     unproven,
     unresolved,
 )
+from tests.support.tables import table
 from tocsin.domain.alerts.signal import SignalKind
 from tocsin.domain.monitors.model import Health
 from tocsin.domain.monitors.pauses_and_edits import (
@@ -280,37 +281,47 @@ def test_an_edit_alerts_only_if_it_lowers_a_threshold_to_the_count(count, thresh
         assert update.state.trouble == (trouble if is_reached else None)
 
 
-@pytest.mark.parametrize(
+@table(
     ("old", "new", "last", "expected"),
-    [
-        (
+    {
+        "removing the schedule ends the warning": (
             {},
             {"schedule": None},
             unproven(has_warned=True),
             {"unproven": None, "warnings.0.dismissal": "rescheduled", "no_result": None},
         ),
-        ({"schedule": None}, {"schedule": None}, unproven(), {"unproven": unproven()}),
-        ({}, {}, unproven(), {"unproven": unproven()}),
-        (
+        "a monitor that had no schedule keeps it": (
+            {"schedule": None},
+            {"schedule": None},
+            unproven(),
+            {"unproven": unproven()},
+        ),
+        "another edit keeps it": ({}, {}, unproven(), {"unproven": unproven()}),
+        "accepting unproven runs ends the warning": (
             {},
             {"accept_unproven": True},
             unproven(has_warned=True),
             {"warnings.0.dismissal": "accepted", "no_result": "unproven runs are accepted"},
         ),
-        (
+        "without a warning it is dropped quietly": (
             {},
             {"accept_unproven": True},
             unproven(),
             {"unproven": None, "no_result": None, "warning_signs": []},
         ),
-        ({}, {"accept_unproven": True}, unproven("guarded"), {"unproven": unproven("guarded")}),
-        (
+        "status 1 needs its own setting": (
+            {},
+            {"accept_unproven": True},
+            unproven("guarded"),
+            {"unproven": unproven("guarded")},
+        ),
+        "accepting status 1 ends its warning": (
             {},
             {"accept_status_1": True},
             unproven("guarded", has_warned=True),
             {"no_result": "status 1 is accepted"},
         ),
-    ],
+    },
 )
 def test_an_edit_drops_missing_proof_that_the_monitor_no_longer_needs(old, new, last, expected):
     assert_update(edit(old, new, {"health": "unknown", "unproven": last}), expected)
@@ -320,56 +331,68 @@ HALF_PAST = {"schedule": cron("30 * * * *")}
 MISSED_AT_NOW = down_with("missed", due_at=NOW, missed_at=NOW, misses=1, succeeded_at=minute(-60))
 
 
-@pytest.mark.parametrize(
+@table(
     ("old", "new", "state", "now", "expected"),
-    [
-        ({"schedule": None}, {"schedule": every(HOUR)}, {}, NOW, {"due_at": minute(60)}),
-        (
+    {
+        "a first interval counts from the edit": (
+            {"schedule": None},
+            {"schedule": every(HOUR)},
+            {},
+            NOW,
+            {"due_at": minute(60)},
+        ),
+        "a first interval counts from an earlier run": (
             {"schedule": None},
             {"schedule": every(HOUR)},
             {"began_at": minute(-20)},
             NOW,
             {"due_at": minute(40)},
         ),
-        ({}, {"schedule": every(HOUR)}, {}, NOW, {"due_at": NOW}),
-        (
+        "an elapsed interval is due now": ({}, {"schedule": every(HOUR)}, {}, NOW, {"due_at": NOW}),
+        "an interval counts from the last run's end": (
             {},
             {"schedule": every(HOUR)},
             {"began_at": minute(-30), "succeeded_at": minute(-20)},
             NOW,
             {"due_at": minute(40)},
         ),
-        (
+        "an interval counts from a later resume": (
             {},
             {"schedule": every(HOUR)},
             {"failed_at": minute(-20), "counted_from": minute(-10)},
             NOW,
             {"due_at": minute(50)},
         ),
-        (
+        "a resume before that run does not count": (
             {},
             {"schedule": every(HOUR)},
             {"failed_at": minute(-20), "counted_from": minute(-30)},
             NOW,
             {"due_at": minute(40)},
         ),
-        (
+        "a run from before the creation counts too": (
             {},
             {"schedule": every(HOUR), "created_at": minute(-10)},
             {"succeeded_at": minute(-20)},
             NOW,
             {"due_at": minute(40)},
         ),
-        (
+        "an old state's unknown health is taken as a resume": (
             {},
             {"schedule": every(HOUR)},
             {"health": "unknown", "since": minute(-10)},
             NOW,
             {"due_at": minute(50)},
         ),
-        ({}, HALF_PAST, {"health": "paused"}, NOW, {"due_at": None}),
-        ({}, {"title": "Backup"}, {"due_at": minute(7)}, NOW, {"due_at": minute(7)}),
-        (
+        "nothing is due in a pause": ({}, HALF_PAST, {"health": "paused"}, NOW, {"due_at": None}),
+        "another edit keeps the due time": (
+            {},
+            {"title": "Backup"},
+            {"due_at": minute(7)},
+            NOW,
+            {"due_at": minute(7)},
+        ),
+        "the alert ends if the new time is not missed": (
             {},
             HALF_PAST,
             MISSED_AT_NOW,
@@ -383,46 +406,58 @@ MISSED_AT_NOW = down_with("missed", due_at=NOW, missed_at=NOW, misses=1, succeed
                 "alerting": False,
             },
         ),
-        (
+        "it stays if the new time is missed too": (
             {},
             HALF_PAST,
             MISSED_AT_NOW,
             minute(36),
             {"health": "down", "misses": 1, "missed_at": minute(30)},
         ),
-        ({}, HALF_PAST, MISSED_AT_NOW, minute(96), {"misses": 2}),
-        ({}, HALF_PAST, MISSED_AT_NOW, minute(95), {"misses": 1}),
-        ({}, HALF_PAST | {"misses": 2}, MISSED_AT_NOW, minute(36), {"health": "unknown"}),
-        ({}, {"schedule": None}, MISSED_AT_NOW, minute(36), {"health": "unknown", "due_at": None}),
-        (
+        "each missed new time counts": ({}, HALF_PAST, MISSED_AT_NOW, minute(96), {"misses": 2}),
+        "a time in its grace is no miss": ({}, HALF_PAST, MISSED_AT_NOW, minute(95), {"misses": 1}),
+        "the alert ends below the new threshold": (
+            {},
+            HALF_PAST | {"misses": 2},
+            MISSED_AT_NOW,
+            minute(36),
+            {"health": "unknown"},
+        ),
+        "without a schedule nothing is missed": (
+            {},
+            {"schedule": None},
+            MISSED_AT_NOW,
+            minute(36),
+            {"health": "unknown", "due_at": None},
+        ),
+        "a failure's alert stays": (
             {},
             HALF_PAST,
             down_with("failed", due_at=NOW),
             minute(36),
             {"health": "down", "misses": 0},
         ),
-        (
+        "the next check recounts tolerated misses": (
             {},
             HALF_PAST | {"misses": 3},
             {"due_at": minute(60), "misses": 1, "overdue": Overdue(since=NOW)},
             minute(36),
             {"misses": 0},
         ),
-        (
+        "a new monitor's warning ends too": (
             {},
             HALF_PAST,
             {"health": "new", "alerting": True, "due_at": NOW},
             minute(10),
             {"health": "new", "signs": ["set_aside"]},
         ),
-        (
+        "a new monitor's warning needs only one miss": (
             {},
             HALF_PAST | {"misses": 2},
             {"health": "new", "alerting": True, "due_at": NOW},
             minute(36),
             {"signs": []},
         ),
-    ],
+    },
 )
 def test_a_new_schedule_counts_from_the_last_run_and_recounts_the_misses(
     old, new, state, now, expected
@@ -430,16 +465,16 @@ def test_a_new_schedule_counts_from_the_last_run_and_recounts_the_misses(
     assert_update(edit(old, new, state, now), expected)
 
 
-@pytest.mark.parametrize(
+@table(
     ("new", "trouble", "now", "is_excused"),
-    [
-        (HALF_PAST, "missed", minute(36) - 1, True),
-        (HALF_PAST, "missed", minute(36), False),
-        (HALF_PAST, "missed", minute(37), False),
-        (HALF_PAST, "failed", minute(1), False),
-        ({}, "missed", minute(1), False),
-        ({"schedule": None}, "missed", minute(99), True),
-    ],
+    {
+        "the new time is still in its grace period": (HALF_PAST, "missed", minute(36) - 1, True),
+        "the new time is missed at its deadline": (HALF_PAST, "missed", minute(36), False),
+        "the new time was missed too": (HALF_PAST, "missed", minute(37), False),
+        "a failure is not excused": (HALF_PAST, "failed", minute(1), False),
+        "the same schedule excuses nothing": ({}, "missed", minute(1), False),
+        "without a schedule nothing is missed": ({"schedule": None}, "missed", minute(99), True),
+    },
 )
 def test_a_new_schedule_can_excuse_a_miss_from_before_a_pause(new, trouble, now, is_excused):
     update = edit({}, new, {"health": "paused", "unresolved": unresolved(trouble, due_at=NOW)}, now)

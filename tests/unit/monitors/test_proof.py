@@ -15,6 +15,7 @@ from tests.support.monitors.states import (
     sent,
     unproven,
 )
+from tests.support.tables import table
 from tocsin.domain.alerts.detection.safety_net import Outcome
 from tocsin.domain.monitors.model import MonitorSpec
 from tocsin.domain.monitors.proof import (
@@ -73,43 +74,61 @@ def test_an_incident_offers_the_waiver_of_its_cause(cause, waiver):
     assert find_offer(cause) == waiver
 
 
-@pytest.mark.parametrize(
+@table(
     ("schedule", "state", "hint", "outcome", "expected"),
-    [
-        (HOURLY, {}, "wrap it", "unknown", {"count": 1, "hint": "wrap it", "warn_at": None}),
-        (
+    {
+        "a scheduled run counts and keeps its hint": (
+            HOURLY,
+            {},
+            "wrap it",
+            "unknown",
+            {"count": 1, "hint": "wrap it", "warn_at": None},
+        ),
+        "a time that a success has proved does not count": (
             HOURLY,
             {"succeeded_at": NOW, "unproven": unproven()},
             "wrap it",
             "unknown",
             {"count": 1, "hint": None},
         ),
-        (
+        "an open warning about status 1 stays as it is": (
             HOURLY,
             {"unproven": unproven("guarded", has_warned=True)},
             None,
             "unknown",
             {"count": 1, "outcome": "guarded"},
         ),
-        (
+        "before that warning, the last outcome counts": (
             HOURLY,
             {"unproven": unproven("guarded")},
             None,
             "unknown",
             {"count": 2, "outcome": "unknown"},
         ),
-        (
+        "any other warning takes the last outcome": (
             HOURLY,
             {"unproven": unproven(has_warned=True)},
             None,
             "locked",
             {"count": 2, "outcome": "locked"},
         ),
-        (None, {}, "wrap it", "unknown", {"count": 1, "warn_at": NOW, "hint": "wrap it"}),
-        (None, {"unproven": unproven()}, "wrap it", "unknown", {"count": 2, "since": minute(-60)}),
-        (None, {}, None, "unknown", None),
-        (None, {}, "wrap it", "locked", None),
-    ],
+        "without a schedule, a cure warns at once": (
+            None,
+            {},
+            "wrap it",
+            "unknown",
+            {"count": 1, "warn_at": NOW, "hint": "wrap it"},
+        ),
+        "further such runs are added to the first": (
+            None,
+            {"unproven": unproven()},
+            "wrap it",
+            "unknown",
+            {"count": 2, "since": minute(-60)},
+        ),
+        "without a schedule or a cure nothing counts": (None, {}, None, "unknown", None),
+        "without a schedule a taken lock does not count": (None, {}, "wrap it", "locked", None),
+    },
 )
 def test_a_run_without_a_result_counts_by_schedule_or_if_it_names_a_cure(
     schedule, state, hint, outcome, expected

@@ -5,6 +5,7 @@ import pytest
 from tests.support.build import DAY, NOW, SECOND
 from tests.support.fields import assert_fields
 from tests.support.monitors.states import hourly, sent
+from tests.support.tables import table
 from tocsin.domain.monitors.model import MonitorSpec, UnmatchedPolicy
 from tocsin.domain.monitors.report_filters import (
     check_duration,
@@ -127,29 +128,29 @@ def test_a_success_below_the_shortest_run_is_a_failure(minimum, duration, status
     )
 
 
-@pytest.mark.parametrize(
+@table(
     ("report", "duration", "status", "expected"),
-    [
-        (
+    {
+        "a number at its bound succeeds": (
             sent("succeeded", body=b"rows=5"),
             None,
             "succeeded",
             {"succeeded": True, "is_regular": True, "day": NOW // DAY},
         ),
-        (
+        "a manual run is irregular and has its start's day": (
             sent("succeeded", body=b"rows=5", manual=True),
             1,
             "succeeded",
             {"is_regular": False, "day": NOW // DAY - 1},
         ),
-        (
+        "a broken bound fails the run": (
             sent("succeeded", body=b"rows=4"),
             None,
             "failed",
             {"succeeded": False, "readings": {"rows": 4}},
         ),
-        (sent("failed", body=b"rows=5"), None, "failed", None),
-    ],
+        "a failure's numbers are not read": (sent("failed", body=b"rows=5"), None, "failed", None),
+    },
 )
 def test_the_numbers_of_a_success_are_checked_and_count_for_the_day_of_its_start(
     report, duration, status, expected

@@ -5,6 +5,7 @@ import pytest
 from tests.support.build import HOUR, NOW
 from tests.support.fields import assert_fields
 from tests.support.monitors.states import hourly, minute, monitor_state, sent
+from tests.support.tables import table
 from tocsin.domain.monitors.run_records import record_last_seen, record_manual_run, record_run
 from tocsin.domain.monitors.state import Overdue
 
@@ -35,38 +36,103 @@ def test_an_overtaken_report_from_a_queue_does_not_replace_newer_details(report,
     )
 
 
-@pytest.mark.parametrize(
+@table(
     ("fields", "state", "delay", "expected"),
-    [
-        ({}, {}, HOUR, {"due_at": minute(-60), "backlog_until": minute(1)}),
-        ({}, {}, 0, {"due_at": minute(-60), "backlog_until": 0}),
-        ({"created_at": minute(-120)}, {}, HOUR, {"due_at": minute(60), "backlog_until": 0}),
-        ({"created_at": minute(-121)}, {}, HOUR, {"due_at": minute(60)}),
-        ({"version": 2, "updated_at": minute(-10)}, {}, HOUR, {"due_at": NOW}),
-        ({"version": 3, "updated_at": minute(90)}, {}, HOUR, {"due_at": minute(60)}),
-        ({}, {"began_at": minute(-9)}, HOUR, {"due_at": minute(60), "began_at": minute(-9)}),
-        ({}, {"succeeded_at": minute(-9)}, HOUR, {"due_at": minute(60)}),
-        ({}, {"failed_at": minute(-9)}, HOUR, {"due_at": minute(60)}),
-        ({}, {"counted_from": minute(-9)}, HOUR, {"due_at": minute(60)}),
-        (
+    {
+        "a delayed old run waits for those after it": (
+            {},
+            {},
+            HOUR,
+            {"due_at": minute(-60), "backlog_until": minute(1)},
+        ),
+        "a prompt report is no backlog": ({}, {}, 0, {"due_at": minute(-60), "backlog_until": 0}),
+        "a run at the creation is not old": (
+            {"created_at": minute(-120)},
+            {},
+            HOUR,
+            {"due_at": minute(60), "backlog_until": 0},
+        ),
+        "a run after the creation is not old": (
+            {"created_at": minute(-121)},
+            {},
+            HOUR,
+            {"due_at": minute(60)},
+        ),
+        "no run is expected before an edit": (
+            {"version": 2, "updated_at": minute(-10)},
+            {},
+            HOUR,
+            {"due_at": NOW},
+        ),
+        "an edit does not postpone the due time": (
+            {"version": 3, "updated_at": minute(90)},
+            {},
+            HOUR,
+            {"due_at": minute(60)},
+        ),
+        "a newer start keeps the due time": (
+            {},
+            {"began_at": minute(-9)},
+            HOUR,
+            {"due_at": minute(60), "began_at": minute(-9)},
+        ),
+        "a newer success keeps the due time": (
+            {},
+            {"succeeded_at": minute(-9)},
+            HOUR,
+            {"due_at": minute(60)},
+        ),
+        "a newer failure keeps it": ({}, {"failed_at": minute(-9)}, HOUR, {"due_at": minute(60)}),
+        "a resume keeps the due time": (
+            {},
+            {"counted_from": minute(-9)},
+            HOUR,
+            {"due_at": minute(60)},
+        ),
+        "a report at the backlog's end extends it": (
             {},
             {"misses": 1, "backlog_until": NOW},
             HOUR,
             {"due_at": minute(60), "backlog_until": minute(1)},
         ),
-        ({}, {"misses": 1, "backlog_until": NOW + 1}, HOUR, {"backlog_until": minute(1)}),
-        ({}, {"misses": 1, "backlog_until": NOW - 1}, HOUR, {"backlog_until": 0}),
-        ({}, {"misses": 1, "due_at": None}, HOUR, {"due_at": None}),
-        ({}, {"misses": 1, "overdue": Overdue(since=minute(-120))}, HOUR, {"overdue": None}),
-        ({}, {"misses": 1, "overdue": Overdue(since=minute(-121))}, HOUR, {"overdue": None}),
-        (
+        "a report during the backlog extends it": (
+            {},
+            {"misses": 1, "backlog_until": NOW + 1},
+            HOUR,
+            {"backlog_until": minute(1)},
+        ),
+        "a later report begins no backlog": (
+            {},
+            {"misses": 1, "backlog_until": NOW - 1},
+            HOUR,
+            {"backlog_until": 0},
+        ),
+        "an ended schedule stays so": ({}, {"misses": 1, "due_at": None}, HOUR, {"due_at": None}),
+        "a run at the overdue time settles it": (
+            {},
+            {"misses": 1, "overdue": Overdue(since=minute(-120))},
+            HOUR,
+            {"overdue": None},
+        ),
+        "a later run settles the overdue time": (
+            {},
+            {"misses": 1, "overdue": Overdue(since=minute(-121))},
+            HOUR,
+            {"overdue": None},
+        ),
+        "an earlier run leaves it overdue": (
             {},
             {"misses": 1, "overdue": Overdue(since=minute(-119))},
             HOUR,
             {"overdue": Overdue(since=minute(-119))},
         ),
-        ({}, {"overdue": Overdue(since=minute(-119))}, HOUR, {"overdue": None}),
-    ],
+        "a due time that moves back drops what was overdue": (
+            {},
+            {"overdue": Overdue(since=minute(-119))},
+            HOUR,
+            {"overdue": None},
+        ),
+    },
 )
 def test_an_old_run_moves_the_due_time_back_only_if_it_precedes_a_new_monitor(
     fields, state, delay, expected

@@ -9,6 +9,7 @@ from tests.support.build import DAY, HOUR, MINUTE, NOW, SECOND, at, cron, every
 from tests.support.fields import assert_fields
 from tests.support.monitors.monitors import Watching, outage
 from tests.support.monitors.states import hourly, minute, monitor_state, open_run, sent
+from tests.support.tables import table
 from tocsin.domain.alerts.incident import AlertType
 from tocsin.domain.alerts.signal import SignalKind
 from tocsin.domain.monitors.model import Health, MonitorSpec
@@ -253,26 +254,50 @@ def test_a_report_is_delayed_after_five_seconds_or_if_it_was_queued(fields, expe
     assert is_delayed(sent("started", **fields)) is expected
 
 
-@pytest.mark.parametrize(
+@table(
     ("fields", "run", "ended", "at", "is_continued"),
-    [
-        ({}, {}, (), minute(60), True),
-        ({}, {}, ("a",), minute(55), False),
-        ({}, {}, ("a",), minute(56), False),
-        ({}, {}, ("a",), minute(55) - 1, True),
-        ({}, {"expired": True}, (), minute(60), False),
-        ({}, {"expired": True}, (), minute(9), True),
-        ({}, {"id": "", "expired": True}, (), minute(9), False),
-        ({}, {"id": ""}, (), minute(60), False),
-        ({}, {"seen_at": minute(30)}, ("a",), minute(60), True),
-        ({}, {"seen_at": minute(30)}, ("a",), minute(60) + 1, False),
-        ({}, {"seen_at": minute(40)}, ("a",), minute(60), True),
-        ({"schedule": None}, {}, ("a",), minute(60), True),
-        ({"longest_run": DAY, "grace": HOUR}, {}, ("a",), minute(60), True),
-        ({"longest_run": DAY, "grace": HOUR}, {}, ("a",), minute(59), True),
-        ({"longest_run": DAY, "grace": HOUR}, {}, ("a",), minute(60) + 1, False),
-        ({"longest_run": DAY}, {"has_heartbeat": True}, ("a",), minute(60), True),
-    ],
+    {
+        "an id that never ended names one run": ({}, {}, (), minute(60), True),
+        "a reused id begins a run that may be early": ({}, {}, ("a",), minute(55), False),
+        "a reused id begins a run that is nearly due": ({}, {}, ("a",), minute(56), False),
+        "too early for the next run, it continues": ({}, {}, ("a",), minute(55) - 1, True),
+        "an expired run gives way to a due one": ({}, {"expired": True}, (), minute(60), False),
+        "an expired run goes on if none is due": ({}, {"expired": True}, (), minute(9), True),
+        "an expired run needs an id": ({}, {"id": "", "expired": True}, (), minute(9), False),
+        "without ids, a due run is a new one": ({}, {"id": ""}, (), minute(60), False),
+        "a short silence is no death": ({}, {"seen_at": minute(30)}, ("a",), minute(60), True),
+        "a long silence is a death": ({}, {"seen_at": minute(30)}, ("a",), minute(60) + 1, False),
+        "a run heard of lately goes on": ({}, {"seen_at": minute(40)}, ("a",), minute(60), True),
+        "without a schedule no new run is due": ({"schedule": None}, {}, ("a",), minute(60), True),
+        "with longest_run it goes on through its grace": (
+            {"longest_run": DAY, "grace": HOUR},
+            {},
+            ("a",),
+            minute(60),
+            True,
+        ),
+        "with longest_run an early start continues it": (
+            {"longest_run": DAY, "grace": HOUR},
+            {},
+            ("a",),
+            minute(59),
+            True,
+        ),
+        "after its grace an overlapping run begins": (
+            {"longest_run": DAY, "grace": HOUR},
+            {},
+            ("a",),
+            minute(60) + 1,
+            False,
+        ),
+        "heartbeats of two runs could not be told apart": (
+            {"longest_run": DAY},
+            {"has_heartbeat": True},
+            ("a",),
+            minute(60),
+            True,
+        ),
+    },
 )
 def test_a_start_begins_a_new_run_if_one_is_due_and_the_last_may_have_died(
     fields, run, ended, at, is_continued
@@ -302,14 +327,14 @@ def test_a_delayed_start_gets_up_to_a_minute_for_its_end(report, expected):
     assert_fields(add_run(monitor_state(), report).runs[0], expected)
 
 
-@pytest.mark.parametrize(
+@table(
     ("expired", "count", "new_id", "kept"),
-    [
-        (False, 99, "new", range(99)),
-        (False, 100, "new", range(99)),
-        (True, 11, "new", range(1, 11)),
-        (True, 3, "1", [0, 2]),
-    ],
+    {
+        "the hundredth run still fits": (False, 99, "new", range(99)),
+        "a further run replaces the newest": (False, 100, "new", range(99)),
+        "only ten expired runs are kept": (True, 11, "new", range(1, 11)),
+        "a reused id replaces its expired run": (True, 3, "1", [0, 2]),
+    },
 )
 def test_a_monitor_keeps_its_oldest_live_runs_and_its_newest_expired_ones(
     expired, count, new_id, kept
@@ -322,61 +347,97 @@ def test_a_monitor_keeps_its_oldest_live_runs_and_its_newest_expired_ones(
 TWO_RUNS = (open_run(minute(-60), id=""), open_run(id=""))
 
 
-@pytest.mark.parametrize(
+@table(
     ("fields", "state", "report", "left", "overlapped"),
-    [
-        ({}, {"runs": (open_run(),)}, sent("failed", run="b"), 1, False),
-        ({}, {"runs": (open_run(),)}, sent("failed"), 0, False),
-        ({}, {"runs": (open_run(expired=True),)}, sent("failed"), 1, False),
-        ({}, {"runs": (open_run(),)}, sent("failed", run="a", delay=HOUR), 0, False),
-        ({}, {"runs": (open_run(id=""),)}, sent("failed", delay=HOUR), 1, False),
-        ({}, {"runs": (open_run(id=""),)}, sent("failed", minute(60), delay=HOUR), 0, False),
-        ({}, {"runs": (open_run(id=""),)}, sent("failed", minute(61), delay=HOUR), 0, False),
-        ({}, {"runs": TWO_RUNS}, sent("failed", minute(9)), 1, False),
-        (
+    {
+        "another id ends nothing": ({}, {"runs": (open_run(),)}, sent("failed", run="b"), 1, False),
+        "a result need not have the id": ({}, {"runs": (open_run(),)}, sent("failed"), 0, False),
+        "an expired run needs its own id": (
+            {},
+            {"runs": (open_run(expired=True),)},
+            sent("failed"),
+            1,
+            False,
+        ),
+        "an id matches whatever the delay": (
+            {},
+            {"runs": (open_run(),)},
+            sent("failed", run="a", delay=HOUR),
+            0,
+            False,
+        ),
+        "a result from before the start ends nothing": (
+            {},
+            {"runs": (open_run(id=""),)},
+            sent("failed", delay=HOUR),
+            1,
+            False,
+        ),
+        "a result at the start ends the run": (
+            {},
+            {"runs": (open_run(id=""),)},
+            sent("failed", minute(60), delay=HOUR),
+            0,
+            False,
+        ),
+        "a result after the start ends the run": (
+            {},
+            {"runs": (open_run(id=""),)},
+            sent("failed", minute(61), delay=HOUR),
+            0,
+            False,
+        ),
+        "it ends the newest run": ({}, {"runs": TWO_RUNS}, sent("failed", minute(9)), 1, False),
+        "of two runs with its id it ends the newest": (
             {},
             {"runs": (open_run(minute(-60)), open_run())},
             sent("failed", minute(9), run="a"),
             1,
             False,
         ),
-        (
+        "it ends an expired run too": (
             {},
             {"runs": (open_run(minute(-60), id="", expired=True), open_run(id=""))},
             sent("failed", minute(9)),
             0,
             False,
         ),
-        ({"longest_run": DAY}, {"runs": TWO_RUNS}, sent("failed", minute(9)), 0, True),
-        (
+        "with overlap it may belong to either run": (
+            {"longest_run": DAY},
+            {"runs": TWO_RUNS},
+            sent("failed", minute(9)),
+            0,
+            True,
+        ),
+        "a tenth of the interval off is still usual": (
             {"longest_run": DAY},
             {"runs": TWO_RUNS, "duration": 3 * MINUTE},
             sent("failed", minute(9)),
             1,
             False,
         ),
-        (
+        "the usual duration points to the newest run": (
             {"longest_run": DAY},
             {"runs": TWO_RUNS, "duration": 3 * MINUTE},
             sent("failed", minute(3)),
             1,
             False,
         ),
-        (
+        "an unusual duration may be either run's": (
             {"longest_run": DAY},
             {"runs": TWO_RUNS, "duration": 3 * MINUTE},
             sent("failed", minute(9) + 1),
             0,
             True,
         ),
-        (
+        "a duration from an overlap is not trusted": (
             {"longest_run": DAY},
             {"runs": TWO_RUNS, "duration": 3 * MINUTE, "overlapped": True},
             sent("failed", minute(3)),
             0,
             True,
         ),
-    ],
+    },
 )
 def test_a_result_ends_its_own_run_or_all_that_it_may_belong_to(
     fields, state, report, left, overlapped
@@ -393,17 +454,23 @@ def test_the_last_ten_ends_are_remembered_each_once():
     assert state.ended == tuple(state.ends) == tuple("bdefghijkc")
 
 
-@pytest.mark.parametrize(
+@table(
     ("schedule", "until", "run", "failures", "counted_until"),
-    [
-        (HOURLY, 0, {}, 3, minute(55)),
-        (None, 0, {}, 3, NOW + DAY),
-        (HOURLY, NOW, {}, 3, minute(55)),
-        (HOURLY, NOW + 1, {}, 2, NOW + 1),
-        (HOURLY, 0, {"expired": True, "is_counted": True}, 2, minute(55)),
-        (HOURLY, 0, {"expired": True}, 3, minute(55)),
-        (HOURLY, 0, {"is_counted": True}, 3, minute(55)),
-    ],
+    {
+        "retries are free until the next run may report": (HOURLY, 0, {}, 3, minute(55)),
+        "without a schedule they are free for a day": (None, 0, {}, 3, NOW + DAY),
+        "a retry at the next time counts again": (HOURLY, NOW, {}, 3, minute(55)),
+        "an earlier retry does not count": (HOURLY, NOW + 1, {}, 2, NOW + 1),
+        "its timeout was counted already": (
+            HOURLY,
+            0,
+            {"expired": True, "is_counted": True},
+            2,
+            minute(55),
+        ),
+        "its timeout was not counted": (HOURLY, 0, {"expired": True}, 3, minute(55)),
+        "a run that came back to life fails anew": (HOURLY, 0, {"is_counted": True}, 3, minute(55)),
+    },
 )
 def test_the_failure_of_one_run_counts_once(schedule, until, run, failures, counted_until):
     end = RunEnd(status=ReportStatus.FAILED, at=minute(-1), counted_until=until)

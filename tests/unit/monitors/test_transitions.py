@@ -17,6 +17,7 @@ from tests.support.monitors.states import (
     unproven,
     unresolved,
 )
+from tests.support.tables import table
 from tocsin.domain.alerts.signal import SignalKind
 from tocsin.domain.monitors.diagnosis import OUTAGE_HINT, RESTART_HINT
 from tocsin.domain.monitors.model import Health
@@ -24,31 +25,91 @@ from tocsin.domain.monitors.state import Outage
 from tocsin.domain.monitors.transitions import build_signal, next_check, set_health
 
 
-@pytest.mark.parametrize(
+@table(
     ("before", "due_at", "health", "at", "expected"),
-    [
-        ({}, None, "up", NOW, {"changes": [], "since": NOW - DAY}),
-        ({}, None, "down", NOW, {"changes": ["down"], "since": NOW}),
-        ({"since": NOW}, None, "down", minute(-5), {"since": NOW + 1}),
-        ({"due_at": NOW}, minute(60), "up", minute(1), {"changes": ["late", "up"]}),
-        ({"due_at": NOW}, minute(60), "up", minute(1) - 1, {"changes": []}),
-        ({"due_at": NOW}, minute(-60), "up", minute(2), {"changes": ["late", "up"]}),
-        ({"due_at": NOW}, NOW, "up", minute(2), {"changes": []}),
-        ({"due_at": NOW}, NOW, "down", minute(2), {"changes": ["late", "down"]}),
-        ({"due_at": NOW, "since": NOW}, NOW, "down", minute(2), {"changes": ["down"]}),
-        ({"due_at": NOW, "since": NOW + 1}, NOW, "down", minute(2), {"changes": ["down"]}),
-        ({"due_at": NOW, "health": "new"}, NOW, "down", minute(2), {"changes": ["down"]}),
-        (
+    {
+        "the same health adds no entry": ({}, None, "up", NOW, {"changes": [], "since": NOW - DAY}),
+        "a change is recorded": ({}, None, "down", NOW, {"changes": ["down"], "since": NOW}),
+        "changes stay in order": ({"since": NOW}, None, "down", minute(-5), {"since": NOW + 1}),
+        "a lateness of a minute is recorded": (
+            {"due_at": NOW},
+            minute(60),
+            "up",
+            minute(1),
+            {"changes": ["late", "up"]},
+        ),
+        "a shorter lateness is not recorded": (
+            {"due_at": NOW},
+            minute(60),
+            "up",
+            minute(1) - 1,
+            {"changes": []},
+        ),
+        "a due time that moves back ends it too": (
+            {"due_at": NOW},
+            minute(-60),
+            "up",
+            minute(2),
+            {"changes": ["late", "up"]},
+        ),
+        "lateness is recorded at its end": ({"due_at": NOW}, NOW, "up", minute(2), {"changes": []}),
+        "it was late before it went down": (
+            {"due_at": NOW},
+            NOW,
+            "down",
+            minute(2),
+            {"changes": ["late", "down"]},
+        ),
+        "it came up only at the due time": (
+            {"due_at": NOW, "since": NOW},
+            NOW,
+            "down",
+            minute(2),
+            {"changes": ["down"]},
+        ),
+        "it came up only after the due time": (
+            {"due_at": NOW, "since": NOW + 1},
+            NOW,
+            "down",
+            minute(2),
+            {"changes": ["down"]},
+        ),
+        "a new monitor is never late": (
+            {"due_at": NOW, "health": "new"},
+            NOW,
+            "down",
+            minute(2),
+            {"changes": ["down"]},
+        ),
+        "up needs proof after a warning": (
             {"health": "unknown", "unproven": unproven(has_warned=True)},
             None,
             "up",
             NOW,
             {"health": "unknown"},
         ),
-        ({"unproven": unproven(has_warned=True)}, None, "down", NOW, {"health": "down"}),
-        ({"unresolved": unresolved()}, None, "down", NOW, {"unresolved": None}),
-        ({"unresolved": unresolved()}, None, "unknown", NOW, {"unresolved": unresolved()}),
-    ],
+        "down outranks that warning": (
+            {"unproven": unproven(has_warned=True)},
+            None,
+            "down",
+            NOW,
+            {"health": "down"},
+        ),
+        "an alert replaces a problem from before a pause": (
+            {"unresolved": unresolved()},
+            None,
+            "down",
+            NOW,
+            {"unresolved": None},
+        ),
+        "an unknown health keeps that problem": (
+            {"unresolved": unresolved()},
+            None,
+            "unknown",
+            NOW,
+            {"unresolved": unresolved()},
+        ),
+    },
 )
 def test_the_history_gets_each_change_and_a_lateness_of_a_minute(
     before, due_at, health, at, expected

@@ -4,6 +4,7 @@ import pytest
 
 from tests.support.build import DAY, HOUR, MINUTE
 from tests.support.fields import assert_fields
+from tests.support.tables import table
 from tocsin.domain.monitors.state import Durations
 from tocsin.domain.monitors.usual_duration import add_duration, find_usual_limit, usual_duration_of
 
@@ -14,22 +15,47 @@ def known(successes=5, longest=MINUTE, before=None):
     return Durations(successes=successes, month=10, longest=longest, longest_before=before)
 
 
-@pytest.mark.parametrize(
+@table(
     ("before", "at", "duration", "expected"),
-    [
-        (None, 10 * MONTH, 0, {"successes": 1, "month": 10, "longest": 0, "longest_before": None}),
-        (
+    {
+        "the first success begins the record": (
+            None,
+            10 * MONTH,
+            0,
+            {"successes": 1, "month": 10, "longest": 0, "longest_before": None},
+        ),
+        "a shorter one keeps the month's longest": (
             known(3, 9, 7),
             11 * MONTH - 1,
             8,
             {"successes": 4, "month": 10, "longest": 9, "longest_before": 7},
         ),
-        (known(5, 9, 7), 10 * MONTH, 12, {"successes": 5, "longest": 12}),
-        (known(5, 9, 7), 9 * MONTH, 2, {"longest": 9, "longest_before": 7}),
-        (known(5, 9, 7), 11 * MONTH, 2, {"month": 11, "longest": 2, "longest_before": 9}),
-        (known(5, 9, 7), 12 * MONTH, 2, {"month": 12, "longest": 2, "longest_before": None}),
-        (known(5, 9, 7), 13 * MONTH, 2, {"longest_before": None}),
-    ],
+        "a longer one replaces it": (
+            known(5, 9, 7),
+            10 * MONTH,
+            12,
+            {"successes": 5, "longest": 12},
+        ),
+        "a clock that was set back loses nothing": (
+            known(5, 9, 7),
+            9 * MONTH,
+            2,
+            {"longest": 9, "longest_before": 7},
+        ),
+        "a new month keeps the one before": (
+            known(5, 9, 7),
+            11 * MONTH,
+            2,
+            {"month": 11, "longest": 2, "longest_before": 9},
+        ),
+        "a month without a success drops the older ones": (
+            known(5, 9, 7),
+            12 * MONTH,
+            2,
+            {"month": 12, "longest": 2, "longest_before": None},
+        ),
+        "a longer gap drops them too": (known(5, 9, 7), 13 * MONTH, 2, {"longest_before": None}),
+    },
 )
 def test_the_longest_successes_of_two_months_are_kept(before, at, duration, expected):
     assert_fields(add_duration(before, duration, at), expected)
